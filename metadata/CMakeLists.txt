@@ -192,6 +192,8 @@ firn_library(metadata
     server/maintenance.h
     server/membership.cpp
     server/membership.h
+    server/object_census.cpp
+    server/object_census.h
     server/propose.h
     server/replica.cpp
     server/replica.h

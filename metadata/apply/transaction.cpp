@@ -42,6 +42,8 @@ class MergedCursor final : public Cursor {
   void settle() {
     while (true) {
       at_change_ = change_in_bounds() && (!base_->valid() || change_->first <= base_->key());
+      // A failed base ends the scan: the remaining changes alone would look like a complete result.
+      if (at_change_ && !base_->valid() && !base_->status()) at_change_ = false;
       if (!at_change_ || change_->second) return;
       if (base_->valid() && base_->key() == change_->first) base_->next();
       ++change_;

@@ -12,10 +12,12 @@
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
 #include "firn/base/checksum.h"
+#include "firn/base/log.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/rows.h"
 #include "rows/try.h"
+#include "server/object_census.h"
 
 namespace firn::metadata {
 namespace {
@@ -177,6 +179,18 @@ class BlockReader {
   std::uint64_t block_ = 0;
 };
 
+/// Release 0.1.0 could write a backup that lacks objects. It may be the only one, so it is restored with what it has.
+Result<> correct_usage(RocksStore& rocks, const ObjectCensus& census) {
+  const RocksReader reader(rocks, Wait::allowed);
+  Transaction changes(reader);
+  for (const ObjectCensus::Mismatch& bucket : census.mismatches()) {
+    log::error("the backup is incomplete: it has {} of the {} objects of bucket {}; restore another one if you can",
+               bucket.counted.objects, bucket.recorded.objects, bucket.bucket.value);
+    store(changes, Family::buckets, keys::bucket_usage(bucket.bucket), bucket.counted);
+  }
+  return rocks.commit(changes);
+}
+
 /// All but the configuration row `left_out`.
 Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, const std::string& left_out) {
   TRY_LET(const std::uint16_t groups, read_header(file));
@@ -184,14 +198,17 @@ Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, cons
   const RocksReader reader(store, Wait::allowed);
   BlockReader blocks(file);
   for (GroupId before; before < group; ++before.value) TRY(blocks.read_group({}));
-  return blocks.read_group([&](std::string_view payload, std::uint32_t rows) -> Result<> {
+  ObjectCensus census;
+  const auto load_block = [&](std::string_view payload, std::uint32_t rows) -> Result<> {
     Transaction transaction(reader);
     TRY(each_row(payload, rows, [&](Family family, std::string_view key, std::string_view value) -> Result<> {
       if (family != Family::config || key != left_out) transaction.put(family, key, std::string(value));
-      return {};
+      return census.add(family, key, value);
     }));
     return store.commit(transaction);
-  });
+  };
+  TRY(blocks.read_group(load_block));
+  return correct_usage(store, census);
 }
 
 Result<> edit_map(Transaction& changes, const std::function<void(MapRecord&)>& change_map) {
@@ -216,24 +233,40 @@ Result<> leap_and_begin(RocksStore& rocks, GroupId group, UnixMs now,
   return rocks.commit(changes);
 }
 
+Result<> write_group(Writer& writer, const Reader& state) {
+  ObjectCensus census;
+  for (std::size_t i = 0; i < kFamilies; ++i) {
+    const auto family = static_cast<Family>(i);
+    const auto cursor = state.scan(family, {}, {});
+    for (; cursor->valid(); cursor->next()) {
+      TRY(census.add(family, cursor->key(), cursor->value()));
+      TRY(writer.add(family, cursor->key(), cursor->value()));
+    }
+    TRY(cursor->status());
+  }
+  const std::vector<ObjectCensus::Mismatch> wrong = census.mismatches();
+  if (wrong.empty()) return writer.end_group();
+  return corrupt(fmt::format("found {} objects in bucket {}, whose usage counter says {}; run firn fsck",
+                             wrong[0].counted.objects, wrong[0].bucket.value, wrong[0].recorded.objects));
+}
+
+Result<> write_groups(PosixFile file, const std::vector<const Reader*>& groups) {
+  Writer writer(std::move(file));
+  TRY(writer.begin(static_cast<std::uint16_t>(groups.size())));
+  for (const Reader* const state : groups) TRY(write_group(writer, *state));
+  return writer.end();
+}
+
 }  // namespace
 
 Result<> write_backup(const std::vector<const Reader*>& groups, const std::filesystem::path& path) {
   std::error_code code;
   if (std::filesystem::exists(path, code)) return error(Errc::already_exists, path.string());
   TRY_LET(PosixFile file, PosixFile::open(path, O_RDWR | O_CREAT | O_EXCL));
-  Writer writer(std::move(file));
-  TRY(writer.begin(static_cast<std::uint16_t>(groups.size())));
-  for (const Reader* const state : groups) {
-    for (std::size_t i = 0; i < kFamilies; ++i) {
-      const auto family = static_cast<Family>(i);
-      const auto cursor = state->scan(family, {}, {});
-      for (; cursor->valid(); cursor->next()) TRY(writer.add(family, cursor->key(), cursor->value()));
-      TRY(cursor->status());
-    }
-    TRY(writer.end_group());
+  if (Result<> written = write_groups(std::move(file), groups); !written) {
+    std::filesystem::remove(path, code);
+    return written;
   }
-  TRY(writer.end());
   return sync_directory(path.has_parent_path() ? path.parent_path() : ".");
 }
 

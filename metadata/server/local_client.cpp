@@ -90,7 +90,8 @@ auto LocalClient::read(Work work) -> Task<typename decltype(work(std::declval<co
     const auto use = parts_.store.use();
     if (!parts_.store.is_open()) return closed();
     if (met_removals) parts_.store.shed_removals();
-    const RocksReader reader(parts_.store, Wait::allowed);
+    // A scan that repairs a table continues with a new iterator, which must see the same state.
+    const RocksReader reader = RocksReader::snapshot(parts_.store);
     return work(reader);
   });
 }

@@ -79,9 +79,12 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
 
  private:
   Result<std::size_t> read(std::uint64_t offset_bytes, MutableBytes bytes) const {
-    if (!WaitlessReads::active()) return reader_->read(offset_bytes, bytes);
-    if (!WaitlessReads::take()) return error(Errc::cancelled, "enough was read without waiting");
-    return reader_->read_cached(offset_bytes, bytes);
+    WaitlessReads* const waitless = WaitlessReads::current();
+    if (waitless == nullptr) return reader_->read(offset_bytes, bytes);
+    Result<std::size_t> count = waitless->take() ? reader_->read_cached(offset_bytes, bytes)
+                                                 : error(Errc::cancelled, "enough was read without waiting");
+    if (!count) waitless->record_failure();
+    return count;
   }
 
   std::unique_ptr<MirrorReader> reader_;

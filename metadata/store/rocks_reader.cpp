@@ -31,6 +31,9 @@ std::string_view view(const rocksdb::Slice& text) { return {text.data(), text.si
 RocksReader::RocksReader(const RocksStore& store, Wait wait, const rocksdb::Snapshot* snapshot)
     : store_(store), snapshot_(snapshot), steps_left_(wait == Wait::allowed ? UINT64_MAX : kStepsMax) {
   options_.snapshot = snapshot;
+  // Firn never deletes ranges. With their handling on, RocksDB before 8.7 drops a read error at the start of a table
+  // and skips the rest of that level (docs/rocksdb.md).
+  options_.ignore_range_deletions = true;
   if (wait == Wait::allowed) return;
   waitless_.emplace();
   options_.max_skippable_internal_keys = kRemovedRowsMax;
@@ -59,10 +62,9 @@ Error RocksReader::too_long() const {
   return error(Errc::cancelled, "a read would have to wait");
 }
 
-bool RocksReader::spend(std::uint64_t steps) const {
-  const bool enough = steps <= steps_left_;
-  steps_left_ = enough ? steps_left_ - steps : 0;
-  return enough;
+void RocksReader::spend(std::uint64_t steps) const {
+  would_wait_ = would_wait_ || steps > steps_left_;
+  steps_left_ -= std::min(steps, steps_left_);
 }
 
 bool RocksReader::heals(const rocksdb::Status& status) const {
@@ -74,6 +76,7 @@ Result<bool> RocksReader::get(Family family, std::string_view key, std::string& 
   rocksdb::PinnableSlice found;
   for (int attempt = 1;; ++attempt) {
     const rocksdb::Status status = store_.db().Get(options_, store_.handle(family), slice(key), &found);
+    if (waitless_ && waitless_->failed()) return too_long();
     if (status.ok()) {
       value.assign(found.data(), found.size());
       return true;
@@ -90,11 +93,11 @@ class RocksCursor final : public Cursor {
       : reader_(reader), family_(family), to_(to), bound_(to_) {
     reopen();
   }
-  bool valid() const override { return in_time_ && iterator_->Valid(); }
+  bool valid() const override { return !reader_.would_wait() && iterator_->Valid(); }
   std::string_view key() const override { return view(iterator_->key()); }
   std::string_view value() const override { return view(iterator_->value()); }
   void next() override {
-    in_time_ = in_time_ && reader_.spend(1);
+    reader_.spend(1);
     last_.assign(key());
     iterator_->Next();
     settle([&] {
@@ -103,14 +106,16 @@ class RocksCursor final : public Cursor {
     });
   }
   void seek(std::string_view key) override {
-    in_time_ = in_time_ && reader_.spend(kStepsOfSeek);
+    // Seek would clear the iterator's error.
+    if (!iterator_->status().ok()) return;
+    reader_.spend(kStepsOfSeek);
     iterator_->Seek(slice(key));
     settle([&] { iterator_->Seek(slice(key)); });
   }
   Result<> status() const override {
-    if (!in_time_) return reader_.too_long();
     const rocksdb::Status status = iterator_->status();
-    return status.ok() ? Result<>() : reader_.failure(status);
+    if (!status.ok()) return reader_.failure(status);
+    return reader_.would_wait() ? reader_.too_long() : Result<>();
   }
 
  private:
@@ -134,7 +139,6 @@ class RocksCursor final : public Cursor {
   Family family_;
   std::string to_;
   rocksdb::Slice bound_;
-  bool in_time_ = true;
   std::string last_;  ///< Kept from step to step, so that it is allocated once.
   std::unique_ptr<rocksdb::Iterator> iterator_;
 };

@@ -38,15 +38,15 @@ class RocksReader final : public Reader {
   void read_ahead(const std::vector<Read>& reads) const override;
 
   /// A read would have had to wait, or taken too long, and failed: what was computed is to be thrown away.
-  bool would_wait() const { return would_wait_; }
+  bool would_wait() const { return would_wait_ || (waitless_ && waitless_->failed()); }
   /// That was so because a scan came to many removed rows in a row.
   bool met_removals() const { return met_removals_; }
 
  private:
   friend class RocksCursor;
   RocksReader(const RocksStore& store, Wait wait, const rocksdb::Snapshot* snapshot);
-  /// Counts what a scan looks at. False once that is more than an io thread has time for.
-  bool spend(std::uint64_t steps) const;
+  /// Counts what a scan looks at. `would_wait` is set once that is more than an io thread has time for.
+  void spend(std::uint64_t steps) const;
   Error too_long() const;
   /// Has the file with a bad block repaired; false where that can't be, or would have to be waited for.
   bool heals(const rocksdb::Status& status) const;

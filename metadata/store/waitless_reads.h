@@ -1,6 +1,5 @@
 #pragma once
 
-#include <optional>
 #include <utility>
 
 namespace firn::metadata {
@@ -11,20 +10,27 @@ namespace firn::metadata {
 /// Threads: the one that made it.
 class WaitlessReads {
  public:
-  WaitlessReads() : before_(std::exchange(left_, kReadsMax)) {}
-  ~WaitlessReads() { left_ = before_; }
+  WaitlessReads() : before_(std::exchange(current_, this)) {}
+  ~WaitlessReads() { current_ = before_; }
   WaitlessReads(const WaitlessReads&) = delete;
   WaitlessReads& operator=(const WaitlessReads&) = delete;
 
-  static bool active() { return left_.has_value(); }
+  /// This thread's; null if its reads may wait.
+  static WaitlessReads* current() { return current_; }
   /// Whether the thread has time for another read.
-  static bool take() { return *left_ > 0 && (*left_)-- > 0; }
+  bool take() { return left_ > 0 && left_-- > 0; }
+
+  /// The file system records each failed read here, because RocksDB does not pass every read error on to its caller.
+  void record_failure() { failed_ = true; }
+  bool failed() const { return failed_; }
 
  private:
   /// With checksum and decompression a block takes up to 10 microseconds: half a millisecond in all.
   static constexpr unsigned kReadsMax = 50;
-  inline static thread_local std::optional<unsigned> left_;
-  std::optional<unsigned> before_;
+  inline static thread_local WaitlessReads* current_ = nullptr;
+  WaitlessReads* before_;
+  unsigned left_ = kReadsMax;
+  bool failed_ = false;
 };
 
 }  // namespace firn::metadata

@@ -220,6 +220,15 @@ rocksdb::WriteOptions write_options(bool at_once) {
   return options;
 }
 
+/// The index never deletes ranges. With their handling on, RocksDB before 8.7 drops a read error at the start of a
+/// table and skips the rest of that level (docs/rocksdb.md).
+rocksdb::ReadOptions scan_options(bool fill_cache) {
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;
+  options.fill_cache = fill_cache;
+  return options;
+}
+
 }  // namespace
 
 IndexBatch::IndexBatch() : batch_(std::make_unique<rocksdb::WriteBatch>()) {}
@@ -338,9 +347,7 @@ Result<> Index::flush() {
 }
 
 Result<> Index::each_record(const RecordKey& from, const std::function<bool(const Row&)>& visit, bool again) {
-  rocksdb::ReadOptions options;
-  options.fill_cache = again;
-  const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options));
+  const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(scan_options(again)));
   for (at->Seek(record_key(from)); at->Valid(); at->Next()) {
     Row found;
     if (!parse_record_key(at->key().ToStringView(), found.key)) break;  // Past the last record: another kind of row.
@@ -366,7 +373,7 @@ Result<std::vector<Index::Row>> Index::records_of(const ExtentId& extent) {
 }
 
 Result<> Index::each_segment(const std::function<void(SegmentId, const SegmentRow&)>& visit) {
-  const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator({}));
+  const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(scan_options(false)));
   for (at->Seek(segment_key(SegmentId{0})); at->Valid(); at->Next()) {
     SegmentId segment;
     if (!parse_segment_key(at->key().ToStringView(), segment)) break;

@@ -28,6 +28,11 @@ firn_test(metadata_mirror_test
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 
+firn_test(metadata_scan_test
+  SOURCES scan_faults_test.cpp
+  SUPPORT metadata_test_support
+  PRIVATE_OF metadata)
+
 firn_test(metadata_log_test
   SOURCES log_test.cpp
   SUPPORT metadata_test_support

@@ -26,6 +26,10 @@ firn_test(volume_format_test
   PRIVATE_OF volume
   SUPPORT volume_drive_rig)
 
+firn_test(volume_index_scan_test
+  SOURCES index_scan_test.cpp
+  PRIVATE_OF volume)
+
 # On the file system that holds the temporary directory.
 firn_test(volume_uring_test
   SOURCES uring_disk_test.cpp

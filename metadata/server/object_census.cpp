@@ -1,0 +1,35 @@
+#include "server/object_census.h"
+
+#include "rows/bytes.h"
+#include "rows/keys.h"
+#include "rows/record.h"
+#include "rows/rows.h"
+#include "rows/try.h"
+
+namespace firn::metadata {
+
+Result<> ObjectCensus::add(Family family, std::string_view key, std::string_view value) {
+  if (family == Family::current) {
+    TRY_LET(const RecordHeader header, read_record_header(value));
+    BucketUsage& counted = buckets_[BucketId{ByteReader(key).big<std::uint64_t>()}].counted;
+    ++counted.objects;
+    counted.bytes += header.size_bytes;
+  } else if (const std::string prefix = keys::bucket_usages_prefix();
+             family == Family::buckets && key.starts_with(prefix)) {
+    Mismatch& bucket = buckets_[BucketId{ByteReader(key.substr(prefix.size())).big<std::uint64_t>()}];
+    TRY_LET(bucket.recorded, unseal_row<BucketUsage>(family, key, value));
+    bucket.counted.uploads = bucket.recorded.uploads;
+  }
+  return {};
+}
+
+std::vector<ObjectCensus::Mismatch> ObjectCensus::mismatches() const {
+  std::vector<Mismatch> found;
+  for (const auto& [id, bucket] : buckets_) {
+    if (bucket.counted.objects == bucket.recorded.objects) continue;
+    found.push_back({.bucket = id, .recorded = bucket.recorded, .counted = bucket.counted});
+  }
+  return found;
+}
+
+}  // namespace firn::metadata
