@@ -206,6 +206,22 @@ Result<> take_sizes(const Values& values, Config& config) {
   return {};
 }
 
+Result<> take_resources(const Values& values, Config& config) {
+  config.given = {.write_memory = given(values, Key::write_memory).has_value(),
+                  .metadata_cache = given(values, Key::metadata_cache).has_value(),
+                  .body_cache = given(values, Key::body_cache).has_value(),
+                  .connections_max = given(values, Key::connections_max).has_value()};
+  const auto backend = text_of(values, Key::io_backend);
+  if (backend == "io_uring") {
+    config.io_backend = Config::IoBackend::io_uring;
+  } else if (backend == "threads") {
+    config.io_backend = Config::IoBackend::threads;
+  } else if (backend != "auto") {
+    return bad_value(values, Key::io_backend, "must be auto, io_uring or threads, not \"" + backend + "\"");
+  }
+  return {};
+}
+
 /// `over` where it says something, else `under`.
 void lay_over(Values& under, Values over) {
   for (std::size_t i = 0; i < kKeys; ++i) {
@@ -259,7 +275,7 @@ Result<Config> understand(const Values& values) {
   auto drives = choose_drives(values);
   if (!drives) return std::move(drives).error();
   config.drives = *std::move(drives);
-  for (const auto take : {take_listen, take_root, take_tls, take_names, take_sizes, take_cluster}) {
+  for (const auto take : {take_listen, take_root, take_tls, take_names, take_sizes, take_resources, take_cluster}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;

@@ -20,6 +20,8 @@ constexpr std::string_view kTail = R"(
 - `data` and `drives` exclude each other. If they come from different places, the stronger place decides: `--drives` over `FIRN_DATA`.
 - Directories are made when they are absent. One that holds something else, or a drive of another cluster, is refused.
 - `{1...4}` stands for 1, 2, 3, 4, also several times in one pattern; `{01...12}` keeps its width. Quote it: some shells expand braces.
+- The defaults of `write_memory`, `metadata_cache`, `body_cache`, `connections_max` and `io_threads` are lowered to fit the limits of the
+  cgroup and the process ([deploying.md](deploying.md#resource-limits)).
 - An upload takes of `write_memory` once its first bytes have come. While others wait for some, clients that send less than 4 KiB a second are
   cut after 3 seconds, and SDKs try again; otherwise 1 KiB a second is enough. XML documents that clients send share another 64 MiB.
 - Sizes are written 1048576, 512MiB or 4GiB. Lists are separated by spaces or commas in variables, and are lists or text in the file.

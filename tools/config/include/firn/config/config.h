@@ -39,6 +39,13 @@ struct Config {
   std::uint64_t body_cache_bytes = 0;
   std::size_t connections_max = 0;
   std::size_t io_threads = 0;  ///< 0: one for each core.
+  /// Which sizes the operator set. The others are defaults, which the server lowers to fit its resource limits.
+  struct Given {
+    bool write_memory = false, metadata_cache = false, body_cache = false, connections_max = false;
+  };
+  Given given;
+  enum class IoBackend : std::uint8_t { automatic, io_uring, threads };
+  IoBackend io_backend = IoBackend::automatic;
   std::chrono::seconds stop_grace{0};
   std::chrono::seconds reclaim_grace{0};
   std::chrono::seconds scrub_period{0};  ///< 0: only when asked.
