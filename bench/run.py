@@ -68,7 +68,8 @@ def parse(arguments):
     p.add_argument("--nginx", default=shutil.which("nginx"), help="its binary, for the floors")
     p.add_argument("--build", type=pathlib.Path, default=in_release, help="where take_floor is built")
     p.add_argument("--name", default="bench", help="of the result")
-    p.add_argument("--results", type=pathlib.Path, default=BENCH / "results")
+    p.add_argument("--results", type=pathlib.Path, default=ROOT / "build/bench-results",
+                   help="directory for DATE-NAME.json and .md; default: build/bench-results")
     options = p.parse_intermixed_args(arguments)
     if options.nodes > 1 and options.tls:
         p.error("clusters are measured without TLS")

@@ -106,7 +106,7 @@ def header(result):
     return [
         f"# {result['name']}, {machine['date']}", "",
         f"`{machine['command']}`, {result['runs']} interleaved runs. What each figure means: "
-        "[bench/README.md](../README.md).", "",
+        "`bench/README.md`.", "",
         f"- Machine: {machine['cpu']} ({', '.join(machine['cpu_flags'])}), {machine['cores']} cores, "
         f"{machine['memory_bytes'] / 1e9:.0f} GB, Linux {machine['kernel']}; server and generator on one core each.",
         f"- MD5 of 256 MiB on the server's core: {number(yardstick[0])} s before, {number(yardstick[-1])} s after.",
