@@ -114,6 +114,9 @@ class Storage {
     const auto* const repair = repairing_.load();
     return repair ? repair->progress() : objects::Repair::Progress{};
   }
+  void poke_repair() const {
+    if (auto* const repair = repairing_.load()) repair->poke();
+  }
   /// Null on one machine by itself.
   const Cluster* cluster() const { return cluster_.get(); }
   Cluster* cluster() { return cluster_.get(); }

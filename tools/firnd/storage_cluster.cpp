@@ -107,7 +107,9 @@ void Storage::say_hello(Hello& hello) const {
     if (!peer.reachable) hello.unreached.push_back(peer.node);
   }
   if (const auto* mover = moving_.load()) hello.moving_bytes_per_second = mover->progress().bytes_per_second;
-  hello.repairing_bytes_per_second = repair_progress().bytes_per_second;
+  const auto repair = repair_progress();
+  hello.repairing_bytes_per_second = repair.bytes_per_second;
+  hello.repairs_failing = repair.extents_failing;
   if (hello.serving) {
     hello.first_open_lease = store_->first_open_lease();
     for (metadata::GroupId group{1}; group.value < hello.metadata_groups; ++group.value) {

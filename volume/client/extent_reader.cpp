@@ -60,7 +60,10 @@ Task<> PieceReader::wait_for_set(SetId set) {
 Task<> PieceReader::arrival(Piece& piece) {
   for (;;) {
     const Piece::Step step = piece.step(live_, done_);
-    if (step == Piece::Step::failed) co_return piece.failure();
+    if (step == Piece::Step::failed) {
+      piece.report_missing();  // The metadata ignores reports about an extent that was deleted.
+      co_return piece.failure();
+    }
     if (step == Piece::Step::ready) co_return Unit{};
     const auto slow_after = piece.slow_after();
     std::optional<SlowWatch::Entry> watch;

@@ -62,6 +62,8 @@ class Piece {
   ByteView bytes();
   /// Once failed: not_found when every drive that answers denies the extent, else corrupt.
   Error failure() const;
+  /// Reports the shards that their drives do not have.
+  void report_missing();
   /// Memory of the blocks that cover the range.
   std::uint64_t memory_bytes() const { return blocks_.length; }
 
@@ -94,7 +96,6 @@ class Piece {
   bool afford_detour(bool awaited);
   void settle_for_own();
   void settle_for_rebuilt();
-  void report_missing();
 
   std::shared_ptr<Core> core_;
   const Extent extent_;

@@ -24,13 +24,16 @@ Repairer::Repairer(MaintenanceContext context, Options options)
           context_.repairs ? kSharedPauseMax : BackgroundLoop::kPauseMax) {}
 
 void Repairer::report(const volume::DamagedRecord& damaged) {
+  ++pending_;
   boost::asio::post(context_.runtime.io(0), [this, damaged] {
     if (reports_.size() >= kReportsMax) {
       ++dropped_;
     } else if (reported_.insert(damaged.key).second) {
       reports_.push_back(damaged);
       loop_.poke();
+      return;
     }
+    --pending_;
   });
 }
 
@@ -40,7 +43,9 @@ Repair::Progress Repairer::progress() const {
           .bytes_repaired = repaired_bytes_.total_bytes(),
           .bytes_per_second = repaired_bytes_.bytes_per_second(),
           .repairs_failed = failed_,
-          .reports_dropped = dropped_};
+          .reports_dropped = dropped_,
+          .extents_failing = failing_,
+          .reports_pending = pending_};
 }
 
 boost::asio::awaitable<BackgroundLoop::Outcome> Repairer::step() {
@@ -58,6 +63,7 @@ boost::asio::awaitable<BackgroundLoop::Outcome> Repairer::step() {
   run(co_await record_reports(), "reported records");
   const auto begun = context_.clock.steady_now();
   run(co_await repair_degraded(), "degraded extents");
+  failing_ = std::exchange(failed_in_step_, {}).size();
   // A long list of what nobody can repair yet is not walked all the time.
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun);
   if (!progressed) co_await loop_.pause(std::min(kLookShare * took, kFruitlessPauseMax));
@@ -83,6 +89,7 @@ Task<bool> Repairer::record_reports() {
   for (; count > 0; --count) {  // They are on the degraded list now.
     reported_.erase(reports_.front().key);
     reports_.pop_front();
+    --pending_;
   }
   co_return true;
 }
@@ -177,7 +184,11 @@ boost::asio::awaitable<bool> Repairer::repair_together(Extents extents) {
 
 boost::asio::awaitable<bool> Repairer::repair_or_warn(metadata::DegradedExtent extent) {
   const auto repaired = co_await repair_extent(extent);
-  if (!repaired) {
+  if (repaired) {
+    failed_in_step_.erase(extent.extent);
+  } else {
+    if (failed_in_step_.size() < kReportsMax) failed_in_step_.insert(extent.extent);
+    failing_ = std::max<std::uint64_t>(failing_, failed_in_step_.size());  // A step can take days.
     ++failed_;
     log::warn("repair of extent {}: {} {}", to_string(extent.extent), to_string(repaired.error().code),
               repaired.error().detail);
@@ -242,6 +253,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
     removed_.emplace(extent.extent, Removed{extent.set, context_.clock.steady_now()});
     co_return Unit{};
   }
+  if (!repaired) CO_TRY(co_await record_unreadable(part, extent.missing, repaired.error().code));
   CO_TRY_LET(const erasure::ShardMask good, repaired);
   if (good == 0) co_return error(Errc::corrupt, "no shard could be rebuilt");
   // Refused where another drive, which owes all of it, has taken the place of one that was found good.
@@ -249,6 +261,21 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
   CO_TRY(co_await context_.metadata.mark_good(list));
   ++repaired_;
   repaired_bytes_.count(extent.extent_bytes, context_.clock.steady_now());
+  co_return Unit{};
+}
+
+Task<> Repairer::record_unreadable(volume::ExtentPart part, erasure::ShardMask missing, Errc failure) {
+  const auto map = context_.volumes.map();
+  const auto* const set = map->find_set(part.set);
+  if (set == nullptr || (failure != Errc::corrupt && failure != Errc::not_found)) co_return Unit{};
+  if (std::popcount(missing | map->shards_out(*set)) > set->shape.parity) co_return Unit{};  // Known already.
+  // A read reports each shard that is corrupt or missing. Unlike `verify`, it blames none whose drive is unreachable.
+  spent_bytes_ += part.length_bytes;
+  const auto reader = context_.volumes.read(std::vector<volume::ExtentPart>(1, part));
+  for (bool more = true; more && !loop_.stopping();) {
+    CO_TRY_LET(const ByteView bytes, co_await reader->next());
+    more = !bytes.empty();
+  }
   co_return Unit{};
 }
 

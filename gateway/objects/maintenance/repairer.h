@@ -69,6 +69,8 @@ class Repairer final : public Repair {
   boost::asio::awaitable<bool> repair_together(Extents extents);
   boost::asio::awaitable<bool> repair_or_warn(metadata::DegradedExtent extent);
   Task<> repair_extent(const metadata::DegradedExtent& extent);
+  /// Records which other shards are bad after a rebuild found too few valid ones, so the extent counts as unreadable.
+  Task<> record_unreadable(volume::ExtentPart part, erasure::ShardMask missing, Errc failure);
   Task<bool> still_degraded(ExtentId extent);
   Task<> forget_removed();
   SetEpoch epoch_of(SetId set) const;
@@ -90,6 +92,8 @@ class Repairer final : public Repair {
   std::map<ExtentId, Removed> removed_;
   std::atomic<bool> repairing_{false};
   std::atomic<std::uint64_t> repaired_{0}, failed_{0}, dropped_{0};
+  std::set<ExtentId> failed_in_step_;  ///< At most `kReportsMax`.
+  std::atomic<std::uint64_t> failing_{0}, pending_{0};
   RateMeter repaired_bytes_;
   BackgroundLoop loop_;
 };

@@ -21,6 +21,7 @@ constexpr const char* kOtherLeases = "other_open_leases";
 
 constexpr const char* kReads = "reads_since";
 constexpr const char* kRepairing = "repairing_bytes_per_second";
+constexpr const char* kRepairsFailing = "repairs_failing";
 
 Error malformed(std::string_view field) { return error(Errc::corrupt, "hello: " + std::string(field)); }
 
@@ -126,6 +127,7 @@ void read_later(Fields& fields, Hello& hello) {
   constexpr const char* kMoving = "moving_bytes_per_second";
   if (fields.has(kMoving)) hello.moving_bytes_per_second = fields.number(kMoving, UINT64_MAX);
   if (fields.has(kRepairing)) hello.repairing_bytes_per_second = fields.number(kRepairing, UINT64_MAX);
+  if (fields.has(kRepairsFailing)) hello.repairs_failing = fields.number(kRepairsFailing, UINT64_MAX);
   constexpr const char* kRoot = "root_digest";
   if (fields.has(kRoot)) hello.root_digest = static_cast<std::uint16_t>(fields.number(kRoot, UINT16_MAX));
   if (fields.has("history")) hello.history = fields.number("history", UINT64_MAX);
@@ -176,6 +178,7 @@ std::string encode(const Hello& hello) {
                       {"history", hello.history},
                       {"unix_ms", hello.unix_ms}};
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
+  if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
   if (hello.metadata_groups > 1) {
     json::array leases;
     for (const auto lease : hello.other_open_leases) leases.emplace_back(lease.value);

@@ -52,9 +52,10 @@ struct Hello {
   std::uint64_t moving_bytes_per_second = 0;  ///< Of shards that come to its drives.
   /// Of extents that it makes whole. Older releases don't say: they leave that to the node that leads.
   std::optional<std::uint64_t> repairing_bytes_per_second;
-  std::uint16_t root_digest = 0;  ///< Of the root credential it was given; 0: not said.
-  std::uint64_t history = 0;      ///< Of its metadata, as Node has it. Older releases know of none.
-  std::uint64_t unix_ms = 0;      ///< The time by its clock; 0: not said, as by nodes of older releases.
+  std::uint64_t repairs_failing = 0;  ///< Extents whose last repair on this node failed. Older releases send none.
+  std::uint16_t root_digest = 0;      ///< Of the root credential it was given; 0: not said.
+  std::uint64_t history = 0;          ///< Of its metadata, as Node has it. Older releases know of none.
+  std::uint64_t unix_ms = 0;          ///< The time by its clock; 0: not said, as by nodes of older releases.
 };
 
 /// JSON with all fields, but for those of several metadata groups where there is one; unknown ones are passed over, so

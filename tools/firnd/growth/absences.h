@@ -33,14 +33,14 @@ class Absences {
   /// Leaves out of `give_up` what is on drives that may yet return. Tells when the first of them will have been out for
   /// too long: Time::max() where nothing was left out.
   Time postpone(const metadata::MapRecord& map, std::vector<PlannedMove>& give_up, Time now) const;
+  /// Time::min() for one that is in.
+  Time given_up_at(DriveIndex drive) const;
 
  private:
   struct Absence {
     Time since{};
     std::optional<Time> failed_since;
   };
-  /// Time::min() for one that is in.
-  Time given_up_at(DriveIndex drive) const;
 
   Patience patience_;
   std::map<DriveIndex, Absence> out_;

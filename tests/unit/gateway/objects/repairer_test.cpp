@@ -156,6 +156,20 @@ TEST_F(Repairing, GoesPastAnExtentThatCantBeRebuilt) {
   EXPECT_GT(repairer.progress().repairs_failed, 0U);
 }
 
+TEST_F(Repairing, ReportsTheShardsThatMakeARebuildFailAndCountsTheExtentAsFailing) {
+  const auto [lost, next] = put_a_lost_one_and_another();
+  start();
+  EXPECT_TRUE(eventually([&] { return repairer.progress().extents_failing == 1; }));
+  erasure::ShardMask reported = 0;
+  for (const auto& record : cluster.damaged()) reported |= 1U << record.key.shard;
+  EXPECT_EQ(reported, 0b111U);
+  metadata.free(lost, 0);
+  EXPECT_TRUE(eventually([&] {
+    repairer.poke();
+    return repairer.progress().extents_failing == 0;
+  }));
+}
+
 TEST_F(Repairing, HasExtentsShortOfTwoShardsWholeBeforeItBeginsWithThoseShortOfOne) {
   put_short_of(0b000001, 1);
   put_short_of(0b000110, 2);

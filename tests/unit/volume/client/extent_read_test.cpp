@@ -127,7 +127,7 @@ TEST(ExtentRead, SaysThatAnExtentIsGone) {
   ASSERT_TRUE(written);
   for (std::size_t i = 0; i < cluster.drives(); ++i) cluster.drive(i).forget_all();
   EXPECT_EQ(cluster.get(*written).code(), Errc::not_found);
-  EXPECT_TRUE(cluster.damaged().empty()) << "nothing to repair";
+  EXPECT_EQ(cluster.damaged().size(), cluster.drives()) << "an object that still refers to it is unreadable";
 }
 
 TEST(ExtentRead, SaysThatAnExtentIsGoneThoughTwoDrivesAreAway) {

@@ -59,6 +59,8 @@ class Repair {
     std::uint64_t bytes_per_second = 0;
     std::uint64_t repairs_failed = 0;
     std::uint64_t reports_dropped = 0;
+    std::uint64_t extents_failing = 0;  ///< Their repair failed in the latest pass over the queue.
+    std::uint64_t reports_pending = 0;  ///< Damage that was reported and is not recorded in the metadata yet.
   };
 
   static std::unique_ptr<Repair> make(MaintenanceContext context, Options options);
