@@ -1,11 +1,12 @@
-"""Jars by Maven coordinates, fetched once into a folder below build/ by Maven's own client."""
+"""Jars by Maven coordinates, fetched once into the download cache by Maven's own client."""
 
 import os
 import pathlib
 import subprocess
 
-BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
-CACHE = pathlib.Path(os.environ.get("FIRN_MAVEN_CACHE", BUILD / "maven"))
+from engines import downloads
+
+CACHE = pathlib.Path(os.environ.get("FIRN_MAVEN_CACHE", downloads.CACHE / "maven"))
 
 SPARK = [
     "org.apache.hadoop:hadoop-aws:3.3.4",
@@ -37,8 +38,9 @@ def fetch(coordinates):
 
 
 def path_of(coordinate):
-    group, artifact, version = coordinate.split(":")
-    return CACHE.joinpath(*group.split("."), artifact, version, f"{artifact}-{version}.jar")
+    """`coordinate` is group:artifact:version, with :packaging appended unless it is a jar."""
+    group, artifact, version, packaging = [*coordinate.split(":"), "jar"][:4]
+    return CACHE.joinpath(*group.split("."), artifact, version, f"{artifact}-{version}.{packaging}")
 
 
 def download(coordinate):

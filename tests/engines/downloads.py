@@ -1,0 +1,57 @@
+"""Downloads of the engine tests. They are cached outside the checkout, so that every clone on a machine shares them."""
+
+import asyncio
+import contextlib
+import functools
+import importlib
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "firn"
+REQUIREMENTS = pathlib.Path(__file__).with_name("requirements.txt")
+
+
+@functools.cache
+def install_python_packages():
+    """Installs requirements.txt into the running environment. pip makes no request if it is already satisfied."""
+    subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries", "5",
+                    "--use-pep517", "--cache-dir", CACHE / "pip", "-r", REQUIREMENTS], check=True)
+    importlib.invalidate_caches()
+
+
+@contextlib.contextmanager
+def staged(directory):
+    """Yields an empty directory that is renamed to `directory` on success: an interrupted run caches nothing."""
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    staging = pathlib.Path(tempfile.mkdtemp(prefix=f"{directory.name}.", dir=directory.parent))
+    try:
+        yield staging
+        if not directory.exists():  # A concurrent run may have finished first.
+            staging.rename(directory)
+    finally:
+        shutil.rmtree(staging, ignore_errors=True)
+
+
+def java(version):
+    """The `java` program of a major version: the system's if there is one, otherwise conda-forge's."""
+    for release in sorted(pathlib.Path("/usr/lib/jvm").glob("*/release")):
+        if f'JAVA_VERSION="{version}' in release.read_text():
+            return release.parent / "bin" / "java"
+    prefix = CACHE / f"openjdk-{version}"
+    if not prefix.exists():
+        with staged(prefix) as staging:
+            asyncio.run(install_from_conda_forge(f"openjdk={version}", staging))
+    return prefix / "bin" / "java"
+
+
+async def install_from_conda_forge(package, prefix):
+    """Uses conda's rattler library, because Debian 12 has no conda client."""
+    install_python_packages()
+    import rattler
+
+    records = await rattler.solve(["conda-forge"], [package], virtual_packages=rattler.VirtualPackage.detect())
+    await rattler.install(records, prefix, show_progress=False)
