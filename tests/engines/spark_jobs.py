@@ -3,8 +3,11 @@
 then `passed` or `failed`, per job out. Starting a machine of its own for each would take longer than the jobs do.
 
   spark_jobs.py FORMAT JARS      FORMAT: iceberg or delta, whose extensions don't bear each other; JARS: separated by commas
+
+A third word on a job's line is the endpoint of another server, which is then used for that bucket.
 """
 
+import hashlib
 import os
 import sys
 
@@ -17,6 +20,7 @@ ENDPOINT, KEY, SECRET = (os.environ[n] for n in ("AWS_ENDPOINT_URL", "AWS_ACCESS
 SESSION = {
     "spark.driver.memory": "2g", "spark.ui.enabled": "false", "spark.sql.shuffle.partitions": "4",
     "spark.driver.extraJavaOptions": "-Daws.region=us-east-1",
+    "spark.driver.bindAddress": "127.0.0.1", "spark.driver.host": "127.0.0.1",
 }
 FORMATS = {
     "iceberg": {"spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"},
@@ -58,6 +62,14 @@ def use_committer(spark, name):
         spark.conf.set(key, value)
 
 
+def endpoint_of(spark, bucket):
+    return spark.sparkContext._jsc.hadoopConfiguration().get(f"fs.s3a.bucket.{bucket}.endpoint", ENDPOINT)
+
+
+def use_endpoint(spark, bucket, endpoint):
+    spark.sparkContext._jsc.hadoopConfiguration().set(f"fs.s3a.bucket.{bucket}.endpoint", endpoint)
+
+
 def use_catalog(spark, bucket, file_io):
     """Iceberg tables of one bucket, by S3FileIO with a catalog beside it or by s3a with its own. Returns the catalog's name:
     one for each bucket, because a session keeps a catalog as it was when first used."""
@@ -65,7 +77,7 @@ def use_catalog(spark, bucket, file_io):
     settings = {"s3a": {"type": "hadoop", "warehouse": f"s3a://{bucket}/warehouse"},
                 "s3fileio": {"type": "jdbc", "uri": f"jdbc:h2:mem:{name};DB_CLOSE_DELAY=-1", "jdbc.schema-version": "V1",
                              "warehouse": f"s3://{bucket}/warehouse", "io-impl": "org.apache.iceberg.aws.s3.S3FileIO",
-                             "s3.endpoint": ENDPOINT, "s3.path-style-access": "true", "s3.access-key-id": KEY,
+                             "s3.endpoint": endpoint_of(spark, bucket), "s3.path-style-access": "true", "s3.access-key-id": KEY,
                              "s3.secret-access-key": SECRET, "client.region": "us-east-1"}}[file_io]
     spark.conf.set(f"spark.sql.catalog.{name}", "org.apache.iceberg.spark.SparkCatalog")
     for key, value in settings.items():
@@ -152,12 +164,34 @@ def survivor(spark, bucket, step):
     print(f"rows: {count}", flush=True)
 
 
+def many_files(spark, bucket, format):
+    """Writes a table as about 100 files in one commit, then compares every row with a value computed here."""
+    frame = rows(spark, APPENDED)
+    if format == "iceberg":
+        table = f"{use_catalog(spark, bucket, 's3fileio')}.db.t"
+        frame.writeTo(table).partitionedBy("region").option("target-file-size-bytes", 1).create()
+        found = spark.table(table)
+    else:
+        use_committer(spark, "magic" if format == "parquet" else "rename")
+        path = f"s3a://{bucket}/warehouse/t"
+        frame.write.partitionBy("region").format(format).option("maxRecordsPerFile", 1000).save(path)
+        found = spark.read.format(format).load(path)
+    expected = [(n, n % 8, ("eu", "us", "ap", "sa")[n % 4], n * 7919 % 100003 / 16,
+                 f"note-{hashlib.md5(str(n).encode()).hexdigest()}") for n in range(APPENDED)]
+    found = sorted(found.select(frame.columns).collect())
+    expect("rows", len(found), APPENDED)
+    expect("differences", [pair for pair in zip(found, expected, strict=True) if pair[0] != pair[1]][:5], [])
+
+
 JOBS = {
     "parquet-rename": lambda spark, bucket: parquet(spark, bucket, "rename"),
     "parquet-magic": lambda spark, bucket: parquet(spark, bucket, "magic"),
     "iceberg-s3fileio": lambda spark, bucket: iceberg(spark, bucket, "s3fileio"),
     "iceberg-s3a": lambda spark, bucket: iceberg(spark, bucket, "s3a"),
     "delta-s3a": delta,
+    "many-files-parquet": lambda spark, bucket: many_files(spark, bucket, "parquet"),
+    "many-files-iceberg": lambda spark, bucket: many_files(spark, bucket, "iceberg"),
+    "many-files-delta": lambda spark, bucket: many_files(spark, bucket, "delta"),
     "survivor-make": lambda spark, bucket: survivor(spark, bucket, "make"),
     "survivor-append": lambda spark, bucket: survivor(spark, bucket, "append"),
     "survivor-read": lambda spark, bucket: survivor(spark, bucket, "read"),
@@ -167,7 +201,9 @@ if __name__ == "__main__":
     spark = session(*sys.argv[1:])
     print("ready", flush=True)
     for line in sys.stdin:
-        job, bucket = line.split()
+        job, bucket, *endpoint = line.split()
+        if endpoint:
+            use_endpoint(spark, bucket, *endpoint)
         try:
             JOBS[job](spark, bucket)
             print("passed", flush=True)

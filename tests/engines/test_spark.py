@@ -1,6 +1,5 @@
 """Spark 3.5: Parquet by both committers, Iceberg by S3FileIO and s3a, Delta by s3a; a million rows each."""
 
-import importlib.util
 import pathlib
 import subprocess
 import sys
@@ -8,6 +7,8 @@ import time
 
 import pytest
 
+from engines import downloads
+from engines.leader_failure import kill_leader_during, non_voter
 from harness.programs import client_environment, find_program
 from harness.server import FirnServer
 
@@ -29,8 +30,8 @@ class Spark:
                                             env=client_environment(server, folder))
         self.finish(("ready",))
 
-    def begin(self, job, bucket):
-        self.process.stdin.write(f"{job} {bucket}\n")
+    def begin(self, job, bucket, endpoint=""):
+        self.process.stdin.write(f"{job} {bucket} {endpoint}\n")
         self.process.stdin.flush()
 
     def finish(self, words=("passed", "failed")):
@@ -42,8 +43,8 @@ class Spark:
             printed.append(line.rstrip())
         raise AssertionError(f"Spark ended: {printed}\n{self.errors.read_text(errors='replace')[-4000:]}")
 
-    def run(self, job, bucket):
-        self.begin(job, bucket)
+    def run(self, job, bucket, endpoint=""):
+        self.begin(job, bucket, endpoint)
         outcome, printed = self.finish()
         assert outcome == "passed", "\n".join(printed[-60:]) + self.errors.read_text(errors="replace")[-2000:]
         return printed
@@ -55,8 +56,7 @@ class Spark:
 
 @pytest.fixture(scope="module")
 def jars():
-    if importlib.util.find_spec("pyspark") is None:
-        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "-r", HERE / "requirements.txt"], check=True)
+    downloads.install_python_packages()
     from engines import jars as maven
     assert find_program("java"), "there is no Java: ./dev test engines installs it"
     assert find_program("mvn"), "there is no Maven: ./dev test engines installs it"
@@ -83,6 +83,14 @@ def spark(lake, jars, tmp_path_factory):
     started.end()
 
 
+@pytest.fixture(scope="module")
+def delta_spark(lake, jars, tmp_path_factory):
+    """With Delta's extensions."""
+    started = Spark(lake, "delta", jars, tmp_path_factory.mktemp("delta-spark"))
+    yield started
+    started.end()
+
+
 def finds_what_it_wrote(lake, spark, job):
     lake.client().create_bucket(Bucket=job)
     assert len(spark.run(job, job)) >= 3
@@ -95,10 +103,21 @@ def test_a_job_finds_what_it_wrote(lake, spark, job):
     finds_what_it_wrote(lake, spark, job)
 
 
-def test_a_delta_table_holds_what_was_written(lake, jars, tmp_path):
-    spark = Spark(lake, "delta", jars, tmp_path)
-    finds_what_it_wrote(lake, spark, "delta-s3a")
-    spark.end()
+def test_a_delta_table_holds_what_was_written(lake, delta_spark):
+    finds_what_it_wrote(lake, delta_spark, "delta-s3a")
+
+
+@pytest.mark.parametrize("format", ["parquet", "iceberg", "delta"])
+def test_rows_read_equal_rows_written_on_four_nodes_with_the_leader_killed(request, make_cluster, format):
+    spark = request.getfixturevalue("delta_spark" if format == "delta" else "spark")
+    cluster = make_cluster().start(180)
+    node, job = non_voter(cluster), f"many-files-{format}"
+    node.client(retries=5).create_bucket(Bucket=job)
+
+    def write_and_compare():
+        assert spark.run(job, job, node.endpoint) == [f"rows: {APPENDED}", "differences: []"]
+
+    kill_leader_during(write_and_compare, cluster, job, "warehouse/")
 
 
 def test_a_table_survives_the_kill_of_its_server(lake, spark):
