@@ -1,30 +1,43 @@
 #include "http/service_endpoints.h"
 
-#include <algorithm>
-#include <array>
+#include <boost/beast/core/string.hpp>
+#include <string>
 
 #include "firn/base/digest.h"
 
 namespace firn::gateway {
 namespace {
 
-struct HealthEndpoint {
-  std::string_view path;
-  bool (*healthy)(const Health&);
-};
+constexpr unsigned kPreconditionFailed = 412;
+constexpr unsigned kUnavailable = 503;
+constexpr std::string_view kHealthOperation = "Health";
+constexpr const char* kServerStatus = "X-Minio-Server-Status";
 
-bool always(const Health&) { return true; }
-bool is_ready(const Health& health) { return health.ready(); }
-bool has_write_quorum(const Health& health) { return health.write_quorum(); }
+bool is_get_or_head(const Request& request) { return request.method == Verb::get || request.method == Verb::head; }
 
-constexpr auto kHealthEndpoints = std::to_array<HealthEndpoint>({
-    {"/firn/health/live", always},
-    {"/firn/health/ready", is_ready},
-    {"/minio/health/live", always},
-    {"/minio/health/ready", is_ready},
-    {"/minio/health/cluster", has_write_quorum},
-});
+/// No buckets of these names are made (objects::check_bucket_name).
+bool names_reserved_bucket(const Request& request) { return request.bucket == "firn" || request.bucket == "minio"; }
 
+bool is_signed(const Request& request) {
+  return request.headers->count(boost::beast::http::field::authorization) > 0 || request.query.has("X-Amz-Signature") ||
+         request.query.has("Signature");
+}
+
+/// The rest of the path of a health probe, such as "live". Empty for any other request.
+std::string_view probe_name(const Request& request, std::string_view prefix) {
+  const std::string_view path = request.raw_path;
+  if (!path.starts_with(prefix) || !is_get_or_head(request)) return {};
+  if (!names_reserved_bucket(request) && is_signed(request)) return {};
+  return path.substr(prefix.size());
+}
+
+bool is_true(const Query& query, std::string_view name) {
+  const std::string* const value = query.find(name);
+  return value != nullptr && boost::beast::iequals(*value, "true");
+}
+
+constexpr std::string_view kMinioHealth = "/minio/health/";
+constexpr std::string_view kFirnHealth = "/firn/health/";
 constexpr std::string_view kMetricsPath = "/firn/metrics";
 constexpr std::string_view kBearer = "Bearer ";
 
@@ -53,19 +66,46 @@ ServiceReply metrics_reply(const ServerContext& context, const Request& request)
 }  // namespace
 
 std::optional<ServiceReply> service_reply(const ServerContext& context, const Request& request) {
-  if (request.method != Verb::get && request.method != Verb::head) return std::nullopt;
-  // No buckets of these names are made (objects::check_bucket_name). Below one that the host names, it is an object's
-  // key.
-  if (request.bucket != "firn" && request.bucket != "minio") return std::nullopt;
-  if (request.raw_path == kMetricsPath) return metrics_reply(context, request);
-  const auto endpoint = std::find_if(kHealthEndpoints.begin(), kHealthEndpoints.end(),
-                                     [&](const HealthEndpoint& known) { return known.path == request.raw_path; });
-  if (endpoint == kHealthEndpoints.end()) return std::nullopt;
-  ServiceReply answer{.operation = "Health", .reply = {}};
-  constexpr unsigned kOk = 200;
-  constexpr unsigned kUnavailable = 503;
-  answer.reply.status = endpoint->healthy(context.health) ? kOk : kUnavailable;
+  if (request.raw_path == kMetricsPath && is_get_or_head(request) && names_reserved_bucket(request)) {
+    return metrics_reply(context, request);
+  }
+  std::string_view name = probe_name(request, kMinioHealth);
+  if (name.empty()) name = probe_name(request, kFirnHealth);
+  if (name != "live" && name != "ready") return std::nullopt;
+  ServiceReply answer{.operation = kHealthOperation, .reply = {}};
+  if (name == "live") {
+    if (!context.serving.load()) answer.reply.add(kServerStatus, std::string(kServerOffline));
+  } else if (!context.health.ready()) {
+    answer.reply.status = kUnavailable;
+    answer.reply.add(kServerStatus, std::string(kServerOffline));
+  }
   return answer;
+}
+
+std::optional<ClusterProbe> cluster_probe(const Request& request) {
+  const std::string_view name = probe_name(request, kMinioHealth);
+  if (name != "cluster" && name != "cluster/read") return std::nullopt;
+  return ClusterProbe{.read = name == "cluster/read",
+                      .maintenance = is_true(request.query, "maintenance"),
+                      .distributed = is_true(request.query, "distributed")};
+}
+
+boost::asio::awaitable<ServiceReply> cluster_probe_reply(const ServerContext& context, ClusterProbe probe) {
+  ServiceReply answer{.operation = kHealthOperation, .reply = {}};
+  Reply& reply = answer.reply;
+  if (!context.serving.load()) {
+    reply.status = kUnavailable;
+    reply.add(kServerStatus, std::string(kServerOffline));
+    co_return answer;
+  }
+  const ClusterHealth health = co_await context.health.cluster(probe);
+  if (!health.healthy) reply.status = probe.maintenance ? kPreconditionFailed : kUnavailable;
+  reply.add(probe.read ? "X-Minio-Read-Quorum" : "X-Minio-Write-Quorum", std::to_string(health.quorum));
+  // MinIO sends "true" only until it has loaded its parity setting. Firn has read it from the drives by this point.
+  reply.add("X-Minio-Storage-Class-Defaults", "false");
+  if (health.healing_drives > 0) reply.add("X-Minio-Healing-Drives", std::to_string(health.healing_drives));
+  if (!health.server_status.empty()) reply.add(kServerStatus, std::string(health.server_status));
+  co_return answer;
 }
 
 }  // namespace firn::gateway

@@ -249,7 +249,9 @@ Result<> Session::authenticate(bool administrates) {
 
 boost::asio::awaitable<Reply> Session::reply_to_request() {
   if (auto begun = begin_request(); !begun) co_return failure_reply(begun.error());
-  if (auto service = service_reply(context_, request_)) {
+  auto service = service_reply(context_, request_);
+  if (const auto probe = cluster_probe(request_)) service = co_await cluster_probe_reply(context_, *probe);
+  if (service) {
     operation_ = service->operation;
     co_return std::move(service->reply);
   }

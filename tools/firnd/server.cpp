@@ -76,15 +76,18 @@ Result<> find_own_node(config::Config& config, const std::function<bool()>& stop
 /// What load balancers ask.
 class StorageHealth final : public gateway::Health {
  public:
-  explicit StorageHealth(const Storage& storage) : storage_(storage) {}
+  explicit StorageHealth(Storage& storage) : storage_(storage) {}
   bool ready() const override { return storage_.ready(); }
-  bool write_quorum() const override { return storage_.ready() && storage_.write_quorum(); }
+  boost::asio::awaitable<gateway::ClusterHealth> cluster(gateway::ClusterProbe probe) override {
+    const bool healthy = storage_.ready() && storage_.write_quorum() && !probe.maintenance;
+    co_return gateway::ClusterHealth{.healthy = healthy, .quorum = storage_.plan().shape.data};
+  }
   std::string waits_for() const override {
     return storage_.cluster() == nullptr ? std::string() : storage_.cluster()->waits_for();
   }
 
  private:
-  const Storage& storage_;
+  Storage& storage_;
 };
 
 class Process final : public Server {

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/base/clock.h"
@@ -23,12 +25,30 @@ struct RootCredential {
   std::string secret_key;
 };
 
+/// A request to /minio/health/cluster or /minio/health/cluster/read.
+struct ClusterProbe {
+  bool read = false;         ///< Checks the read quorum instead of the write quorum.
+  bool maintenance = false;  ///< The quorum must hold without this node.
+  bool distributed = false;  ///< Every peer must be up and have quorum too.
+};
+
+struct ClusterHealth {
+  bool healthy = false;
+  unsigned quorum = 0;                  ///< Shards that a read or a write needs.
+  std::size_t healing_drives = 0;       ///< Counted for maintenance probes only.
+  std::string_view server_status = {};  ///< X-Minio-Server-Status, if any. A literal that anyone may read.
+};
+
+/// The server status of a node that is not ready.
+inline constexpr std::string_view kServerOffline = "offline";
+
 /// What the health endpoints say. Callable from any io thread.
 class Health {
  public:
   virtual ~Health() = default;
-  virtual bool ready() const = 0;         ///< Joined, drives open, metadata readable, and not about to stop.
-  virtual bool write_quorum() const = 0;  ///< /minio/health/cluster: writes can be made durable.
+  virtual bool ready() const = 0;  ///< Joined, drives open, metadata readable, and not about to stop.
+  /// Not called before Server::serve.
+  virtual boost::asio::awaitable<ClusterHealth> cluster(ClusterProbe probe) = 0;
   /// What the start waits for, for administrators alone: it may name hosts. Empty: it is at work.
   virtual std::string waits_for() const { return {}; }
 };

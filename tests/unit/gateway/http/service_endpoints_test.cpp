@@ -89,13 +89,43 @@ TEST(HealthEndpoints, OpenNoOtherPathAndNoOtherMethod) {
   EXPECT_EQ(status_of(server, "DELETE", "/firn/health/live"), 403);
 }
 
-TEST(ServiceEndpoints, AreKeysLikeOthersBelowABucketThatTheHostNames) {
+TEST(ServiceEndpoints, OnlyUnsignedProbesTakePrecedenceOverKeysOfAVirtualHostBucket) {
   TestServer server(Server::Options{.domains = {"s3.example.com"}, .metrics_public = true});
-  for (const char* path : {"/firn/health/live", "/firn/metrics", "/minio/health/live"}) {
+  const auto status = [&server](const std::string& target, const std::string& headers = {}) {
     Client client(server.port());
-    client.send(std::string("GET ") + path + " HTTP/1.1\r\nHost: uploads.s3.example.com\r\n\r\n");
-    EXPECT_EQ(client.receive()->status, 403) << path << ": it has no signature";
+    client.send("GET " + target + " HTTP/1.1\r\nHost: uploads.s3.example.com\r\n" + headers + "\r\n");
+    return client.receive()->status;
+  };
+  for (const std::string path : {"/firn/health/live", "/minio/health/ready", "/minio/health/cluster/read"}) {
+    EXPECT_EQ(status(path), 200) << path;
+    EXPECT_GE(status(path, "Authorization: AWS key:c2ln\r\n"), 400) << path << ": the signature is checked";
+    EXPECT_GE(status(path + "?X-Amz-Signature=00"), 400) << path;
   }
+  EXPECT_EQ(status("/firn/metrics"), 403);
+}
+
+TEST(ClusterProbes, ReturnMinioStatusCodesAndHeaders) {
+  TestServer server;
+  const auto probe = [&server](const std::string& target) {
+    Client client(server.port());
+    client.send("GET /minio/health/" + target + " HTTP/1.1\r\nHost: h\r\n\r\n");
+    const auto answer = client.receive();
+    std::string text = std::to_string(answer->status);
+    for (const std::string name : {"write-quorum", "read-quorum", "healing-drives", "server-status"}) {
+      if (const auto value = answer->header("x-minio-" + name); !value.empty()) text += " " + name + "=" + value;
+    }
+    return text;
+  };
+  EXPECT_EQ(probe("cluster"), "200 write-quorum=5");
+  server.health().write_quorum_ = false;
+  EXPECT_EQ(probe("cluster/read"), "200 read-quorum=4");
+  EXPECT_EQ(probe("cluster?maintenance=false"), "503 write-quorum=5");
+  EXPECT_EQ(probe("cluster?maintenance=true"), "412 write-quorum=5 healing-drives=2");
+  EXPECT_EQ(probe("cluster?distributed=true"), "503 write-quorum=5 server-status=peer-unreachable");
+  server.serve(false);
+  EXPECT_EQ(probe("cluster?maintenance=true"), "503 server-status=offline");
+  EXPECT_EQ(probe("cluster/read"), "503 server-status=offline");
+  EXPECT_EQ(probe("live"), "200 server-status=offline");
 }
 
 TEST(MetricsEndpoint, NeedsItsToken) {

@@ -31,7 +31,12 @@ class ManualClock final : public Clock {
 class SettableHealth final : public Health {
  public:
   bool ready() const override { return ready_ && (!when_asked_ || when_asked_()); }
-  bool write_quorum() const override { return write_quorum_; }
+  boost::asio::awaitable<ClusterHealth> cluster(ClusterProbe probe) override {
+    co_return ClusterHealth{.healthy = probe.read || write_quorum_,
+                            .quorum = probe.read ? 4U : 5U,
+                            .healing_drives = probe.maintenance ? 2U : 0U,
+                            .server_status = probe.distributed ? "peer-unreachable" : ""};
+  }
   std::string waits_for() const override { return "node 2 has another key"; }
   std::atomic<bool> ready_{true};
   std::atomic<bool> write_quorum_{true};
