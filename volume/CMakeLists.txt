@@ -87,13 +87,23 @@ firn_library(volume_remote
 
 firn_library(volume
   SOURCES
+    disk/call_queue.cpp
+    disk/call_queue.h
     disk/completion.h
-    disk/drive_calls.cpp
     disk/drive_calls.h
+    disk/io_loops.cpp
+    disk/io_loops.h
+    disk/machine_disk.cpp
+    disk/pending_requests.cpp
+    disk/pending_requests.h
     disk/posix_directory.cpp
     disk/posix_directory.h
-    disk/uring_disk.cpp
-    disk/uring_disk.h
+    disk/thread_file.cpp
+    disk/thread_file.h
+    disk/thread_loop.cpp
+    disk/thread_loop.h
+    disk/uring_file.cpp
+    disk/uring_file.h
     disk/uring_loop.cpp
     disk/uring_loop.h
     server/drive_append.cpp

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
@@ -18,6 +19,8 @@ namespace {
 
 /// Kept while there is nothing to do.
 constexpr std::size_t kIdleMax = 16;
+/// Further threads end after this long without a call, so that a steady load does not start one for every call.
+constexpr std::chrono::seconds kSurplusIdleTime{2};
 
 thread_local bool is_spare = false;
 
@@ -49,10 +52,14 @@ void serve() {
   std::unique_lock lock(all.mutex);
   while (true) {
     if (all.calls.empty()) {
-      if (all.idle == kIdleMax) return;
-      ++all.idle;
-      all.wake.wait(lock, [&all] { return !all.calls.empty(); });
+      const auto has_call = [&all] { return !all.calls.empty(); };
+      if (++all.idle > kIdleMax) {
+        all.wake.wait_for(lock, kSurplusIdleTime, has_call);
+      } else {
+        all.wake.wait(lock, has_call);
+      }
       --all.idle;
+      if (!has_call()) return;
     }
     auto call = std::move(all.calls.front());
     all.calls.pop_front();
@@ -62,6 +69,21 @@ void serve() {
     call = nullptr;
     lock.lock();
     --all.busy;
+  }
+}
+
+/// On failure the call stays queued for the next thread that becomes free.
+void start_thread() {
+  constexpr std::chrono::minutes kWarningInterval{1};
+  static std::atomic<std::chrono::steady_clock::time_point> next_warning;
+  try {
+    std::thread(serve).detach();
+  } catch (const std::system_error& failure) {
+    const auto now = std::chrono::steady_clock::now();
+    auto due = next_warning.load();
+    if (now < due || !next_warning.compare_exchange_strong(due, now + kWarningInterval)) return;
+    log::warn("cannot start a thread ({}): disk I/O waits for a free one; raise the task limit (pids.max, ulimit -u)",
+              failure.what());
   }
 }
 
@@ -87,12 +109,16 @@ void run_on_spare_thread(std::function<void()> call) {
     all.wake.notify_one();
     return;
   }
-  try {
-    std::thread(serve).detach();
-  } catch (const std::system_error& failure) {
-    // The first that were made stay: one of them takes the call once it is free.
-    log::warn("no thread for a call to a drive, which waits for another: {}", failure.what());
+  start_thread();
+}
+
+void retry_spare_thread() {
+  Pool& all = pool();
+  {
+    const std::lock_guard lock(all.mutex);
+    if (all.calls.size() <= all.idle) return;
   }
+  start_thread();
 }
 
 bool on_spare_thread() { return is_spare; }
@@ -109,12 +135,14 @@ std::vector<bool> call_drives(std::vector<std::function<void()>> calls, std::chr
     std::condition_variable changed;
     std::vector<bool> returned;
     std::size_t left = 0;
+    std::atomic<std::size_t> begun{0};
   };
   const auto waiting = std::make_shared<Waiting>();
   waiting->returned.resize(calls.size());
   waiting->left = calls.size();
   for (std::size_t i = 0; i < calls.size(); ++i) {
     run_on_spare_thread([waiting, i, call = std::move(calls[i])]() mutable {
+      ++waiting->begun;
       call();
       call = nullptr;  // What it owned is gone before anybody goes on.
       std::unique_lock lock(waiting->mutex);
@@ -133,6 +161,10 @@ std::vector<bool> call_drives(std::vector<std::function<void()>> calls, std::chr
   }
   for (unsigned step = 0; step < kPatienceSteps && !all_returned(); ++step) {
     waiting->changed.wait_for(lock, patience / kPatienceSteps, all_returned);
+    if (waiting->begun == calls.size()) continue;
+    // Time spent waiting for a thread does not count against a drive.
+    step = 0;
+    retry_spare_thread();
   }
   if (!all_returned()) give_up_on_call();
   return waiting->returned;

@@ -98,8 +98,8 @@ boost::asio::awaitable<void> append_some(volume::Drive& drive, std::uint64_t fir
 
 void measure_drive(std::uint64_t records, const std::filesystem::path& directory) {
   Runtime runtime(1);
-  auto disk = value_of(volume::make_uring_disk(runtime), "io_uring");
   runtime.start();
+  auto disk = value_of(volume::make_disk(runtime), "disk");
   const std::uint64_t resident_before = resident_bytes();
   run(runtime, volume::Drive::format(*disk, directory, {.shape = {4, 2}, .drives = 6}), "format");
   auto drive = run(runtime, volume::Drive::open(runtime, *disk, directory, {}), "open");

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <system_error>
 #include <thread>
 
 #include "files/crash_point.h"
@@ -168,8 +169,12 @@ Result<std::vector<std::string>> StateMirror::differing_tables(const Member& mem
       }
     }
   };
-  std::vector<std::thread> threads(std::min(names.size(), kComparedAtOnce));
-  for (std::thread& thread : threads) thread = std::thread(compare);
+  std::vector<std::thread> threads;
+  try {
+    while (threads.size() < std::min(names.size(), kComparedAtOnce)) threads.emplace_back(compare);
+  } catch (const std::system_error&) {  // At the task limit, this thread helps out.
+    compare();
+  }
   for (std::thread& thread : threads) thread.join();
   if (!outcome) return outcome.error();
   return differing;

@@ -109,7 +109,7 @@ Result<BecameNode> become_cluster(config::Config config) {
   if (auto locked = changeover.lock(); !locked) return std::move(locked).error();
   if (auto whole = RestoreMark(config.drives).refuse(); !whole) return std::move(whole).error();
   Runtime runtime(1);
-  const auto disk = volume::make_uring_disk(runtime);
+  const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
   if (!disk) return disk.error();
   const Running running(runtime);
   BecameNode became{.cluster = {},

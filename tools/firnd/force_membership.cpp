@@ -42,7 +42,7 @@ Result<metadata::Node::ForcedMembership> force_membership(const std::vector<std:
   Changeover changeover(drives);  // Nobody is to start in between.
   if (auto locked = changeover.lock(); !locked) return refusal("firnd runs on these drives: stop it first");
   if (auto whole = RestoreMark(drives).refuse(); !whole) return std::move(whole).error();
-  const auto disk = volume::make_uring_disk(runtime);
+  const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
   if (!disk) return disk.error();
   const Running running(runtime);
   const auto options = wait_on(runtime.io(0), look(runtime, **disk, drives));

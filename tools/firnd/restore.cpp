@@ -109,7 +109,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   if (auto locked = changeover.lock(); !locked) return refusal("firnd runs on these drives: stop it first");
   const RestoreMark mark(drives);
   Runtime runtime(1);
-  const auto disk = volume::make_uring_disk(runtime);
+  const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
   if (!disk) return disk.error();
   const Running running(runtime);
   const auto found = wait_on(runtime.io(0), look_at_drives(runtime, **disk, drives));

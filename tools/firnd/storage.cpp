@@ -41,7 +41,7 @@ Result<> Storage::open() {
 }
 
 Result<> Storage::open_parts() {
-  auto disk = volume::make_uring_disk(runtime_);
+  auto disk = volume::make_disk(runtime_, options_.disk);
   if (!disk) return std::move(disk).error();
   disk_ = *std::move(disk);
   if (cluster_) {
@@ -129,6 +129,7 @@ volume::Drive::Options Storage::drive_options() {
 Result<std::unique_ptr<metadata::Node>> Storage::open_metadata(const DrivePlan& plan) {
   auto options = cluster_ ? node_metadata(plan) : machine_metadata(plan);
   options.block_cache_bytes = options_.metadata_cache_bytes;
+  options.memtable_bytes = options_.memtable_bytes;
   std::erase_if(options.drives, [&plan](const auto& drive) {
     return std::ranges::find(plan.places, drive.index, &DrivePlan::Place::index)->action != DrivePlan::Action::open;
   });
@@ -184,10 +185,10 @@ void Storage::change_map(MapChange& change, const metadata::MapRecord& map) cons
 }
 
 void Storage::make_volumes() {
-  volumes_ =
-      volume::Client::make(runtime_, {.admission_bytes_max = options_.write_memory_bytes},
-                           {.drive_failed = [this](DriveIndex drive, const Error& why) { drive_failed(drive, why); },
-                            .record_damaged = [this](const volume::DamagedRecord& record) { record_damaged(record); }});
+  volumes_ = volume::Client::make(
+      runtime_, {.admission_bytes_max = options_.write_memory_bytes, .read_bytes_max = options_.read_memory_bytes},
+      {.drive_failed = [this](DriveIndex drive, const Error& why) { drive_failed(drive, why); },
+       .record_damaged = [this](const volume::DamagedRecord& record) { record_damaged(record); }});
   if (cluster_) {
     auto watched = std::make_unique<WatchedVolumes>(std::move(volumes_));
     watched_ = watched.get();

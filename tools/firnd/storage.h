@@ -48,6 +48,9 @@ class Storage {
     std::uint64_t write_memory_bytes = 0;
     std::uint64_t metadata_cache_bytes = 0;
     std::uint64_t body_cache_bytes = 0;
+    std::uint64_t read_memory_bytes = volume::Client::Options{}.read_bytes_max;
+    std::uint64_t memtable_bytes = metadata::Node::Options{}.memtable_bytes;
+    volume::DiskOptions disk = {};
     /// What this node takes a second of shards that move to its drives.
     std::uint64_t move_bytes_per_second = Mover::Options{}.bytes_per_second;
     /// What it reads a second to rebuild what its drives lack.
@@ -69,6 +72,7 @@ class Storage {
 
   /// From directories to a store that can be used. A failure has closed what was opened.
   Result<> open();
+  const volume::Disk& disk() const { return *disk_; }
   /// Before a planned stop of a cluster's node, while clients are still answered: another node leads, new extents go
   /// elsewhere, and when those begun before are written, this one's drives are out of the map. Main thread; takes some
   /// seconds at most.

@@ -10,14 +10,13 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <chrono>
-#include <deque>
 #include <exception>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
+#include "disk/call_queue.h"
 #include "firn/base/result.h"
 #include "firn/base/spare_threads.h"
 
@@ -29,7 +28,7 @@ namespace firn::volume {
 /// for one under way, that a write was answered. Reads are none, since a frozen file system goes on to answer them.
 ///
 /// Threads: any io thread.
-class DriveCalls : public std::enable_shared_from_this<DriveCalls> {
+class DriveCalls {
  public:
   explicit DriveCalls(std::chrono::milliseconds patience = kDrivePatience) : patience_(patience) {}
 
@@ -49,7 +48,7 @@ class DriveCalls : public std::enable_shared_from_this<DriveCalls> {
   /// Told of each call that is given up. Set before the drive is shared.
   void on_silence(std::function<void(const Error&)> tell) { tell_ = std::move(tell); }
 
-  /// A request that goes by io_uring. How many there were without an answer; those that are given up stay among them.
+  /// A read, write or flush. How many there were without an answer; those that are given up stay among them.
   unsigned begin_request() { return unanswered_++; }
   void end_request(bool changes) {
     --unanswered_;
@@ -57,20 +56,21 @@ class DriveCalls : public std::enable_shared_from_this<DriveCalls> {
   }
   /// How many writes and flushes, or else reads, were answered.
   std::uint64_t answers(bool changes) const { return answers_[changes]; }
+  /// Runs the writes and flushes, or else the reads, that do not go through io_uring.
+  CallQueue& transfers(bool changes) { return *transfers_[changes]; }
 
  private:
   /// Enough to keep a disk busy with cold look-ups.
   static constexpr unsigned kThreads = 4;
-  void post(std::function<void()> call);
-  void serve();
+  void post(std::function<void()> call) { queue_->post(std::move(call), kThreads); }
 
   const std::chrono::milliseconds patience_;
   std::weak_ptr<void> lock_;
   std::function<void(const Error&)> tell_;
-  std::mutex mutex_;
-  std::deque<std::function<void()>> waiting_;
-  unsigned serving_ = 0;
-  std::atomic<std::uint64_t> returned_{0};  ///< Calls.
+  // Shared with their threads, which outlive this on a hung drive.
+  const std::shared_ptr<CallQueue> queue_ = std::make_shared<CallQueue>();
+  const std::array<std::shared_ptr<CallQueue>, 2> transfers_{std::make_shared<CallQueue>(),
+                                                             std::make_shared<CallQueue>()};
   std::atomic<unsigned> unanswered_{0};
   std::array<std::atomic<std::uint64_t>, 2> answers_{};
 };
@@ -112,8 +112,9 @@ Task<T> DriveCalls::run(std::function<Result<T>()> work, std::chrono::millisecon
   });
   std::uint64_t seen = 0;
   for (unsigned step = 0; !call->result && !call->thrown; ++step) {
-    const std::uint64_t others = call->begun ? answers(true) : returned_.load();
+    const std::uint64_t others = call->begun ? answers(true) : queue_->returned();
     if (std::exchange(seen, others) != others) step = 0;
+    if (step > 0 && queue_->waits_for_thread()) step = 0;
     if (step == kPatienceSteps && !call->settled.exchange(true)) {
       give_up_on_call();
       const Error silence = error(Errc::request_timeout, "the drive does not answer");

@@ -14,9 +14,11 @@ namespace firn::volume {
 namespace {
 
 /// Room for what the sessions of one core start in one turn of the loop; when it is full the turn just submits early.
-constexpr unsigned kSubmissionEntries = 512;
-/// Completions may pile up while a handler runs. More than this are kept by the kernel, at a cost.
-constexpr unsigned kCompletionEntries = 4096;
+constexpr unsigned kSubmissionEntriesMax = 512;
+/// Smaller rings take no fewer pages.
+constexpr unsigned kSubmissionEntriesMin = 16;
+/// Completions may pile up while a handler runs. More than fit the ring are kept by the kernel, at a cost.
+constexpr unsigned kCompletionsPerEntry = 8;
 constexpr unsigned kReapBatch = 64;
 /// Threads of the kernel for what can't be done at once: flushes, and writes that find something in their way. Left
 /// alone it has four per core, which one drive that hangs would hold. This many are held by several (kAppendsMax).
@@ -28,39 +30,51 @@ std::string describe(const char* what, int negative_errno) {
 
 }  // namespace
 
-Result<std::unique_ptr<UringLoop>> UringLoop::make(boost::asio::io_context& context,
-                                                   std::chrono::milliseconds patience) {
+Result<std::unique_ptr<UringLoop>> UringLoop::make(boost::asio::io_context& context, std::chrono::milliseconds patience,
+                                                   unsigned entries) {
   std::unique_ptr<UringLoop> loop(new UringLoop(context, patience));
-  if (auto opened = loop->open(); !opened) return std::move(opened).error();
+  if (auto opened = loop->open(entries); !opened) return std::move(opened).error();
   return loop;
 }
 
+unsigned UringLoop::entries_within(std::uint64_t locked_bytes_max, std::size_t rings) {
+  const auto ring_bytes = [](std::uint64_t entries) {
+    return round_up_to_page(entries * sizeof(io_uring_sqe)) + entries * kCompletionsPerEntry * sizeof(io_uring_cqe) +
+           kPageBytes;
+  };
+  unsigned entries = kSubmissionEntriesMax;
+  // Half of the limit, because all processes of the user share it.
+  while (entries > kSubmissionEntriesMin && rings * ring_bytes(entries) > locked_bytes_max / 2) entries /= 2;
+  return entries;
+}
+
 UringLoop::UringLoop(boost::asio::io_context& context, std::chrono::milliseconds patience)
-    : context_(context), patience_(patience), watch_(context), events_(context) {}
+    : context_(context), pending_(context, patience), events_(context) {}
 
 UringLoop::~UringLoop() {
   if (opened_) io_uring_queue_exit(&ring_);
 }
 
-Result<> UringLoop::open() {
+Result<> UringLoop::open(unsigned entries) {
   io_uring_params params{};
-  params.cq_entries = kCompletionEntries;
+  params.cq_entries = entries * kCompletionsPerEntry;
   // One thread submits, so completions need no interrupt of it: they are run when it asks (Linux 6.1 on), and the ring
   // says when there are any.
   params.flags =
       IORING_SETUP_CQSIZE | IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_TASKRUN_FLAG;
-  int answer = io_uring_queue_init_params(kSubmissionEntries, &ring_, &params);
+  int answer = io_uring_queue_init_params(entries, &ring_, &params);
   if (answer == -EINVAL) {
     params = {};
-    params.cq_entries = kCompletionEntries;
+    params.cq_entries = entries * kCompletionsPerEntry;
     params.flags = IORING_SETUP_CQSIZE;
-    answer = io_uring_queue_init_params(kSubmissionEntries, &ring_, &params);
+    answer = io_uring_queue_init_params(entries, &ring_, &params);
   }
-  if (answer < 0) return error(Errc::io_error, describe("io_uring_queue_init", answer));
+  if (answer < 0) return error(Errc::io_error, describe("io_uring_setup", answer));
   opened_ = true;
-  io_uring_register_ring_fd(&ring_);  // Spares a file lookup per call; older kernels refuse, which is fine.
-  std::array<unsigned, 2> threads{kKernelThreadsMax, 0};  // The second are for sockets: as they are.
-  io_uring_register_iowq_max_workers(&ring_, threads.data());
+  if (auto usable = check_features(); !usable) return usable;
+  std::array<unsigned, 2> threads{kKernelThreadsMax, 0};                // The second are for sockets: as they are.
+  answer = io_uring_register_iowq_max_workers(&ring_, threads.data());  // Linux 5.15 and later.
+  if (answer < 0) return error(Errc::io_error, describe("io_uring_register_iowq_max_workers", answer));
 
   // From Linux 5.19 on; before, every request looks for its pages.
   if (io_uring_register_buffers_sparse(&ring_, Buffer::kRegions) != 0) regions_.fill(Pinning::refused);
@@ -70,7 +84,21 @@ Result<> UringLoop::open() {
   events_.assign(event_fd);
   answer = io_uring_register_eventfd(&ring_, event_fd);
   if (answer < 0) return error(Errc::io_error, describe("io_uring_register_eventfd", answer));
+  io_uring_register_ring_fd(&ring_);  // Spares a file lookup per call; older kernels refuse, which is fine.
   await_events();
+  return {};
+}
+
+/// A seccomp filter may allow io_uring_setup and reject io_uring_enter, so this sends one request through the ring.
+Result<> UringLoop::check_features() {
+  if ((ring_.features & IORING_FEAT_NODROP) == 0) return error(Errc::io_error, "the kernel may drop completions");
+  io_uring_prep_nop(io_uring_get_sqe(&ring_));
+  int result = -EINTR;
+  while (result == -EINTR) result = io_uring_submit_and_wait(&ring_, 1);
+  io_uring_cqe* done = nullptr;
+  if (result >= 0) result = io_uring_wait_cqe(&ring_, &done);
+  if (result < 0) return error(Errc::io_error, describe("io_uring_enter", result));
+  io_uring_cqe_seen(&ring_, done);
   return {};
 }
 
@@ -130,7 +158,7 @@ void UringLoop::submit() {
   while (io_uring_sq_ready(&ring_) > 0) {
     const int answer = io_uring_submit(&ring_);
     if (answer == -EINTR) continue;
-    if (answer == -EAGAIN || answer == -EBUSY) {
+    if (answer == -EAGAIN || answer == -EBUSY || answer == -ENOMEM) {
       // The kernel is short of memory or completions have piled up: it takes more when those are gone. Handlers must
       // not run inside a caller that is queueing, so this only makes room.
       io_uring_get_events(&ring_);
@@ -179,59 +207,15 @@ void UringLoop::reap() {
     }
     // Given back before anybody is resumed: a resumed coroutine queues its next request here.
     io_uring_cq_advance(&ring_, count);
-    for (unsigned i = 0; i < count; ++i) answered(*answers[i].request, answers[i].result);
+    for (unsigned i = 0; i < count; ++i) pending_.complete(*answers[i].request, answers[i].result);
   }
 }
 
 UringLoop::Request& UringLoop::await_answer(DriveCalls& drive, Completion& waiter, io_uring_sqe& sqe) {
   if (drive.begin_request() >= kHandedOverMax) sqe.flags |= IOSQE_ASYNC;
-  if (none_.empty()) none_.emplace_front();
-  under_way_.splice(under_way_.end(), none_, none_.begin());
-  Request& request = under_way_.back();
-  request.waiter = &waiter;
-  request.drive = &drive;
   // Of a flush it is empty.
-  request.memory = {reinterpret_cast<const std::byte*>(sqe.addr), sqe.len};  // NOLINT(performance-no-int-to-ptr)
-  request.changes = sqe.opcode != IORING_OP_READ && sqe.opcode != IORING_OP_READ_FIXED;
-  request.since = steps_;
-  request.place = std::prev(under_way_.end());
-  if (!watching_) watch();
-  return request;
-}
-
-void UringLoop::answered(Request& request, std::int32_t result) {
-  if (request.waiter == nullptr) {
-    given_up_.erase(request.place);
-    return;
-  }
-  request.drive->end_request(request.changes);
-  none_.splice(none_.begin(), under_way_, request.place);
-  request.waiter->complete(result);
-}
-
-void UringLoop::watch() {
-  watching_ = true;
-  watch_.expires_after(patience_ / kPatienceSteps);
-  watch_.async_wait([this](const boost::system::error_code& ended) {
-    if (ended) return;
-    ++steps_;
-    give_up_overdue();
-    watching_ = false;
-    if (!under_way_.empty()) watch();
-  });
-}
-
-void UringLoop::give_up_overdue() {
-  for (auto next = under_way_.begin(); next != under_way_.end();) {
-    Request& request = *next++;
-    const std::uint64_t answers = request.drive->answers(request.changes);
-    if (std::exchange(request.answers, answers) != answers) request.since = steps_;
-    if (steps_ - request.since <= kPatienceSteps) continue;
-    if (!request.memory.empty()) request.held.emplace(request.memory);
-    request.lock = request.drive->lock();
-    given_up_.splice(given_up_.end(), under_way_, request.place);
-    std::exchange(request.waiter, nullptr)->complete(-ETIME);
-  }
+  const ByteView memory{reinterpret_cast<const std::byte*>(sqe.addr), sqe.len};  // NOLINT(performance-no-int-to-ptr)
+  return pending_.add(drive, waiter, memory, sqe.opcode != IORING_OP_READ && sqe.opcode != IORING_OP_READ_FIXED);
 }
 
 }  // namespace firn::volume

@@ -6,19 +6,17 @@
 #include <boost/asio/async_result.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "disk/completion.h"
 #include "disk/drive_calls.h"
+#include "disk/pending_requests.h"
 #include "firn/base/buffer.h"
-#include "firn/base/held_memory.h"
 #include "firn/base/result.h"
 
 namespace firn::volume {
@@ -31,11 +29,16 @@ inline constexpr unsigned kHandedOverMax = 24;
 ///
 /// Threads: made and used on the thread that runs `context`; destroyed after that thread has ended.
 /// Cost: requests queued in one turn of the loop are submitted by one io_uring_enter at its end.
-/// Memory: the rings, some 300 KiB, and 100 bytes for each request that was ever under way at once. The regions that
+/// Memory: the rings, up to 100 KiB, and 100 bytes for each request that was ever under way at once. The regions that
 /// large buffers lie in are pinned at their first use, where the kernel and its limit of locked memory let them.
 class UringLoop {
  public:
-  static Result<std::unique_ptr<UringLoop>> make(boost::asio::io_context& context, std::chrono::milliseconds patience);
+  /// Fails if the kernel rejects io_uring or lacks a feature that the loop needs.
+  static Result<std::unique_ptr<UringLoop>> make(boost::asio::io_context& context, std::chrono::milliseconds patience,
+                                                 unsigned entries);
+  /// The number of submission entries with which `rings` rings fit a limit of locked memory. Linux counts rings
+  /// against that limit before 5.12 and from 6.14 on.
+  static unsigned entries_within(std::uint64_t locked_bytes_max, std::size_t rings);
   ~UringLoop();
   UringLoop(const UringLoop&) = delete;
   UringLoop& operator=(const UringLoop&) = delete;
@@ -70,21 +73,11 @@ class UringLoop {
 
  private:
   enum class Pinning : std::uint8_t { untried, pinned, refused };
-  /// What the kernel knows a request by. It may outlive the coroutine that waits for it.
-  struct Request {
-    Completion* waiter = nullptr;  ///< Null once nobody waits.
-    DriveCalls* drive = nullptr;
-    ByteView memory;
-    bool changes = false;       ///< It is no read.
-    std::uint64_t answers = 0;  ///< To others of its kind, when it was last looked at.
-    unsigned since = 0;         ///< By `steps_`: when it began, or there was the last of these.
-    std::list<Request>::iterator place;
-    std::optional<HeldMemory> held;
-    std::shared_ptr<void> lock;
-  };
+  using Request = PendingRequests::Request;
 
   UringLoop(boost::asio::io_context& context, std::chrono::milliseconds patience);
-  Result<> open();
+  Result<> open(unsigned entries);
+  Result<> check_features();
   /// The region that `memory` lies in, if the kernel has pinned it for this ring.
   std::optional<int> pinned_region(const std::byte* memory);
   bool pin(std::size_t region);
@@ -95,19 +88,9 @@ class UringLoop {
   void reap();
   bool has_left_some();
   Request& await_answer(DriveCalls& drive, Completion& waiter, io_uring_sqe& sqe);
-  void answered(Request& request, std::int32_t result);
-  /// Looks for requests that are overdue, for as long as there are any.
-  void watch();
-  void give_up_overdue();
 
   boost::asio::io_context& context_;
-  const std::chrono::milliseconds patience_;
-  boost::asio::steady_timer watch_;
-  bool watching_ = false;
-  unsigned steps_ = 0;            ///< Of watching.
-  std::list<Request> under_way_;  ///< In the order they began.
-  std::list<Request> given_up_;   ///< Nobody waits for them.
-  std::list<Request> none_;       ///< For the next ones.
+  PendingRequests pending_;
   boost::asio::posix::stream_descriptor events_;
   std::uint64_t event_count_ = 0;
   io_uring ring_{};

@@ -20,6 +20,8 @@ inline constexpr unsigned kPatienceSteps = 20;
 /// Makes a call that may never return, on a thread that is kept for such calls. There is always one more,
 /// but where the machine makes none: then it waits for one of them.
 void run_on_spare_thread(std::function<void()> call);
+/// Tries again to start a thread for calls that wait because the process had reached its task limit.
+void retry_spare_thread();
 /// Whether this thread is one of them. Nobody need fear for it.
 bool on_spare_thread();
 /// Nobody waits any more for a call on such a thread: it may still be under way when the process ends.

@@ -1,13 +1,15 @@
-// io_uring, O_DIRECT, flock and RocksDB for real, on the file system that holds the temporary directory.
+// Both disk backends, O_DIRECT, flock and RocksDB for real, on the file system that holds the temporary directory.
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -15,23 +17,45 @@
 #include <optional>
 
 #include "disk/drive_calls.h"
+#include "disk/thread_loop.h"
 #include "disk/uring_loop.h"
 #include "drive_rig.h"
 #include "firn/base/wait_on.h"
 #include "shard/drive_format.h"
+
+namespace {
+
+/// The errno with which the next pwrite, or the next fdatasync, fails; 0 for none.
+std::atomic<int> next_write_error{0}, next_sync_error{0};
+
+bool fails(std::atomic<int>& next) {
+  const int code = next.exchange(0);
+  if (code != 0) errno = code;
+  return code != 0;
+}
+
+}  // namespace
+
+// These two replace the C library's in this program.
+extern "C" ssize_t pwrite(int file, const void* bytes, std::size_t size, off_t offset) {
+  return fails(next_write_error) ? -1 : ::syscall(SYS_pwrite64, file, bytes, size, offset);
+}
+extern "C" int fdatasync(int file) {
+  return fails(next_sync_error) ? -1 : static_cast<int>(::syscall(SYS_fdatasync, file));
+}
 
 namespace firn::volume {
 namespace {
 
 namespace asio = boost::asio;
 
-class RealDisk : public testing::Test {
+class RealDisk : public testing::TestWithParam<IoBackend> {
  protected:
   RealDisk() : runtime_(2) {
     std::string pattern = testing::TempDir() + "firn-drive-XXXXXX";
     directory_ = ::mkdtemp(pattern.data());
     runtime_.start();
-    auto made = make_uring_disk(runtime_);
+    auto made = make_disk(runtime_, {.backend = GetParam()});
     EXPECT_TRUE(made) << made.error().detail;
     disk_ = std::move(made).value();
   }
@@ -84,7 +108,15 @@ class RealDisk : public testing::Test {
   Drive::Options options_;
 };
 
-TEST_F(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
+std::string backend_name(const testing::TestParamInfo<IoBackend>& info) {
+  return info.param == IoBackend::threads ? "threads" : "io_uring";
+}
+
+INSTANTIATE_TEST_SUITE_P(On, RealDisk, testing::Values(IoBackend::io_uring, IoBackend::threads), backend_name);
+
+TEST_P(RealDisk, NamesItsBackend) { EXPECT_EQ(disk_->backend(), backend_name({GetParam(), 0})); }
+
+TEST_P(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
   auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
   ASSERT_TRUE(run((*file)->preallocate(1 << 20)));
@@ -106,7 +138,7 @@ TEST_F(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
 }
 
 /// Both kinds of memory: what the kernel keeps pinned, and what it has to look for.
-TEST_F(RealDisk, ReadsAndWritesLargeAndSmallBuffers) {
+TEST_P(RealDisk, ReadsAndWritesLargeAndSmallBuffers) {
   auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
   ASSERT_TRUE(run((*file)->preallocate(64 << 20)));
@@ -153,7 +185,7 @@ class NoDescriptorLeft {
   rlimit before_{};
 };
 
-TEST_F(RealDisk, TellsWantOfDescriptorsFromABrokenDrive) {
+TEST_P(RealDisk, TellsWantOfDescriptorsFromABrokenDrive) {
   // Timers take descriptors of their own, once.
   ASSERT_EQ(run(disk_->read_small(directory_ + "/nothing")).code(), Errc::not_found);
   const NoDescriptorLeft lack;
@@ -161,7 +193,7 @@ TEST_F(RealDisk, TellsWantOfDescriptorsFromABrokenDrive) {
   EXPECT_EQ(run(disk_->replace_small(directory_ + "/small", "content")).code(), Errc::slow_down);
 }
 
-TEST_F(RealDisk, FlushesItsIndexOnceThereIsADescriptorAgain) {
+TEST_P(RealDisk, FlushesItsIndexOnceThereIsADescriptorAgain) {
   auto drive = format_and_open();
   ASSERT_TRUE(drive);
   ASSERT_TRUE(append_range(**drive, 1, 20, 64 << 10));
@@ -175,12 +207,34 @@ TEST_F(RealDisk, FlushesItsIndexOnceThereIsADescriptorAgain) {
   ASSERT_TRUE(run((*drive)->stop()));
 }
 
+using FailingCalls = RealDisk;
+INSTANTIATE_TEST_SUITE_P(On, FailingCalls, testing::Values(IoBackend::threads), backend_name);
+
+TEST_P(FailingCalls, AreRepeatedAfterAShortageButNotAfterADriveError) {
+  const auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
+  ASSERT_TRUE(file);
+  const Buffer page(kPageBytes);
+  for (const int code : {ENOMEM, EAGAIN, EINTR}) {
+    next_write_error = code;
+    EXPECT_TRUE(run((*file)->write(0, page.view()))) << code;
+    EXPECT_EQ(next_write_error, 0);
+  }
+  next_write_error = EIO;
+  EXPECT_EQ(run((*file)->write(0, page.view())).code(), Errc::io_error);
+  next_write_error = ENOSPC;
+  EXPECT_EQ(run((*file)->write(0, page.view())).code(), Errc::drive_full);
+  next_sync_error = EINTR;
+  EXPECT_TRUE(run((*file)->sync()));
+  next_sync_error = ENOSPC;
+  EXPECT_EQ(run((*file)->sync()).code(), Errc::io_error) << "a failed flush is final, whatever the cause";
+}
+
 /// A pipe that nobody writes to is read as from a drive that hangs.
 class HangingDisk : public RealDisk {
  protected:
   static constexpr std::chrono::milliseconds kPatience{1000};
 
-  HangingDisk() : machine_(std::move(make_uring_disk(runtime_, kPatience)).value()) {}
+  HangingDisk() : machine_(std::move(make_disk(runtime_, {.backend = GetParam(), .timeout = kPatience})).value()) {}
   void SetUp() override {
     disk_of_drive_ = machine_->for_drive(calls_);
     auto lock = run(disk_of_drive_->lock(lock_path()));
@@ -215,7 +269,10 @@ class HangingDisk : public RealDisk {
   std::vector<Buffer> pages_;
 };
 
-TEST_F(HangingDisk, IsGivenUpAndStaysLockedUntilItAnswers) {
+// pread rejects a pipe. BlockedThreads below, and tests/fault/test_hung_drive.py, cover the thread pool.
+INSTANTIATE_TEST_SUITE_P(On, HangingDisk, testing::Values(IoBackend::io_uring), backend_name);
+
+TEST_P(HangingDisk, IsGivenUpAndStaysLockedUntilItAnswers) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(begin_read().get().code(), Errc::request_timeout);
     pages_.back() = Buffer();
@@ -226,7 +283,7 @@ TEST_F(HangingDisk, IsGivenUpAndStaysLockedUntilItAnswers) {
   while (!run(disk_->lock(lock_path()))) std::this_thread::yield();
 }
 
-TEST_F(HangingDisk, IsOnlyBusyWhileItAnswersOtherReads) {
+TEST_P(HangingDisk, IsOnlyBusyWhileItAnswersOtherReads) {
   const auto made = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(made);
   ASSERT_TRUE(run((*made)->preallocate(kPageBytes)));
@@ -253,7 +310,7 @@ std::size_t kernel_threads() {
   return count;
 }
 
-TEST_F(HangingDisk, LeavesManyRequestsToThreadsOfTheKernel) {
+TEST_P(HangingDisk, LeavesManyRequestsToThreadsOfTheKernel) {
   std::vector<std::future<Result<>>> reads;
   pages_.reserve(kHandedOverMax + 1);
   while (reads.size() < kHandedOverMax) reads.push_back(begin_read());
@@ -265,7 +322,7 @@ TEST_F(HangingDisk, LeavesManyRequestsToThreadsOfTheKernel) {
   for (auto& read : reads) (void)read.get();
 }
 
-TEST_F(HangingDisk, IsNotBlamedForTimeInLine) {
+TEST_P(HangingDisk, IsNotBlamedForTimeInLine) {
   const std::function<Result<>()> work = []() -> Result<> {
     std::this_thread::sleep_for(kPatience / 4);
     return {};
@@ -276,8 +333,58 @@ TEST_F(HangingDisk, IsNotBlamedForTimeInLine) {
   for (auto& call : calls) EXPECT_TRUE(call.get());
 }
 
+/// Calls that block until `release_` is set stand for system calls on a hung drive.
+class BlockedThreads : public testing::Test {
+ protected:
+  static constexpr unsigned kThreads = 2;
+
+  BlockedThreads() { runtime_.start(); }
+  ~BlockedThreads() override { runtime_.stop(); }
+
+  std::future<std::int32_t> begin(DriveCalls& drive, bool changes, bool blocks) {
+    auto run = [blocks, released = released_] {
+      if (blocks) released.wait();
+      return 7;
+    };
+    return begin_on(runtime_.io(0), loop_.request(drive, {.run = run, .memory = {}, .changes = changes}));
+  }
+
+  Runtime runtime_{1};
+  ThreadLoop loop_{runtime_.io(0), std::chrono::seconds(1), kThreads};
+  DriveCalls hung_, healthy_;
+  std::promise<void> release_;
+  const std::shared_future<void> released_ = release_.get_future();
+};
+
+TEST_F(BlockedThreads, DelayNeitherOtherDrivesNorReadsOfTheSameDrive) {
+  std::vector<std::future<std::int32_t>> writes;
+  for (unsigned i = 0; i < 50 * kThreads; ++i) writes.push_back(begin(hung_, true, true));
+  EXPECT_EQ(begin(healthy_, true, false).get(), 7);
+  EXPECT_EQ(begin(hung_, false, false).get(), 7);
+  for (auto& write : writes) EXPECT_EQ(write.get(), -ETIME);
+  EXPECT_EQ(begin(healthy_, true, false).get(), 7);
+  release_.set_value();
+}
+
+TEST_F(BlockedThreads, KeepTheirDriveLockedAfterTheTimeout) {
+  auto lock = std::make_shared<int>();
+  hung_.keep(lock);
+  EXPECT_EQ(begin(hung_, true, true).get(), -ETIME);
+  lock.reset();
+  EXPECT_TRUE(hung_.lock());
+  release_.set_value();
+  while (hung_.lock()) std::this_thread::yield();
+}
+
+TEST(RingSize, ShrinksToFitTheLimitOfLockedMemory) {
+  EXPECT_EQ(UringLoop::entries_within(8 << 20, 32), 512U);
+  EXPECT_EQ(UringLoop::entries_within(8 << 20, 96), 128U);
+  EXPECT_EQ(UringLoop::entries_within(RLIM_INFINITY, 1024), 512U);
+  EXPECT_EQ(UringLoop::entries_within(0, 1), 16U);
+}
+
 /// Some kernels leave completions aside that come while others are looked at.
-TEST_F(RealDisk, AnswersEveryRequest) {
+TEST_P(RealDisk, AnswersEveryRequest) {
   constexpr std::size_t kAtOnce = 200;
   constexpr int kRounds = 1'000;
   const auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
@@ -293,7 +400,7 @@ TEST_F(RealDisk, AnswersEveryRequest) {
   }
 }
 
-TEST_F(RealDisk, SaysWhatIsNotThere) {
+TEST_P(RealDisk, SaysWhatIsNotThere) {
   EXPECT_EQ(run(disk_->open(directory_ + "/nothing", Disk::Open::existing)).code(), Errc::not_found);
   EXPECT_EQ(run(disk_->list(directory_ + "/nothing")).code(), Errc::not_found);
   EXPECT_EQ(run(disk_->read_small(directory_ + "/nothing")).code(), Errc::not_found);
@@ -304,7 +411,7 @@ TEST_F(RealDisk, SaysWhatIsNotThere) {
   EXPECT_EQ(run((*file)->read(0, page.span())).code(), Errc::io_error);
 }
 
-TEST_F(RealDisk, SyncsNoFileThatWasRemoved) {
+TEST_P(RealDisk, SyncsNoFileThatWasRemoved) {
   ASSERT_TRUE(run(disk_->make_directories(path())));
   const auto file = run(disk_->open(path() + "/f", Disk::Open::create));
   ASSERT_TRUE(file);
@@ -316,7 +423,7 @@ TEST_F(RealDisk, SyncsNoFileThatWasRemoved) {
   EXPECT_EQ(run((*file)->sync()).code(), Errc::io_error);
 }
 
-TEST_F(RealDisk, ReplacesSmallFilesAndLocksOnce) {
+TEST_P(RealDisk, ReplacesSmallFilesAndLocksOnce) {
   ASSERT_TRUE(run(disk_->make_directories(directory_ + "/x/y/z")));
   ASSERT_TRUE(run(disk_->replace_small(directory_ + "/x/y/z/f", "one")));
   ASSERT_TRUE(run(disk_->replace_small(directory_ + "/x/y/z/f", "two")));
@@ -329,7 +436,7 @@ TEST_F(RealDisk, ReplacesSmallFilesAndLocksOnce) {
   EXPECT_TRUE(run(disk_->lock(directory_ + "/lock")));
 }
 
-TEST_F(RealDisk, CarriesADriveThroughItsLife) {
+TEST_P(RealDisk, CarriesADriveThroughItsLife) {
   auto drive = format_and_open();
   ASSERT_TRUE(drive) << drive.error().detail;
   EXPECT_EQ(open().code(), Errc::already_exists);
@@ -350,7 +457,7 @@ TEST_F(RealDisk, CarriesADriveThroughItsLife) {
   ASSERT_TRUE(run((*drive)->stop()));
 }
 
-TEST_F(RealDisk, RebuildsAnIndexThatIsGoneOrDamaged) {
+TEST_P(RealDisk, RebuildsAnIndexThatIsGoneOrDamaged) {
   auto drive = format_and_open();
   ASSERT_TRUE(drive);
   ASSERT_TRUE(append_range(**drive, 1, 300, 64 << 10));
@@ -372,7 +479,7 @@ TEST_F(RealDisk, RebuildsAnIndexThatIsGoneOrDamaged) {
   ASSERT_TRUE(run((*drive)->stop()));
 }
 
-TEST_F(RealDisk, LeavesTheMetadataDirectoryAlone) {
+TEST_P(RealDisk, LeavesTheMetadataDirectoryAlone) {
   auto drive = format_and_open();
   ASSERT_TRUE(drive);
   ASSERT_TRUE(run((*drive)->stop()));

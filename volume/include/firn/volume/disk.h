@@ -5,6 +5,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/base/buffer.h"
@@ -22,7 +23,7 @@ struct ReadPart {
   MutableBytes into;
 };
 
-/// An open file. Real: O_DIRECT through io_uring. Tests: SimDisk.
+/// An open file. Real: O_DIRECT through io_uring or a thread pool. Tests: SimDisk.
 ///
 /// Threads: any io thread; completes on the caller's.
 /// Durability: what `write` finished before `sync` was called survives power loss once that returns.
@@ -85,11 +86,27 @@ class Disk {
   virtual std::shared_ptr<Disk> for_drive(std::shared_ptr<DriveCalls> /*calls*/) {
     return {std::shared_ptr<Disk>(), this};
   }
+  /// How files are read and written: "io_uring", "threads", or "mixed" if only some io threads have a ring.
+  virtual std::string_view backend() const { return {}; }
 };
 
-/// The machine's file systems through io_uring, one ring per io thread of `runtime`, which must outlive the disk; the
-/// disk must outlive its files and be destroyed after `runtime` has stopped. Errc::io_error when the kernel offers no
-/// io_uring.
-Result<std::unique_ptr<Disk>> make_uring_disk(Runtime& runtime, std::chrono::milliseconds patience = kDrivePatience);
+enum class IoBackend : std::uint8_t {
+  automatic,  ///< io_uring where the kernel provides it, else threads.
+  io_uring,
+  threads,  ///< pread, pwrite and fdatasync on a thread pool.
+};
+
+struct DiskOptions {
+  IoBackend backend = IoBackend::automatic;
+  /// Threads for one drive's reads, and as many for its writes and flushes. They are started on demand.
+  unsigned drive_threads_max = 16;
+  /// A drive that completes nothing for this long is considered hung.
+  std::chrono::milliseconds timeout = kDrivePatience;
+};
+
+/// The machine's file systems. `runtime` must outlive the disk, and must be running unless the backend is
+/// IoBackend::threads. The disk must outlive its files and be destroyed after `runtime` has stopped. Not on an io
+/// thread. Errc::io_error if IoBackend::io_uring is unavailable.
+Result<std::unique_ptr<Disk>> make_disk(Runtime& runtime, const DiskOptions& options = {});
 
 }  // namespace firn::volume
