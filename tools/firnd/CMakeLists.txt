@@ -13,6 +13,8 @@ firn_library(server
     banner.cpp
     banner.h
     become_cluster.cpp
+    cgroup_limits.cpp
+    cgroup_limits.h
     changeover.cpp
     changeover.h
     cluster/clocks.cpp
@@ -85,6 +87,10 @@ firn_library(server
     refusal.h
     replace_drive.cpp
     replace_drive.h
+    resource_limits.cpp
+    resource_limits.h
+    resource_plan.cpp
+    resource_plan.h
     restore.cpp
     restore_mark.cpp
     restore_mark.h

@@ -23,8 +23,13 @@ constexpr std::uint64_t kMetadataLogs = 2;
 constexpr std::uint64_t kDrive = 128;
 /// At the metadata port: strangers, and peers that come again before their last connection is missed.
 constexpr std::uint64_t kMetadataPort = 512;
-/// To each other node: one for metadata, and one for shards from each thread.
-constexpr std::uint64_t kNode = 32;
+/// To each other node: one for metadata, and one for shards from each thread. At least this many are set aside.
+constexpr std::uint64_t kNodeMin = 32;
+/// An io thread's event loop, ring and listener. kProcess includes those of the first kIoThreadsIncluded.
+constexpr std::uint64_t kIoThread = 6;
+constexpr std::uint64_t kIoThreadsIncluded = 16;
+/// Other nodes may have more io threads than this one. Where descriptors are plentiful, allow for this many on each.
+constexpr std::size_t kPeerThreadsAllowedFor = 256;
 
 /// What must be left at least: fewer would be opened and closed all the time.
 constexpr std::uint64_t kSegmentsMin = 16;
@@ -33,15 +38,24 @@ constexpr std::uint64_t kConnectionsMin = 64;
 
 }  // namespace
 
+std::size_t shard_connections_for(std::size_t nodes, std::size_t io_threads) {
+  return (std::max<std::size_t>(nodes, 1) - 1) * io_threads * 2;
+}
+
 Result<OpenFiles> share_open_files(std::uint64_t limit, const config::Config& config) {
   const std::uint64_t drives = config.drives.size();
-  std::uint64_t reserve = kProcess + drives * kDrive;
+  const std::uint64_t threads = config.io_threads;
+  std::uint64_t reserve =
+      kProcess + drives * kDrive + (std::max(threads, kIoThreadsIncluded) - kIoThreadsIncluded) * kIoThread;
   OpenFiles files;
   if (config.cluster) {
-    files.peers = std::clamp<std::uint64_t>(limit / 8, kPeersMin, volume::ShardServer::Options{}.connections_max);
+    const std::size_t nodes = config.cluster->nodes.size();
+    const std::uint64_t ample =
+        std::max(volume::ShardServer::Options{}.connections_max, shard_connections_for(nodes, kPeerThreadsAllowedFor));
+    files.peers = std::max(shard_connections_for(nodes, threads), std::clamp(limit / 8, kPeersMin, ample));
     const std::uint64_t group = kMetadataGroup + std::min(drives, kMetadataLogs) * kMetadataLog;
     reserve +=
-        config.cluster->metadata_groups * group + kMetadataPort + config.cluster->nodes.size() * kNode + files.peers;
+        config.cluster->metadata_groups * group + kMetadataPort + nodes * std::max(kNodeMin, threads + 1) + files.peers;
   } else {
     reserve += kMetadataGroup;
   }

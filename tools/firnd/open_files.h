@@ -15,6 +15,10 @@ struct OpenFiles {
   std::size_t connections = 0;  ///< Of clients: `connections_max`, or what is left.
 };
 
+/// Connections that a node's shard port must accept: one from each io thread of every other node, and as many again for
+/// peers that reconnect before their old connections time out.
+std::size_t shard_connections_for(std::size_t nodes, std::size_t io_threads);
+
 /// Errc::invalid_argument, with a message for people, when `limit` is too low to work at all.
 Result<OpenFiles> share_open_files(std::uint64_t limit, const config::Config& config);
 

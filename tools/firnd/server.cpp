@@ -1,7 +1,6 @@
 #include "server.h"
 
 #include <fmt/format.h>
-#include <sched.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -18,6 +17,7 @@
 #include "firn/gateway/server.h"
 #include "firn/server/access.h"
 #include "open_files.h"
+#include "resource_plan.h"
 #include "root_credential.h"
 #include "status_watch.h"
 #include "storage.h"
@@ -26,14 +26,20 @@
 namespace firn::server {
 namespace {
 
-std::size_t io_threads(const config::Config& config) {
-  if (config.io_threads > 0) return config.io_threads;
-  // Those it may run on: the machine may have more.
-  cpu_set_t usable;
-  CPU_ZERO(&usable);
-  if (sched_getaffinity(0, sizeof usable, &usable) == 0)
-    return static_cast<std::size_t>(std::max(1, CPU_COUNT(&usable)));
-  return std::max(1U, std::thread::hardware_concurrency());
+Result<ResourcePlan> plan_resources(config::Config& config) {
+  auto plan = fit_to_limits(config, read_resource_limits());
+  if (!plan) return plan;
+  for (const auto& note : plan->notes) log::info("{}", note);
+  for (const auto& warning : plan->warnings) log::warn("{}", warning);
+  if (plan->thread_stack_bytes > 0) set_thread_stack_bytes(plan->thread_stack_bytes);
+  return plan;
+}
+
+volume::DiskOptions disk_options(const config::Config& config, const ResourcePlan& resources) {
+  volume::DiskOptions options{.drive_threads_max = resources.drive_threads_max};
+  if (config.io_backend == config::Config::IoBackend::io_uring) options.backend = volume::IoBackend::io_uring;
+  if (config.io_backend == config::Config::IoBackend::threads) options.backend = volume::IoBackend::threads;
+  return options;
 }
 
 gateway::Server::Options gateway_options(const config::Config& config, const OpenFiles& files) {
@@ -49,7 +55,8 @@ gateway::Server::Options gateway_options(const config::Config& config, const Ope
           .connections_max = files.connections};
 }
 
-std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files) {
+std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files,
+                                                const ResourcePlan& resources) {
   if (!config.cluster) return std::nullopt;
   return Cluster::Options{.cluster = *config.cluster,
                           .listen_host = config.listen_host,
@@ -57,7 +64,9 @@ std::optional<Cluster::Options> cluster_options(const config::Config& config, co
                           .erasure = config.erasure,
                           .zone = config.zone,
                           .root_digest = root_digest(*config.root, config.cluster->key),
-                          .shard_connections_max = files.peers};
+                          .shard_connections_max = files.peers,
+                          .shard_request_bytes_max = resources.peer_request_bytes,
+                          .shard_response_bytes_max = resources.peer_response_bytes};
 }
 
 /// Names may come up later than the node.
@@ -92,22 +101,25 @@ class StorageHealth final : public gateway::Health {
 
 class Process final : public Server {
  public:
-  Process(config::Config config, OpenFiles files, std::function<bool()> stopping)
+  Process(config::Config config, OpenFiles files, const ResourcePlan& resources, std::function<bool()> stopping)
       : config_(std::move(config)),
         files_(files),
-        runtime_(io_threads(config_)),
+        runtime_(config_.io_threads),
         storage_(runtime_, {.drives = config_.drives,
                             .erasure = config_.erasure,
                             .write_memory_bytes = config_.write_memory_bytes,
                             .metadata_cache_bytes = config_.metadata_cache_bytes,
                             .body_cache_bytes = config_.body_cache_bytes,
+                            .read_memory_bytes = resources.read_memory_bytes,
+                            .memtable_bytes = resources.memtable_bytes,
+                            .disk = disk_options(config_, resources),
                             .move_bytes_per_second = config_.move_bytes_per_second,
                             .repair_bytes_per_second = config_.repair_bytes_per_second,
                             .reclaim_grace = config_.reclaim_grace,
                             .scrub_period = config_.scrub_period,
                             .rebuild_after = config_.rebuild_after,
                             .open_segments_max = files_.segments,
-                            .cluster = cluster_options(config_, files_),
+                            .cluster = cluster_options(config_, files_, resources),
                             .stopping = std::move(stopping)}),
         health_(storage_),
         admin_(storage_),
@@ -210,6 +222,8 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, std::functi
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
   }
+  const auto resources = plan_resources(config);
+  if (!resources) return resources.error();
   const std::uint64_t limit = open_files_limit();
   const auto files = share_open_files(limit, config);
   if (!files) return files.error();
@@ -217,7 +231,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, std::functi
     log::info("{} clients may be connected at once, not {}: this process may have {} files open", files->connections,
               config.connections_max, limit);
   }
-  auto process = std::make_unique<Process>(std::move(config), *files, std::move(stopping));
+  auto process = std::make_unique<Process>(std::move(config), *files, *resources, std::move(stopping));
   if (auto opened = process->open(); !opened) return std::move(opened).error();
   return std::unique_ptr<Server>(std::move(process));
 }

@@ -103,7 +103,8 @@ asio::awaitable<void> Server::accept_connections() {
       co_await pause_.async_wait(asio::as_tuple(asio::use_awaitable));
       continue;
     }
-    if (shared_->connections.load() >= options_.connections_max) {
+    const std::size_t needed = options_.connections_needed ? options_.connections_needed() : 0;
+    if (shared_->connections.load() >= std::max(options_.connections_max, needed)) {
       const bool room = co_await asio::co_spawn(lane.io, make_room(lane), asio::use_awaitable);
       if (!room) continue;
     }

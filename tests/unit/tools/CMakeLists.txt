@@ -8,6 +8,10 @@ firn_test(server_test
   SUPPORT gateway_fakes temp_directory volume_client_support
   PRIVATE_OF server)
 
+firn_test(resource_test
+  SOURCES cgroup_limits_test.cpp resource_plan_test.cpp
+  PRIVATE_OF server)
+
 firn_test(cli_test
   SOURCES cli_test.cpp
   SUPPORT temp_directory

@@ -21,7 +21,19 @@ TEST(OpenFiles, SufficeForAllClientsUnderTheUsualLimit) {
   ASSERT_TRUE(files);
   EXPECT_EQ(files->connections, 16'384U);
   EXPECT_EQ(files->segments, 1024U);
-  EXPECT_EQ(files->peers, 4096U);
+  EXPECT_GE(files->peers, 4096U);
+}
+
+TEST(OpenFiles, AdmitEveryIoThreadOfEveryPeerOfALargeCluster) {
+  config::Config config = configured(12, 79);
+  config.io_threads = 64;
+  for (const std::uint64_t limit : {32'768U, 65'536U, 1U << 19}) {
+    const auto files = share_open_files(limit, config);
+    ASSERT_TRUE(files) << files.error().message;
+    constexpr std::size_t kEachWay = 78 * 64;
+    EXPECT_GE(files->peers, 2 * kEachWay);
+    EXPECT_LT(files->connections + 12 * files->segments + files->peers + kEachWay, limit);
+  }
 }
 
 TEST(OpenFiles, AreLeftToDrivesAndMetadataHoweverManyClientsCome) {

@@ -9,6 +9,7 @@
 #include "firn/metadata/peer_transport.h"
 #include "gather.h"
 #include "map_change.h"
+#include "open_files.h"
 #include "random_bytes.h"
 
 namespace firn::server {
@@ -346,10 +347,14 @@ Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function
 
 Result<> Cluster::share(const Drives& drives, volume::RemoteDrives::Events events) {
   auto server = volume::ShardServer::start(
-      runtime_, {.identity = identity(),
-                 .host = options_.listen_host,
-                 .port = port_of(options_.cluster.nodes[own().value - 1], options_.cluster.shard_port_offset),
-                 .connections_max = options_.shard_connections_max});
+      runtime_,
+      {.identity = identity(),
+       .host = options_.listen_host,
+       .port = port_of(options_.cluster.nodes[own().value - 1], options_.cluster.shard_port_offset),
+       .drive_bytes_max = options_.shard_request_bytes_max,
+       .answer_bytes_max = options_.shard_response_bytes_max,
+       .connections_max = options_.shard_connections_max,
+       .connections_needed = [this] { return shard_connections_for(roster_.size(), runtime_.io_threads()); }});
   if (!server) return std::move(server).error();
   shard_server_ = *std::move(server);
   for (const auto& [index, drive] : drives) serve(drive);

@@ -44,6 +44,8 @@ class Cluster {
     std::string zone = {};
     std::uint16_t root_digest = 0;  ///< Of the root credential it was given.
     std::size_t shard_connections_max = volume::ShardServer::Options{}.connections_max;
+    std::uint64_t shard_request_bytes_max = volume::ShardServer::Options{}.drive_bytes_max;
+    std::uint64_t shard_response_bytes_max = volume::ShardServer::Options{}.answer_bytes_max;
   };
   Cluster(Runtime& runtime, Options options);
   ~Cluster();

@@ -372,6 +372,20 @@ TEST(ShardServer, EndsTheFirstStrangerToMakeRoomForANewConnection) {
   runtime.stop();
 }
 
+TEST(ShardServer, AcceptsAsManyConnectionsAsTheClusterNeeds) {
+  Runtime runtime(1);
+  ShardServer::Options options = RemoteRig::defaults().server;
+  options.connections_max = 1;
+  options.connections_needed = [] { return std::size_t{3}; };
+  const auto server = ShardServer::start(runtime, options);
+  ASSERT_TRUE(server) << server.error().detail;
+  runtime.start();
+  Stranger first((*server)->port()), second((*server)->port()), third((*server)->port());
+  for (Stranger* each : {&third, &second, &first}) EXPECT_NE(answer_to_unknown_version(*each), "");
+  EXPECT_TRUE(wait_on(runtime.io(0), (*server)->stop()));
+  runtime.stop();
+}
+
 TEST(ShardServer, KeepsAPeerThatHasProvenItselfHoweverManyStrangersCome) {
   auto options = RemoteRig::defaults();
   options.client_threads = 1;  // One connection.

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,8 @@ class ShardServer {
     /// One per io thread of every peer, with room for those that come again before the old ones are missed. Beyond it a
     /// new one takes the place of the one that has been longest without proving itself; peers that have keep theirs.
     std::size_t connections_max = 4096;
+    /// If set, raises `connections_max` to what the cluster needs at its current size. Called on an io thread.
+    std::function<std::size_t()> connections_needed = {};
   };
 
   /// Listens. Errc::io_error when the address is taken or TLS files can't be used, invalid_argument for a key that is
