@@ -49,6 +49,7 @@ def parse(arguments):
     p.add_argument("--against", action="append", default=[], type=external,
                    metavar="NAME=ENDPOINT,PID,ACCESS,SECRET[,DRIVE:DRIVE...]",
                    help="a server that runs here already; its drives, if device figures are wanted")
+    p.add_argument("--against-threads", action="store_true", help="also firnd with a thread pool instead of io_uring")
     p.add_argument("--against-minio", type=pathlib.Path, metavar="BINARY", help="start MinIO twice, with and without osync")
     p.add_argument("--osync", action=argparse.BooleanOptionalAction, default=True, help="the second MinIO")
     p.add_argument("--runs", type=int, default=RUNS)
@@ -116,6 +117,8 @@ def make_servers(options, setup):
         if not options.firnd.exists():
             sys.exit(f"bench: there is no {options.firnd}: ./dev build, or --firnd PATH")
         made.append(firnd(report.OURS, options.firnd, setup))
+    if options.against_threads:
+        made.append(firnd("firn-threads", options.firnd, setup, {"FIRN_IO_BACKEND": "threads"}))
     if options.against_minio:
         made.append(minio(report.AIMED_AT, options.against_minio, setup))
         if options.osync:

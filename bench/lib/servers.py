@@ -266,8 +266,8 @@ class Firnd(Started):
 
     quick = True
 
-    def __init__(self, name, binary, setup):
-        super().__init__(name, binary, setup)
+    def __init__(self, name, binary, setup, extra=None):
+        super().__init__(name, binary, setup, extra)
         self.uncached = uncached_flags(help_of(self.binary))
 
     def arguments(self, uncached):
