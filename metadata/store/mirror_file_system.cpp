@@ -189,7 +189,10 @@ class MirrorFileSystem final : public rocksdb::FileSystemWrapper {
     return IOStatus::OK();
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) override {
-    return io_status(mirror_.remove(name_of(path)));
+    const std::string name = name_of(path);
+    // RocksDB before 9.5 deletes the valid MANIFEST after it failed to write the next one (docs/rocksdb.md).
+    if (name.starts_with("MANIFEST-") && may_be_current(name)) return IOStatus::IOError("CURRENT names " + name);
+    return io_status(mirror_.remove(name));
   }
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions&, IODebugContext*) override {
     return io_status(mirror_.rename(name_of(from), name_of(to)));
@@ -227,6 +230,13 @@ class MirrorFileSystem final : public rocksdb::FileSystemWrapper {
   }
 
  private:
+  bool may_be_current(const std::string& manifest) {
+    const Result<std::unique_ptr<MirrorReader>> current = mirror_.open("CURRENT");
+    if (!current) return current.code() != Errc::not_found;
+    std::string named(manifest.size() + 1, '\0');
+    return !(*current)->read(0, std::as_writable_bytes(std::span(named))) || named == manifest + '\n';
+  }
+
   StateMirror& mirror_;
 };
 

@@ -5,6 +5,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
+#include <rocksdb/version.h>
 
 #include "firn/base/checksum.h"
 #include "firn/base/log.h"
@@ -12,6 +13,9 @@
 
 namespace firn::metadata {
 namespace {
+
+static_assert(ROCKSDB_MAJOR != 8 || ROCKSDB_MINOR < 1 || ROCKSDB_MINOR > 6,
+              "RocksDB 8.1 to 8.6 loses rows when a compaction meets a read error (docs/rocksdb.md)");
 
 constexpr int kOpenFilesMax = 512;
 constexpr std::size_t kManifestBytesMax = 16 << 20;

@@ -272,6 +272,8 @@ Result<std::unique_ptr<Index>> Index::open(const Options& options) {
   }
   rocksdb::DB* opened = nullptr;
   status = rocksdb::DB::Open(made, options.directory, &opened);
+  // RocksDB before 9.5 can delete its valid MANIFEST on a full drive (docs/rocksdb.md).
+  if (status.IsPathNotFound()) return error(Errc::corrupt, "drive index: open: " + status.ToString());
   if (!status.ok()) return failure(status, "open");
   std::unique_ptr<Index> index(new Index(options));
   index->db_.reset(opened);

@@ -359,6 +359,17 @@ TEST_F(LeveledState, BackupFailsWhenItFindsFewerObjectsThanTheUsageCounter) {
   EXPECT_EQ(backup(*this, machine.state).code(), Errc::corrupt);
 }
 
+TEST_F(LeveledState, NeverLosesTheManifestThatCurrentNames) {
+  std::string current;
+  std::ifstream(folder.path() / "state" / "CURRENT") >> current;
+  rocksdb::FileSystem& files = *store_->db().GetFileSystem();
+  EXPECT_FALSE(files.DeleteFile(current, {}, nullptr).ok());
+  EXPECT_TRUE(directory_->size(current));
+  ASSERT_TRUE(mirror_.create("MANIFEST-000000"));
+  EXPECT_TRUE(files.DeleteFile("MANIFEST-000000", {}, nullptr).ok());
+  EXPECT_EQ(directory_->size("MANIFEST-000000").code(), Errc::not_found);
+}
+
 TEST(Restore, CorrectsTheUsageOfABackupThatLacksObjects) {
   Machine machine;
   const BucketId bucket = machine.make_bucket("bucket");

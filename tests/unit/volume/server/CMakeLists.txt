@@ -28,6 +28,7 @@ firn_test(volume_format_test
 
 firn_test(volume_index_scan_test
   SOURCES index_scan_test.cpp
+  SUPPORT temp_directory
   PRIVATE_OF volume)
 
 # On the file system that holds the temporary directory.

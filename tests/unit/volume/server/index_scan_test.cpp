@@ -3,9 +3,11 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
+#include <fstream>
 #include <set>
 
 #include "shard/index.h"
+#include "temp_directory.h"
 
 /// Every scan of a drive's index is complete or fails, whichever block of whichever table cannot be read.
 namespace firn::volume {
@@ -127,6 +129,18 @@ TEST_F(LeveledIndex, ScanOfSegmentsIsCompleteOrFails) {
     if (!scanned) return scanned.error();
     return rows;
   });
+}
+
+TEST(Index, CountsAsDamagedWithoutItsManifest) {
+  const test::TempDirectory folder;
+  const Index::Options options{.directory = folder.path() / "index"};
+  ASSERT_TRUE(Index::open(options));
+  std::string manifest;
+  std::ifstream(options.directory + "/CURRENT") >> manifest;
+  ASSERT_TRUE(std::filesystem::remove(options.directory + "/" + manifest));
+  EXPECT_EQ(Index::open(options).code(), Errc::corrupt);
+  ASSERT_TRUE(Index::destroy(options));
+  EXPECT_TRUE(Index::open(options));
 }
 
 }  // namespace
