@@ -65,7 +65,8 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
   Outcome outcome;
   Progress next = progress_;
   next.applied_index = index;
-  next.time_ms = std::max(next.time_ms, command.time_ms);
+  const bool resets_time = command.resets_time && is_too_far_ahead(next.time_ms, command.time_ms);
+  next.time_ms = resets_time ? command.time_ms : std::max(next.time_ms, command.time_ms);
   // The first command of a level says that all nodes know it.
   next.feature_level = std::max(next.feature_level, command.feature_level);
   const Progress refused = next;

@@ -17,7 +17,7 @@ struct Context {
   Sets& sets;
   Outcome& outcome;
   VersionOrder order;  ///< Of this command.
-  UnixMs now_ms = 0;   ///< Never lower than any command's before.
+  UnixMs now_ms = 0;   ///< Never lower than the previous command's, unless this one resets the time.
 };
 
 // buckets.cpp

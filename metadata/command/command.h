@@ -88,12 +88,16 @@ using Operation = std::variant<CreateBucket, DeleteBucket, SweepBucket, PutObjec
                                CreateUpload, PutPart, CompleteUpload, AbortUpload, RegisterGateway, RotateLease,
                                PutClusterMap, PutConfig, DropFreed, MarkMissing, MarkGood, AssignBucket, ForgetBucket>;
 
+/// Whether the state's time is further ahead of `now_ms` than clock skew and a slow proposal explain.
+constexpr bool is_too_far_ahead(UnixMs state_ms, UnixMs now_ms) { return state_ms - 5'000 > now_ms; }
+
 /// One entry of the log: docs/formats/commands.md.
 struct Command {
   std::uint32_t feature_level = kFeatureLevel;
   std::uint32_t shard_epoch = 1;
   std::uint64_t request_id = 0;
   UnixMs time_ms = 0;
+  bool resets_time = false;  ///< `time_ms` replaces the state's time if that is too far ahead of it.
   Operation operation;
 };
 

@@ -239,7 +239,8 @@ Result<Command> decode_command(std::string_view entry, std::uint32_t known_level
   Command command{.feature_level = in.feature_level(),
                   .shard_epoch = in.shard_epoch(),
                   .request_id = in.request_id(),
-                  .time_ms = in.time_ms()};
+                  .time_ms = in.time_ms(),
+                  .resets_time = in.resets_time()};
   if (!take(in, command.operation)) return error(Errc::corrupt, "a command makes no sense");
   return command;
 }

@@ -193,6 +193,7 @@ std::string encode_command(Command command) {
   out.set_shard_epoch(command.shard_epoch);
   out.set_request_id(command.request_id);
   out.set_time_ms(command.time_ms);
+  out.set_resets_time(command.resets_time);
   std::visit([&out](auto&& operation) { fill(std::move(operation), out); }, std::move(command.operation));
   std::string entry;
   entry.reserve(1 + out.ByteSizeLong());

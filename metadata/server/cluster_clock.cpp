@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "command/command.h"
+
 namespace firn::metadata {
 namespace {
 
@@ -53,6 +55,24 @@ void ClusterClock::heard(NodeId node, UnixMs said, std::int64_t question) {
 std::size_t ClusterClock::heard_of() const {
   const std::lock_guard lock(mutex_);
   return nodes_.size();
+}
+
+void ClusterClock::applies_resets(NodeId node) {
+  const std::lock_guard lock(mutex_);
+  if (const auto found = nodes_.find(node); found != nodes_.end()) found->second.applies_resets = true;
+}
+
+bool ClusterClock::agree_on_reset(const std::set<NodeId>& others) const {
+  const UnixMs reached = reached_();
+  const std::int64_t steady = question();
+  std::size_t behind = is_too_far_ahead(reached, own_.now_unix_ms()) ? 1 : 0;
+  const std::lock_guard lock(mutex_);
+  for (const NodeId node : others) {
+    const auto found = nodes_.find(node);
+    if (found == nodes_.end() || !found->second.applies_resets) return false;
+    if (is_too_far_ahead(reached, found->second.base + steady)) ++behind;
+  }
+  return 2 * behind > others.size() + 1;
 }
 
 }  // namespace firn::metadata

@@ -6,14 +6,15 @@
 #include <limits>
 #include <map>
 #include <mutex>
+#include <set>
 
 #include "firn/base/clock.h"
 #include "firn/base/ids.h"
 
 namespace firn::metadata {
 
-/// This node's clock, put right by those of the other nodes. Time in the state never goes back: a command of a node
-/// whose clock is years ahead would date all that comes after it.
+/// This node's clock, put right by those of the other nodes. Time in the state goes back only by a reset: until then, a
+/// command of a node whose clock is years ahead dates all that comes after it.
 ///
 /// It goes by the median of all clocks, of two in the middle by the earlier one, and leaves a second's difference
 /// alone.
@@ -34,12 +35,19 @@ class ClusterClock final : public Clock {
   /// How many nodes have said the time lately.
   std::size_t heard_of() const;
 
+  /// The node's last answer came from a release that applies time resets.
+  void applies_resets(NodeId node);
+  /// Whether all of `others` apply time resets, and the state is too far ahead of a majority of all clocks. A node of
+  /// release 0.1.0 ignores a reset, and its replica would then date objects differently.
+  bool agree_on_reset(const std::set<NodeId>& others) const;
+
  private:
   /// What a clock shows, less what `steady_now` does: that stays the same when this node's own is set.
   using Base = std::int64_t;
   struct Said {
     Base base = 0;
     std::int64_t at = 0;
+    bool applies_resets = false;
   };
 
   const Clock& own_;

@@ -176,6 +176,13 @@ Result<> ClusterNode::open_log(const std::vector<LogSet::Drive>&) {
 
 bool ClusterNode::time_is_known() const { return 2 * (time_.heard_of() + 1) > log().raft_members().size(); }
 
+bool ClusterNode::may_reset_time() const {
+  std::set<NodeId> others;
+  for (const FirnRaftMember& member : log().raft_members()) others.insert(node_of(member.id));
+  others.erase(cluster_.node);
+  return time_.agree_on_reset(others);
+}
+
 /// The answer brings the question's time back, which says how old it is.
 void ClusterNode::ask_time(const std::vector<FirnRaftMember>& members) {
   next_time_ = std::chrono::steady_clock::now() + kTimePeriod;
@@ -187,6 +194,7 @@ void ClusterNode::ask_time(const std::vector<FirnRaftMember>& members) {
 
 void ClusterNode::tell_time(NodeId to, std::uint64_t asked) {
   send(to, kTime, {asked, static_cast<std::uint64_t>(clock_.now_unix_ms())});
+  send(to, kAppliesTimeResets, {asked});
 }
 
 void ClusterNode::start() {
@@ -338,6 +346,7 @@ void ClusterNode::receive(NodeId from, std::string message) {
     return;
   }
   if (in.done() && parsed.kind == kTimeAsked) return tell_time(from, member);
+  if (in.done() && parsed.kind == kAppliesTimeResets) return time_.applies_resets(from);
   if (in.done() && parsed.kind == kTerm) return heard_term(from, member);
   if (in.done() && parsed.kind == kKeepLog) return log().keep(member);
   if (in.done() && parsed.kind == kJoinRequest) return asked_to_join(from, member);
@@ -404,7 +413,8 @@ void ClusterNode::on_tick() {
     if (forgotten && !rejoins_) record_newest();
     led_at_ = now;
   }
-  if (!time_is_known() || now >= next_time_) ask_time(members);
+  const bool needs_reset = is_too_far_ahead(replica_->time_ms(), time_.now_unix_ms());
+  if (!time_is_known() || needs_reset || now >= next_time_) ask_time(members);
   let_snapshot_go();
 }
 

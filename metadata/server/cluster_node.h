@@ -51,6 +51,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   bool may_begin() const override { return !rejoins_; }
   Clock& command_clock() override { return time_; }
   bool time_is_known() const override;
+  bool may_reset_time() const override;
 
  private:
   RaftLog& log() const { return static_cast<RaftLog&>(*log_); }

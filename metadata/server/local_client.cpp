@@ -34,10 +34,13 @@ LocalClient::LocalClient(const Parts& parts) : parts_(parts) {
 }
 
 std::string LocalClient::encode(Operation operation, std::uint32_t level) {
+  const UnixMs now = caught_up_ || parts_.time_is_known() ? parts_.clock.now_unix_ms() : 0;
+  const bool resets_time = now != 0 && is_too_far_ahead(parts_.replica.time_ms(), now) && parts_.may_reset_time();
   return encode_command({.feature_level = std::max(level, parts_.replica.feature_level()),
                          .shard_epoch = parts_.replica.shard_epoch(),
                          .request_id = next_request_.fetch_add(1, std::memory_order_relaxed),
-                         .time_ms = caught_up_ || parts_.time_is_known() ? parts_.clock.now_unix_ms() : 0,
+                         .time_ms = now,
+                         .resets_time = resets_time,
                          .operation = std::move(operation)});
 }
 

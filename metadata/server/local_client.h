@@ -26,7 +26,8 @@ class LocalClient final : public Client {
   struct Parts {
     Runtime& runtime;
     Clock& clock;
-    std::function<bool()> time_is_known;  ///< The clock can be relied on.
+    std::function<bool()> time_is_known;   ///< The clock can be relied on.
+    std::function<bool()> may_reset_time;  ///< Asked when the state's time is too far ahead of the clock.
     ReplicatedLog& log;
     Replica& replica;
     RocksStore& store;

@@ -233,6 +233,7 @@ void LocalNode::start() {
   client_ = std::make_unique<LocalClient>(LocalClient::Parts{.runtime = runtime_,
                                                              .clock = command_clock(),
                                                              .time_is_known = [this] { return time_is_known(); },
+                                                             .may_reset_time = [this] { return may_reset_time(); },
                                                              .log = *log_,
                                                              .replica = *replica_,
                                                              .store = *store_,

@@ -59,6 +59,8 @@ class LocalNode : public Node {
   virtual bool may_begin() const { return true; }      ///< What is here is known to be the newest.
   virtual Clock& command_clock() { return clock_; }    ///< What commands are dated by,
   virtual bool time_is_known() const { return true; }  ///< and whether it can be relied on by now.
+  /// Whether a command may move the state's time back to that clock.
+  virtual bool may_reset_time() const { return true; }
 
  private:
   std::uint32_t known_level() const { return options_.feature_level == 0 ? kFeatureLevel : options_.feature_level; }

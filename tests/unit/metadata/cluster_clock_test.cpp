@@ -86,5 +86,24 @@ TEST_F(ClusterClocks, AreNotToldByAnswersThatTookLong) {
   EXPECT_EQ(clock.heard_of(), 1U) << "node 2 has said nothing for two hours";
 }
 
+TEST_F(ClusterClocks, ResetTheStateOnlyWhenAllNodesApplyResetsAndAMajorityIsBehindIt) {
+  const std::set<NodeId> others{NodeId{2}, NodeId{3}, NodeId{4}};
+  const auto hear_current = [&](std::uint32_t node, std::chrono::milliseconds ahead) {
+    hear(node, ahead);
+    clock.applies_resets(NodeId{node});
+  };
+  reached = right_now() + kYears.count();
+  hear_current(2, 0s);
+  hear_current(3, 0s);
+  EXPECT_FALSE(clock.agree_on_reset(others)) << "node 4 has not answered";
+  hear_current(4, kYears);
+  EXPECT_TRUE(clock.agree_on_reset(others));
+  hear(4, 0s);
+  EXPECT_FALSE(clock.agree_on_reset(others)) << "node 4 runs release 0.1.0";
+  hear_current(3, kYears);
+  hear_current(4, kYears);
+  EXPECT_FALSE(clock.agree_on_reset(others)) << "two of four are no majority";
+}
+
 }  // namespace
 }  // namespace firn::metadata

@@ -1,0 +1,49 @@
+"""Objects get the right date again after the clock was a year ahead, on one machine and in a cluster."""
+
+import datetime
+
+from harness.cluster import clock_of
+
+YEAR = datetime.timedelta(days=365)
+
+
+def put_and_date(server, key, ahead=datetime.timedelta()):
+    """Uploads as a client whose clock is `ahead`. Returns how many days ahead of today the object is dated."""
+    when = datetime.datetime.now(datetime.UTC) + ahead
+    assert server.wire().put("/lake", when=when).status in (200, 409)
+    assert server.wire().put(f"/lake/{key}", b"row", when=when).status == 200
+    listing = server.wire().get("/lake", query=[("prefix", key)], when=when)
+    modified = datetime.datetime.fromisoformat(listing.text("Contents/LastModified"))
+    return round((modified - datetime.datetime.now(datetime.UTC)) / datetime.timedelta(days=1))
+
+
+def test_one_machine_recovers_without_a_restart_and_replays_the_reset(make_server, tmp_path):
+    clock = tmp_path / "clock"
+    clock.write_text("+365d")
+    server = make_server(environment=clock_of(clock) | {"FAKETIME_NO_CACHE": "1"}).start()
+    assert put_and_date(server, "wrong", YEAR) == 365
+    clock.with_suffix(".new").write_text("+0d")
+    clock.with_suffix(".new").replace(clock)
+    assert put_and_date(server, "right") == 0
+    dated = server.client().head_object(Bucket="lake", Key="right")["LastModified"]
+    server.restart()
+    assert server.client().head_object(Bucket="lake", Key="right")["LastModified"] == dated
+    assert put_and_date(server, "later") == 0
+
+
+def test_cluster_recovers_after_all_clocks_were_ahead(make_cluster):
+    cluster = make_cluster().start()
+    cluster.stop()
+    for node in cluster.nodes:
+        node.set_clock(int(YEAR.total_seconds()))
+        node.launch()
+    for node in cluster.nodes:
+        node.await_ready()
+    cluster.wait_until(lambda: put_and_date(cluster.nodes[0], "wrong", YEAR) == 365, 30)
+    cluster.stop()
+    for node in cluster.nodes:
+        node.set_clock(0)
+    cluster.start()
+    cluster.wait_until(lambda: put_and_date(cluster.nodes[1], "right") == 0, 30)
+    dates = {node.client().head_object(Bucket="lake", Key="right")["LastModified"] for node in cluster.nodes}
+    assert len(dates) == 1, "all replicas date it alike"
