@@ -155,6 +155,8 @@ firn_library(metadata
     query/page.cpp
     query/page.h
     query/query.h
+    query/unreadable.cpp
+    query/unreadable.h
     query/uploads.cpp
     rows/bytes.h
     rows/key_values.cpp
@@ -200,6 +202,7 @@ firn_library(metadata
     server/state_snapshot.cpp
     server/state_snapshot.h
     server/stopped_log.h
+    server/unreadable.cpp
     store/mirror_file.cpp
     store/mirror_file_system.cpp
     store/mirror_file_system.h
@@ -219,6 +222,7 @@ firn_library(metadata
   HEADERS
     include/firn/metadata/node.h
     include/firn/metadata/transport.h
+    include/firn/metadata/unreadable.h
     include/firn/metadata/upload_id.h
   DEPS base metadata_client
   LINKS metadata_proto raft::raft RocksDB::rocksdb

@@ -8,6 +8,11 @@ firn_test(metadata_apply_test
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 
+firn_test(metadata_unreadable_test
+  SOURCES unreadable_test.cpp
+  SUPPORT metadata_test_support
+  PRIVATE_OF metadata)
+
 firn_test(metadata_node_test
   SOURCES client_test.cpp gatekeeper_test.cpp
   SUPPORT metadata_test_support
