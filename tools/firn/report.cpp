@@ -116,6 +116,16 @@ std::string usage_report(const boost::json::object& usage) {
   return table.text();
 }
 
+std::string unreadable_summary(const boost::json::object& counts) {
+  const auto unreadable = number_at(counts, "objects_unreadable"), lost = number_at(counts, "objects_lost");
+  if (unreadable == 0) return {};
+  std::string text =
+      fmt::format("{}{} UNREADABLE:", flag_at(counts, "more_are_unreadable") ? "more than " : "", unreadable);
+  if (lost > 0) text += fmt::format(" {} with too few valid shards to rebuild;", lost);
+  if (unreadable > lost) text += fmt::format(" {} waiting for drives that are out;", unreadable - lost);
+  return text + " firn verify lists them";
+}
+
 std::string scrub_report(const boost::json::object& scrub) {
   Table table({"DRIVE", "RECORDS", "READ", "DAMAGED", ""}, {0, 1, 2, 3});
   bool all = true;
@@ -134,9 +144,15 @@ std::string scrub_report(const boost::json::object& scrub) {
     text += fmt::format("NODE {} WAS NOT SCRUBBED: {}\n", number_at(node, "node"), text_at(node, "why"));
   }
   const auto damaged = number_at(scrub, "damaged");
-  if (damaged == 0) return text + (all ? "No damage.\n" : "No damage in what was read.\n");
-  return text + spoken_count(damaged, "damaged record") +
-         " found; repair rebuilds them from the other drives (firn status).\n";
+  const std::string unreadable = unreadable_summary(scrub);
+  if (damaged == 0) {
+    text += all && unreadable.empty() ? "No damage.\n" : "No damage in what was read.\n";
+  } else {
+    text += spoken_count(damaged, "damaged record") + " found.";
+    text += unreadable.empty() ? " Repair needs enough valid shards on other drives: firn status shows the result.\n"
+                               : "\n";
+  }
+  return unreadable.empty() ? text : text + "Objects: " + unreadable + ".\n";
 }
 
 std::string verify_report(const boost::json::object& verify) {
@@ -166,10 +182,11 @@ std::string fsck_report(const boost::json::object& fsck) {
   std::string text =
       fmt::format("compared    {} in metadata with {} on drives\n", spoken_count(number_at(fsck, "extents"), "extent"),
                   spoken_count(number_at(fsck, "records"), "record"));
-  text +=
-      fmt::format("missing     {} of {}; repair rebuilds them\n", spoken_count(number_at(missing, "records"), "record"),
-                  spoken_count(number_at(missing, "extents"), "extent"));
-  text += fmt::format("unreadable  {}\n", spoken_count(number_at(object_at(fsck, "unreadable"), "extents"), "extent"));
+  const auto unreadable = number_at(object_at(fsck, "unreadable"), "extents");
+  text += fmt::format(
+      "missing     {} of {}; repair rebuilds them{}\n", spoken_count(number_at(missing, "records"), "record"),
+      spoken_count(number_at(missing, "extents"), "extent"), unreadable == 0 ? "" : ", except in unreadable extents");
+  text += fmt::format("unreadable  {}\n", spoken_count(unreadable, "extent"));
   text +=
       fmt::format("orphaned    {}, {}; the orphan sweep removes them\n",
                   spoken_count(number_at(orphaned, "records"), "record"), spoken_bytes(number_at(orphaned, "bytes")));

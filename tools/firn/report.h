@@ -21,6 +21,9 @@ std::string restore_report(const boost::json::object& restored);
 std::string forced_report(const boost::json::object& forced);
 std::string became_report(const boost::json::object& became);
 
+/// The unreadable objects of a status or a scrub result, without a newline. Empty if there are none.
+std::string unreadable_summary(const boost::json::object& counts);
+
 /// The text with its control characters spelled out. Keys are their writers' choice, and a server's answers are the
 /// server's: none of them is to steer the terminal. Many obey U+0080 to U+009F too, which are 0xC2 and the byte of that
 /// number in UTF-8.

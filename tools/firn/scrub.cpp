@@ -7,6 +7,15 @@
 #include "report.h"
 
 namespace firn::cli {
+namespace {
+
+/// Orders scrub results by their count of unreadable objects. An unknown count ranks above zero: it may hide some.
+std::pair<std::uint64_t, bool> unreadable_rank(const boost::json::object& scrub) {
+  const auto* const count = scrub.if_contains("objects_unreadable");
+  return {number_at(scrub, "objects_unreadable"), count == nullptr || count->is_null()};
+}
+
+}  // namespace
 
 std::vector<NodeScrub> nodes_to_scrub(const boost::json::object& status) {
   std::vector<NodeScrub> nodes;
@@ -31,18 +40,25 @@ void scrub_each(std::vector<NodeScrub>& nodes,
 boost::json::object merge_scrubs(const std::vector<NodeScrub>& nodes) {
   std::uint64_t damaged = 0;
   boost::json::array drives, unchecked;
+  const boost::json::object* worst = nullptr;  // Each node counts for the whole cluster; the last to finish knows most.
   for (const auto& node : nodes) {
     if (!node.answer) {
       unchecked.push_back(boost::json::object{{"node", node.node}, {"why", node.answer.error().message}});
       continue;
     }
     damaged += number_at(*node.answer, "damaged");
+    if (worst == nullptr || unreadable_rank(*node.answer) > unreadable_rank(*worst)) worst = &*node.answer;
     for (auto& drive : array_at(*node.answer, "drives")) {
       drive.as_object()["node"] = node.node;
       drives.push_back(std::move(drive));
     }
   }
-  return {{"damaged", damaged}, {"drives", std::move(drives)}, {"unchecked_nodes", std::move(unchecked)}};
+  boost::json::object merged{
+      {"damaged", damaged}, {"drives", std::move(drives)}, {"unchecked_nodes", std::move(unchecked)}};
+  for (const char* const field : {"objects_unreadable", "objects_lost", "more_are_unreadable"}) {
+    if (worst != nullptr && worst->contains(field)) merged[field] = worst->at(field);
+  }
+  return merged;
 }
 
 bool read_all(const boost::json::object& scrub) {

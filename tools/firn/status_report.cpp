@@ -25,6 +25,12 @@ std::string spoken_time(std::uint64_t seconds) {
   return spoken_count(seconds / 3600, "hour");
 }
 
+/// A timeout is printed exactly, in the largest unit that divides it.
+std::string exact_time(std::uint64_t seconds) {
+  if (seconds % 3600 == 0) return spoken_count(seconds / 3600, "hour");
+  return seconds % 60 == 0 ? spoken_count(seconds / 60, "minute") : spoken_count(seconds, "second");
+}
+
 std::string repair_line(const boost::json::object& status) {
   const auto repair = object_at(status, "repair");
   std::string line = text_at(repair, "state");
@@ -33,20 +39,41 @@ std::string repair_line(const boost::json::object& status) {
                         spoken_count(owed, "extent"), spoken_bytes(number_at(repair, "bytes_owed")));
     const auto waiting = number_at(repair, "extents_waiting_for_a_drive");
     if (waiting > 0) line += fmt::format(", {} of them on a drive that is out", waiting);
+    if (const auto lost = number_at(repair, "extents_lost"); lost > 0) {
+      line += fmt::format(", {} of them cannot be rebuilt", lost);
+    }
   }
   const auto growth = object_at(status, "growth");
-  if (const auto rate = number_at(growth, "repair_bytes_per_second"); rate > 0) {
-    line += fmt::format("; {} at {} a second", spoken_time(number_at(repair, "bytes_owed") / rate), spoken_bytes(rate));
+  // Older servers do not report how much of the queue can be rebuilt.
+  const auto bytes = number_at(repair, repair.contains("bytes_repairable") ? "bytes_repairable" : "bytes_owed");
+  if (const auto rate = number_at(growth, "repair_bytes_per_second"); rate > 0 && bytes > 0) {
+    line += fmt::format("; {}{} at {} a second", flag_at(repair, "more_are_owed") ? "more than " : "",
+                        spoken_time(bytes / rate), spoken_bytes(rate));
   }
   line += fmt::format("; {} ({}) repaired{} since the start", number_at(repair, "extents_repaired"),
                       spoken_bytes(number_at(repair, "bytes_repaired")), growth.empty() ? "" : " by this node");
   if (const auto failed = number_at(repair, "repairs_failed"); failed > 0) {
-    line += fmt::format(", {} failed and tried again (the log says why)", spoken_count(failed, "repair"));
+    line += fmt::format(", {} failed", spoken_count(failed, "attempt"));
   }
   return line;
 }
 
-/// Drives that are out, and should hold something: they may come back.
+std::string failing_repairs_line(const boost::json::object& status) {
+  const auto failing = number_at(object_at(status, "repair"), "extents_failing");
+  if (failing == 0) return {};
+  return fmt::format("repair    FAILING for {}; the server log gives the reason\n", spoken_count(failing, "extent"));
+}
+
+std::string objects_lines(const boost::json::object& status) {
+  if (const std::string unknown = text_at(status, "why_unknown"); !unknown.empty()) {
+    return "objects   below full redundancy: unknown, " + unknown + "\nobjects   unreadable: unknown\n";
+  }
+  const std::string unreadable = unreadable_summary(status);
+  return fmt::format("objects   {} below full redundancy\n", number_at(status, "objects_below_full_redundancy")) +
+         (unreadable.empty() ? "" : "objects   " + unreadable + "\n");
+}
+
+/// Drives that are out and hold shards, and when those shards are rebuilt on other drives.
 std::string absent_line(const boost::json::object& status) {
   boost::json::array absent;
   for (const auto& each : array_at(status, "drives")) {
@@ -55,9 +82,16 @@ std::string absent_line(const boost::json::object& status) {
     absent.emplace_back(number_at(drive, "drive"));
   }
   if (absent.empty()) return {};
-  const auto patience = number_at(object_at(status, "growth"), "gives_up_after_seconds");
-  return fmt::format("; waits for what is out, drives {}{}", numbers(absent),
-                     patience == 0 ? "" : ": after " + spoken_time(patience) + " it is rebuilt on the others");
+  std::string line = fmt::format("; waiting for {} {}", absent.size() == 1 ? "drive" : "drives", numbers(absent));
+  const auto growth = object_at(status, "growth");
+  if (const std::string blocker = text_at(growth, "rebuild_blocked_by"); !blocker.empty()) {
+    return line + ": no rebuild on other drives, because " + blocker;
+  }
+  const auto timeout = number_at(growth, "gives_up_after_seconds");
+  if (timeout == 0) return line;
+  line += ": rebuild on other drives starts after " + exact_time(timeout) + " out";
+  const auto sets = number_at(growth, "sets_without_read_quorum");
+  return sets == 0 ? line : line + ", except for " + spoken_count(sets, "set") + " with too few shards online";
 }
 
 std::string growth_line(const boost::json::object& status) {
@@ -161,17 +195,20 @@ std::string groups_lines(const boost::json::array& groups) {
 }
 
 std::string drives_table(const boost::json::array& drives) {
-  Table table({"DRIVE", "STATE", "CAPACITY", "IN USE", "FULL", "LIVE", "DAMAGED", "DIRECTORY"}, {0, 2, 3, 4, 5, 6});
+  Table table({"DRIVE", "STATE", "CAPACITY", "IN USE", "FULL", "LIVE", "MISSING", "DAMAGED", "DIRECTORY"},
+              {0, 2, 3, 4, 5, 6, 7});
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
     const bool known = drive.contains("capacity_bytes");
     const auto size = [&](const char* name) { return known ? spoken_bytes(number_at(drive, name)) : std::string("-"); };
+    const auto count = [&](const char* name) {
+      return drive.contains(name) ? std::to_string(number_at(drive, name)) : std::string("-");
+    };
     const std::string why = text_at(drive, "why");
     table.add({std::to_string(number_at(drive, "drive")),
                text_at(drive, "state") + (flag_at(drive, "leaving") ? ", leaving" : ""), size("capacity_bytes"),
-               size("allocated_bytes"), full(drive), size("live_bytes"),
-               drive.contains("damaged_records") ? std::to_string(number_at(drive, "damaged_records")) : "-",
-               text_at(drive, "path") + (why.empty() ? "" : " (" + why + ")")});
+               size("allocated_bytes"), full(drive), size("live_bytes"), count("missing_shards"),
+               count("damaged_records"), text_at(drive, "path") + (why.empty() ? "" : " (" + why + ")")});
   }
   return table.text();
 }
@@ -180,6 +217,13 @@ std::string writes_line(const boost::json::object& status) {
   if (!flag_at(status, "write_quorum")) return "writes are REFUSED";
   const bool full = status.contains("room") && !flag_at(status, "room");  // Older servers don't say.
   return full ? "FULL: uploads of more than 16 KiB are refused" : "writes are taken";
+}
+
+/// Nothing for io_uring, the default.
+std::string io_backend_line(const boost::json::object& status) {
+  const std::string backend = text_at(status, "io_backend");
+  if (backend == "threads") return "disk I/O  thread pool, not io_uring\n";
+  return backend == "mixed" ? "disk I/O  thread pool for some io threads, io_uring for the others\n" : "";
 }
 
 /// Nothing while it is right, or nearly.
@@ -215,11 +259,9 @@ std::string status_report(const boost::json::object& status) {
   std::string text =
       fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
-  const std::string unknown = text_at(status, "why_unknown");
-  text += unknown.empty()
-              ? fmt::format("objects   {} below full redundancy\n", number_at(status, "objects_below_full_redundancy"))
-              : "objects   below full redundancy: unknown, " + unknown + "\n";
-  text += "repair    " + repair_line(status) + "\n";
+  text += objects_lines(status);
+  text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);
+  text += io_backend_line(status);
   if (status.contains("growth")) text += room_line(object_at(status, "growth"));
   if (status.contains("growth")) text += zones_line(status);
   if (status.contains("growth")) text += "moving    " + growth_line(status) + "\n";
@@ -254,6 +296,7 @@ std::string replacement_report(const boost::json::object& status, unsigned drive
           ? spoken_count(number_at(status, "objects_below_full_redundancy"), "object") + " below full redundancy"
           : "Objects below full redundancy: unknown, " + unknown;
   std::string text = fmt::format("Drive {} is {} now. {}; repair fills it (firn status).\n", drive, path, shortfall);
+  if (const auto unreadable = unreadable_summary(status); !unreadable.empty()) text += "Objects: " + unreadable + ".\n";
   if (moved) text += "Name this directory in place of the old one when firnd is started next.\n";
   return text;
 }

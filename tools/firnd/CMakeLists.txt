@@ -8,6 +8,8 @@ firn_library(server
     admin_jobs.cpp
     admin_status.cpp
     admin_status.h
+    availability.cpp
+    availability.h
     balance.cpp
     balance.h
     banner.cpp
@@ -37,6 +39,8 @@ firn_library(server
     cluster/node_plan.h
     cluster/roster.cpp
     cluster/roster.h
+    cluster_probe.cpp
+    cluster_probe.h
     count_schedule.h
     drive_plan.cpp
     drive_plan.h
@@ -84,6 +88,8 @@ firn_library(server
     placement.h
     random_bytes.cpp
     random_bytes.h
+    rebuild_forecast.cpp
+    rebuild_forecast.h
     refusal.h
     replace_drive.cpp
     replace_drive.h

@@ -6,7 +6,9 @@
 #include "admin.h"
 #include "admin_status.h"
 #include "growth/growth.h"
+#include "growth/losses.h"
 #include "map_change.h"
+#include "rebuild_forecast.h"
 
 namespace firn::server {
 namespace {
@@ -46,6 +48,16 @@ std::uint64_t bytes_to_go(const metadata::MapRecord& map, const GrowthProgress& 
     const auto places = places_on(map, index);
     if (to_go == progress.to_go.end() || places == 0) continue;
     bytes += number_of(drive, "live_bytes") * std::min(to_go->second, places) / places;
+  }
+  return bytes;
+}
+
+std::map<DriveIndex, std::uint64_t> live_bytes_of(const boost::json::array& drives) {
+  std::map<DriveIndex, std::uint64_t> bytes;
+  for (const auto& each : drives) {
+    const auto& drive = each.as_object();
+    if (drive.at("state") != "in" || !drive.contains("live_bytes")) continue;
+    bytes[DriveIndex{static_cast<std::uint16_t>(number_of(drive, "drive") - 1)}] = number_of(drive, "live_bytes");
   }
   return bytes;
 }
@@ -129,8 +141,11 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
   std::uint64_t rate = storage_.moving().bytes_per_second;
   std::uint64_t repair_rate = storage_.repair_progress().bytes_per_second;
   std::map<NodeId, std::string> told{{cluster.own(), cluster.zone()}};
-  for (const auto& [node, answer] : co_await cluster.ask_all()) {
+  std::uint64_t failing = 0;
+  const auto heartbeats = co_await cluster.ask_all();
+  for (const auto& [node, answer] : heartbeats) {
     if (!answer) continue;
+    failing += answer->repairs_failing;
     rate += answer->moving_bytes_per_second;
     repair_rate += answer->repairing_bytes_per_second.value_or(0);
     told[node] = answer->zone;
@@ -139,11 +154,8 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
   const Room room = room_now(map, drives);
   boost::json::array without_zone;
   for (const NodeId node : nodes_without_zone(map, told)) without_zone.emplace_back(node.value);
-  std::vector<DriveIndex> out;
-  for (const auto& drive : map.drives) {
-    if (drive.out) out.push_back(drive.index);
-  }
-  const auto patience = std::chrono::duration_cast<std::chrono::seconds>(storage_.rebuild_after());
+  const auto rebuild =
+      forecast_rebuild(map, {.node = storage_.rebuild_after()}, nodes_down(heartbeats), live_bytes_of(drives));
   boost::json::object status{{"capacity_bytes", room.capacity_bytes},
                              {"usable_bytes", room.usable_bytes},
                              {"moving", progress.moving},
@@ -154,7 +166,10 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
                              {"zones_suffice", domains_suffice(zones, storage_.plan().shape)},
                              {"nodes_without_zone", std::move(without_zone)},
                              {"bytes_left", bytes},
-                             {"gives_up_after_seconds", check_leaving(map, out) ? patience.count() : 0},
+                             {"gives_up_after_seconds", rebuild.blocked_by.empty() ? rebuild.after.count() : 0},
+                             {"rebuild_blocked_by", rebuild.blocked_by},
+                             {"sets_without_read_quorum", unreadable_sets(map).size()},
+                             {"extents_failing_on_peers", failing},
                              {"bytes_per_second", rate},
                              {"repair_bytes_per_second", repair_rate}};
   if (rate > 0) status["seconds_left"] = bytes / rate;

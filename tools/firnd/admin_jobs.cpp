@@ -1,7 +1,9 @@
 #include <bit>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 
 #include "admin.h"
+#include "admin_status.h"
 #include "fsck.h"
 #include "gather.h"
 #include "unreadable_objects.h"
@@ -88,6 +90,20 @@ Task<ExtentsVerified> verify_extents(Storage& storage) {
   co_return verified;
 }
 
+/// Repair records reported damage in the background. The count includes a scrub's findings only after that.
+Task<metadata::UnreadableCount> count_after_reports(Storage& storage) {
+  constexpr std::chrono::seconds kTimeout{10};
+  constexpr std::chrono::milliseconds kPollInterval{20};
+  const auto deadline = std::chrono::steady_clock::now() + kTimeout;
+  boost::asio::steady_timer timer(storage.runtime().io(0));
+  while (storage.repair_progress().reports_pending > 0) {
+    if (storage.closing() || std::chrono::steady_clock::now() > deadline) co_return Errc::request_timeout;
+    timer.expires_after(kPollInterval);
+    co_await timer.async_wait(boost::asio::use_awaitable);
+  }
+  co_return co_await metadata::count_unreadable(storage.runtime(), storage.node());
+}
+
 }  // namespace
 
 boost::asio::awaitable<boost::json::object> Admin::unreadable_objects(std::vector<ExtentId> extents,
@@ -124,12 +140,17 @@ Task<boost::json::object> Admin::scrub(std::uint64_t bytes_per_second) {
     }
     rows.push_back(std::move(row));
   }
-  co_return boost::json::object{{"damaged", damaged}, {"drives", std::move(rows)}};
+  boost::json::object result{{"damaged", damaged}, {"drives", std::move(rows)}};
+  storage_.poke_repair();
+  const auto unreadable = co_await count_after_reports(storage_);
+  add_unreadable(result, unreadable);
+  co_return result;
 }
 
 Task<boost::json::object> Admin::verify() {
   CO_TRY_LET(const auto metadata, co_await storage_.node().verify());
   CO_TRY_LET(auto extents, co_await verify_extents(storage_));
+  storage_.poke_repair();  // Also clears extents that have become readable again.
   boost::json::array details;
   for (const auto& line : metadata.details) details.emplace_back(line);
   auto objects = co_await unreadable_objects(std::move(extents.unreadable_extents), extents.unreadable);
@@ -153,6 +174,7 @@ Task<boost::json::object> Admin::verify() {
 
 Task<boost::json::object> Admin::fsck() {
   CO_TRY_LET(auto report, co_await storage_.fsck());
+  storage_.poke_repair();
   boost::json::array details, unchecked;
   for (const auto& line : report.details) details.emplace_back(line);
   for (const auto drive : report.unchecked_drives) unchecked.emplace_back(drive.value + std::uint64_t{1});

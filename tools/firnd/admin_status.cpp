@@ -1,6 +1,7 @@
 #include "admin_status.h"
 
 #include <algorithm>
+#include <bit>
 #include <boost/json/array.hpp>
 
 #include "admin.h"
@@ -17,6 +18,10 @@ boost::json::array spoken(const std::vector<DriveIndex>& drives) {
   boost::json::array numbers;
   for (const auto drive : drives) numbers.emplace_back(spoken(drive));
   return numbers;
+}
+
+DriveIndex index_of(const boost::json::object& drive) {
+  return {static_cast<std::uint16_t>(drive.at("drive").as_uint64() - 1)};
 }
 
 void add_stats(boost::json::object& json, const volume::DriveStats& stats) {
@@ -160,10 +165,7 @@ Task<Owed> count_owed(Storage& storage) {
   while (owed.extents < kOwedCountedMax) {
     CO_TRY_LET(const auto page, co_await storage.metadata().list_degraded(after, kPage));
     for (const auto& extent : page) {
-      const auto* set = map->find_set(extent.set);
-      ++owed.extents;
-      owed.bytes += extent.extent_bytes;
-      owed.waiting += set == nullptr || (extent.missing & map->shards_out(*set)) != 0 ? 1 : 0;
+      owed.add(*map, extent);
       after = extent.extent;
     }
     if (page.size() < kPage) co_return owed;
@@ -176,6 +178,7 @@ Task<Shortfall> count_shortfall(Storage& storage) {
   Shortfall shortfall;
   CO_TRY_LET(shortfall.objects, co_await storage.metadata().count_below_full_redundancy());
   CO_TRY_LET(shortfall.owed, co_await count_owed(storage));
+  CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(storage.runtime(), storage.node()));
   co_return shortfall;
 }
 
@@ -186,6 +189,9 @@ boost::json::object repair_status(const objects::Repair::Progress& progress, con
                              {"bytes_owed", nullptr},
                              {"extents_waiting_for_a_drive", nullptr},
                              {"more_are_owed", nullptr},
+                             {"extents_lost", nullptr},
+                             {"bytes_repairable", nullptr},
+                             {"extents_failing", progress.extents_failing},
                              {"extents_repaired", progress.extents_repaired},
                              {"bytes_repaired", progress.bytes_repaired},
                              {"repairs_failed", progress.repairs_failed},
@@ -197,7 +203,26 @@ boost::json::object repair_status(const objects::Repair::Progress& progress, con
   repair["bytes_owed"] = owed.bytes;
   repair["extents_waiting_for_a_drive"] = owed.waiting;
   repair["more_are_owed"] = owed.more;
+  repair["extents_lost"] = owed.lost;
+  repair["bytes_repairable"] = owed.repairable_bytes;
   return repair;
+}
+
+/// Adds the failing repairs of the other nodes. A node notices only on its next pass that an extent has left the queue.
+void total_failing_repairs(boost::json::object& status, const Result<Shortfall>& counted) {
+  auto& failing = status["repair"].as_object()["extents_failing"].as_uint64();
+  if (const auto* const growth = status.if_contains("growth")) {
+    failing += growth->at("extents_failing_on_peers").as_uint64();
+  }
+  if (counted) failing = std::min(failing, counted->owed.extents);
+}
+
+void add_missing_shards(boost::json::array& drives, const Owed& owed) {
+  for (auto& each : drives) {
+    auto& drive = each.as_object();
+    const auto found = owed.missing_shards.find(index_of(drive));
+    drive["missing_shards"] = found == owed.missing_shards.end() ? 0 : found->second;
+  }
 }
 
 /// As `drives` tells of them.
@@ -207,7 +232,7 @@ std::set<DriveIndex> full_drives(const boost::json::array& drives) {
     const auto& drive = each.as_object();
     const auto* const capacity = drive.if_contains("capacity_bytes");
     if (capacity == nullptr || drive.at("allocated_bytes").as_uint64() < capacity->as_uint64()) continue;
-    full.insert(DriveIndex{static_cast<std::uint16_t>(drive.at("drive").as_uint64() - 1)});
+    full.insert(index_of(drive));
   }
   return full;
 }
@@ -222,10 +247,38 @@ bool has_room(const volume::ClusterMap& map, const std::set<DriveIndex>& full) {
   });
 }
 
+void Owed::add(const volume::ClusterMap& map, const metadata::DegradedExtent& extent) {
+  ++extents;
+  bytes += extent.extent_bytes;
+  const auto* const set = map.find_set(extent.set);
+  if (set == nullptr) {
+    ++waiting;
+    return;
+  }
+  for (std::size_t shard = 0; shard < set->members.size(); ++shard) {
+    if ((extent.missing >> shard & 1U) != 0) ++missing_shards[set->members[shard]];
+  }
+  const erasure::ShardMask out = map.shards_out(*set);
+  if (std::popcount(extent.missing) > set->shape.parity) {
+    ++lost;
+  } else if ((extent.missing & out) != 0 || std::popcount(extent.missing | out) > set->shape.parity) {
+    ++waiting;
+  } else {
+    repairable_bytes += extent.extent_bytes;
+  }
+}
+
+void add_unreadable(boost::json::object& json, const Result<metadata::UnreadableCount>& count) {
+  json["objects_unreadable"] = count ? boost::json::value(count->objects) : nullptr;
+  json["objects_lost"] = count ? boost::json::value(count->lost) : nullptr;
+  json["more_are_unreadable"] = count ? boost::json::value(count->more) : nullptr;
+}
+
 std::string_view state_of_repair(const Shortfall& shortfall) {
   const Owed& owed = shortfall.owed;
-  if (owed.extents > owed.waiting) return "queued";
-  return owed.extents > 0 || shortfall.objects > 0 ? "waiting for a drive" : "idle";
+  if (owed.extents > owed.waiting + owed.lost) return "queued";
+  if (owed.waiting > 0 || shortfall.objects > shortfall.unreadable.lost) return "waiting for a drive";
+  return owed.lost > 0 ? "stuck" : "idle";
 }
 
 /// Most wanted when least is well: what can't be told is left out, with the reason.
@@ -237,12 +290,14 @@ Task<boost::json::object> Admin::status() {
   if (storage_.cluster() != nullptr) {
     CO_TRY_LET(growth, co_await growth_status(drives));
   }
+  if (counted) add_missing_shards(drives, counted->owed);
   const bool room = has_room(*map, full_drives(drives));
   boost::json::object status{{"cluster", to_string(map->cluster)},
                              {"erasure", config::to_string(storage_.plan().shape)},
                              {"map_version", map->version},
                              {"write_quorum", storage_.ready() && storage_.write_quorum()},
                              {"room", room},
+                             {"io_backend", storage_.disk().backend()},
                              {"objects_below_full_redundancy", nullptr},
                              {"repair", repair_status(storage_.repair_progress(), counted)},
                              {"drives", std::move(drives)},
@@ -250,7 +305,9 @@ Task<boost::json::object> Admin::status() {
                              {"metadata", metadata_status(storage_.node().status())}};
   if (counted) {
     status["objects_below_full_redundancy"] = counted->objects;
+    add_unreadable(status, counted->unreadable);
   } else {
+    add_unreadable(status, counted.error());
     status["why_unknown"] = why(counted.error());
   }
   if (growth) {
@@ -258,6 +315,7 @@ Task<boost::json::object> Admin::status() {
     status["nodes"] = nodes_of(storage_, *map);
     status["metadata_groups"] = groups_of(storage_.node());
   }
+  total_failing_repairs(status, counted);
   co_return status;
 }
 

@@ -10,6 +10,7 @@
 #include "admin.h"
 #include "banner.h"
 #include "cluster/local_machine.h"
+#include "cluster_probe.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
@@ -88,8 +89,7 @@ class StorageHealth final : public gateway::Health {
   explicit StorageHealth(Storage& storage) : storage_(storage) {}
   bool ready() const override { return storage_.ready(); }
   boost::asio::awaitable<gateway::ClusterHealth> cluster(gateway::ClusterProbe probe) override {
-    const bool healthy = storage_.ready() && storage_.write_quorum() && !probe.maintenance;
-    co_return gateway::ClusterHealth{.healthy = healthy, .quorum = storage_.plan().shape.data};
+    return probe_cluster(storage_, probe);
   }
   std::string waits_for() const override {
     return storage_.cluster() == nullptr ? std::string() : storage_.cluster()->waits_for();

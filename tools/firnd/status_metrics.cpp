@@ -26,6 +26,8 @@ void StatusMetrics::show(const StatusReading& reading) {
   show_drives(reading.drives);
   repaired_.follow(reading.repair.extents_repaired);
   failed_.follow(reading.repair.repairs_failed);
+  registry_.gauge("firn_repair_failing_extents", "Extents whose latest repair on this node failed")
+      .set(static_cast<std::int64_t>(reading.repair.extents_failing));
   for (std::size_t i = 0; i < reading.groups.size(); ++i) {
     const MetricLabels group{{"group", std::to_string(i)}};
     registry_.gauge("firn_metadata_leads", "Whether this node leads the metadata group", group)
@@ -65,11 +67,20 @@ void StatusMetrics::show_space(DriveIndex drive, const volume::DriveUsage& usage
   shown.free_bytes.set(static_cast<std::int64_t>(usage.capacity_bytes - used));
 }
 
-void StatusMetrics::show_owed(std::uint64_t objects, std::uint64_t extents) {
-  registry_.gauge("firn_objects_below_full_redundancy", "Objects short of a shard, or with one on a drive that is out")
-      .set(static_cast<std::int64_t>(objects));
-  registry_.gauge("firn_repair_queued_extents", "Extents that repair has yet to make whole")
-      .set(static_cast<std::int64_t>(extents));
+void StatusMetrics::show_counts(const std::optional<Counts>& counts) {
+  const auto show = [&](const char* name, const char* help, std::uint64_t Counts::* count) {
+    Gauge& gauge = registry_.gauge(name, help);
+    if (counts) {
+      gauge.set(static_cast<std::int64_t>((*counts).*count));
+    } else {
+      gauge.unset();
+    }
+  };
+  show("firn_objects_below_full_redundancy", "Objects with a shard that is missing or on a drive that is out",
+       &Counts::below_full_redundancy);
+  show("firn_objects_unreadable", "Objects with too few usable shards to be read", &Counts::unreadable);
+  show("firn_objects_lost", "Objects that stay unreadable even if every drive returns", &Counts::lost);
+  show("firn_repair_queued_extents", "Extents in the repair queue", &Counts::queued_extents);
 }
 
 StatusMetrics::DriveRow& StatusMetrics::row(DriveIndex drive) {

@@ -36,7 +36,7 @@ struct StatusReading {
   std::optional<Nodes> nodes;  ///< Not on one machine by itself.
 };
 
-/// Tells it as metrics. docs/operations/administration.md has a line for each.
+/// Tells it as metrics. docs/operations/monitoring.md has a line for each.
 ///
 /// Threads: one at a time. Memory: a row for each drive that this node has had.
 class StatusMetrics {
@@ -46,7 +46,13 @@ class StatusMetrics {
   void show(const StatusReading& reading);
   /// Told until the drive is not well any more.
   void show_space(DriveIndex drive, const volume::DriveUsage& usage);
-  void show_owed(std::uint64_t objects, std::uint64_t extents);
+  /// Counts that need a metadata leader.
+  struct Counts {
+    std::uint64_t below_full_redundancy = 0, unreadable = 0, lost = 0;  ///< Objects.
+    std::uint64_t queued_extents = 0;
+  };
+  /// Without counts the metrics are left out: an old value could be a false zero.
+  void show_counts(const std::optional<Counts>& counts);
 
  private:
   /// Counts on with what is counted elsewhere, and begins at 0 there now and then: when a drive is opened again, or

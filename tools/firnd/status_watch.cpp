@@ -5,6 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "firn/base/wait_on.h"
+#include "firn/metadata/unreadable.h"
 
 namespace firn::server {
 namespace {
@@ -65,6 +66,10 @@ void StatusWatch::look() {
   }
   if (const Cluster* const cluster = storage_.cluster()) reading.nodes = nodes_of(*cluster);
   metrics_.show(reading);
+  if (!std::ranges::all_of(reading.groups, &StatusReading::Group::has_leader)) {
+    metrics_.show_counts(std::nullopt);
+    schedule_ = {};  // Count as soon as there is a leader.
+  }
   if (counting_ || !schedule_.is_due(Clock::now(), reading.drives_out) || !gate_.enter()) return;
   counting_ = true;
   spawn_quiet(storage_.runtime().io(0), ask_metadata(reading.drives_out));  // close() waits at the gate.
@@ -96,13 +101,26 @@ boost::asio::awaitable<void> StatusWatch::ask_drive(DriveIndex index, std::share
 
 boost::asio::awaitable<void> StatusWatch::ask_metadata(std::int64_t drives_out) {
   const Gate::Pass pass(gate_);
-  const auto extents = co_await storage_.metadata().list_degraded(ExtentId{}, kQueuedCountedMax);
-  const auto begun = Clock::now();  // Only now: a leader was waited for before.
-  const auto objects = co_await storage_.metadata().count_below_full_redundancy();
+  const auto counts = co_await count(drives_out);
   counting_ = false;
-  if (!objects || !extents) co_return;  // What was last known is told until there is a leader again.
-  metrics_.show_owed(*objects, extents->size());
-  schedule_.counted(begun, Clock::now(), drives_out);
+  metrics_.show_counts(counts ? std::optional(*counts) : std::nullopt);
+}
+
+Task<StatusMetrics::Counts> StatusWatch::count(std::int64_t drives_out) {
+  CO_TRY_LET(const auto queue, co_await storage_.metadata().list_degraded(ExtentId{}, kQueuedCountedMax));
+  const auto begun = Clock::now();  // Only now: a leader was waited for before.
+  CO_TRY_LET(const auto degraded, co_await storage_.metadata().count_below_full_redundancy());
+  metadata::UnreadableCount unreadable;
+  if (degraded > 0) {  // Every unreadable object is one of these.
+    CO_TRY_LET(unreadable, co_await metadata::count_unreadable(storage_.runtime(), storage_.node()));
+  }
+  // A count of few objects is cheap, even if it was slow on a busy machine: repeat it on every poll.
+  schedule_ = {};
+  if (degraded >= kQueuedCountedMax) schedule_.counted(begun, Clock::now(), drives_out);
+  co_return StatusMetrics::Counts{.below_full_redundancy = degraded,
+                                  .unreadable = unreadable.objects,
+                                  .lost = unreadable.lost,
+                                  .queued_extents = queue.size()};
 }
 
 }  // namespace firn::server

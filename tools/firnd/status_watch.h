@@ -33,6 +33,7 @@ class StatusWatch {
   std::vector<StatusReading::Drive> own_drives(const volume::ClusterMap& map);
   boost::asio::awaitable<void> ask_drive(DriveIndex index, std::shared_ptr<volume::Drive> drive);
   boost::asio::awaitable<void> ask_metadata(std::int64_t drives_out);
+  Task<StatusMetrics::Counts> count(std::int64_t drives_out);
 
   Storage& storage_;
   StatusMetrics metrics_;

@@ -12,6 +12,10 @@ firn_test(resource_test
   SOURCES cgroup_limits_test.cpp resource_plan_test.cpp
   PRIVATE_OF server)
 
+firn_test(availability_test
+  SOURCES availability_test.cpp growing_cluster.h
+  PRIVATE_OF server)
+
 firn_test(cli_test
   SOURCES cli_test.cpp
   SUPPORT temp_directory

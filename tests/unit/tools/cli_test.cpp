@@ -288,10 +288,10 @@ TEST(AStatus, TellsWhatADrainWaitsForAndHowFastAllNodesRepair) {
                 {"gives_up_after_seconds", 600},
                 {"repair_bytes_per_second", 100ULL << 20}};
   const auto text = status_report({{"drives", drives}, {"repair", repair}, {"growth", growth}});
-  EXPECT_THAT(text, HasSubstr("126 to follow; waits for what is out, drives 7, 8: after 10 minutes it is rebuilt"));
+  EXPECT_THAT(text, HasSubstr("to follow; waiting for drives 7, 8: rebuild on other drives starts after 10 minutes"));
   EXPECT_THAT(text, HasSubstr("short of shards; 10 minutes at 100 MiB a second"));
   growth["waiting"] = 0;
-  EXPECT_THAT(status_report({{"drives", drives}, {"growth", growth}}), HasSubstr("nothing yet; waits for what is out"));
+  EXPECT_THAT(status_report({{"drives", drives}, {"growth", growth}}), HasSubstr("nothing yet; waiting for drives"));
 }
 
 TEST(AStatus, SaysThatAZoneMayBeLostOnlyWhileAllIsWhole) {
@@ -308,6 +308,25 @@ TEST(AStatus, SaysThatAZoneMayBeLostOnlyWhileAllIsWhole) {
   for (const object& status : {short_of_a_drive, short_of_shards, unknown}) {
     EXPECT_THAT(status_report(status), HasSubstr("zones     3; any one may be lost once all is whole again\n"));
   }
+}
+
+TEST(AStatus, PrintsTheRebuildTimeoutExactlyOrWhyNoneApplies) {
+  const auto text = [](const object& growth) {
+    return status_report(
+        {{"drives", array{object{{"drive", 7}, {"state", "out"}, {"places", 9}}}}, {"growth", growth}});
+  };
+  EXPECT_THAT(text({{"gives_up_after_seconds", 150}}), HasSubstr("after 150 seconds out\n"));
+  EXPECT_THAT(text({{"gives_up_after_seconds", 9000}}), HasSubstr("after 150 minutes out\n"));
+  EXPECT_THAT(text({{"gives_up_after_seconds", 30}, {"sets_without_read_quorum", 2}}), HasSubstr("except for 2 sets"));
+  EXPECT_THAT(text({{"rebuild_blocked_by", "too few nodes are left"}}),
+              HasSubstr("drive 7: no rebuild on other drives, because too few nodes are left\n"));
+}
+
+TEST(AStatus, EstimatesRepairTimeOnlyForWhatCanBeRebuilt) {
+  const object repair{
+      {"extents_owed", 100}, {"extents_lost", 90}, {"bytes_owed", 60ULL << 30}, {"bytes_repairable", 6000ULL << 20}};
+  const auto text = status_report({{"repair", repair}, {"growth", object{{"repair_bytes_per_second", 100ULL << 20}}}});
+  EXPECT_THAT(text, HasSubstr("90 of them cannot be rebuilt; 60 seconds at 100 MiB a second"));
 }
 
 TEST(AStatus, SaysThatDrivesAreFull) {

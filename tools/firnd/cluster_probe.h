@@ -1,0 +1,17 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+
+#include "firn/gateway/server.h"
+
+namespace firn::server {
+
+class Storage;
+
+/// Evaluates /minio/health/cluster and /minio/health/cluster/read; docs/operations/monitoring.md has the rules.
+///
+/// Threads: any io thread, once the storage is open. A plain probe uses only this node's state. A maintenance or
+/// distributed probe also sends one heartbeat to each peer, which times out after a second.
+boost::asio::awaitable<gateway::ClusterHealth> probe_cluster(Storage& storage, gateway::ClusterProbe probe);
+
+}  // namespace firn::server
