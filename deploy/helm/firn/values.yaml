@@ -140,6 +140,11 @@ metrics:
     namespace: ""
     interval: 30s
     scrapeTimeout: 10s
+  # The alert rules of docs/operations/monitoring.md, for the targets of the ServiceMonitor above.
+  prometheusRule:
+    enabled: false
+    additionalLabels: {}
+    namespace: ""
 
 # More variables for firnd, as {NAME: value}, and more flags.
 environment: {}

@@ -1,0 +1,76 @@
+# Prometheus alert rules for Firn; docs/operations/monitoring.md explains each one.
+# Every node reports the cluster-wide metrics, so those rules give one alert per scrape job.
+groups:
+  - name: firn
+    rules:
+      # The delay lets repair clear extents whose bad shards are in different stripes.
+      - alert: FirnObjectsUnreadable
+        expr: max by (namespace, job) (firn_objects_unreadable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} objects cannot be read"
+          description: Bring back the drives that are out. Run firn verify to list the objects.
+      - alert: FirnRefusesWrites
+        expr: min by (namespace, job) (firn_write_quorum) == 0 or min by (namespace, job) (firn_metadata_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Writes fail for lack of a write quorum or a metadata leader
+          description: Run firn status to see which nodes and drives are down.
+      - alert: FirnFull
+        expr: min by (namespace, job) (firn_drive_free_bytes) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A drive is full
+          description: Uploads over 16 KiB fail once every set has a full drive. Delete objects or add drives.
+      - alert: FirnRedundancyLow
+        expr: max by (namespace, job) (firn_objects_below_full_redundancy) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} objects are below full redundancy"
+          description: Run firn status to see whether repair is running or waiting for a drive.
+      - alert: FirnRepairFailing
+        expr: firn_repair_failing_extents > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Repair of {{ $value }} extents keeps failing on {{ $labels.instance }}"
+          description: The log of that node gives the reason.
+      - alert: FirnObjectHealthUnknown
+        expr: firn_write_quorum unless firn_objects_unreadable
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot count unreadable objects"
+          description: The node cannot read the metadata. Run firn status against it for the reason.
+      # Includes the drives of a node that is down. A restart marks them out briefly.
+      - alert: FirnDriveOut
+        expr: max by (namespace, job) (firn_drives{state="out"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} drives are out"
+          description: Run firn status to see which.
+      - alert: FirnDriveFull
+        expr: firn_drive_free_bytes / firn_drive_capacity_bytes < 0.1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} is over 90% full"
+          description: Delete objects or add drives.
+      - alert: FirnClockWrong
+        expr: max by (namespace, job) (firn_clock_difference_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of two nodes differ by {{ $value }} seconds"
+          description: A node whose clock is 15 minutes off rejects every signed request. firn status marks the node.
+      - alert: FirnCertificateEnds
+        expr: firn_tls_certificate_expiry_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the certificate files. firnd reloads them without a restart.

@@ -1,0 +1,1 @@
+../helm/firn/files/alerts.yaml
