@@ -43,9 +43,13 @@ firn_library(base
     src/md5_scalar_2.cpp
     src/md5_sse2.cpp
     src/metrics.cpp
+    src/pem.cpp
+    src/pem.h
     src/runtime.cpp
     src/spare_threads.cpp
     src/text_codec.cpp
+    src/tls_files.cpp
+    src/tls_reloader.cpp
     src/wait_on.cpp
     src/xxh3_avx2.cpp
     src/xxh3_avx512.cpp
@@ -75,8 +79,9 @@ firn_library(base
     include/firn/base/spare_threads.h
     include/firn/base/spelled.h
     include/firn/base/thrown_log.h
+    include/firn/base/tls_files.h
     include/firn/base/wait_on.h
-  LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core xxHash::headers
+  LINKS OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core xxHash::headers
   PUBLIC_LINKS fmt::fmt
   PCH
     <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <optional> <span> <string> <string_view>

@@ -45,6 +45,8 @@ firn_library(metadata_transport
   SOURCES
     transport/call_proof.cpp
     transport/call_proof.h
+    transport/certificate_feed.cpp
+    transport/certificate_feed.h
     transport/channel.cpp
     transport/channel.h
     transport/core.h

@@ -7,11 +7,10 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "firn/base/clock.h"
-#include "firn/base/file_versions.h"
 #include "firn/base/result.h"
+#include "firn/base/tls_files.h"
 #include "http/transport.h"
 
 namespace firn::gateway {
@@ -20,8 +19,7 @@ namespace firn::gateway {
 /// certificate serves the connections that come after it, older ones go on. Says until when it is valid, in the log and
 /// as a metric, and warns once a day from two weeks before.
 ///
-/// Threads: any io thread. A look at the files costs two stat calls, at most once a second; reading them happens on the
-/// thread that noticed.
+/// Threads: any io thread. The files are polled, and read, by the thread that accepts a connection.
 class TlsContext {
  public:
   /// Fails for files that can't be read, a key that does not fit, and a certificate that is not valid now.
@@ -37,21 +35,15 @@ class TlsContext {
   };
   using ContextPtr = std::unique_ptr<SSL_CTX, Free>;
   TlsContext(std::string certificate_path, std::string key_path, const Clock& clock);
-  Result<ContextPtr> read_files() const;
-  std::vector<FileVersion> files_version() const { return file_versions({certificate_path_, key_path_}); }
-  void follow_files();
-  /// Makes it the one that is served.
-  void take(ContextPtr context);
+  /// Serves the material to new connections.
+  Result<> install(const TlsMaterial& material);
   void warn_of_expiry(std::chrono::steady_clock::time_point now);
 
   const std::string certificate_path_;
-  const std::string key_path_;
   const Clock& clock_;
   std::mutex mutex_;  // Held for a pointer copy, or once per change while the files are read.
   ContextPtr context_;
-  std::vector<FileVersion> version_;
-  std::vector<FileVersion> refused_;  // Seen and of no use: reported once, not at every connection.
-  std::chrono::steady_clock::time_point checked_;
+  TlsReloader reloader_;
   std::chrono::sys_seconds expires_;
   std::optional<std::chrono::steady_clock::time_point> warned_;  // Of this certificate.
 };

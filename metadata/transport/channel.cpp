@@ -6,8 +6,10 @@
 #include <grpcpp/security/tls_credentials_options.h>
 
 #include <array>
-#include <fstream>
 #include <string_view>
+#include <utility>
+
+#include "transport/certificate_feed.h"
 
 namespace firn::metadata::transport {
 namespace {
@@ -40,25 +42,13 @@ constexpr auto kHints = std::to_array<Hint>({
      "or it is stopping"},
 });
 
-Result<> check_readable(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (file.peek() == std::ifstream::traits_type::eof()) {
-    return error(Errc::io_error, "TLS between nodes: " + path + " can't be read");
-  }
-  return {};
-}
-
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
 
 /// What serves connections that are made later, when the files change.
-Result<Provider> follow_files(const PeerTls& tls) {
+Provider follow_files(const PeerTls& tls) {
   constexpr unsigned kLookEverySeconds = 1;
-  // gRPC itself waits for files that are not there.
-  for (const auto& path : {tls.certificate_path, tls.key_path, tls.authority_path}) {
-    if (auto readable = check_readable(path); !readable) return std::move(readable).error();
-  }
-  return Provider(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-      tls.key_path, tls.certificate_path, tls.authority_path, kLookEverySeconds));
+  return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(tls.key_path, tls.certificate_path,
+                                                                              tls.authority_path, kLookEverySeconds);
 }
 
 /// Any certificate of the authority will do, whatever host it names: which node it is, the cluster key's proof says.
@@ -85,9 +75,10 @@ std::shared_ptr<grpc::ServerCredentials> server_credentials(const Provider& prov
 
 Result<Credentials> load_credentials(const ClusterIdentity& identity) {
   if (!identity.tls) return Credentials{grpc::InsecureChannelCredentials(), grpc::InsecureServerCredentials()};
-  const auto provider = follow_files(*identity.tls);
-  if (!provider) return provider.error();
-  return Credentials{channel_credentials(*provider), server_credentials(*provider)};
+  auto feed = CertificateFeed::start(*identity.tls);
+  if (!feed) return std::move(feed).error();
+  const Provider provider = follow_files((*feed)->paths());
+  return Credentials{channel_credentials(provider), server_credentials(provider), *std::move(feed)};
 }
 
 std::shared_ptr<grpc::Channel> make_channel(const std::shared_ptr<grpc::ChannelCredentials>& credentials,

@@ -20,12 +20,15 @@ inline constexpr const char* kProofEntry = "firn-proof-bin";  ///< The server's 
 /// The largest message, and what gRPC puts around it.
 inline constexpr int kMessageBytesMax = 16 << 20;
 
+class CertificateFeed;
+
 /// Both sides' credentials: those of mutual TLS, or none.
 struct Credentials {
   std::shared_ptr<grpc::ChannelCredentials> channel;
   std::shared_ptr<grpc::ServerCredentials> server;
+  std::shared_ptr<CertificateFeed> feed = {};  ///< Keeps both up to date. Shared by the copies of this struct.
 };
-/// Errc::io_error for TLS files that can't be read.
+/// Errc::io_error for TLS files that are rejected.
 Result<Credentials> load_credentials(const ClusterIdentity& identity);
 
 /// Connects when first used, and again by itself; looks the name up again each time.

@@ -9,6 +9,7 @@ firn_fuzzer(fuzz_metadata_command
   PRIVATE_OF metadata)
 firn_fuzzer(fuzz_metadata_log SOURCES metadata_log.cpp PRIVATE_OF metadata)
 firn_fuzzer(fuzz_metadata_rows SOURCES metadata_rows.cpp PRIVATE_OF metadata)
+firn_fuzzer(fuzz_pem SOURCES pem.cpp PRIVATE_OF base)
 firn_fuzzer(fuzz_raft_entry SOURCES raft_entry.cpp PRIVATE_OF metadata)
 firn_fuzzer(fuzz_segment SOURCES segment.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_shard_frame SOURCES shard_frame.cpp PRIVATE_OF volume_wire)

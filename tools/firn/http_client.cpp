@@ -18,6 +18,9 @@
 #include <boost/beast/http/write.hpp>
 #include <boost/beast/ssl/ssl_stream.hpp>
 #include <charconv>
+#include <stdexcept>
+
+#include "firn/base/tls_files.h"
 
 namespace firn::cli {
 namespace {
@@ -57,7 +60,9 @@ asio::awaitable<HttpAnswer> ask_tls(beast::tcp_stream stream, const Endpoint& en
   if (ca_file.empty()) {
     context.set_default_verify_paths();
   } else {
-    context.load_verify_file(ca_file);
+    const auto trusted = read_tls_authorities({ca_file, "--ca-file"});
+    if (!trusted) throw std::runtime_error(trusted.error().detail);
+    context.add_certificate_authority(asio::buffer(*trusted));
   }
   context.set_verify_mode(asio::ssl::verify_peer);
   beast::ssl_stream<beast::tcp_stream> tls(std::move(stream), context);
@@ -136,6 +141,8 @@ Result<HttpAnswer> HttpClient::exchange(const HttpRequest& request) const {
     return client_error(Errc::io_error, "no answer from " + endpoint_.url() + ": " +
                                             (late ? "nothing within " + std::to_string(options_.timeout.count()) + " s"
                                                   : failure.code().message()));
+  } catch (const std::runtime_error& failure) {
+    return client_error(Errc::io_error, failure.what());
   }
 }
 

@@ -9,10 +9,8 @@
 #include <mutex>
 #include <string_view>
 #include <utility>
-#include <vector>
 
-#include "firn/base/file_versions.h"
-#include "firn/base/log.h"
+#include "firn/base/tls_files.h"
 #include "wire/channel.h"
 
 namespace firn::volume::wire {
@@ -75,73 +73,35 @@ class TlsChannel final : public Channel {
   ChannelBinding binding_{};
 };
 
-/// Between looks at the files, which cost three stat calls.
-constexpr std::chrono::seconds kLookInterval{1};
-
-Result<std::unique_ptr<ssl::context>> read_files(const PeerTls& files) {
-  auto context = std::make_unique<ssl::context>(ssl::context::tls);
-  error_code failure;
-  const auto step = [&failure](const std::string& path) {
-    return error(Errc::io_error, "TLS between nodes: " + path + ": " + failure.message());
-  };
-  SSL_CTX_set_min_proto_version(context->native_handle(), TLS1_3_VERSION);
-  context->set_verify_mode(ssl::verify_peer | ssl::verify_fail_if_no_peer_cert, failure);
-  context->use_certificate_chain_file(files.certificate_path, failure);
-  if (failure) return step(files.certificate_path);
-  context->use_private_key_file(files.key_path, ssl::context::pem, failure);
-  if (failure) return step(files.key_path);
-  context->load_verify_file(files.authority_path, failure);
-  if (failure) return step(files.authority_path);
-  return context;
-}
-
-/// Follows its files as the S3 gateway follows its certificate's.
+/// Makes channels with the newest files that were accepted.
 class FollowedFiles final : public TlsFiles {
  public:
-  explicit FollowedFiles(const PeerTls& files) : files_(files) {}
+  explicit FollowedFiles(const PeerTls& files)
+      : reloader_("shard connections", peer_tls_paths(files),
+                  [this](const TlsMaterial& material) { return install(material); }) {}
 
-  Result<> load() {
-    version_ = on_disk();
-    auto context = read_files(files_);
-    if (!context) return std::move(context).error();
-    context_ = std::move(*context);
-    return {};
-  }
+  Result<> load() { return reloader_.load(std::chrono::steady_clock::now(), TlsReloader::OutOfDate::warn); }
 
   std::unique_ptr<Channel> channel(Channel::Socket socket, Role role) override {
     const std::lock_guard lock(mutex_);
-    follow();
+    reloader_.poll(std::chrono::steady_clock::now());
     // What OpenSSL makes of a context shares in its ownership: a later one does not end older channels.
     return std::make_unique<TlsChannel>(std::move(socket), *context_, role);
   }
 
  private:
-  std::vector<FileVersion> on_disk() const {
-    return file_versions({files_.certificate_path, files_.key_path, files_.authority_path});
+  Result<> install(const TlsMaterial& material) {
+    auto context = std::make_unique<ssl::context>(ssl::context::tls);
+    SSL_CTX_set_min_proto_version(context->native_handle(), TLS1_3_VERSION);
+    context->set_verify_mode(ssl::verify_peer | ssl::verify_fail_if_no_peer_cert);
+    if (auto installed = install_tls(context->native_handle(), material); !installed) return installed;
+    context_ = std::move(context);
+    return {};
   }
 
-  void follow() {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - looked_ < kLookInterval) return;
-    looked_ = now;
-    const auto version = on_disk();
-    if (version == version_ || version == refused_) return;
-    auto context = read_files(files_);
-    if (!context) {  // Certificate and key change one after the other; the next look finds both.
-      refused_ = version;
-      log::warn("keeping the old certificate between nodes: {}", context.error().detail);
-      return;
-    }
-    version_ = version;
-    context_ = std::move(*context);
-    log::info("shards go over the new TLS certificate of {}", files_.certificate_path);
-  }
-
-  const PeerTls files_;
-  std::mutex mutex_;  // Held for a channel's making, or once per change while the files are read.
+  std::mutex mutex_;  // Held for a channel's making, and while changed files are read.
   std::unique_ptr<ssl::context> context_;
-  std::vector<FileVersion> version_, refused_;
-  std::chrono::steady_clock::time_point looked_;
+  TlsReloader reloader_;
 };
 
 }  // namespace
