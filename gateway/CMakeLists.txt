@@ -17,6 +17,8 @@ firn_library(gateway
     auth/signature_v2.h
     auth/signature_v4.cpp
     auth/signature_v4.h
+    auth/signed_variants.cpp
+    auth/signed_variants.h
     auth/signing_time.cpp
     auth/signing_time.h
     auth/uri_encoding.cpp
@@ -33,6 +35,8 @@ firn_library(gateway
     http/connection.h
     http/early_answer.cpp
     http/early_answer.h
+    http/header_lines.cpp
+    http/header_lines.h
     http/input_buffer.h
     http/limits.h
     http/listener.cpp
@@ -71,6 +75,8 @@ firn_library(gateway
     s3/create_upload.cpp
     s3/delete_objects.cpp
     s3/document_memory.h
+    s3/error_elements.cpp
+    s3/error_elements.h
     s3/error_reply.cpp
     s3/error_reply.h
     s3/get_object.cpp
@@ -108,6 +114,8 @@ firn_library(gateway
     s3/timestamps.cpp
     s3/timestamps.h
     s3/unanswered.cpp
+    s3/upload_checksum.cpp
+    s3/upload_checksum.h
     s3/upload_id.cpp
     s3/upload_id.h
     s3/upload_part.cpp

@@ -4,24 +4,28 @@
 
 #include "auth/claim.h"
 #include "auth/signature_v2.h"
+#include "auth/signed_variants.h"
 #include "firn/base/digest.h"
+#include "s3/error_elements.h"
 
 namespace firn::gateway {
 namespace {
 
-/// Whether `key` gives the claimed signature, for either spelling of the path.
-bool signature_is(const RequestToSign& request, const SignatureClaim& claim, std::string_view payload_text,
+/// Whether `key` gives the claimed signature, for the request as received or for a variant of it.
+bool signature_is(const RequestToSign& request, const SignatureClaim& claim, const PayloadClaim& payload,
                   const SigningKey& key) {
   thread_local std::string canonical;
   thread_local std::string to_sign;
-  for (const PathSpelling spelling : {PathSpelling::reencoded, PathSpelling::as_sent}) {
-    canonical.clear();
-    if (!append_canonical_request(canonical, request, claim.signed_headers, payload_text, spelling)) return false;
+  const auto matches = [&claim, &key](std::string_view canonical_request) {
     to_sign.clear();
-    append_string_to_sign(to_sign, claim.time, claim.scope.text, canonical);
-    if (equal_in_constant_time(sign(key, to_sign), claim.signature)) return true;
+    append_string_to_sign(to_sign, claim.time, claim.scope.text, canonical_request);
+    return equal_in_constant_time(sign(key, to_sign), claim.signature);
+  };
+  canonical.clear();
+  if (!append_canonical_request(canonical, request, claim.signed_headers, payload.text, PathSpelling::reencoded)) {
+    return false;
   }
-  return false;
+  return matches(canonical) || any_signed_variant(request, claim.signed_headers, payload, matches);
 }
 
 /// The same for Signature V2 and one path.
@@ -48,16 +52,46 @@ bool version_2_signature_is(const RequestToSign& request, const Version2Claim& c
   return bucket_alone && version_2_signature_is(request, claim, secret_key, std::string(request.raw_path) + '/');
 }
 
-/// What a signature comes to that was checked against the key found, or against nobody's when none was.
-Result<> judge(const CredentialPtr& found, bool right) {
-  if (!found) {
-    return client_error(Errc::invalid_access_key_id,
-                        "The AWS Access Key Id you provided does not exist in our records.");
+Error unknown_access_key(std::string_view access_key) {
+  return with_elements(
+      client_error(Errc::invalid_access_key_id, "The AWS Access Key Id you provided does not exist in our records."),
+      {{"AWSAccessKeyId", std::string(access_key)}});
+}
+
+/// "47 45 54" for "GET". Error documents repeat only the beginning of a long text.
+std::string spaced_hex(std::string_view text) {
+  constexpr std::size_t kBytesMax = 4096;
+  const std::string digits = to_hex(text.substr(0, kBytesMax));
+  std::string spaced;
+  for (std::size_t at = 0; at < digits.size(); at += 2) spaced.append(at == 0 ? "" : " ").append(digits, at, 2);
+  return spaced;
+}
+
+/// SignatureDoesNotMatch with the text that the server signed, for the client to compare with its own.
+Error mismatch(std::string_view access_key, std::string_view signature, const std::string& to_sign) {
+  return with_elements(client_error(Errc::signature_does_not_match,
+                                    "The request signature we calculated does not match the signature you provided. "
+                                    "Check your key and signing method."),
+                       {{"AWSAccessKeyId", std::string(access_key)},
+                        {"StringToSign", to_sign},
+                        {"SignatureProvided", std::string(signature)},
+                        {"StringToSignBytes", spaced_hex(to_sign)}});
+}
+
+Error mismatch(const RequestToSign& request, const Version2Claim& claim) {
+  std::string to_sign;
+  append_version_2_string_to_sign(to_sign, request, claim, PathSpelling::as_sent);
+  return mismatch(claim.access_key, claim.signature, to_sign);
+}
+
+Error mismatch(const RequestToSign& request, const SignatureClaim& claim, const PayloadClaim& payload) {
+  std::string canonical;
+  std::string to_sign;
+  if (append_canonical_request(canonical, request, claim.signed_headers, payload.text, PathSpelling::reencoded)) {
+    append_string_to_sign(to_sign, claim.time, claim.scope.text, canonical);
   }
-  if (right) return {};
-  return client_error(Errc::signature_does_not_match,
-                      "The request signature we calculated does not match the signature you provided. Check your key "
-                      "and signing method.");
+  return with_elements(mismatch(claim.access_key, claim.signature, to_sign),
+                       {{"CanonicalRequest", canonical}, {"CanonicalRequestBytes", spaced_hex(canonical)}});
 }
 
 /// The answer's parts that do not depend on the version of the signature.
@@ -66,7 +100,7 @@ Result<Authenticated> accepted(CredentialPtr credential, Mechanism mechanism, co
   result.credential = std::move(credential);
   result.mechanism = mechanism;
   result.payload = payload.form;
-  if (payload.form == PayloadForm::sha256 && !from_hex(payload.text, result.payload_sha256)) {
+  if (payload.form == PayloadForm::sha256 && !from_hex(payload.sha256, result.payload_sha256)) {
     return error(Errc::internal, "a checked hash is no hash");
   }
   return result;
@@ -95,7 +129,8 @@ Result<Authenticated> SignatureAuthenticator::authenticate_version_2(const Reque
   if (!payload) return payload.error();
   const CredentialPtr found = credentials_.find(claim->access_key);
   const bool right = version_2_signature_is(request, *claim, (found ? found : nobody_)->secret_key);
-  if (auto fine = judge(found, right); !fine) return std::move(fine).error();
+  if (!found) return unknown_access_key(claim->access_key);
+  if (!right) return mismatch(request, *claim);
   return accepted(found, mechanism, *payload);
 }
 
@@ -111,8 +146,9 @@ Result<Authenticated> SignatureAuthenticator::authenticate_version_4(const Reque
   SigningKeyCache& cache = SigningKeyCache::for_this_thread();
   const SigningKey* cached = cache.find(credential->id, claim->scope);
   const SigningKey key = cached ? *cached : derive_signing_key(credential->secret_key, claim->scope);
-  const bool right = signature_is(request, *claim, payload->text, key);
-  if (auto fine = judge(found, right); !fine) return std::move(fine).error();
+  const bool right = signature_is(request, *claim, *payload, key);
+  if (!found) return unknown_access_key(claim->access_key);
+  if (!right) return mismatch(request, *claim, *payload);
   if (!cached) {
     cache.remember(credential->id, claim->scope, key);
     cache.remember(nobody_->id, claim->scope, derive_signing_key(nobody_->secret_key, claim->scope));

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "auth/uri_encoding.h"
+#include "s3/error_elements.h"
 #include "s3/header_value.h"
+#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {
@@ -107,10 +109,9 @@ Result<> check_validity(const SignatureClaim& claim, UnixMs now) {
   if (claim.time.unix_ms() - now > std::chrono::milliseconds(kClockSkewMax).count()) {
     return client_error(Errc::access_denied, "Request is not valid yet");
   }
-  if (now - claim.time.unix_ms() > std::chrono::milliseconds(claim.expires).count()) {
-    return client_error(Errc::request_expired, "Request has expired");
-  }
-  return {};
+  const UnixMs expiry = claim.time.unix_ms() + std::chrono::milliseconds(claim.expires).count();
+  if (now <= expiry) return {};
+  return with_elements(expired(expiry, now), {{"X-Amz-Expires", std::to_string(claim.expires.count())}});
 }
 
 Result<SignatureClaim> read_presigned_claim(const RequestToSign& request, UnixMs now) {
@@ -154,6 +155,60 @@ Result<SignatureClaim> read_presigned_claim(const RequestToSign& request, UnixMs
 
 constexpr std::ptrdiff_t kSignedHeadersMax = 256;  // As limits::kHeaderFieldsMax.
 
+/// Whether a header changes nothing that its signature could protect: the payload's hash is a line of the canonical
+/// request of its own, and an empty token is no token.
+bool may_stay_unsigned(std::string_view name, std::string_view value) {
+  if (iequals({name.data(), name.size()}, "x-amz-content-sha256")) return true;
+  return iequals({name.data(), name.size()}, "x-amz-security-token") && trimmed(value).empty();
+}
+
+Error unsigned_headers(std::string names) {
+  return with_elements(
+      client_error(Errc::access_denied, "There were headers present in the request which were not signed"),
+      {{"HeadersNotSigned", std::move(names)}});
+}
+
+Result<> check_signed_headers(const RequestToSign& request, std::string_view signed_headers) {
+  // Each header is looked for among them: the list is no longer than that of headers.
+  if (std::count(signed_headers.begin(), signed_headers.end(), ';') >= kSignedHeadersMax) return unsigned_headers({});
+  if (!names(signed_headers, "host")) return unsigned_headers("host");
+  std::string missing;
+  for (const auto& field : request.headers) {
+    const std::string_view name(field.name_string().data(), field.name_string().size());
+    if (name.size() < kAmzPrefix.size() || !iequals({name.data(), kAmzPrefix.size()}, "x-amz-")) continue;
+    if (names(signed_headers, name) || may_stay_unsigned(name, field.value())) continue;
+    missing.append(missing.empty() ? "" : ", ").append(name);
+  }
+  if (missing.empty()) return {};
+  return unsigned_headers(std::move(missing));
+}
+
+bool is_sha256_text(std::string_view text) {
+  return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
+           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+         });
+}
+
+/// The claim for a body that is not aws-chunked. Its hash can be in the header and, in any letter case, in the query.
+/// It is verified wherever it is, also when the signature has UNSIGNED-PAYLOAD in its place.
+Result<PayloadClaim> whole_payload_claim(const RequestToSign& request, std::string_view signed_text) {
+  constexpr std::string_view kName = "x-amz-content-sha256";
+  std::string_view hash = signed_text;
+  if (!is_sha256_text(hash)) hash = {};
+  const auto agrees = [&hash](std::string_view stated) {
+    if (iequals(stated, hash) || !is_sha256_text(stated)) return true;
+    return std::exchange(hash, stated).empty();
+  };
+  bool consistent = agrees(trimmed(header(request.headers, kName)));
+  for (const auto& parameter : request.query.parameters()) {
+    if (iequals(parameter.name, kName)) consistent = consistent && agrees(parameter.value);
+  }
+  if (!consistent) return invalid_argument("x-amz-content-sha256 has more than one value.", kName, hash);
+  return PayloadClaim{hash.empty() ? PayloadForm::unsigned_payload : PayloadForm::sha256, signed_text, hash};
+}
+
+}  // namespace
+
 bool names(std::string_view signed_headers, std::string_view name) {
   while (!signed_headers.empty()) {
     const std::size_t end = std::min(signed_headers.find(';'), signed_headers.size());
@@ -163,41 +218,19 @@ bool names(std::string_view signed_headers, std::string_view name) {
   return false;
 }
 
-/// Whether a header changes nothing that its signature could protect: the payload's hash is a line of the canonical
-/// request of its own, and an empty token is no token.
-bool may_stay_unsigned(std::string_view name, std::string_view value) {
-  if (iequals({name.data(), name.size()}, "x-amz-content-sha256")) return true;
-  return iequals({name.data(), name.size()}, "x-amz-security-token") && trimmed(value).empty();
+Error expired(UnixMs expiry, UnixMs now) {
+  return with_elements(client_error(Errc::request_expired, "Request has expired"),
+                       {{"Expires", iso8601(expiry)}, {"ServerTime", iso8601(now)}});
 }
-
-Result<> check_signed_headers(const RequestToSign& request, std::string_view signed_headers) {
-  const Error unsigned_headers =
-      client_error(Errc::access_denied, "There were headers present in the request which were not signed");
-  // Each header is looked for among them: the list is no longer than that of headers.
-  if (std::count(signed_headers.begin(), signed_headers.end(), ';') >= kSignedHeadersMax) return unsigned_headers;
-  if (!names(signed_headers, "host")) return unsigned_headers;
-  for (const auto& field : request.headers) {
-    const std::string_view name(field.name_string().data(), field.name_string().size());
-    if (name.size() < kAmzPrefix.size() || !iequals({name.data(), kAmzPrefix.size()}, "x-amz-")) continue;
-    if (names(signed_headers, name)) continue;
-    if (!may_stay_unsigned(name, {field.value().data(), field.value().size()})) return unsigned_headers;
-  }
-  return {};
-}
-
-bool is_sha256_text(std::string_view text) {
-  return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
-           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-         });
-}
-
-}  // namespace
 
 Result<> check_skew(const SigningTime& time, UnixMs now) {
   const UnixMs skew_max = std::chrono::milliseconds(kClockSkewMax).count();
   if (now - time.unix_ms() <= skew_max && time.unix_ms() - now <= skew_max) return {};
-  return client_error(Errc::request_time_too_skewed,
-                      "The difference between the request time and the current time is too large.");
+  return with_elements(client_error(Errc::request_time_too_skewed,
+                                    "The difference between the request time and the current time is too large."),
+                       {{"RequestTime", std::string(time.text())},
+                        {"ServerTime", iso8601(now)},
+                        {"MaxAllowedSkewMilliseconds", std::to_string(skew_max)}});
 }
 
 Result<Mechanism> read_mechanism(const RequestToSign& request) {
@@ -247,8 +280,7 @@ Result<PayloadClaim> read_payload_claim(const RequestToSign& request, Mechanism 
   if (text.empty()) {
     return client_error(Errc::invalid_request, "Missing required header for this request: x-amz-content-sha256");
   }
-  if (text == "UNSIGNED-PAYLOAD") return PayloadClaim{PayloadForm::unsigned_payload, text};
-  if (is_sha256_text(text)) return PayloadClaim{PayloadForm::sha256, text};
+  if (text == "UNSIGNED-PAYLOAD" || is_sha256_text(text)) return whole_payload_claim(request, text);
   // Only a Signature V4 in the header begins a stream: the trailers of another would be anybody's.
   if (!needed && text.starts_with("STREAMING-")) {
     return client_error(Errc::access_denied, "A request signed like this can't have a streaming payload.");

@@ -34,13 +34,20 @@ Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechan
 /// Errc::request_time_too_skewed for a request signed too long ago, or in the future.
 Result<> check_skew(const SigningTime& time, UnixMs now);
 
+/// Errc::request_expired for a presigned request that was valid until `expiry`.
+Error expired(UnixMs expiry, UnixMs now);
+
 /// Session credentials come with IAM; until then a token names nobody. An empty one counts as absent.
 Result<> check_token(const RequestToSign& request, Mechanism mechanism);
+
+/// Whether a SignedHeaders list contains the header.
+bool names(std::string_view signed_headers, std::string_view name);
 
 /// The payload's form and, in `text`, how the canonical request spells it.
 struct PayloadClaim {
   PayloadForm form = PayloadForm::unsigned_payload;
   std::string_view text;
+  std::string_view sha256 = {};  ///< Hexadecimal, for PayloadForm::sha256. Differs from `text` only when presigned.
 };
 Result<PayloadClaim> read_payload_claim(const RequestToSign& request, Mechanism mechanism);
 

@@ -2,15 +2,20 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/predicate.hpp>
 
+#include "firn/base/digest.h"
+#include "firn/metadata/checksum.h"
+#include "http/header_lines.h"
 #include "s3/checksum_headers.h"
+#include "s3/error_elements.h"
+#include "s3/header_value.h"
 
 namespace firn::gateway {
 namespace {
 
-/// What stays in the query, with the checksums: about the signature, or about a body that the signer did not have.
+using boost::beast::iequals;
+
+/// These stay in the query: they are about the signature, or about a body that the signer did not have.
 constexpr auto kNeverHoisted = std::to_array<std::string_view>({
     "x-amz-algorithm",
     "x-amz-credential",
@@ -25,11 +30,45 @@ constexpr auto kNeverHoisted = std::to_array<std::string_view>({
     "x-amz-sdk-checksum-algorithm",
 });
 
-bool is_hoisted(const std::string& name) {
-  if (!boost::algorithm::istarts_with(name, "x-amz-")) return false;
-  if (algorithm_of_header(name) != metadata::ChecksumAlgorithm::none) return false;
-  const std::string lower = boost::algorithm::to_lower_copy(name);
-  return std::find(kNeverHoisted.begin(), kNeverHoisted.end(), lower) == kNeverHoisted.end();
+constexpr auto kSafeguards = std::to_array<std::string_view>({
+    "content-md5",
+    "if-match",
+    "if-modified-since",
+    "if-none-match",
+    "if-range",
+    "if-unmodified-since",
+    "range",
+    "x-amz-expected-bucket-owner",
+    "x-amz-mp-object-size",
+    "x-amz-source-expected-bucket-owner",
+});
+constexpr auto kSafeguardPrefixes = std::to_array<std::string_view>(
+    {"x-amz-checksum-", "x-amz-copy-source-if-", "x-amz-if-match-", "x-amz-rename-source-if-"});
+
+template <std::size_t N>
+bool is_one_of(const std::array<std::string_view, N>& names, std::string_view name) {
+  return std::ranges::any_of(names, [name](std::string_view known) { return iequals(known, name); });
+}
+
+bool has_prefix(std::string_view name, std::string_view prefix) {
+  return iequals(name.substr(0, prefix.size()), prefix);
+}
+
+bool is_safeguard(std::string_view name) {
+  return is_one_of(kSafeguards, name) ||
+         std::ranges::any_of(kSafeguardPrefixes, [name](std::string_view prefix) { return has_prefix(name, prefix); });
+}
+
+/// The AWS SDK for JavaScript puts this checksum into every presigned PUT, whatever body is sent later.
+bool is_checksum_of_empty_body(const Query::Parameter& parameter) {
+  const ChecksumAlgorithm algorithm = algorithm_of_header(parameter.name);
+  return algorithm != ChecksumAlgorithm::none &&
+         parameter.value == to_base64(metadata::RunningChecksum(algorithm).finish());
+}
+
+bool is_hoisted(const Query::Parameter& parameter, Hoisting hoisting) {
+  if (is_safeguard(parameter.name)) return !is_checksum_of_empty_body(parameter);
+  return hoisting == Hoisting::all && has_prefix(parameter.name, "x-amz-") && !is_one_of(kNeverHoisted, parameter.name);
 }
 
 /// A decoded parameter may hold bytes that no header has; in an answer they would begin a header of their own.
@@ -44,15 +83,21 @@ bool may_be_header(const Query::Parameter& parameter) {
 
 }  // namespace
 
-Result<std::optional<Fields>> with_hoisted_headers(const Query& query, const Fields& sent) {
+Result<std::optional<Fields>> with_hoisted_headers(const Query& query, const Fields& sent, Hoisting hoisting) {
   std::optional<Fields> merged;
   for (const auto& parameter : query.parameters()) {
-    if (!is_hoisted(parameter.name)) continue;
+    if (!is_hoisted(parameter, hoisting)) continue;
     if (!may_be_header(parameter)) {
-      return client_error(Errc::invalid_argument, "A header in the query has a character that headers can't have.");
+      return invalid_argument("A header in the query has a character that headers can't have.", parameter.name,
+                              parameter.value);
     }
     if (!merged) merged = sent;
-    if (merged->find(parameter.name) == merged->end()) merged->insert(parameter.name, parameter.value);
+    if (sent.find(parameter.name) == sent.end()) {
+      merged->insert(parameter.name, parameter.value);
+    } else if (is_safeguard(parameter.name) && combined_value(sent, parameter.name) != trimmed(parameter.value)) {
+      return invalid_argument(parameter.name + " has different values in the query and in the header.", parameter.name,
+                              parameter.value);
+    }
   }
   return merged;
 }

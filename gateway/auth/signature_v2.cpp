@@ -9,6 +9,7 @@
 
 #include "auth/claim.h"
 #include "auth/uri_encoding.h"
+#include "http/header_lines.h"
 #include "s3/header_value.h"
 #include "s3/operations.h"
 
@@ -96,7 +97,7 @@ Result<> check_expiry(std::string_view text, UnixMs now) {
     return client_error(Errc::access_denied,
                         "Invalid date (should be seconds since epoch): " + std::string(text.substr(0, 64)));
   }
-  if (seconds <= now / 1000) return client_error(Errc::request_expired, "Request has expired");
+  if (seconds <= now / 1000) return expired(seconds * 1000, now);
   return {};
 }
 
@@ -112,7 +113,10 @@ void append_amz_headers(std::string& out, const RequestToSign& request, bool pre
   }
   for (const auto& parameter : request.query.parameters()) {
     if (!presigned || !boost::algorithm::istarts_with(parameter.name, kAmzPrefix)) continue;
-    lines.try_emplace(boost::algorithm::to_lower_copy(parameter.name), trimmed(parameter.value));
+    if (request.headers.find(parameter.name) != request.headers.end()) continue;
+    const auto [line, is_first] = lines.try_emplace(boost::algorithm::to_lower_copy(parameter.name));
+    if (!is_first) line->second += ',';
+    line->second += trimmed(parameter.value);
   }
   for (const auto& [name, value] : lines) out.append(name).append(":").append(value).append("\n");
 }
@@ -187,8 +191,8 @@ Result<Version2Claim> read_version_2_claim(const RequestToSign& request, Mechani
 void append_version_2_string_to_sign(std::string& out, const RequestToSign& request, const Version2Claim& claim,
                                      PathSpelling spelling, bool bare_when_empty) {
   out.append(request.method).append("\n");
-  out.append(trimmed(header(request.headers, "Content-MD5"))).append("\n");
-  out.append(trimmed(header(request.headers, "Content-Type"))).append("\n");
+  out.append(combined_value(request.headers, "Content-MD5")).append("\n");
+  out.append(combined_value(request.headers, "Content-Type")).append("\n");
   out.append(claim.moment).append("\n");
   append_amz_headers(out, request, is_presigned(claim.mechanism));
   append_resource(out, request, spelling, bare_when_empty);

@@ -27,8 +27,8 @@ struct EncodedParameter {
   std::size_t name_at, value_at, end;
 };
 
-/// Appends the parameters sorted by encoded name, then value, each as name=value.
-void append_canonical_query(std::string& out, std::string_view raw_query) {
+/// Appends the parameters sorted by encoded name, each as name=value.
+void append_canonical_query(std::string& out, std::string_view raw_query, ValueOrder value_order) {
   thread_local std::string scratch;
   thread_local std::vector<EncodedParameter> parameters;
   scratch.clear();
@@ -56,7 +56,8 @@ void append_canonical_query(std::string& out, std::string_view raw_query) {
   };
   std::sort(parameters.begin(), parameters.end(), [&](const EncodedParameter& a, const EncodedParameter& b) {
     const int order = name_of(a).compare(name_of(b));
-    return order != 0 ? order < 0 : value_of(a) < value_of(b);
+    if (order != 0) return order < 0;
+    return value_order == ValueOrder::sorted ? value_of(a) < value_of(b) : a.name_at < b.name_at;
   });
   for (const EncodedParameter& parameter : parameters) {
     if (&parameter != parameters.data()) out.push_back('&');
@@ -110,7 +111,7 @@ bool append_canonical_request(std::string& out, const RequestToSign& request, st
     out.append(request.raw_path);
   }
   out.push_back('\n');
-  append_canonical_query(out, request.raw_query);
+  append_canonical_query(out, request.raw_query, request.value_order);
   out.push_back('\n');
   if (!append_canonical_headers(out, request.headers, signed_headers)) return false;
   out.push_back('\n');
@@ -124,7 +125,7 @@ std::optional<CredentialScope> parse_scope(std::string_view text) {
   CredentialScope scope{.text = text, .day = take_piece(rest, '/'), .region = {}, .service = {}};
   scope.region = take_piece(rest, '/');
   scope.service = take_piece(rest, '/');
-  if (rest != kTerminator || scope.day.empty() || scope.region.empty() || scope.service.empty()) return std::nullopt;
+  if (rest != kTerminator || scope.day.empty() || scope.service.empty()) return std::nullopt;
   return scope;
 }
 

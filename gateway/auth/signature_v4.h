@@ -12,6 +12,9 @@
 
 namespace firn::gateway {
 
+/// How the signer ordered the values of a repeated query parameter. AWS sorts them; MinIO's Go clients do not.
+enum class ValueOrder : std::uint8_t { sorted, as_sent };
+
 /// What a signature covers, as the client sent it. Views into the request's head.
 struct RequestToSign {
   std::string_view method;
@@ -20,6 +23,7 @@ struct RequestToSign {
   const Query& query;
   const Fields& headers;
   std::string_view host_bucket = {};  ///< The bucket that the host names; empty in path style.
+  ValueOrder value_order = ValueOrder::sorted;
 };
 
 /// Which spelling of the path the client signed: S3 re-encodes the decoded key, some clients sign what they send.
@@ -42,7 +46,7 @@ struct CredentialScope {
   std::string_view region;
   std::string_view service;
 };
-/// Nothing when the form is wrong or the last part is not "aws4_request".
+/// Nothing when the form is wrong or the last part is not "aws4_request". The region may be empty.
 std::optional<CredentialScope> parse_scope(std::string_view text);
 
 /// Key of one secret for one scope: what signs requests and chunks on that day. 32 raw bytes.

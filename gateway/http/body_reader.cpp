@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "s3/error_elements.h"
 #include "s3/header_value.h"
 
 namespace firn::gateway {
@@ -53,13 +54,19 @@ BodyReader::BodyReader(Connection& connection, const MessageHead& head) : connec
 
 Result<> BodyReader::begin_payload(const Authenticated& authenticated, const Fields& headers) {
   signed_sha256_ = authenticated.payload_sha256;
+  const bool has_trailer = authenticated.payload == PayloadForm::streaming_signed_trailer ||
+                           authenticated.payload == PayloadForm::streaming_unsigned_trailer;
+  if (!has_trailer && !header(headers, "x-amz-trailer").empty()) {
+    // The announced checksum would never be verified.
+    return client_error(Errc::invalid_request,
+                        "x-amz-trailer requires x-amz-content-sha256 to be STREAMING-UNSIGNED-PAYLOAD-TRAILER or "
+                        "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER.");
+  }
   if (!is_aws_chunked(authenticated.payload)) return {};
   auto length = decoded_length(headers);
   if (!length) return std::move(length).error();
   length_bytes_ = *length;
-  if (authenticated.payload != PayloadForm::streaming_signed) {
-    announced_trailers_ = announced_names(header(headers, "x-amz-trailer"));
-  }
+  announced_trailers_ = announced_names(header(headers, "x-amz-trailer"));
   aws_chunked_.emplace(AwsChunkedDecoder::Options{.form = authenticated.payload,
                                                   .decoded_length_bytes = *length,
                                                   .seed = authenticated.chunk_seed,
@@ -196,9 +203,12 @@ Result<> BodyReader::finish() {
   }
   if (!aws_chunked_ && !signed_sha256_.empty()) {
     if (!hash_) hash_.emplace(HashAlgorithm::sha256);
-    if (!equal_in_constant_time(hash_->finish(), signed_sha256_)) {
-      return client_error(Errc::content_sha256_mismatch,
-                          "The provided 'x-amz-content-sha256' header does not match what was computed.");
+    const std::string computed = hash_->finish();
+    if (!equal_in_constant_time(computed, signed_sha256_)) {
+      return with_elements(
+          client_error(Errc::content_sha256_mismatch,
+                       "The provided 'x-amz-content-sha256' header does not match what was computed."),
+          {{"ClientComputedContentSHA256", to_hex(signed_sha256_)}, {"S3ComputedContentSHA256", to_hex(computed)}});
     }
   }
   finished_ = true;

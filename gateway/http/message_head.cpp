@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include <algorithm>
+#include <boost/beast/http/rfc7230.hpp>
 #include "http/limits.h"
 
 namespace firn::gateway {
@@ -16,6 +18,12 @@ Error malformed(const char* what) { return client_error(Errc::bad_request, what)
 
 /// RFC 9112 asks servers to forgive an empty line before the request line; a client that sends many plays with us.
 constexpr std::size_t kLeadingLinesMax = 2;
+
+/// Whether any line of a list header contains the token.
+bool has_token(const Fields& fields, http::field name, std::string_view token) {
+  const auto [first, last] = fields.equal_range(name);
+  return std::any_of(first, last, [token](const auto& line) { return http::token_list(line.value()).exists(token); });
+}
 
 }  // namespace
 
@@ -58,7 +66,7 @@ Result<> MessageHead::parse(std::string_view head) {
     return error(Errc::request_header_too_large, "too many header fields");
   }
   // HTTP/1.0 has no chunked coding and its keep-alive is an extension that no S3 client asks for.
-  keep_alive_ = http_1_1() && parser_->get().keep_alive();
+  keep_alive_ = http_1_1() && !has_token(fields(), http::field::connection, "close");
   if (auto host = read_host(); !host) return host;
   if (auto framing = read_framing(); !framing) return framing;
   read_expect();
@@ -99,8 +107,7 @@ Result<> MessageHead::read_framing() {
 
 void MessageHead::read_expect() {
   // Any other expectation may be ignored (RFC 9110, 10.1.1), and S3 does.
-  const std::string_view text = view(fields()[http::field::expect]);
-  expects_continue_ = http_1_1() && iequals({text.data(), text.size()}, "100-continue");
+  expects_continue_ = http_1_1() && has_token(fields(), http::field::expect, "100-continue");
 }
 
 }  // namespace firn::gateway

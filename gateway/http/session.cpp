@@ -11,6 +11,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "http/admin_endpoint.h"
+#include "http/header_lines.h"
 #include "http/logged_text.h"
 #include "http/response_head.h"
 #include "http/service_endpoints.h"
@@ -238,13 +239,14 @@ Result<> Session::authenticate(bool administrates) {
   request_.identity.access_key.assign(identity.access_key);
   request_.identity.canonical_id.assign(identity.canonical_id);
   request_.identity.display_name.assign(identity.display_name);
-  if (auto begun = body_->begin_payload(*authenticated, head_.fields()); !begun) return begun;
-  if (!is_presigned(authenticated->mechanism)) return {};
-  auto hoisted = with_hoisted_headers(request_.query, head_.fields());
+  const bool query_is_signed = authenticated->mechanism != Mechanism::header_version_2;
+  auto hoisted =
+      with_hoisted_headers(request_.query, head_.fields(), query_is_signed ? Hoisting::all : Hoisting::safeguards);
   if (!hoisted) return std::move(hoisted).error();
   hoisted_ = *std::move(hoisted);
+  if (auto combined = with_combined_lines(hoisted_ ? *hoisted_ : head_.fields())) hoisted_ = std::move(combined);
   if (hoisted_) request_.headers = &*hoisted_;
-  return {};
+  return body_->begin_payload(*authenticated, *request_.headers);
 }
 
 boost::asio::awaitable<Reply> Session::reply_to_request() {

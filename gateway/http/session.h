@@ -93,7 +93,7 @@ class Session : public SessionHook {
   std::string peer_;  // Only while there is an access log.
   std::string_view raw_query_;
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
-  std::optional<Fields> hoisted_;  // The headers of a presigned request that has more of them in its query.
+  std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.
   std::string_view operation_;
   SteadyTime begun_;
   unsigned status_ = 0;

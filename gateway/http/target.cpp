@@ -75,6 +75,7 @@ Result<> decode_path(std::string_view raw_path, std::string_view host_bucket, st
     for (const char c : host_bucket) bucket.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
     return decode_text(key, rest, PlusSign::plus) ? Result<>{} : invalid_uri();
   }
+  if (raw_path == "//") return {};  // The service: the client appended "/" to an endpoint that ends with one.
   const std::size_t slash = std::min(rest.find('/'), rest.size());
   if (!decode_text(bucket, rest.substr(0, slash), PlusSign::plus)) return invalid_uri();
   rest.remove_prefix(std::min(slash + 1, rest.size()));

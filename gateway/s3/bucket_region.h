@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "firn/metadata/model.h"
@@ -13,5 +14,7 @@ inline constexpr std::string_view kUsEast1 = "us-east-1";
 inline std::string_view bucket_region(const metadata::Bucket& bucket, std::string_view own_region) {
   return bucket.location.empty() ? own_region : std::string_view(bucket.location);
 }
+
+inline std::string bucket_arn(std::string_view name) { return std::string("arn:aws:s3:::").append(name); }
 
 }  // namespace firn::gateway

@@ -3,6 +3,7 @@
 
 #include "firn/base/assert.h"
 #include "firn/objects/store.h"
+#include "s3/conditions.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
@@ -53,6 +54,7 @@ Task<Reply> get_unset_setting(Request& request) {
 
 // DeleteBucketPolicy and others: what is not there can be deleted.
 Task<Reply> delete_unset_setting(Request& request) {
+  CO_TRY(reject_conditions(request));
   CO_TRY(check_expected_owner(request));
   CO_TRY(co_await request.store->find_bucket(request.bucket));
   co_return Reply{.status = 204};

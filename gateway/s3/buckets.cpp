@@ -3,6 +3,8 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/bucket_region.h"
+#include "s3/conditions.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -38,22 +40,25 @@ Result<std::string> location_constraint(std::string_view document) {
   }
   const std::string location(root.child_text("LocationConstraint"));
   if (location.empty() || location == kUsEast1) return std::string();
-  if (!is_region_name(location)) return Errc::invalid_location_constraint;
-  return location;
+  if (is_region_name(location)) return location;
+  return with_elements(error(Errc::invalid_location_constraint), {{"LocationConstraint", location}});
+}
+
+/// The location in the body of CreateBucket. Empty if there is no body.
+Task<std::string> read_location(Request& request) {
+  if (request.body->length_bytes() == 0U) co_return std::string();
+  CO_TRY_LET(const Document document, co_await read_document(request, kConfigurationBytesMax));
+  if (document.text.empty()) co_return std::string();
+  co_return location_constraint(document.text);
 }
 
 /// Headers of CreateBucket that would make another kind of bucket.
 Result<> check_create_headers(const Request& request) {
-  if (request.header("x-amz-bucket-object-lock-enabled") == "true") {
-    return client_error(
-        Errc::not_implemented,
-        "A header you provided implies functionality that is not implemented: x-amz-bucket-object-lock-enabled");
-  }
+  constexpr std::string_view kLock = "x-amz-bucket-object-lock-enabled";
+  const std::string_view lock = request.header(kLock);
+  if (!lock.empty() && !boost::beast::iequals(lock, "false")) return unsupported_header(kLock);
   const std::string_view ownership = request.header("x-amz-object-ownership");
-  if (!ownership.empty() && ownership != "BucketOwnerEnforced") {
-    return client_error(Errc::not_implemented,
-                        "A header you provided implies functionality that is not implemented: x-amz-object-ownership");
-  }
+  if (!ownership.empty() && ownership != "BucketOwnerEnforced") return unsupported_header("x-amz-object-ownership");
   auto supported = reject_unsupported_write_headers(request);
   // A bucket that is yet to be made has no ACL setting to be at odds with: S3 calls it another mistake.
   if (supported.code() == Errc::access_control_list_not_supported) return Errc::invalid_bucket_acl;
@@ -104,7 +109,7 @@ Task<Reply> put_acl(Request& request) {
     CO_TRY_LET(const bool owner_only, grants_owner_only(document.text, request.identity));
     if (!owner_only) co_return Errc::access_control_list_not_supported;
   } else if (!request.has_header("x-amz-acl")) {
-    co_return Errc::missing_security_header;
+    co_return missing_header("x-amz-acl");
   }
   co_return Reply{};
 }
@@ -116,16 +121,18 @@ Task<Reply> put_acl(Request& request) {
 Task<Reply> create_bucket(Request& request) {
   CO_TRY(objects::check_bucket_name(request.bucket));
   CO_TRY(check_create_headers(request));
-  std::string location;
-  if (request.body->length_bytes().value_or(0) > 0) {
-    CO_TRY_LET(const Document document, co_await read_document(request, kConfigurationBytesMax));
-    CO_TRY_LET(location, location_constraint(document.text));
-  }
+  CO_TRY_LET(const auto conditions, write_conditions(request));
+  if (!conditions.if_match.empty()) co_return unsupported_header("If-Match");
+  CO_TRY_LET(std::string location, co_await read_location(request));
   const auto created = co_await request.store->create_bucket(request.bucket, std::move(location));
+  if (created.code() == Errc::bucket_already_owned_by_you && !conditions.if_none_match.empty()) {
+    co_return Errc::precondition_failed;
+  }
   const bool again = created.code() == Errc::bucket_already_owned_by_you && request.region == kUsEast1;
   if (!again) CO_TRY(created);
   Reply reply;
   reply.add("Location", "/" + request.bucket);
+  reply.add("x-amz-bucket-arn", bucket_arn(request.bucket));
   co_return reply;
 }
 
@@ -135,6 +142,7 @@ Task<Reply> head_bucket(Request& request) {
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   Reply reply;
   reply.add("x-amz-bucket-region", std::string(bucket_region(bucket, request.region)));
+  reply.add("x-amz-bucket-arn", bucket_arn(request.bucket));
   reply.add("x-amz-access-point-alias", "false");
   reply.add("Content-Type", "application/xml");
   reply.head_length = 0;
@@ -144,6 +152,7 @@ Task<Reply> head_bucket(Request& request) {
 // DeleteBucket.
 Task<Reply> delete_bucket(Request& request) {
   CO_TRY(check_expected_owner(request));
+  CO_TRY(reject_conditions(request));
   CO_TRY(co_await request.store->delete_bucket(request.bucket));
   co_return Reply{.status = 204};
 }
@@ -174,6 +183,7 @@ Task<Reply> get_bucket_acl(Request& request) {
 
 // PutBucketAcl.
 Task<Reply> put_bucket_acl(Request& request) {
+  CO_TRY(reject_conditions(request));
   CO_TRY(co_await request.store->find_bucket(request.bucket));
   co_return co_await put_acl(request);
 }
@@ -184,6 +194,7 @@ Task<Reply> get_object_acl(Request& request) {
   CO_TRY(check_version_id(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   CO_TRY(co_await request.store->find(bucket.id, request.key));
+  CO_TRY(co_await check_current_object(request, bucket.id));
   co_return acl_reply(request);
 }
 
@@ -192,6 +203,7 @@ Task<Reply> put_object_acl(Request& request) {
   CO_TRY(check_version_id(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   CO_TRY(co_await request.store->find(bucket.id, request.key));
+  CO_TRY(co_await check_current_object(request, bucket.id));
   co_return co_await put_acl(request);
 }
 

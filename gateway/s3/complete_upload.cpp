@@ -6,11 +6,14 @@
 #include "firn/objects/store.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
+#include "s3/timestamps.h"
+#include "s3/upload_checksum.h"
 #include "s3/upload_id.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
@@ -79,23 +82,6 @@ Result<> add_size(const Request& request, metadata::CompleteUpload& complete) {
   return client_error(Errc::invalid_argument, "Value for x-amz-mp-object-size header is invalid.");
 }
 
-/// The checksum of the whole that the client states. The metadata puts CRCs together and compares them; a hash is made
-/// of those of the parts, which are given here and are compared there.
-Result<> add_checksum(StatedChecksum whole, metadata::CompleteUpload& complete) {
-  if (whole.algorithm == ChecksumAlgorithm::none) return Unit{};
-  if (metadata::is_crc(whole.algorithm)) {
-    complete.expected_checksum = std::move(whole.value);
-    return Unit{};
-  }
-  objects::RunningChecksum composite(whole.algorithm);
-  for (const auto& part : complete.parts) {
-    if (part.checksum.algorithm != whole.algorithm) return Errc::bad_digest;
-    composite.update(as_bytes(part.checksum.value));
-  }
-  if (composite.finish() != whole.value) return Errc::bad_digest;
-  return Unit{};
-}
-
 /// What can only be said of an upload that is still there: one completed before answers as it did then.
 Result<> check_upload(const Request& request, const metadata::Upload& upload,
                       const metadata::CompleteUpload& complete) {
@@ -121,13 +107,43 @@ Result<> check_upload(const Request& request, const metadata::Upload& upload,
   return Unit{};
 }
 
-/// An upload that named no algorithm takes parts with any checksum. It was compared when the part came, and another is
-/// kept: what the client repeats here has nothing to be compared with but the tag.
-void drop_unkept_checksums(const metadata::Upload& upload, metadata::CompleteUpload& complete) {
-  if (upload.checksum_asked) return;
-  for (auto& part : complete.parts) {
-    if (part.checksum.algorithm != upload.checksum_algorithm) part.checksum = {};
+/// Adds the part that an InvalidPart or EntityTooSmall is about. Apply names it in the detail, as "part N".
+Task<Reply> part_failure(const Request& request, const metadata::CompleteUpload& complete, Error failure) {
+  constexpr std::string_view kPrefix = "part ";
+  constexpr std::uint64_t kPartBytesMin = 5 << 20;
+  if (!failure.detail.starts_with(kPrefix)) co_return failure;
+  const auto number = parse_decimal(std::string_view(failure.detail).substr(kPrefix.size()));
+  const auto part = std::ranges::find_if(complete.parts, [number](const auto& each) { return each.number == number; });
+  if (part == complete.parts.end()) co_return failure;
+  std::vector<ErrorElement> elements;
+  elements.push_back({"PartNumber", std::to_string(part->number)});
+  elements.push_back({"ETag", part->etag});
+  if (failure.code == Errc::invalid_part) {
+    elements.push_back({"UploadId", to_string(complete.upload)});
+  } else {
+    elements.push_back({"MinSizeAllowed", std::to_string(kPartBytesMin)});
+    const auto page =
+        co_await request.store->list_parts(complete.bucket, complete.key, complete.upload, part->number - 1, 1);
+    if (page && !page->parts.empty()) elements.push_back({"ProposedSize", std::to_string(page->parts[0].size_bytes)});
   }
+  co_return error_reply(failure, request, elements);
+}
+
+Error wrong_initiated_time(std::string_view header) {
+  return with_elements(error(Errc::precondition_failed), {{"Condition", std::string(header)}});
+}
+
+/// x-amz-if-match-initiated-time. An upload's time never changes, so checking it before the abort is exact.
+Task<> check_initiated_time(const Request& request, BucketId bucket, Uuid id) {
+  constexpr std::string_view kHeader = "x-amz-if-match-initiated-time";
+  if (!request.has_header(kHeader)) co_return Unit{};
+  const auto time = parse_date(request.header(kHeader));
+  if (!time) co_return invalid_argument("The initiated time is not a date.", kHeader, request.header(kHeader));
+  const auto upload = co_await request.store->find_upload(bucket, request.key, id);
+  if (upload.code() == Errc::no_such_upload) co_return Unit{};
+  if (!upload) co_return upload.error();
+  if (to_whole_seconds(upload->initiated_ms) == to_whole_seconds(*time)) co_return Unit{};
+  co_return wrong_initiated_time(kHeader);
 }
 
 std::string location_of(const Request& request) {
@@ -152,18 +168,22 @@ Task<Reply> complete_multipart_upload(Request& request) {
   complete.bucket = bucket.id;
   const auto upload = co_await request.store->find_upload(bucket.id, request.key, complete.upload);
   if (!upload && upload.code() != Errc::no_such_upload) co_return upload.error();
-  if (upload) CO_TRY(check_upload(request, *upload, complete));
-  CO_TRY(add_checksum(std::move(whole), complete));
-  if (upload) drop_unkept_checksums(*upload, complete);
-  const std::size_t part_count = complete.parts.size();
-  CO_TRY_LET(const auto completed, co_await request.store->complete_upload(std::move(complete)));
+  if (upload) {
+    CO_TRY(check_upload(request, *upload, complete));
+    CO_TRY(co_await check_object_checksum(request, *upload, std::move(whole), complete));
+  }
+  const auto completed = co_await request.store->complete_upload(complete);
+  if (completed.code() == Errc::invalid_part || completed.code() == Errc::entity_too_small) {
+    co_return co_await part_failure(request, complete, completed.error());
+  }
+  if (!completed) co_return completed.error();
 
   XmlWriter xml("CompleteMultipartUploadResult");
   xml.element("Location", location_of(request));
   xml.element("Bucket", request.bucket);
   xml.element("Key", legible_in_xml(request.key));
-  xml.etag(completed.committed.etag);
-  write_checksum(xml, completed.checksum, part_count, true);
+  xml.etag(completed->committed.etag);
+  write_checksum(xml, completed->checksum, complete.parts.size(), true);
   co_return xml_reply(std::move(xml));
 }
 
@@ -171,7 +191,9 @@ Task<Reply> complete_multipart_upload(Request& request) {
 Task<Reply> abort_multipart_upload(Request& request) {
   CO_TRY(check_expected_owner(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
+  CO_TRY(reject_conditions(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY(co_await check_initiated_time(request, bucket.id, id));
   const auto aborted = co_await request.store->abort_upload(bucket.id, request.key, id);
   const bool is_recent = std::abs(request.received_ms - metadata::began_ms(id)) < kEndedKnownForMs;
   if (aborted.code() != Errc::no_such_upload || !is_recent) CO_TRY(aborted);

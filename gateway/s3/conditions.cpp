@@ -4,6 +4,8 @@
 #include <array>
 #include <string>
 
+#include "firn/objects/store.h"
+#include "s3/error_elements.h"
 #include "s3/header_value.h"
 #include "s3/timestamps.h"
 
@@ -44,9 +46,11 @@ std::optional<std::string_view> tags_header(const Request& request, std::string_
 }
 
 ReadConditions conditions_of(const Request& request, const HeaderFamily& family) {
+  std::optional<UnixMs> modified_since = date_header(request, family.if_modified_since);
+  if (modified_since > request.received_ms) modified_since.reset();  // As on AWS.
   return {.if_match = tags_header(request, family.if_match),
           .if_none_match = tags_header(request, family.if_none_match),
-          .if_modified_since = date_header(request, family.if_modified_since),
+          .if_modified_since = modified_since,
           .if_unmodified_since = date_header(request, family.if_unmodified_since),
           .prefix = family.prefix};
 }
@@ -99,10 +103,7 @@ bool range_counts(const Request& request, const metadata::Object& object) {
 
 Result<metadata::Conditions> write_conditions(const Request& request) {
   for (const std::string_view date : {kIfModifiedSince, kIfUnmodifiedSince}) {
-    if (request.has_header(date)) {
-      return client_error(Errc::not_implemented,
-                          "A header you provided implies functionality that is not implemented: " + std::string(date));
-    }
+    if (request.has_header(date)) return unsupported_header(date);
   }
   return write_tags(request);
 }
@@ -114,9 +115,29 @@ Result<metadata::Conditions> write_tags(const Request& request) {
   if (!if_none_match) return std::move(if_none_match).error();
   if (!if_none_match->empty() && *if_none_match != "*") {
     // S3 knows no other form of it on a write.
-    return client_error(Errc::not_implemented, "A header you provided implies functionality that is not implemented");
+    return unsupported_header(kIfNoneMatch);
   }
   return metadata::Conditions{.if_match = *std::move(if_match), .if_none_match = *std::move(if_none_match)};
+}
+
+Result<> reject_conditions(const Request& request) {
+  for (const std::string_view name : {kIfMatch, kIfNoneMatch, kIfModifiedSince, kIfUnmodifiedSince}) {
+    if (request.has_header(name)) return unsupported_header(name);
+  }
+  return Unit{};
+}
+
+Task<> check_current_object(const Request& request, BucketId bucket) {
+  const ReadConditions conditions = read_conditions(request);
+  if (conditions.empty()) co_return Unit{};
+  const auto found = co_await request.store->find(bucket, request.key);
+  if (found.code() == Errc::no_such_key && !conditions.if_match) co_return Unit{};
+  if (!found) co_return found.error();
+  auto held = check_conditions(conditions, found->object);
+  if (held.code() != Errc::not_modified) co_return held;
+  // Tags can change while the entity tag stays the same, so a read gets the full response instead of 304.
+  if (request.method == Verb::get) co_return Unit{};
+  co_return failed(conditions.if_none_match ? kIfNoneMatch : kIfModifiedSince, conditions);
 }
 
 std::string condition_tag(std::optional<std::string_view> stated) {

@@ -18,7 +18,8 @@ struct ReadConditions {
   bool empty() const;
 };
 
-/// If-Match, If-None-Match, If-Modified-Since and If-Unmodified-Since of GET and HEAD. A date that is none is ignored.
+/// If-Match, If-None-Match, If-Modified-Since and If-Unmodified-Since of GET and HEAD. An invalid date is ignored,
+/// and so is an If-Modified-Since later than the server's clock.
 ReadConditions read_conditions(const Request& request);
 /// The same four with the prefix x-amz-copy-source- or x-amz-rename-source-.
 ReadConditions copy_source_conditions(const Request& request);
@@ -34,6 +35,11 @@ bool range_counts(const Request& request, const metadata::Object& object);
 Result<metadata::Conditions> write_conditions(const Request& request);
 /// The same of an operation that also takes dates, which are not looked at.
 Result<metadata::Conditions> write_tags(const Request& request);
+/// For a write that cannot evaluate conditions: Errc::not_implemented if the request has one.
+Result<> reject_conditions(const Request& request);
+/// For a request that neither changes an object nor returns its bytes (the steps of a multipart upload, ACLs, reading
+/// tags): evaluates the conditions against the current object. Errc::precondition_failed, or no_such_key for If-Match.
+Task<> check_current_object(const Request& request, BucketId bucket);
 /// The tag a client states as a condition, as metadata::Conditions has it: without quotes, and empty only if there is
 /// no condition. One that is stated but empty becomes a tag that no object has.
 std::string condition_tag(std::optional<std::string_view> stated);

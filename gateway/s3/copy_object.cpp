@@ -3,6 +3,7 @@
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -18,7 +19,7 @@ Result<bool> keeps_source(const Request& request, std::string_view header, std::
   const std::string_view directive = request.header(header);
   if (directive.empty() || directive == "COPY") return true;
   if (directive == "REPLACE") return false;
-  return client_error(Errc::invalid_argument, "Unknown " + std::string(what) + " directive.");
+  return invalid_argument("Unknown " + std::string(what) + " directive.", header, directive);
 }
 
 Result<ChecksumAlgorithm> asked_algorithm(const Request& request) {

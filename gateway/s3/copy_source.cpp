@@ -12,9 +12,9 @@ namespace {
 
 constexpr std::string_view kVersionMark = "?versionId=";
 
-Error malformed() {
-  return client_error(Errc::invalid_argument,
-                      "Copy Source must mention the source bucket and key: sourcebucket/sourcekey");
+Error malformed(std::string_view header) {
+  return invalid_argument("Copy Source must mention the source bucket and key: sourcebucket/sourcekey",
+                          "x-amz-copy-source", header);
 }
 
 Task<> look_up(objects::Store& store, const SourceName& source) {
@@ -34,12 +34,12 @@ Result<SourceName> parse_copy_source(std::string_view header) {
     header = header.substr(0, mark);
   }
   std::string decoded;
-  if (!append_percent_decoded(decoded, header, PlusSign::space)) return malformed();
+  if (!append_percent_decoded(decoded, header, PlusSign::space)) return malformed(header);
   const std::string_view path = std::string_view(decoded).substr(decoded.starts_with('/') ? 1 : 0);
   const auto slash = path.find('/');
-  if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed();
+  if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed(header);
   SourceName source{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1))};
-  if (!objects::is_utf8(source.bucket)) return malformed();
+  if (!objects::is_utf8(source.bucket)) return malformed(header);
   if (auto key = objects::check_key(source.key); !key) return std::move(key).error();
   return source;
 }

@@ -1,6 +1,7 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/checksum_headers.h"
+#include "s3/conditions.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -56,6 +57,7 @@ Task<Reply> create_multipart_upload(Request& request) {
   CO_TRY_LET(upload.attributes, request_attributes(request));
   CO_TRY(choose_checksum(request, upload));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY(co_await check_current_object(request, bucket.id));  // minio-go sends the conditions of a PUT here.
   CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket.id, std::move(upload)));
 
   XmlWriter xml("InitiateMultipartUploadResult");

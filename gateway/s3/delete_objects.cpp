@@ -3,7 +3,9 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/conditions.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
+#include "s3/header_value.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_body.h"
@@ -51,7 +53,7 @@ Result<DeleteDocument> parse_document(std::string_view text) {
   DeleteDocument document;
   for (const XmlElement& child : xml->root().children()) {
     if (child.name() == "Quiet") {
-      document.quiet = child.text() == "true";
+      document.quiet = boost::beast::iequals(trimmed(child.text()), "true") || trimmed(child.text()) == "1";
     } else if (child.name() != "Object" || !child.child("Key")) {
       return Errc::malformed_xml;
     } else if (document.items.size() == kKeysMax) {
@@ -99,6 +101,7 @@ void write_failure(XmlWriter& xml, const Item& item) {
 // DeleteObjects. The document is taken only with a digest: a flipped bit would delete something else.
 Task<Reply> delete_objects(Request& request) {
   CO_TRY(check_expected_owner(request));
+  CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kDocumentBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
   CO_TRY(co_await delete_items(request, document.items));
@@ -122,18 +125,11 @@ Task<Reply> delete_object(Request& request) {
   CO_TRY(objects::check_key(request.key));
   CO_TRY(check_expected_owner(request));
   for (const std::string_view name : {"x-amz-if-match-last-modified-time", "x-amz-if-match-size"}) {
-    if (request.has_header(name)) {
-      co_return client_error(
-          Errc::not_implemented,
-          "A header you provided implies functionality that is not implemented: " + std::string(name));
-    }
+    if (request.has_header(name)) co_return unsupported_header(name);
   }
   CO_TRY(check_version_id(request));
   CO_TRY_LET(auto conditions, write_conditions(request));
-  if (!conditions.if_none_match.empty()) {
-    co_return client_error(Errc::not_implemented,
-                           "A header you provided implies functionality that is not implemented: If-None-Match");
-  }
+  if (!conditions.if_none_match.empty()) co_return unsupported_header("If-None-Match");
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   std::vector<metadata::DeleteObject> deletes;
   deletes.push_back({.key = request.key, .conditions = std::move(conditions)});

@@ -15,8 +15,16 @@ namespace {
 
 /// An answer repeats no more of anything in its request. The longest path that can name an object has 3,137 bytes.
 constexpr std::size_t kRepeatedBytesMax = 4096;
+/// Keeps the response head within the 4 KiB that nginx buffers by default.
+constexpr std::size_t kDescriptionBytesMax = 512;
 
 std::string repeated(std::string_view text) { return legible_in_xml(text.substr(0, kRepeatedBytesMax)); }
+
+/// StringToSignBytes and CanonicalRequestBytes take three characters for each byte.
+std::string element_text(const ErrorElement& element) {
+  if (!element.name.ends_with("Bytes")) return repeated(element.text);
+  return legible_in_xml(std::string_view(element.text).substr(0, 3 * kRepeatedBytesMax - 1));
+}
 
 std::string query_value(const Request& request, std::string_view name) {
   const std::string* value = request.query.find(name);
@@ -38,9 +46,16 @@ std::vector<ErrorElement> known_elements(const Error& failure, const Request& re
       return {{"Key", request.key}, {"VersionId", query_value(request, "versionId")}};
     case Errc::no_such_upload:
     case Errc::invalid_part:
+    case Errc::invalid_part_order:
       return {{"UploadId", query_value(request, "uploadId")}};
     case Errc::precondition_failed:
       return {{"Condition", std::string(failed_condition(failure, request))}};
+    case Errc::invalid_digest:
+      return {{"Content-MD5", std::string(request.header("Content-MD5"))}};
+    case Errc::bad_digest:
+      // A mismatch of Content-MD5 has the standard message, and the calculated digest as its detail.
+      if (!failure.message.empty() || failure.detail.empty()) return {};
+      return {{"ExpectedDigest", std::string(request.header("Content-MD5"))}, {"CalculatedDigest", failure.detail}};
     case Errc::key_too_long:
       return {{"Size", std::to_string(request.key.size())}, {"MaxSizeAllowed", std::to_string(objects::kKeyBytesMax)}};
     case Errc::method_not_allowed:
@@ -56,7 +71,9 @@ std::vector<ErrorElement> known_elements(const Error& failure, const Request& re
 }  // namespace
 
 Reply error_reply(const Error& failure, const Request& request) {
-  return error_reply(failure, request, known_elements(failure, request));
+  std::vector<ErrorElement> elements = elements_of(failure);
+  if (elements.empty()) elements = known_elements(failure, request);
+  return error_reply(failure, request, elements);
 }
 
 Reply error_reply(const Error& failure, const Request& request, std::span<const ErrorElement> elements) {
@@ -70,13 +87,16 @@ Reply error_reply(const S3ErrorRow& row, const Request& request, std::span<const
   if (row.errc == Errc::not_modified) return reply;  // 304 never has a body.
   reply.add("Content-Type", "application/xml");
   if (request.method == Verb::head) {
+    // MinIO's clients read these in place of the document. Without them mc takes any 403 for AccessDenied.
+    reply.add("X-Minio-Error-Code", std::string(row.code));
+    reply.add("X-Minio-Error-Desc", '"' + repeated(row.message.substr(0, kDescriptionBytesMax)) + '"');
     reply.head_length = 0;
     return reply;
   }
   XmlWriter xml("Error", {});
   xml.plain("Code", row.code);
   xml.element("Message", legible_in_xml(row.message));
-  for (const ErrorElement& element : elements) xml.optional(element.name, repeated(element.text));
+  for (const ErrorElement& element : elements) xml.optional(element.name, element_text(element));
   xml.element("Resource", repeated(request.raw_path));
   xml.element("RequestId", request.request_id);
   xml.element("HostId", request.host_id);

@@ -8,12 +8,14 @@
 #include "s3/object_headers.h"
 #include "s3/part_range.h"
 #include "s3/ranges.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 
 namespace {
 
+using boost::beast::iequals;
+
+constexpr std::string_view kChecksumMode = "x-amz-checksum-mode";
 /// Records read before giving up on an object that is replaced faster than its first byte can be fetched.
 constexpr int kAttemptsMax = 4;
 
@@ -43,11 +45,8 @@ Answer failed(const Error& failure, const Request& request, const metadata::Obje
     answer.reply.add("Content-Range", "bytes */" + std::to_string(object.size_bytes));
     return answer;
   }
-  answer.reply = error_reply(failure, request);
-  if (failure.code == Errc::not_modified) {
-    answer.reply.add("ETag", quoted(object.etag));
-    answer.reply.add("Last-Modified", http_date(object.modified_ms));
-  }
+  answer.reply =
+      failure.code == Errc::not_modified ? not_modified_reply(object, request) : error_reply(failure, request);
   return answer;
 }
 
@@ -55,7 +54,7 @@ Answer failed(const Error& failure, const Request& request, const metadata::Obje
 /// whose checksum is made of those. A part's never passes for that of the full object.
 void add_asked_checksum(Reply& reply, const Request& request, const metadata::Object& object, const PartRange& part,
                         std::uint64_t sent_bytes) {
-  if (request.header("x-amz-checksum-mode") != "ENABLED") return;
+  if (!iequals(request.header(kChecksumMode), "ENABLED")) return;
   if (part.info == nullptr || object.checksum.type != ChecksumType::composite) {
     if (sent_bytes == object.size_bytes) add_checksum_headers(reply, object.checksum, object.parts.size());
   } else if (!part.info->checksum.empty()) {
@@ -91,6 +90,10 @@ Answer answer_for(const Request& request, const metadata::Object& object) {
 Result<> check_read_request(const Request& request) {
   if (auto key = objects::check_key(request.key); !key) return key;
   if (auto supported = reject_unsupported_read_headers(request); !supported) return supported;
+  const std::string_view mode = request.header(kChecksumMode);
+  if (!mode.empty() && !iequals(mode, "ENABLED") && !iequals(mode, "DISABLED")) {
+    return client_error(Errc::invalid_request, "Value for x-amz-checksum-mode header is invalid.");
+  }
   return check_version_id(request);
 }
 

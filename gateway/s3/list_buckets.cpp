@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 #include "s3/bucket_region.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/list_token.h"
 #include "s3/owner.h"
@@ -26,7 +27,7 @@ Result<BucketQuery> parse_query(const Request& request) {
   if (const auto* text = request.query.find("max-buckets"); text && !text->empty()) {
     const auto count = parse_decimal(*text);
     if (!count || *count == 0 || *count > kPageMax) {
-      return client_error(Errc::invalid_argument, "Argument max-buckets must be an integer between 1 and 10000");
+      return invalid_argument("Argument max-buckets must be an integer between 1 and 10000", "max-buckets", *text);
     }
     query.page = static_cast<std::size_t>(*count);
   }
@@ -73,6 +74,7 @@ Task<Reply> list_buckets(Request& request) {
     xml.element("Name", bucket.name);
     xml.plain("CreationDate", iso8601(bucket.created_ms));
     xml.element("BucketRegion", bucket_region(bucket, request.region));
+    xml.element("BucketArn", bucket_arn(bucket.name));
     xml.close("Bucket");
   }
   xml.close("Buckets");

@@ -1,7 +1,9 @@
 #include <algorithm>
 
 #include "firn/objects/store.h"
+#include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/list_query.h"
 #include "s3/list_token.h"
@@ -22,17 +24,24 @@ std::string parameter(const Request& request, std::string_view name) {
   return value ? *value : std::string();
 }
 
+struct Listing {
+  metadata::ListPage page;
+  std::string region;
+};
+
 /// One page; nothing is asked when nothing is wanted. The delimiter comes along so that a page of none still names it.
-Task<metadata::ListPage> find_page(Request& request, const ListParameters& parameters, std::string start_after) {
+Task<Listing> find_page(Request& request, const ListParameters& parameters, std::string start_after) {
   CO_TRY(check_expected_owner(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  if (parameters.max_keys == 0) co_return metadata::ListPage{};
+  Listing listing{.page = {}, .region = std::string(bucket_region(bucket, request.region))};
+  if (parameters.max_keys == 0) co_return listing;
   metadata::ListQuery query{.bucket = bucket.id,
                             .prefix = parameters.prefix,
                             .delimiter = parameters.delimiter,
                             .start_after = std::move(start_after),
                             .max_keys = parameters.max_keys};
-  co_return co_await request.store->list(std::move(query));
+  CO_TRY_LET(listing.page, co_await request.store->list(std::move(query)));
+  co_return listing;
 }
 
 void reserve_for(XmlWriter& xml, const metadata::ListPage& page) {
@@ -83,7 +92,8 @@ void write_common_prefixes(XmlWriter& xml, const metadata::ListPage& page, const
 Task<Reply> list_objects(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   const std::string marker = parameter(request, "marker");
-  CO_TRY_LET(const auto page, co_await find_page(request, parameters, marker));
+  CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
+  const metadata::ListPage& page = listing.page;
 
   XmlWriter xml("ListBucketResult");
   reserve_for(xml, page);
@@ -97,13 +107,13 @@ Task<Reply> list_objects(Request& request) {
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   write_contents(xml, page, parameters, &request.identity);
   write_common_prefixes(xml, page, parameters);
-  co_return xml_reply(std::move(xml));
+  co_return listing_reply(std::move(xml), listing.region);
 }
 
 // ListObjectsV2: pages by an opaque token; owners only when asked for.
 Task<Reply> list_objects_v2(Request& request) {
   if (parameter(request, "list-type") != "2") {
-    co_return client_error(Errc::invalid_argument, "Invalid List Type specified in Request");
+    co_return invalid_argument("Invalid List Type specified in Request", "list-type", parameter(request, "list-type"));
   }
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   const std::string start_after = parameter(request, "start-after");
@@ -112,7 +122,8 @@ Task<Reply> list_objects_v2(Request& request) {
   if (token && !token->empty()) {
     CO_TRY_LET(from, decode_list_token(*token));
   }
-  CO_TRY_LET(const auto page, co_await find_page(request, parameters, std::move(from)));
+  CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, std::move(from)));
+  const metadata::ListPage& page = listing.page;
 
   XmlWriter xml("ListBucketResult");
   reserve_for(xml, page);
@@ -126,9 +137,10 @@ Task<Reply> list_objects_v2(Request& request) {
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  write_contents(xml, page, parameters, parameter(request, "fetch-owner") == "true" ? &request.identity : nullptr);
+  const bool with_owner = boost::beast::iequals(parameter(request, "fetch-owner"), "true");
+  write_contents(xml, page, parameters, with_owner ? &request.identity : nullptr);
   write_common_prefixes(xml, page, parameters);
-  co_return xml_reply(std::move(xml));
+  co_return listing_reply(std::move(xml), listing.region);
 }
 
 // ListObjectVersions of a bucket without versions: each object is its own only version, "null". Tools that empty a
@@ -138,10 +150,12 @@ Task<Reply> list_object_versions(Request& request) {
   const std::string marker = parameter(request, "key-marker");
   const std::string version_marker = parameter(request, "version-id-marker");
   if (marker.empty() && !version_marker.empty()) {
-    co_return client_error(Errc::invalid_argument, "A version-id marker cannot be specified without a key marker.");
+    co_return invalid_argument("A version-id marker cannot be specified without a key marker.", "version-id-marker",
+                               version_marker);
   }
   CO_TRY(check_version_id(version_marker));
-  CO_TRY_LET(const auto page, co_await find_page(request, parameters, marker));
+  CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
+  const metadata::ListPage& page = listing.page;
 
   XmlWriter xml("ListVersionsResult");
   reserve_for(xml, page);
@@ -166,7 +180,7 @@ Task<Reply> list_object_versions(Request& request) {
     xml.close("Version");
   }
   write_common_prefixes(xml, page, parameters);
-  co_return xml_reply(std::move(xml));
+  co_return listing_reply(std::move(xml), listing.region);
 }
 
 }  // namespace firn::gateway

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "auth/uri_encoding.h"
+#include "s3/error_elements.h"
 #include "s3/ranges.h"
 
 namespace firn::gateway {
@@ -25,8 +26,8 @@ Result<std::uint32_t> page_size(const Request& request, std::string_view name, s
   if (!text || text->empty()) return most;
   const auto count = parse_decimal(*text);
   if (!count || *count > std::numeric_limits<std::int32_t>::max()) {
-    return client_error(Errc::invalid_argument,
-                        "Argument " + std::string(name) + " must be an integer between 0 and 2147483647");
+    return invalid_argument("Argument " + std::string(name) + " must be an integer between 0 and 2147483647", name,
+                            *text);
   }
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(*count, most));
 }
@@ -36,7 +37,9 @@ Result<ListParameters> list_parameters(const Request& request, std::string_view 
   if (const auto* prefix = request.query.find("prefix")) parameters.prefix = *prefix;
   if (const auto* delimiter = request.query.find("delimiter")) parameters.delimiter = *delimiter;
   if (const auto* encoding = request.query.find("encoding-type"); encoding && !encoding->empty()) {
-    if (*encoding != "url") return client_error(Errc::invalid_argument, "Invalid Encoding Method specified in Request");
+    if (!boost::beast::iequals(*encoding, "url")) {
+      return invalid_argument("Invalid Encoding Method specified in Request", "encoding-type", *encoding);
+    }
     parameters.url_encoded = true;
   }
   auto count = page_size(request, max_name, kPageMax);

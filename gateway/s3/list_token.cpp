@@ -5,6 +5,7 @@
 
 #include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "s3/error_elements.h"
 
 namespace firn::gateway {
 
@@ -33,8 +34,8 @@ std::string encode_list_token(std::string_view last_name) {
 }
 
 Result<std::string> decode_list_token(std::string_view token) {
-  const auto refused = [] {
-    return client_error(Errc::invalid_argument, "The continuation token provided is incorrect");
+  const auto refused = [token] {
+    return invalid_argument("The continuation token provided is incorrect", "continuation-token", token);
   };
   if (token.size() > kTokenBytesMax) return refused();
   std::string text(token);

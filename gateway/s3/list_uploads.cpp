@@ -1,5 +1,7 @@
 #include "firn/objects/store.h"
+#include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/list_query.h"
 #include "s3/object_headers.h"
@@ -35,6 +37,21 @@ void write_upload(XmlWriter& xml, const metadata::Upload& upload, const Request&
   xml.close("Upload");
 }
 
+/// AWS sends both markers on every page. On the last page they name its last upload, or are empty.
+void write_next_markers(XmlWriter& xml, const metadata::UploadPage& page, const ListParameters& parameters) {
+  std::string key;
+  std::optional<Uuid> id;
+  if (page.truncated) {
+    key = page.next_key_marker;
+    id = page.next_upload_id_marker;
+  } else if (!page.uploads.empty()) {
+    key = page.uploads.back().key;
+    id = page.uploads.back().id;
+  }
+  xml.element("NextKeyMarker", parameters.shown(key));
+  xml.element("NextUploadIdMarker", id ? to_string(*id) : std::string());
+}
+
 /// An upload-id-marker counts with a key-marker only; one that is no id of ours sorts before all of them.
 metadata::UploadQuery query_of(const Request& request, const ListParameters& parameters) {
   metadata::UploadQuery query{
@@ -66,11 +83,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
   xml.element("Bucket", request.bucket);
   xml.element("KeyMarker", parameters.shown(key_marker));
   xml.element("UploadIdMarker", id_marker ? to_string(*id_marker) : std::string());
-  if (page.truncated) {
-    xml.element("NextKeyMarker", parameters.shown(page.next_key_marker));
-    xml.element("NextUploadIdMarker",
-                page.next_upload_id_marker ? to_string(*page.next_upload_id_marker) : std::string());
-  }
+  write_next_markers(xml, page, parameters);
   xml.element("Prefix", parameters.shown(parameters.prefix));
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   if (parameters.url_encoded) xml.element("EncodingType", "url");
@@ -82,7 +95,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
     xml.element("Prefix", parameters.shown(prefix));
     xml.close("CommonPrefixes");
   }
-  co_return xml_reply(std::move(xml));
+  co_return listing_reply(std::move(xml), std::string(bucket_region(bucket, request.region)));
 }
 
 // ListParts.
@@ -95,8 +108,8 @@ Task<Reply> list_parts(Request& request) {
   if (const auto* text = request.query.find("part-number-marker"); text && !text->empty()) {
     const auto number = parse_decimal(*text);
     if (!number || *number > std::numeric_limits<std::int32_t>::max()) {
-      co_return client_error(Errc::invalid_argument,
-                             "Argument part-number-marker must be an integer between 0 and 2147483647");
+      co_return invalid_argument("Argument part-number-marker must be an integer between 0 and 2147483647",
+                                 "part-number-marker", *text);
     }
     marker = static_cast<std::uint32_t>(*number);
   }
@@ -111,7 +124,8 @@ Task<Reply> list_parts(Request& request) {
   write_owner(xml, request.identity);
   xml.plain("StorageClass", shown_storage_class(page.upload.attributes.storage_class));
   xml.number("PartNumberMarker", marker);
-  if (page.truncated) xml.number("NextPartNumberMarker", page.next_part_number_marker);
+  const std::uint32_t last_listed = page.parts.empty() ? 0 : page.parts.back().number;
+  xml.number("NextPartNumberMarker", page.truncated ? page.next_part_number_marker : last_listed);
   xml.number("MaxParts", max_parts);
   xml.boolean("IsTruncated", page.truncated);
   write_asked_checksum(xml, page.upload);

@@ -4,6 +4,8 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/checksum_headers.h"
+#include "s3/conditions.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -41,7 +43,7 @@ Result<> mark_wanted(std::string_view names, Wanted& wanted) {
     else if (name == "ObjectSize")
       wanted.size = true;
     else
-      return client_error(Errc::invalid_argument, "Invalid attribute name specified.");
+      return invalid_argument("Invalid attribute name specified.", kAttributesHeader, name);
   }
   return Unit{};
 }
@@ -117,6 +119,9 @@ Task<Reply> get_object_attributes(Request& request) {
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   CO_TRY_LET(const auto found, co_await request.store->find(bucket.id, request.key));
   const metadata::Object& object = found.object;
+  const auto held = check_conditions(read_conditions(request), object);
+  if (held.code() == Errc::not_modified) co_return not_modified_reply(object, request);
+  CO_TRY(held);
 
   XmlWriter xml("GetObjectAttributesResponse");
   if (wanted.etag) xml.element("ETag", object.etag);

@@ -5,6 +5,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "s3/error_reply.h"
 #include "s3/header_value.h"
 #include "s3/tagging.h"
 #include "s3/timestamps.h"
@@ -57,8 +58,9 @@ Result<metadata::NameValues> user_metadata(const Request& request) {
       same->second.append(",").append(value);
     }
   }
-  if (bytes > kUserMetadataBytesMax) return Errc::metadata_too_large;
-  return pairs;
+  if (bytes <= kUserMetadataBytesMax) return pairs;
+  return with_elements(error(Errc::metadata_too_large),
+                       {{"Size", std::to_string(bytes)}, {"MaxSizeAllowed", std::to_string(kUserMetadataBytesMax)}});
 }
 
 struct ResponseOverride {
@@ -83,11 +85,6 @@ void replace_header(Reply& reply, std::string_view name, const std::string& valu
   reply.add(std::string(name), value);
 }
 
-Error unsupported_header(std::string_view name) {
-  return client_error(Errc::not_implemented,
-                      "A header you provided implies functionality that is not implemented: " + std::string(name));
-}
-
 /// Header families whose neglect would change what the client was promised.
 constexpr auto kUnsupportedPrefixes = std::to_array<std::string_view>({
     "x-amz-server-side-encryption",
@@ -95,6 +92,7 @@ constexpr auto kUnsupportedPrefixes = std::to_array<std::string_view>({
     "x-amz-object-lock-",
     "x-amz-grant-",
     "x-amz-write-offset-bytes",
+    "x-amz-if-match-",
 });
 
 /// The ACLs that say what holds anyway: the owner has full control, nobody else anything.
@@ -131,7 +129,9 @@ std::string_view shown_storage_class(std::string_view stored) {
 
 Result<std::string> parse_storage_class(std::string_view name) {
   if (name.empty() || name == kStandard) return std::string();
-  if (std::ranges::find(kStorageClasses, name) == kStorageClasses.end()) return Errc::invalid_storage_class;
+  if (std::ranges::find(kStorageClasses, name) == kStorageClasses.end()) {
+    return with_elements(error(Errc::invalid_storage_class), {{"StorageClassRequested", std::string(name)}});
+  }
   return std::string(name);
 }
 
@@ -160,6 +160,17 @@ void add_object_headers(Reply& reply, const metadata::Object& object) {
   if (!attributes.tags.empty()) reply.add("x-amz-tagging-count", std::to_string(attributes.tags.size()));
 }
 
+Reply not_modified_reply(const metadata::Object& object, const Request& request) {
+  Reply reply{.status = 304};
+  add_object_headers(reply, object);
+  if (auto applied = apply_response_overrides(reply, request); !applied) return error_reply(applied.error(), request);
+  std::erase_if(reply.headers, [](const auto& header) {
+    const std::string& name = header.first;
+    return name != "ETag" && name != "Last-Modified" && name != "Cache-Control" && name != "Expires";
+  });
+  return reply;
+}
+
 std::string quoted(std::string_view etag) {
   std::string text;
   text.reserve(etag.size() + 2);
@@ -180,7 +191,8 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
     }
     // A line break would let the value end the header; everything else is the client's own business.
     if (value->find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos) {
-      return client_error(Errc::invalid_argument, std::string(overriding.parameter) + " is not a header value");
+      return invalid_argument(std::string(overriding.parameter) + " is not a header value", overriding.parameter,
+                              *value);
     }
     replace_header(reply, overriding.header, *value);
   }
@@ -214,7 +226,7 @@ Result<> check_expected_owner(const Request& request, std::string_view header) {
 Result<> check_version_id(const Request& request) {
   const std::string* version = request.query.find("versionId");
   if (!version) return Unit{};
-  if (version->empty()) return client_error(Errc::invalid_argument, "Version id cannot be the empty string");
+  if (version->empty()) return invalid_argument("Version id cannot be the empty string", "versionId", "");
   return check_version_id(*version);
 }
 
@@ -222,7 +234,7 @@ Result<> check_version_id(std::string_view version_id) {
   constexpr std::size_t kVersionIdBytes = 32;  // Of every version id S3 gives out.
   if (version_id.empty() || version_id == "null") return Unit{};
   if (version_id.size() == kVersionIdBytes) return Errc::no_such_version;
-  return client_error(Errc::invalid_argument, "Invalid version id specified");
+  return invalid_argument("Invalid version id specified", "versionId", version_id);
 }
 
 }  // namespace firn::gateway

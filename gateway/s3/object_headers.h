@@ -23,6 +23,8 @@ Result<std::string> parse_storage_class(std::string_view name);
 
 /// ETag, Last-Modified, Content-* and all else HEAD and GET say of an object, its checksum apart.
 void add_object_headers(Reply& reply, const metadata::Object& object);
+/// 304 with the validators and the caching headers that a 200 would have (RFC 9110, 15.4.5).
+Reply not_modified_reply(const metadata::Object& object, const Request& request);
 /// "\"…\"", as the ETag header needs it.
 std::string quoted(std::string_view etag);
 

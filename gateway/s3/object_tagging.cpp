@@ -1,4 +1,5 @@
 #include "firn/objects/store.h"
+#include "s3/conditions.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/request_body.h"
@@ -18,6 +19,7 @@ Task<Reply> get_object_tagging(Request& request) {
   CO_TRY(check_expected_owner(request));
   CO_TRY(check_version_id(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY(co_await check_current_object(request, bucket.id));
   CO_TRY_LET(const auto found, co_await request.store->find(bucket.id, request.key));
   Reply reply;
   reply.add("Content-Type", "application/xml");
@@ -29,6 +31,7 @@ Task<Reply> get_object_tagging(Request& request) {
 Task<Reply> put_object_tagging(Request& request) {
   CO_TRY(check_expected_owner(request));
   CO_TRY(check_version_id(request));
+  CO_TRY(reject_conditions(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
   CO_TRY_LET(auto tags, parse_tagging_document(document.text));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
@@ -38,6 +41,7 @@ Task<Reply> put_object_tagging(Request& request) {
 
 // DeleteObjectTagging.
 Task<Reply> delete_object_tagging(Request& request) {
+  CO_TRY(reject_conditions(request));
   CO_TRY(check_expected_owner(request));
   CO_TRY(check_version_id(request));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));

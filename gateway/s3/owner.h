@@ -24,4 +24,11 @@ inline Reply xml_reply(XmlWriter xml) {
   return reply;
 }
 
+/// 200 with a listing of a bucket in `region`.
+inline Reply listing_reply(XmlWriter xml, std::string region) {
+  Reply reply = xml_reply(std::move(xml));
+  reply.add("x-amz-bucket-region", std::move(region));
+  return reply;
+}
+
 }  // namespace firn::gateway

@@ -1,23 +1,21 @@
 #include "s3/part_range.h"
 
-#include "firn/objects/names.h"
-#include "s3/ranges.h"
+#include <algorithm>
+
+#include "s3/error_elements.h"
+#include "s3/upload_id.h"
 
 namespace firn::gateway {
 
 Result<PartRange> asked_part(const Request& request, const metadata::Object& object) {
-  const std::string* text = request.query.find("partNumber");
-  if (!text) return PartRange{};
-  const auto number = parse_decimal(*text);
-  if (!number || *number == 0 || *number > objects::kPartNumberMax) {
-    return client_error(Errc::invalid_argument, "Part number must be an integer between 1 and 10000, inclusive");
-  }
+  if (!request.query.has("partNumber")) return PartRange{};
+  const auto number = part_number(request);
+  if (!number) return number.error();
   if (request.has_header("Range")) {
     return client_error(Errc::invalid_request, "Cannot specify both Range header and partNumber query parameter");
   }
-  PartRange part{.number = static_cast<std::uint32_t>(*number)};
-  if (object.parts.empty()) {
-    if (*number != 1) return Errc::invalid_part_number;
+  PartRange part{.number = *number};
+  if (object.parts.empty() && *number == 1) {
     part.range = ByteRange{0, object.size_bytes};
     return part;
   }
@@ -30,7 +28,9 @@ Result<PartRange> asked_part(const Request& request, const metadata::Object& obj
     }
     offset += info.size_bytes;
   }
-  return Errc::invalid_part_number;
+  return with_elements(error(Errc::invalid_part_number),
+                       {{"PartNumberRequested", std::to_string(*number)},
+                        {"ActualPartCount", std::to_string(std::max<std::size_t>(object.parts.size(), 1))}});
 }
 
 }  // namespace firn::gateway

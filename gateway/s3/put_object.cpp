@@ -2,7 +2,7 @@
 #include "firn/objects/store.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
-#include "s3/error_reply.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/request_body.h"
@@ -13,16 +13,11 @@ namespace firn::gateway {
 Task<Reply> put_object(Request& request) {
   CO_TRY(objects::check_key(request.key));
   if (request.query.has("versionId")) {
-    co_return client_error(Errc::invalid_argument, "This operation does not accept a version-id.");
+    co_return invalid_argument("This operation does not accept a version-id.", "versionId",
+                               *request.query.find("versionId"));
   }
   CO_TRY(reject_unsupported_write_headers(request));
-  const auto length = checked_length(request);
-  if (length.code() == Errc::entity_too_large) {
-    const ErrorElement extra[] = {{"ProposedSize", std::to_string(*request.body->length_bytes())},
-                                  {"MaxSizeAllowed", std::to_string(objects::kPutBytesMax)}};
-    co_return error_reply(length.error(), request, extra);
-  }
-  if (!length) co_return length.error();
+  CO_TRY_LET(const std::uint64_t length, checked_length(request));
   objects::PutRequest put{.key = request.key};
   CO_TRY_LET(put.conditions, write_conditions(request));
   CO_TRY_LET(put.attributes, request_attributes(request));
@@ -30,7 +25,7 @@ Task<Reply> put_object(Request& request) {
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   put.bucket = bucket.id;
 
-  HttpBodySource source(*request.body, *length, put.integrity.stated);
+  HttpBodySource source(*request.body, length, put.integrity.stated);
   CO_TRY_LET(const auto stored, co_await request.store->put(std::move(put), source));
 
   Reply reply;

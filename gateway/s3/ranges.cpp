@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 
+#include "s3/error_elements.h"
 #include "s3/header_value.h"
 
 namespace firn::gateway {
@@ -71,17 +72,17 @@ Result<std::optional<ByteRange>> resolve_range(std::string_view header, std::uin
 Result<ByteRange> resolve_copy_range(std::string_view header, std::uint64_t size_bytes) {
   const auto spec = parse_range(header);
   if (!spec || !spec->first || !spec->last) {
-    return client_error(
-        Errc::invalid_argument,
+    return invalid_argument(
         "The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are "
-        "the zero-based offsets of the first and last bytes to copy");
+        "the zero-based offsets of the first and last bytes to copy",
+        "x-amz-copy-source-range", header);
   }
   if (*spec->first >= size_bytes) {
     return client_error(Errc::invalid_request, "The specified copy range is invalid for the source object size");
   }
   if (*spec->last >= size_bytes) {
-    return client_error(Errc::invalid_argument,
-                        "Range specified is not valid for source object of size: " + std::to_string(size_bytes));
+    return invalid_argument("Range specified is not valid for source object of size: " + std::to_string(size_bytes),
+                            "x-amz-copy-source-range", header);
   }
   return ByteRange{*spec->first, *spec->last - *spec->first + 1};
 }

@@ -2,6 +2,7 @@
 #include "firn/objects/store.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
+#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 
@@ -23,6 +24,11 @@ bool has_dates(const ReadConditions& conditions) {
   return conditions.if_modified_since || conditions.if_unmodified_since;
 }
 
+/// Apply compares one strong tag. A list or a weak tag is evaluated like a date.
+bool is_list_or_weak(std::optional<std::string_view> tags) {
+  return tags && (tags->find(',') != std::string_view::npos || tags->starts_with("W/"));
+}
+
 /// Decides what can be decided here, and has the metadata do the rest.
 Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
@@ -31,7 +37,7 @@ Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
   const ReadConditions of_target = read_conditions(request);
   rename.source_conditions = {.if_match = condition_tag(of_source.if_match),
                               .if_none_match = condition_tag(of_source.if_none_match)};
-  if (has_dates(of_source)) {
+  if (has_dates(of_source) || is_list_or_weak(of_source.if_match) || is_list_or_weak(of_source.if_none_match)) {
     CO_TRY_LET(rename.source_conditions.if_match,
                co_await check_dates(request, bucket.id, rename.source_key, of_source));
   }
@@ -49,7 +55,7 @@ Task<Reply> rename_object(Request& request) {
   CO_TRY(objects::check_key(request.key));
   CO_TRY(check_expected_owner(request));
   const std::string_view source = request.header("x-amz-rename-source");
-  if (source.empty()) co_return Errc::missing_security_header;
+  if (source.empty()) co_return missing_header("x-amz-rename-source");
   metadata::RenameObject rename{.key = request.key};
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {

@@ -6,16 +6,22 @@
 #include "firn/objects/checksum_names.h"
 #include "firn/objects/names.h"
 #include "s3/checksum_headers.h"
+#include "s3/error_elements.h"
 
 namespace firn::gateway {
 
 namespace {
 
+Result<> check_md5(const std::string& expected, const std::string& calculated) {
+  if (expected.empty() || expected == calculated) return Unit{};
+  return error(Errc::bad_digest, to_base64(calculated));
+}
+
 /// Compares a document with what its headers and trailers promise.
 Result<> check_document(const objects::Integrity& integrity, objects::BodySource& source, const std::string& document) {
   objects::BodyHasher hasher(integrity.stated);
   hasher.update(as_bytes(document));
-  if (!integrity.md5.empty() && hasher.finish_md5() != integrity.md5) return Errc::bad_digest;
+  if (auto same = check_md5(integrity.md5, hasher.finish_md5()); !same) return same;
   auto trailing = source.trailing_checksum();
   if (!trailing) return std::move(trailing).error();
   const std::string& expected = trailing->empty() ? integrity.checksum : *trailing;
@@ -35,25 +41,34 @@ Result<> grow(Document& document, std::size_t length) {
   return Unit{};
 }
 
-}  // namespace
-
-Task<Document> read_plain_document(Request& request, std::size_t bytes_max) {
+/// Reads the body to its end. Without a stated length it is chunked or empty (RFC 9112, 6.3).
+Task<Document> read_text(Request& request, std::size_t bytes_max) {
   const auto length = request.body->length_bytes();
-  if (!length) co_return Errc::missing_content_length;
-  if (*length > bytes_max) co_return Errc::max_message_length_exceeded;
+  if (length > bytes_max) co_return Errc::max_message_length_exceeded;
+  const auto limit = static_cast<std::size_t>(length.value_or(bytes_max));
   Document document{DocumentMemory::Share(*request.documents), {}};
   std::size_t filled = 0;
   while (true) {
-    if (filled == document.text.size() && filled < *length) CO_TRY(grow(document, static_cast<std::size_t>(*length)));
+    if (filled == document.text.size() && filled < limit) CO_TRY(grow(document, limit));
     std::byte past_the_end{};  // A read at the end makes the session check what it has promised of the whole body.
-    const MutableBytes rest = filled < *length ? std::as_writable_bytes(std::span(document.text)).subspan(filled)
-                                               : MutableBytes(&past_the_end, 1);
+    const MutableBytes rest = filled < limit ? std::as_writable_bytes(std::span(document.text)).subspan(filled)
+                                             : MutableBytes(&past_the_end, 1);
     CO_TRY_LET(const std::size_t count, co_await request.body->read(rest));
     if (count == 0) break;
     filled += count;
-    if (filled > *length) co_return Errc::incomplete_body;
+    if (filled > limit) co_return length ? Errc::incomplete_body : Errc::max_message_length_exceeded;
   }
-  if (filled != *length) co_return Errc::incomplete_body;
+  if (length && filled != *length) co_return Errc::incomplete_body;
+  document.text.resize(filled);
+  co_return document;
+}
+
+}  // namespace
+
+Task<Document> read_plain_document(Request& request, std::size_t bytes_max) {
+  CO_TRY_LET(const std::string expected_md5, stated_md5(request));
+  CO_TRY_LET(Document document, co_await read_text(request, bytes_max));
+  if (!expected_md5.empty()) CO_TRY(check_md5(expected_md5, md5(as_bytes(document.text))));
   co_return document;
 }
 
@@ -63,7 +78,7 @@ Task<Document> read_document(Request& request, std::size_t bytes_max, bool diges
     co_return client_error(Errc::invalid_request,
                            "Missing required header for this request: Content-MD5 OR x-amz-checksum-*");
   }
-  CO_TRY_LET(Document document, co_await read_plain_document(request, bytes_max));
+  CO_TRY_LET(Document document, co_await read_text(request, bytes_max));
   HttpBodySource source(*request.body, document.text.size(), integrity.stated);
   CO_TRY(check_document(integrity, source, document.text));
   co_return document;
@@ -89,8 +104,9 @@ Result<std::string> HttpBodySource::trailing_checksum() {
 Result<std::uint64_t> checked_length(const Request& request) {
   const auto length = request.body->length_bytes();
   if (!length) return Errc::missing_content_length;
-  if (*length > objects::kPutBytesMax) return Errc::entity_too_large;
-  return *length;
+  if (*length <= objects::kPutBytesMax) return *length;
+  return with_elements(error(Errc::entity_too_large), {{"ProposedSize", std::to_string(*length)},
+                                                       {"MaxSizeAllowed", std::to_string(objects::kPutBytesMax)}});
 }
 
 }  // namespace firn::gateway

@@ -15,8 +15,8 @@ struct Document {
   std::string text;
 };
 
-/// A small document the handler needs whole, with Content-MD5 and checksums compared. Errc::missing_content_length,
-/// max_message_length_exceeded, bad_digest, and slow_down when others take all the memory that documents may.
+/// A small document the handler needs whole, with Content-MD5 and checksums compared. It may be chunked.
+/// Errc::max_message_length_exceeded, bad_digest, and slow_down when others take all the memory that documents may.
 /// `digest_required`: S3 refuses these without one (Errc::invalid_request).
 Task<Document> read_document(Request& request, std::size_t bytes_max, bool digest_required = false);
 

@@ -4,6 +4,7 @@
 
 #include "auth/uri_encoding.h"
 #include "firn/objects/names.h"
+#include "s3/error_elements.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -30,6 +31,10 @@ bool is_tag_text(std::string_view text) {
          });
 }
 
+Error invalid_tag(const char* message, const std::string& key, const std::string& value = {}) {
+  return with_elements(client_error(Errc::invalid_tag, message), {{"TagKey", key}, {"TagValue", value}});
+}
+
 Result<> check_tags(const metadata::NameValues& tags) {
   if (tags.size() > kTagsMax) {
     return client_error(Errc::invalid_tag, "Object tags cannot be greater than 10");
@@ -37,16 +42,16 @@ Result<> check_tags(const metadata::NameValues& tags) {
   for (auto tag = tags.begin(); tag != tags.end(); ++tag) {
     const auto& [key, value] = *tag;
     if (key.empty() || characters(key) > kTagKeyCharactersMax || !is_tag_text(key)) {
-      return client_error(Errc::invalid_tag, "The TagKey you have provided is invalid");
+      return invalid_tag("The TagKey you have provided is invalid", key);
     }
     if (characters(value) > kTagValueCharactersMax || !is_tag_text(value)) {
-      return client_error(Errc::invalid_tag, "The TagValue you have provided is invalid");
+      return invalid_tag("The TagValue you have provided is invalid", key, value);
     }
     if (key.starts_with("aws:")) {
-      return client_error(Errc::invalid_tag, "System tags cannot be added/updated by requester");
+      return invalid_tag("System tags cannot be added/updated by requester", key);
     }
     if (std::any_of(tags.begin(), tag, [&](const auto& other) { return other.first == key; })) {
-      return client_error(Errc::invalid_tag, "Cannot provide multiple Tags with the same key");
+      return invalid_tag("Cannot provide multiple Tags with the same key", key);
     }
   }
   return Unit{};

@@ -2,6 +2,7 @@
 
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
+#include "s3/operation.h"
 #include "s3/s3_errors.h"
 
 namespace firn::gateway {
@@ -18,7 +19,19 @@ Task<Reply> not_implemented([[maybe_unused]] Request& request) {
   co_return client_error(Errc::not_implemented, "This operation is not implemented.");
 }
 
-Task<Reply> method_not_allowed([[maybe_unused]] Request& request) { co_return Errc::method_not_allowed; }
+// A 405 lists the methods that the resource supports (RFC 9110, 15.5.6).
+Task<Reply> method_not_allowed(Request& request) {
+  const Scope scope = request.bucket.empty() ? Scope::service : request.key.empty() ? Scope::bucket : Scope::object;
+  std::string allowed;
+  for (const Verb method : {Verb::get, Verb::head, Verb::put, Verb::post, Verb::delete_}) {
+    const auto handler = route(method, scope, request.query, *request.headers).handle;
+    if (handler == method_not_allowed || handler == not_implemented) continue;
+    allowed.append(allowed.empty() ? "" : ", ").append(boost::beast::http::to_string(method));
+  }
+  Reply reply = error_reply(error(Errc::method_not_allowed), request);
+  reply.add("Allow", std::move(allowed));
+  co_return reply;
+}
 
 // OPTIONS: a browser asks whether a page from elsewhere may send the request it names. No bucket has rules for that
 // yet.

@@ -50,16 +50,22 @@ Task<Reply> upload_part(Request& request) {
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket.id, request.key, id));
   CO_TRY(check_algorithm(upload, integrity));
+  CO_TRY(co_await check_current_object(request, bucket.id));
   integrity.kept = upload.checksum_algorithm;
+  const bool upload_has_algorithm = upload.checksum_asked;
 
   HttpBodySource source(*request.body, length, integrity.stated);
   objects::PartRequest put{.bucket = bucket.id, .key = request.key, .upload = std::move(upload), .number = number};
-  put.integrity = std::move(integrity);
+  put.integrity = integrity;
   CO_TRY_LET(const auto part, co_await request.store->put_part(std::move(put), source));
   Reply reply;
   reply.add("ETag", quoted(part.etag));
-  if (!part.checksum.value.empty()) {
+  if (upload_has_algorithm) {
     reply.add(checksum_header_name(part.checksum.algorithm), to_base64(part.checksum.value));
+  } else if (integrity.stated != ChecksumAlgorithm::none) {
+    // The checksum that was sent and verified. The part's stored CRC64NVME is internal.
+    CO_TRY_LET(const std::string trailing, source.trailing_checksum());
+    reply.add(checksum_header_name(integrity.stated), to_base64(trailing.empty() ? integrity.checksum : trailing));
   }
   co_return reply;
 }
@@ -74,6 +80,8 @@ Task<Reply> upload_part_copy(Request& request) {
   CO_TRY_LET(auto source, parse_copy_source(request.header("x-amz-copy-source")));
   CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket.id, request.key, id));
+  CO_TRY(co_await check_current_object(request, bucket.id));
+  const bool upload_has_algorithm = upload.checksum_asked;
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
 
@@ -95,7 +103,7 @@ Task<Reply> upload_part_copy(Request& request) {
   XmlWriter xml("CopyPartResult");
   xml.plain("LastModified", iso8601(part->modified_ms));
   xml.etag(part->etag);
-  write_part_checksum(xml, *part);
+  if (upload_has_algorithm) write_part_checksum(xml, *part);
   co_return xml_reply(std::move(xml));
 }
 

@@ -64,7 +64,7 @@ class Digests {
 /// The bytes have ended: compares what they are with what was promised, and notes it in `stored`.
 Result<> conclude(const Integrity& integrity, BodySource& source, Digests& digests, StoredBody& stored) {
   const std::string& md5 = digests.md5();
-  if (!integrity.md5.empty() && integrity.md5 != md5) return Errc::bad_digest;
+  if (!integrity.md5.empty() && integrity.md5 != md5) return error(Errc::bad_digest, to_base64(md5));
   std::string kept = digests.kept();
   auto trailing = source.trailing_checksum();
   if (!trailing) return std::move(trailing).error();

@@ -26,15 +26,23 @@ TEST(HoistedHeaders, ComeBesideThoseSent) {
   EXPECT_EQ((**merged).count("prefix"), 0U);
 }
 
-TEST(HoistedHeaders, AreNotTheSignaturesParametersNorTheBodysChecksums) {
+TEST(HoistedHeaders, SkipSignatureParametersAndTheChecksumOfAnEmptyBody) {
   const auto merged = hoisted(
       "X-Amz-Algorithm=a&X-Amz-Credential=c&X-Amz-Date=d&X-Amz-Expires=1&X-Amz-SignedHeaders=host&X-Amz-Signature=s&"
       "X-Amz-Security-Token=t&X-Amz-Content-Sha256=UNSIGNED-PAYLOAD&x-amz-checksum-crc32=AAAAAA%3D%3D&"
-      "x-amz-checksum-sha512=A&x-amz-checksum-md5=A&x-amz-checksum-xxhash64=A&x-amz-checksum-xxhash3=A&"
-      "x-amz-checksum-xxhash128=A&"
+      "x-amz-checksum-md5=1B2M2Y8AsgTpgAmY7PhCfg%3D%3D&"
       "x-amz-sdk-checksum-algorithm=CRC32&x-id=PutObject&Expires=1");
   ASSERT_TRUE(merged);
   EXPECT_FALSE(*merged);
+}
+
+TEST(HoistedHeaders, OfAnUnsignedQueryAreOnlySafeguards) {
+  const auto query = parse_query("If-Match=a&x-amz-checksum-crc32=y%2FQ5Jg%3D%3D&x-amz-copy-source=b%2Fk");
+  const auto merged = with_hoisted_headers(query.value(), {}, Hoisting::safeguards);
+  ASSERT_TRUE(merged && *merged);
+  EXPECT_EQ((**merged)["if-match"], "a");
+  EXPECT_EQ((**merged)["x-amz-checksum-crc32"], "y/Q5Jg==");
+  EXPECT_EQ((**merged).count("x-amz-copy-source"), 0U);
 }
 
 TEST(HoistedHeaders, HaveNoBytesThatEndAHeader) {

@@ -169,7 +169,8 @@ TEST(CanonicalRequest, RefusesAListThatNamesAHeaderOverAndOver) {
 
 TEST(Scope, HasFourPartsAndTheFixedEnd) {
   EXPECT_EQ(parse_scope("20130524/eu-west-3/s3/aws4_request").value().region, "eu-west-3");
-  for (const char* wrong : {"", "20130524", "20130524/r/s3", "20130524/r/s3/aws4", "20130524//s3/aws4_request",
+  EXPECT_EQ(parse_scope("20130524//s3/aws4_request").value().region, "");
+  for (const char* wrong : {"", "20130524", "20130524/r/s3", "20130524/r/s3/aws4", "20130524/r//aws4_request",
                             "20130524/r/s3/aws4_request/x", "/r/s3/aws4_request"}) {
     EXPECT_FALSE(parse_scope(wrong)) << wrong;
   }

@@ -52,7 +52,7 @@ TEST(Path, KeepsEveryByteOfTheKey) {
 }
 
 TEST(Path, RefusesBrokenEscapesBytesThatAreNoTextAndNul) {
-  for (const char* wrong : {"/b/%", "/b/%1", "/b/%gg", "/b/%ff", "/%ff/k", "/b/%00", "/b/%ed%a0%80", "//k", "//"}) {
+  for (const char* wrong : {"/b/%", "/b/%1", "/b/%gg", "/b/%ff", "/%ff/k", "/b/%00", "/b/%ed%a0%80", "//k", "///"}) {
     EXPECT_EQ(decoded(wrong), std::nullopt) << wrong;
   }
 }

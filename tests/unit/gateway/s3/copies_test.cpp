@@ -52,7 +52,8 @@ TEST_F(Copies, HoldConditionsOfSourceAndTarget) {
   EXPECT_EQ(failed.status, 412U);
   EXPECT_EQ(failed.element("Condition"), "x-amz-copy-source-If-Match");
   EXPECT_EQ(copy({{"x-amz-copy-source-if-none-match", etag}}).status, 412U);
-  EXPECT_EQ(copy({{"x-amz-copy-source-if-modified-since", "Sun, 06 Nov 2094 08:49:37 GMT"}}).status, 412U);
+  const std::string modified = send("HEAD /bucket/source").header("Last-Modified");
+  EXPECT_EQ(copy({{"x-amz-copy-source-if-modified-since", modified}}).status, 412U);
   EXPECT_EQ(copy({{"x-amz-copy-source-if-unmodified-since", "Sun, 06 Nov 1994 08:49:37 GMT"}}).status, 412U);
   const auto exists = copy({{"If-None-Match", "*"}});
   EXPECT_EQ(exists.status, 412U) << "the target is there";
@@ -177,7 +178,8 @@ TEST_F(Renames, HoldTheSourcesConditions) {
   EXPECT_EQ(rename({{"x-amz-rename-source-if-match", "\"x\""}}).status, 412U);
   EXPECT_EQ(rename({{"x-amz-rename-source-if-none-match", send("HEAD /bucket/old").header("ETag")}}).status, 412U);
   EXPECT_EQ(rename({{"x-amz-rename-source-if-unmodified-since", "Sun, 06 Nov 1994 08:49:37 GMT"}}).status, 412U);
-  EXPECT_EQ(rename({{"x-amz-rename-source-if-modified-since", "Sun, 06 Nov 2094 08:49:37 GMT"}}).status, 412U);
+  const std::string modified = send("HEAD /bucket/old").header("Last-Modified");
+  EXPECT_EQ(rename({{"x-amz-rename-source-if-modified-since", modified}}).status, 412U);
   EXPECT_EQ(send("HEAD /bucket/old").status, 200U);
   EXPECT_EQ(rename({{"x-amz-rename-source-if-modified-since", "Sun, 06 Nov 1994 08:49:37 GMT"}}).status, 200U);
 }

@@ -128,6 +128,7 @@ TEST_F(Multipart, KnowsItsUploads) {
   }
   EXPECT_EQ(send("DELETE /bucket/k?uploadId=" + gone).element("UploadId"), gone);
   const std::string id = start_upload("/bucket/k");
+  received_ms = 0;  // The time in the ids of the fake's uploads.
   for (int i = 0; i < 2; ++i) EXPECT_EQ(send("DELETE /bucket/k?uploadId=" + id).status, 204U);
 }
 
@@ -305,7 +306,8 @@ TEST_F(Multipart, TakesAnyPartChecksumWhenTheUploadNamedNone) {
   const std::string id = start_upload("/bucket/k");
   EXPECT_EQ(put_part(id, "1", "123456789", {{"x-amz-checksum-crc32", "AAAAAA=="}}).code(), "BadDigest");
   const auto part = put_part(id, "1", "123456789", {{"x-amz-checksum-crc32", "y/Q5Jg=="}});
-  EXPECT_EQ(part.header("x-amz-checksum-crc64nvme"), "rosUhgp5mIg=");
+  EXPECT_EQ(part.header("x-amz-checksum-crc32"), "y/Q5Jg==");
+  EXPECT_EQ(part.header("x-amz-checksum-crc64nvme"), "");
   const std::string repeated = "<ChecksumCRC32>y/Q5Jg==</ChecksumCRC32>";
   EXPECT_EQ(complete(id, part_element("1", part.header("ETag"), repeated)).element("ChecksumCRC64NVME"),
             "rosUhgp5mIg=");

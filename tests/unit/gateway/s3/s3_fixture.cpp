@@ -135,6 +135,7 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   request.request_id = "0123456789ABCDEF";
   request.host = "localhost:9000";
   request.region = region;
+  request.received_ms = received_ms;
   request.store = &store;
   request.documents = &documents;
 

@@ -42,10 +42,11 @@ struct S3Fixture : ::testing::Test {
   objects::Store store{metadata, volumes, {.gateway = Uuid{{7}}}};
   gateway::DocumentMemory documents;
   std::string region = "us-east-1";
-  Headers trailers;                            ///< Of the next request: announced and sent.
-  bool send_length = true;                     ///< Of the next request.
-  std::optional<std::uint64_t> stated_length;  ///< Of the next request, when it isn't the body's.
-  std::string signed_sha256;                   ///< Of the next request, raw.
+  UnixMs received_ms = metadata.now_ms + 3'600'000;  ///< Later than the writes of any test.
+  Headers trailers;                                  ///< Of the next request: announced and sent.
+  bool send_length = true;                           ///< Of the next request.
+  std::optional<std::uint64_t> stated_length;        ///< Of the next request, when it isn't the body's.
+  std::string signed_sha256;                         ///< Of the next request, raw.
 
   S3Fixture();
 
