@@ -14,6 +14,7 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+from harness import seccomp  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
 from harness.server import REPOSITORY, FirnServer, find_binary  # noqa: E402
@@ -38,10 +39,14 @@ def pytest_addoption(parser):
     parser.addoption("--seed", type=int, help="repeat a run: every random choice follows from it")
     parser.addoption("--earlier-firnd", type=pathlib.Path, default=EARLIER,
                      help="what the nodes of a rolling upgrade run before; ./dev earlier COMMIT builds it")
+    parser.addoption("--without-io-uring", action="store_true",
+                     help="run every firnd under a seccomp filter that rejects io_uring")
     parser.addoption("--engines", action="store_true", help="also the tests that need a Java machine and downloads")
 
 
 def pytest_configure(config):
+    if config.getoption("--without-io-uring"):
+        seccomp.reject_io_uring()
     of_all = getattr(config, "workerinput", {}).get("seed")
     config.seed = config.getoption("--seed") or of_all or int(time.time())
     config.addinivalue_line("markers", "engines: needs Java or programs in Go, and downloads; run by ./dev test engines")

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from harness import seccomp
 from harness.failing_drives import POWER_MODELS, Unavailable
 from harness.server import find_binary
 
@@ -83,7 +84,8 @@ def write(load, seconds):
 
 def tested():
     with open(find_binary(), "rb") as binary:
-        return f"firnd with sha256 {hashlib.file_digest(binary, 'sha256').hexdigest()}"
+        digest = hashlib.file_digest(binary, "sha256").hexdigest()
+    return f"firnd with sha256 {digest}" + ("" if seccomp.io_uring_available() else ", without io_uring")
 
 
 def combinations(*always):
@@ -113,7 +115,10 @@ def run_by_hand(rig, description, rounds):
     parser.add_argument("--seconds", type=float, default=3.0, help="of writing before each cut")
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--reclaim-grace", type=int, help="seconds until the space of what was deleted is used again")
+    parser.add_argument("--without-io-uring", action="store_true", help="under a seccomp filter that rejects io_uring")
     asked = parser.parse_args()
+    if asked.without_io_uring:
+        seccomp.reject_io_uring()
     plan = Plan(asked.model, asked.fs, asked.rounds, asked.seconds, asked.seed, asked.reclaim_grace)
     print(f"{plan}, {tested()}", flush=True)
     with tempfile.TemporaryDirectory(prefix="firn-powercut-") as root:
