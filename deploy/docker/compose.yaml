@@ -15,8 +15,8 @@ x-node: &node
   cap_drop: [ALL]
   security_opt:
     - no-new-privileges:true
-    # io_uring is not in Docker's own profile.
-    - seccomp=../seccomp/firn.json
+    # Docker's default profile rejects io_uring, so firnd uses a thread pool. This profile allows it:
+    # - seccomp=../seccomp/firn.json
   ulimits:
     nofile: 65536
     memlock: -1  # 64 MiB of buffers, pinned for each io thread's ring.

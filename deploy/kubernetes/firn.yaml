@@ -117,11 +117,9 @@ spec:
         fsGroup: 10001
         # Drives have many files: their owner is looked at once, not at every start.
         fsGroupChangePolicy: OnRootMismatch
-        # io_uring is not in the runtimes' default profile. The file lies on every machine under
-        # /var/lib/kubelet/seccomp/.
+        # This profile rejects io_uring, so firnd uses a thread pool. docs/operations/deploying.md shows how to allow it.
         seccompProfile:
-          type: Localhost
-          localhostProfile: firn.json
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

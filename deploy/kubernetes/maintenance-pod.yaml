@@ -21,8 +21,7 @@ spec:
     fsGroup: 10001
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile:
-      type: Localhost
-      localhostProfile: firn.json
+      type: RuntimeDefault
   initContainers:
     # A volume may be there for two pods of one machine, and firnd takes a while to end.
     - name: firnd-has-ended

@@ -97,8 +97,7 @@ def test_the_composition_builds_its_image_once():
 def test_the_composition_confines_its_containers():
     for service in composition()["services"].values():
         assert service["read_only"] is True and service["cap_drop"] == ["ALL"] and service["user"] == "10001:10001"
-        (profile,) = [each.split("=", 1)[1] for each in service["security_opt"] if each.startswith("seccomp=")]
-        assert (FOLDER / profile).resolve() == REPOSITORY / "deploy" / "seccomp" / "firn.json"
+        assert service["security_opt"] == ["no-new-privileges:true"], "needs no seccomp profile"
 
 
 def test_docker_compose_understands_it():

@@ -199,7 +199,7 @@ def test_the_container_may_do_little(documents):
     pod = only(documents, "StatefulSet")["spec"]["template"]["spec"]
     context, inner = pod["securityContext"], container(documents)["securityContext"]
     assert context["runAsNonRoot"] is True and context["runAsUser"] > 10_000
-    assert context["seccompProfile"] == {"type": "Localhost", "localhostProfile": "firn.json"}
+    assert context["seccompProfile"] == {"type": "RuntimeDefault"}
     assert inner["readOnlyRootFilesystem"] is True and inner["allowPrivilegeEscalation"] is False
     assert inner["capabilities"] == {"drop": ["ALL"]}
     assert pod["automountServiceAccountToken"] is False
@@ -234,6 +234,12 @@ def test_tls_of_the_chart_is_for_clients_and_nodes():
     assert {given[name] for name in ("FIRN_TLS_CERT", "FIRN_TLS_KEY", "FIRN_PEER_TLS_CA")} == {
         "/etc/firn/tls/tls.crt", "/etc/firn/tls/tls.key", "/etc/firn/tls/ca.crt"}
     assert container(documents)["readinessProbe"]["httpGet"]["scheme"] == "HTTPS"
+
+
+@needs_tools
+def test_the_chart_can_name_the_profile_that_allows_io_uring():
+    pod = only(rendered("--set=seccompProfile.type=Localhost"), "StatefulSet")["spec"]["template"]["spec"]
+    assert pod["securityContext"]["seccompProfile"] == {"type": "Localhost", "localhostProfile": "firn.json"}
 
 
 @needs_tools

@@ -1,5 +1,6 @@
 """firnd under the system calls that a container, or systemd, lets it make."""
 
+import errno
 import functools
 import json
 import os
@@ -12,21 +13,28 @@ import sys
 import pytest
 
 from harness import seccomp
+from harness.firn import Firn
+from harness.seccomp import IO_URING
 from harness.server import REPOSITORY, DidNotStart
 
 PROFILE = REPOSITORY / "deploy" / "seccomp" / "firn.json"
 UNIT = REPOSITORY / "deploy" / "systemd" / "firnd.service"
-IO_URING = ["io_uring_setup", "io_uring_enter", "io_uring_register"]
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64" or not seccomp.NUMBERS.exists(),
                                 reason=f"filters are made from {seccomp.NUMBERS}, which is not there")
 
 
 def confine(server, profile):
-    """The server's command under a profile."""
+    """The server's command under a profile. A call that the profile does not name kills the server."""
     command = server.command
-    server.command = lambda: [sys.executable, seccomp.__file__, str(profile), *command()]
+    server.command = lambda: [sys.executable, seccomp.__file__, "--strict", str(profile), *command()]
     return server
+
+
+def rejecting(folder, names, code=errno.EPERM):
+    profile = folder / "profile.json"
+    profile.write_text(json.dumps(seccomp.rejecting(names, code)))
+    return profile
 
 
 def use(server, rng):
@@ -39,41 +47,68 @@ def use(server, rng):
     assert "Contents" not in s3.list_objects_v2(Bucket="confined")
 
 
-@pytest.mark.parametrize("answer, text", [(1, "Operation not permitted"), (38, "Function not implemented")])
-def test_without_io_uring_it_says_what_to_do_and_ends(make_server, tmp_path, answer, text):
-    profile = tmp_path / "profile.json"
-    profile.write_text(json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [
-        {"names": IO_URING, "action": "SCMP_ACT_ERRNO", "errnoRet": answer}]}))
-    server = confine(make_server(), profile)
-    with pytest.raises(DidNotStart):
+@pytest.mark.parametrize("names, code", [(IO_URING, errno.EPERM), (IO_URING, errno.ENOSYS), (IO_URING, errno.EACCES),
+                                         (["io_uring_setup"], errno.ENOMEM), (["io_uring_enter"], errno.EPERM),
+                                         (["io_uring_register"], errno.EINVAL)])
+def test_without_io_uring_a_thread_pool_takes_over(make_server, tmp_path, rng, names, code):
+    server = confine(make_server(), rejecting(tmp_path, names, code)).start()
+    use(server, rng)
+    body = rng.randbytes(1_000_000)
+    server.client().put_object(Bucket="confined", Key="kept", Body=body)
+    (line,) = [line for line in server.log_text().splitlines() if "io_uring is unavailable" in line]
+    assert "using a thread pool" in line
+    assert server.status()["io_backend"] == "threads"
+    assert "disk I/O  thread pool" in Firn(server).text("status")
+    server.restart()
+    assert server.client().get_object(Bucket="confined", Key="kept", Range="bytes=70000-")["Body"].read() == body[70000:]
+    assert server.stop() == 0
+
+
+def test_io_uring_is_the_default(server):
+    assert server.status()["io_backend"] == ("io_uring" if seccomp.io_uring_available() else "threads")
+
+
+def test_io_uring_that_was_asked_for_and_is_rejected_stops_the_start(make_server, tmp_path):
+    server = confine(make_server(flags=["--io-backend", "io_uring"]), rejecting(tmp_path, IO_URING))
+    with pytest.raises(DidNotStart, match="Operation not permitted.*deploy/seccomp/firn.json"):
         server.start()
     assert server.process.returncode == 1
-    said = server.log_text().splitlines()[-1]
-    assert text in said and "deploy/seccomp/firn.json" in said and "kernel.io_uring_disabled" in said
 
 
 def test_a_kernel_whose_switch_is_off_is_named_as_the_cause(make_server, tmp_path):
     switch = pathlib.Path("/proc/sys/kernel/io_uring_disabled")
     if os.geteuid() != 0 or not switch.exists():
         pytest.skip(f"{switch} is not there, or can't be covered by another file")
-    profile, says = tmp_path / "profile.json", tmp_path / "says"
-    profile.write_text(json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [
-        {"names": IO_URING, "action": "SCMP_ACT_ERRNO", "errnoRet": 1}]}))
+    profile, says = rejecting(tmp_path, IO_URING), tmp_path / "says"
     says.write_text("2\n")
     server = confine(make_server(), profile)
     command = server.command
     covered = f'mount --bind "$0" {switch} && exec "$@"'
     server.command = lambda: ["unshare", "--mount", "sh", "-c", covered, str(says), *command()]
-    with pytest.raises(DidNotStart, match="kernel.io_uring_disabled is 2 on this machine"):
-        server.start()
+    assert "kernel.io_uring_disabled is 2" in server.start().log_text()
 
 
-def test_the_containers_profile_has_all_that_one_machine_needs(make_server, rng):
-    server = confine(make_server(), PROFILE).start()
+@pytest.mark.parametrize("backend", ["auto", "threads"])
+def test_the_containers_profile_has_all_that_one_machine_needs(make_server, tmp_path, rng, backend):
+    flags = ["--io-backend", backend, "--access-log", str(tmp_path / "access.log")]
+    server = confine(make_server(flags=flags), PROFILE).start()
     use(server, rng)
+    server.client().put_object(Bucket="confined", Key="kept", Body=rng.randbytes(1_000_000))
     assert server.stop() == 0
-    server.start()
+    server.start()  # From here on, metadata is read from table files.
+    assert server.client().list_objects_v2(Bucket="confined")["KeyCount"] == 1
+    for words in [("status",), ("scrub",), ("fsck",), ("metadata", "backup", str(tmp_path / "backup"))]:
+        Firn(server).text(*words)
+    server.restart()
     assert server.stop() == 0
+
+
+def test_a_call_that_the_profile_lacks_fails_these_tests(make_server, tmp_path):
+    """firnd ignores a failure of madvise, so only the strict filter can reveal that it is missing."""
+    profile = tmp_path / "profile.json"
+    profile.write_text(PROFILE.read_text().replace('"madvise",', ""))
+    with pytest.raises(DidNotStart, match="ended with -31"):
+        confine(make_server(), profile).start()
 
 
 def test_the_containers_profile_has_all_that_a_cluster_needs(make_cluster, rng):

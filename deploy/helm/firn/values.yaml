@@ -72,10 +72,10 @@ tls:
   privateKey: tls.key
   caCrt: ca.crt  # Who signs the certificates of nodes.
 
-# io_uring is not in the runtimes' default profile: deploy/seccomp/firn.json has to lie on every machine under
-# /var/lib/kubelet/seccomp/.
+# The runtimes' default profile rejects io_uring, so firnd uses a thread pool. To use io_uring, copy
+# deploy/seccomp/firn.json to /var/lib/kubelet/seccomp/ on every machine and set the type to Localhost.
 seccompProfile:
-  type: Localhost
+  type: RuntimeDefault
   localhostProfile: firn.json
 
 securityContext:
