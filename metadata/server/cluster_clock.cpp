@@ -13,6 +13,8 @@ constexpr std::int64_t kSecond = 1'000;
 constexpr std::int64_t kAnswerMax = kSecond;
 /// A node that has said nothing for so long is not counted.
 constexpr std::int64_t kSaidWithin = 3'600 * kSecond;
+/// A node that has been silent for longer may be restarting with another release. Nodes are asked every 10 s.
+constexpr std::int64_t kReleaseKnownFor = 15 * kSecond;
 /// What is further behind the state than that is a clock that is behind.
 constexpr std::int64_t kBehindMax = 60 * kSecond;
 
@@ -70,6 +72,7 @@ bool ClusterClock::agree_on_reset(const std::set<NodeId>& others) const {
   for (const NodeId node : others) {
     const auto found = nodes_.find(node);
     if (found == nodes_.end() || !found->second.applies_resets) return false;
+    if (steady - found->second.at > kReleaseKnownFor) return false;
     if (is_too_far_ahead(reached, found->second.base + steady)) ++behind;
   }
   return 2 * behind > others.size() + 1;

@@ -98,6 +98,10 @@ TEST_F(ClusterClocks, ResetTheStateOnlyWhenAllNodesApplyResetsAndAMajorityIsBehi
   EXPECT_FALSE(clock.agree_on_reset(others)) << "node 4 has not answered";
   hear_current(4, kYears);
   EXPECT_TRUE(clock.agree_on_reset(others));
+  own.passed += 20s;
+  hear_current(2, 0s);
+  hear_current(3, 0s);
+  EXPECT_FALSE(clock.agree_on_reset(others)) << "node 4 is down";
   hear(4, 0s);
   EXPECT_FALSE(clock.agree_on_reset(others)) << "node 4 runs release 0.1.0";
   hear_current(3, kYears);
