@@ -178,6 +178,8 @@ firn_library(metadata
     rows/try.h
     server/backup.cpp
     server/backup.h
+    server/backup_repair.cpp
+    server/backup_repair.h
     server/bucket_table.cpp
     server/bucket_table.h
     server/cluster_clock.cpp

@@ -1,6 +1,7 @@
 #include "server/backup.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstring>
@@ -12,12 +13,11 @@
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
 #include "firn/base/checksum.h"
-#include "firn/base/log.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/rows.h"
 #include "rows/try.h"
-#include "server/object_census.h"
+#include "server/backup_repair.h"
 
 namespace firn::metadata {
 namespace {
@@ -179,18 +179,6 @@ class BlockReader {
   std::uint64_t block_ = 0;
 };
 
-/// Release 0.1.0 could write a backup that lacks objects. It may be the only one, so it is restored with what it has.
-Result<> correct_usage(RocksStore& rocks, const ObjectCensus& census) {
-  const RocksReader reader(rocks, Wait::allowed);
-  Transaction changes(reader);
-  for (const ObjectCensus::Mismatch& bucket : census.mismatches()) {
-    log::error("the backup is incomplete: it has {} of the {} objects of bucket {}; restore another one if you can",
-               bucket.counted.objects, bucket.recorded.objects, bucket.bucket.value);
-    store(changes, Family::buckets, keys::bucket_usage(bucket.bucket), bucket.counted);
-  }
-  return rocks.commit(changes);
-}
-
 /// All but the configuration row `left_out`.
 Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, const std::string& left_out) {
   TRY_LET(const std::uint16_t groups, read_header(file));
@@ -208,7 +196,7 @@ Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, cons
     return store.commit(transaction);
   };
   TRY(blocks.read_group(load_block));
-  return correct_usage(store, census);
+  return repair_loaded_backup(store, census);
 }
 
 Result<> edit_map(Transaction& changes, const std::function<void(MapRecord&)>& change_map) {
@@ -233,7 +221,9 @@ Result<> leap_and_begin(RocksStore& rocks, GroupId group, UnixMs now,
   return rocks.commit(changes);
 }
 
-Result<> write_group(Writer& writer, const Reader& state) {
+using Mismatches = std::vector<ObjectCensus::Mismatch>;
+
+Result<> write_group(Writer& writer, const Reader& state, Mismatches& mismatches) {
   ObjectCensus census;
   for (std::size_t i = 0; i < kFamilies; ++i) {
     const auto family = static_cast<Family>(i);
@@ -244,17 +234,17 @@ Result<> write_group(Writer& writer, const Reader& state) {
     }
     TRY(cursor->status());
   }
-  const std::vector<ObjectCensus::Mismatch> wrong = census.mismatches();
-  if (wrong.empty()) return writer.end_group();
-  return corrupt(fmt::format("found {} objects in bucket {}, whose usage counter says {}; run firn fsck",
-                             wrong[0].counted.objects, wrong[0].bucket.value, wrong[0].recorded.objects));
+  std::ranges::copy(census.mismatches(), std::back_inserter(mismatches));
+  return writer.end_group();
 }
 
-Result<> write_groups(PosixFile file, const std::vector<const Reader*>& groups) {
+Result<Mismatches> write_groups(PosixFile file, const std::vector<const Reader*>& groups) {
   Writer writer(std::move(file));
+  Mismatches mismatches;
   TRY(writer.begin(static_cast<std::uint16_t>(groups.size())));
-  for (const Reader* const state : groups) TRY(write_group(writer, *state));
-  return writer.end();
+  for (const Reader* const state : groups) TRY(write_group(writer, *state, mismatches));
+  TRY(writer.end());
+  return mismatches;
 }
 
 }  // namespace
@@ -263,11 +253,22 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
   std::error_code code;
   if (std::filesystem::exists(path, code)) return error(Errc::already_exists, path.string());
   TRY_LET(PosixFile file, PosixFile::open(path, O_RDWR | O_CREAT | O_EXCL));
-  if (Result<> written = write_groups(std::move(file), groups); !written) {
+  const Result<Mismatches> mismatches = write_groups(std::move(file), groups);
+  if (!mismatches) {
     std::filesystem::remove(path, code);
-    return written;
+    return mismatches.error();
   }
-  return sync_directory(path.has_parent_path() ? path.parent_path() : ".");
+  const std::filesystem::path directory = path.has_parent_path() ? path.parent_path() : ".";
+  if (mismatches->empty()) return sync_directory(directory);
+
+  // The state itself may lack the objects, after 0.1.0 restored an incomplete backup. It must not be left without one.
+  const std::string kept = path.string() + ".incomplete";
+  std::filesystem::rename(path, kept, code);
+  TRY(sync_directory(directory));
+  const ObjectCensus::Mismatch& first = mismatches->front();
+  return corrupt(fmt::format("found {} objects in bucket {}, whose usage counter says {}; what was found is in {}",
+                             first.counted.objects, first.bucket.value, first.recorded.objects,
+                             code ? path.string() : kept));
 }
 
 Result<std::uint16_t> count_backup_groups(const std::filesystem::path& path) {

@@ -8,9 +8,7 @@
 #include <set>
 
 #include "machine.h"
-#include "rows/bytes.h"
 #include "rows/keys.h"
-#include "rows/rows.h"
 #include "rows/try.h"
 #include "server/backup.h"
 #include "store/mirror_file_system.h"
@@ -357,6 +355,13 @@ TEST_F(LeveledState, CompactionDropsNoRowsWhenATableIsUnreadable) {
 TEST_F(LeveledState, BackupFailsWhenItFindsFewerObjectsThanTheUsageCounter) {
   ASSERT_EQ(machine.state.rows(Family::current).erase(keys::object(bucket, key(1))), 1U);
   EXPECT_EQ(backup(*this, machine.state).code(), Errc::corrupt);
+
+  // What it found can be restored, which corrects the counter.
+  const auto restored = *RocksStore::open({.directory = folder.path() / "restored"}, {});
+  ASSERT_TRUE(read_backup(*restored, folder.path() / "backup.incomplete", {}, machine.now_ms));
+  const RocksReader reader(*restored, Wait::allowed);
+  EXPECT_EQ(query::usage(reader, bucket).value().objects, machine.state.rows(Family::current).size());
+  EXPECT_TRUE(backup(*this, reader));
 }
 
 TEST_F(LeveledState, NeverLosesTheManifestThatCurrentNames) {
@@ -370,34 +375,20 @@ TEST_F(LeveledState, NeverLosesTheManifestThatCurrentNames) {
   EXPECT_EQ(directory_->size("MANIFEST-000000").code(), Errc::not_found);
 }
 
-TEST(Restore, CorrectsTheUsageOfABackupThatLacksObjects) {
-  Machine machine;
-  const BucketId bucket = machine.make_bucket("bucket");
-  ASSERT_TRUE(machine.apply(put_inline(bucket, "key", "body")));
-  const test::TempDirectory folder;
-  const std::filesystem::path file = folder.path() / "backup";
-  ASSERT_TRUE(write_backup({&machine.state}, file));
+TEST_F(LeveledState, RestoreRebuildsExtentReferencesThatTheBackupLacks) {
+  MapState::Rows& references = machine.state.rows(Family::extents);
+  const std::size_t erased = std::erase_if(references, [](const auto& row) {
+    return row.first.starts_with(keys::all_holders_prefix()) || row.first.starts_with(keys::all_sets_prefix());
+  });
+  ASSERT_GT(erased, 2 * kKeys);
+  ASSERT_TRUE(write_backup({&machine.state}, folder.path() / "short"));
 
-  // The same backup with a usage row that counts three objects, in its only block.
-  std::string bytes(std::filesystem::file_size(file), '\0');
-  std::ifstream(file).read(bytes.data(), std::ssize(bytes));
-  const std::string row = keys::bucket_usage(bucket), usage = machine.state.rows(Family::buckets).at(row);
-  Transaction three(machine.state);
-  store(three, Family::buckets, row, BucketUsage{.objects = 3, .bytes = 12});
-  std::string wrong, checksum;
-  ASSERT_TRUE(three.get(Family::buckets, row, wrong).value());
-  bytes.replace(bytes.find(usage), usage.size(), wrong);
-  const auto payload_bytes = ByteReader(std::string_view(bytes).substr(kPageBytes)).little<std::uint32_t>();
-  append_little(checksum, xxh3(as_bytes(std::string_view(bytes).substr(kPageBytes + 16, payload_bytes)), 0));
-  bytes.replace(kPageBytes + 8, 8, checksum);
-  std::ofstream(file) << bytes;
-
-  const auto restored = *RocksStore::open({.directory = folder.path() / "state"}, {});
-  ASSERT_TRUE(read_backup(*restored, file, {}, machine.now_ms));
+  const auto restored = *RocksStore::open({.directory = folder.path() / "restored"}, {});
+  ASSERT_TRUE(read_backup(*restored, folder.path() / "short", {}, machine.now_ms));
   const RocksReader reader(*restored, Wait::allowed);
-  EXPECT_EQ(query::usage(reader, bucket).value().objects, 1U);
-  EXPECT_EQ(query::usage(reader, bucket).value().bytes, 4U);
-  EXPECT_TRUE(write_backup({&reader}, folder.path() / "next"));
+  EXPECT_EQ(query::check(reader).value().problems, std::vector<std::string>());
+  const Object object = query::find_object(reader, bucket, key(1), false).value().object;
+  EXPECT_EQ(query::needed(reader, {object.slices[0].extent}).value(), std::vector{true});
 }
 
 }  // namespace
