@@ -46,6 +46,7 @@ firn_library(base
     src/pem.cpp
     src/pem.h
     src/runtime.cpp
+    src/file_space.cpp
     src/spare_threads.cpp
     src/text_codec.cpp
     src/tls_files.cpp
@@ -76,6 +77,7 @@ firn_library(base
     include/firn/base/refusal_log.h
     include/firn/base/result.h
     include/firn/base/runtime.h
+    include/firn/base/file_space.h
     include/firn/base/spare_threads.h
     include/firn/base/spelled.h
     include/firn/base/thrown_log.h

@@ -7,6 +7,7 @@ firn_test(base_test
     crc_test.cpp
     digest_test.cpp
     errc_test.cpp
+    file_space_test.cpp
     file_versions_test.cpp
     gate_test.cpp
     ids_test.cpp
