@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -12,9 +13,25 @@
 #include <vector>
 
 #include "firn/base/await_descriptor.h"
+#include "firn/base/file_space.h"
 #include "rows/try.h"
 
 namespace firn::metadata {
+namespace {
+
+/// Returns 0 or an errno. Checks the free space first: an attempt that must fail would fill the drive for a moment.
+int extend_with_zeros(int fd, std::uint64_t bytes) {
+  struct stat status{};
+  struct statvfs space{};
+  if (::fstat(fd, &status) != 0 || ::fstatvfs(fd, &space) != 0) return errno;
+  const std::uint64_t from = static_cast<std::uint64_t>(status.st_size) / kPageBytes * kPageBytes;
+  if (from >= bytes) return 0;
+  const std::uint64_t free_blocks = ::geteuid() == 0 ? space.f_bfree : space.f_bavail;
+  if (space.f_blocks != 0 && free_blocks * space.f_frsize < bytes - from) return ENOSPC;
+  return fill_holes(fd, {.offset = from, .length = round_up_to_page(bytes) - from});
+}
+
+}  // namespace
 
 Error system_error(int code, const std::string& doing) {
   const bool full = code == ENOSPC || code == EDQUOT;
@@ -166,7 +183,8 @@ Result<> PosixFile::truncate(std::uint64_t bytes) {
 
 Result<> PosixFile::allocate(std::uint64_t bytes) {
   return on_drive(file_->path, [file = file_, bytes]() -> Result<> {
-    const int code = ::posix_fallocate(file->fd, 0, static_cast<off_t>(bytes));
+    int code = fallocate_range(file->fd, {.offset = 0, .length = bytes});
+    if (code == EOPNOTSUPP) code = extend_with_zeros(file->fd, bytes);
     return code == 0 ? Result<>() : system_error(code, "allocate " + file->path);
   });
 }

@@ -39,6 +39,7 @@ class PosixFile {
   Result<> sync_data();
   Result<> sync();
   Result<> truncate(std::uint64_t bytes);
+  /// Extends the file to `bytes` with allocated blocks. Writes zeros where the file system has no fallocate.
   Result<> allocate(std::uint64_t bytes);
   Result<std::uint64_t> size() const;
   /// Takes the lock of the whole file, or answers Errc::already_exists when another process has it.

@@ -3,27 +3,39 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "files/posix_file.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 
 namespace firn::metadata {
+namespace {
 
-bool Reserve::take(const Drive& drive) const {
+/// Enough for a small log file and for flushing a new store's state.
+constexpr std::uint64_t kInitialBytes = 4 << 20;
+
+}  // namespace
+
+Reserve::Reserve(std::uint64_t bytes_max) : bytes_max_(bytes_max), bytes_(std::min(bytes_max, kInitialBytes)) {}
+
+/// An I/O error changes nothing: the drive is about to leave the log set, and must not make the others look full.
+void Reserve::take(Drive& drive) const {
   Result<PosixFile> file = PosixFile::open(drive.file, O_RDWR | O_CREAT);
-  if (!file) return false;
+  if (!file) return;
   const Result<std::uint64_t> size = file->size();
-  if (size && *size == bytes_) return true;
-  if (file->allocate(bytes_)) return true;
-  // Half a reserve would keep space from those who need it now.
-  (void)file->truncate(0);
-  return false;
+  if (!size) return;
+  const Result<> allocated = *size >= bytes_ ? Result<>() : file->allocate(bytes_);
+  if (!allocated && allocated.code() != Errc::insufficient_storage) return;
+  // A partial allocation would keep space from those who need it now.
+  if (!allocated) (void)file->truncate(*size);
+  drive.complete = allocated.has_value();
+  drive.held = drive.complete || *size > 0;
 }
 
 void Reserve::count() {
-  const auto held = [](const auto& drive) { return drive.second.held; };
-  given_up_.store(drives_.size() - static_cast<std::size_t>(std::ranges::count_if(drives_, held)),
+  const auto complete = [](const auto& drive) { return drive.second.complete; };
+  given_up_.store(drives_.size() - static_cast<std::size_t>(std::ranges::count_if(drives_, complete)),
                   std::memory_order_release);
 }
 
@@ -31,8 +43,8 @@ void Reserve::watch(DriveIndex drive, const std::filesystem::path& directory) {
   const std::lock_guard lock(mutex_);
   if (bytes_ == 0) return;
   Drive& entry = drives_[drive];
-  entry.file = directory / "meta" / "reserve";
-  entry.held = take(entry);
+  entry = Drive{.file = directory / "meta" / "reserve"};
+  take(entry);
   count();
 }
 
@@ -42,11 +54,19 @@ void Reserve::forget(DriveIndex drive) {
   count();
 }
 
+void Reserve::grow_to(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  if (covers(bytes)) return;
+  bytes_ = std::min(std::bit_ceil(bytes), bytes_max_);
+  for (auto& [index, drive] : drives_) take(drive);
+  count();
+}
+
 bool Reserve::release(DriveIndex drive) {
   const std::lock_guard lock(mutex_);
   const auto found = drives_.find(drive);
   if (found == drives_.end() || !found->second.held) return false;
-  found->second.held = false;
+  found->second.held = found->second.complete = false;
   count();
   log::warn("metadata: {} is full, its reserve is given up", spelled(drive));
   Result<PosixFile> file = PosixFile::open(found->second.file, O_RDWR);
@@ -56,9 +76,9 @@ bool Reserve::release(DriveIndex drive) {
 void Reserve::refill() {
   const std::lock_guard lock(mutex_);
   for (auto& [index, drive] : drives_) {
-    if (drive.held) continue;
-    drive.held = take(drive);
-    if (drive.held) log::info("metadata: {} has its reserve again", spelled(index));
+    if (drive.complete) continue;
+    take(drive);
+    if (drive.complete) log::info("metadata: {} has its reserve again", spelled(index));
   }
   count();
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <filesystem>
@@ -12,16 +13,21 @@
 namespace firn::metadata {
 
 /// Space kept on drives so that log and state can go on when they are full: a preallocated file on each, given up when
-/// a write finds no space, and taken again when there is some.
+/// a write finds no space, and taken again when there is some. It starts small and grows with the log and the state.
 ///
 /// Threads: any.
 class Reserve {
  public:
-  explicit Reserve(std::uint64_t bytes) : bytes_(bytes) {}
+  explicit Reserve(std::uint64_t bytes_max);
 
   /// Keeps the reserve of this drive from now on. One that can't be taken now is as good as given up.
   void watch(DriveIndex drive, const std::filesystem::path& directory);
   void forget(DriveIndex drive);
+
+  /// Whether `grow_to` would change nothing. Does not block.
+  bool covers(std::uint64_t bytes) const { return std::min(bytes, bytes_max_) <= bytes_.load(); }
+  /// Raises each drive's reserve to at least `bytes`, or to the maximum. A drive without room for it is short of space.
+  void grow_to(std::uint64_t bytes);
 
   /// Gives the drive's reserve up. Whether that made space.
   bool release(DriveIndex drive);
@@ -33,12 +39,14 @@ class Reserve {
  private:
   struct Drive {
     std::filesystem::path file;
-    bool held = false;
+    bool held = false;      ///< The file has some space to release.
+    bool complete = false;  ///< The file has the full size.
   };
-  bool take(const Drive& drive) const;
+  void take(Drive& drive) const;
   void count();
 
-  const std::uint64_t bytes_;
+  const std::uint64_t bytes_max_;
+  std::atomic<std::uint64_t> bytes_;
   mutable std::mutex mutex_;
   std::map<DriveIndex, Drive> drives_;
   std::atomic<std::size_t> given_up_{0};

@@ -63,6 +63,7 @@ class ReplicatedLog {
     std::size_t waiting = 0;           ///< Proposals not written yet.
     bool wants_file = false;           ///< The file in use is half full and no other is at hand.
     bool failed = false;               ///< Nothing is taken any more until a restart.
+    bool flush_frees_space = true;     ///< False while all retained entries are in the file in use.
   };
   virtual Status status() const = 0;
 };

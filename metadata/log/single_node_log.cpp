@@ -1,6 +1,7 @@
 #include "log/single_node_log.h"
 
 #include <algorithm>
+#include <bit>
 #include <future>
 
 #include "files/crash_point.h"
@@ -44,7 +45,7 @@ Result<std::unique_ptr<SingleNodeLog>> SingleNodeLog::open(LogSet& set, Clock& c
   for (const LogSlot& slot : log->used_) log->next_slot_ = std::max(log->next_slot_, slot.number + 1);
   for (const LogSlot& slot : log->free_) log->next_slot_ = std::max(log->next_slot_, slot.number + 1);
   if (!log->used_.empty()) log->last_sequence_ = log->used_.back().file.sequence;
-  if (log->used_.empty() && log->free_.empty()) TRY(log->make_file(options.first_file_bytes));
+  if (log->used_.empty() && log->free_.empty()) TRY(log->add_file(0));
   return log;
 }
 
@@ -110,6 +111,7 @@ ReplicatedLog::Status SingleNodeLog::status() const {
                 .failed = failed_};
   for (const LogSlot& slot : used_) status.retained_bytes += slot.file.file_bytes;
   status.wants_file = free_.empty() && !used_.empty() && position_ > used_.back().file.file_bytes / 2;
+  status.flush_frees_space = used_.size() > 1;
   return status;
 }
 
@@ -262,17 +264,7 @@ Result<bool> SingleNodeLog::make_room(std::size_t bytes) {
     const std::lock_guard lock(mutex_);
     if (!used_.empty() && position_ + bytes <= used_.back().file.file_bytes) return false;
   }
-  TRY_LET(LogSlot slot, take_free());
-  if (slot.file.file_bytes < kPageBytes + bytes) {
-    // Only the short first file can be too short for a batch: another one is made, this one comes back later.
-    const std::lock_guard lock(mutex_);
-    free_.insert(free_.begin(), slot);
-    slot = {};
-  }
-  if (slot.number == 0) {
-    TRY(make_file(options_.file_bytes));
-    TRY_LET(slot, take_free());
-  }
+  TRY_LET(LogSlot slot, take_free(kPageBytes + bytes));
   slot.file.sequence = ++last_sequence_;
   fill_random(std::as_writable_bytes(std::span(&slot.file.nonce, 1)));
   const std::lock_guard lock(mutex_);
@@ -283,23 +275,35 @@ Result<bool> SingleNodeLog::make_room(std::size_t bytes) {
   return true;
 }
 
-/// A free file, made now if there is none.
-Result<LogSlot> SingleNodeLog::take_free() {
+/// A free file of at least that size, made now if there is none.
+Result<LogSlot> SingleNodeLog::take_free(std::uint64_t bytes_min) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     {
       const std::lock_guard lock(mutex_);
-      if (!free_.empty()) {
-        const LogSlot slot = free_.back();
-        free_.pop_back();
+      const auto fits = [bytes_min](const LogSlot& slot) { return slot.file.file_bytes >= bytes_min; };
+      if (const auto found = std::find_if(free_.rbegin(), free_.rend(), fits); found != free_.rend()) {
+        const LogSlot slot = *found;
+        free_.erase(std::prev(found.base()));
         return slot;
       }
     }
-    TRY(make_file(options_.file_bytes));
+    TRY(add_file(bytes_min));
   }
   return error(Errc::internal, "a log file vanished");
 }
 
-Result<> SingleNodeLog::make_file(std::uint64_t bytes) {
+/// The new file is as large as all in use together. A full drive gets the smallest one, out of its reserve.
+Result<> SingleNodeLog::add_file(std::uint64_t bytes_min) {
+  const std::uint64_t smallest = std::max(options_.first_file_bytes, std::bit_ceil(bytes_min));
+  const std::uint64_t wanted = std::min(std::bit_ceil(status().retained_bytes), options_.file_bytes);
+  if (wanted > smallest) {
+    Result<> made = make_file(wanted, UseReserve::no);
+    if (made.code() != Errc::insufficient_storage) return made;
+  }
+  return make_file(smallest, UseReserve::yes);
+}
+
+Result<> SingleNodeLog::make_file(std::uint64_t bytes, UseReserve use_reserve) {
   std::vector<Member> members;
   std::uint32_t slot = 0;
   {
@@ -317,7 +321,7 @@ Result<> SingleNodeLog::make_file(std::uint64_t bytes) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     Result<>& result = results[i];
     const bool full = result.code() == Errc::insufficient_storage;
-    if (full && options_.full && options_.full(members[i].drive))
+    if (full && use_reserve == UseReserve::yes && options_.full && options_.full(members[i].drive))
       result = on_copies({calls[i]}, {.patience = patience}).front();
     if (result) {
       ++made;
@@ -341,7 +345,7 @@ Result<> SingleNodeLog::prepare() {
     const bool wanted = free_.empty() && !used_.empty() && position_ > used_.back().file.file_bytes / 2;
     if (!wanted || failed_) return {};
   }
-  return make_file(options_.file_bytes);
+  return add_file(0);
 }
 
 void SingleNodeLog::drop_below(std::uint64_t index) {

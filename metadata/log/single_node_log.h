@@ -31,7 +31,7 @@ class SingleNodeLog final : public DriveLog {
  public:
   struct Options {
     std::uint64_t file_bytes = 32 << 20;
-    std::uint64_t first_file_bytes = 2 << 20;  ///< So that the first start has little to write.
+    std::uint64_t first_file_bytes = 2 << 20;  ///< Each later file doubles the log, up to `file_bytes`.
     std::uint64_t after_index = 0;             ///< Entries up to this one are not replayed: the state has them.
     std::size_t queue_count_max = 16'384;
     std::size_t queue_bytes_max = 64 << 20;
@@ -82,8 +82,10 @@ class SingleNodeLog final : public DriveLog {
   /// Makes the active file one with room for the batch. Whether it is a new one, whose header is to be written.
   Result<bool> make_room(std::size_t bytes);
   LogSlot in_use() const;
-  Result<LogSlot> take_free();
-  Result<> make_file(std::uint64_t bytes);
+  Result<LogSlot> take_free(std::uint64_t bytes_min);
+  Result<> add_file(std::uint64_t bytes_min);
+  enum class UseReserve : std::uint8_t { no, yes };
+  Result<> make_file(std::uint64_t bytes, UseReserve use_reserve);
   void forget_lost_members();
   Result<> check_usable() const;
   void fail_all(std::vector<std::unique_ptr<Proposal>>& proposals, const Error& why);

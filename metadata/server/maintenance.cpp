@@ -47,7 +47,10 @@ void Maintenance::note(bool& flag) {
 
 void Maintenance::batch_applied() {
   const ReplicatedLog::Status status = parts_.log.status();
-  if (status.wants_file || status.retained_bytes > log_kept_bytes_max_ || parts_.reserve.short_of_space()) {
+  const bool too_long = status.flush_frees_space && status.retained_bytes > log_kept_bytes_max_;
+  const Reserve& reserve = parts_.reserve;
+  if (status.wants_file || too_long || reserve.short_of_space() ||
+      !reserve.covers(std::min(status.retained_bytes, log_kept_bytes_max_))) {
     note(log_grew_);
   }
 }
@@ -105,7 +108,10 @@ void Maintenance::run() {
     }
     serve_drives();
     if (log_grew) keep_log();
-    if (files_changed) drop_log();
+    if (files_changed) {
+      drop_log();
+      reserve_for_compaction();
+    }
     if (members_wanted) {
       fill_members();
       let_drives_go();
@@ -158,7 +164,11 @@ void Maintenance::let_drives_go() {
 /// The log has grown: the next file is made, or the state flushed so that the first can go.
 void Maintenance::keep_log() {
   const ReplicatedLog::Status status = parts_.log.status();
-  if (status.retained_bytes > log_kept_bytes_max_) {
+  // A flush writes at most what the log retains.
+  parts_.reserve.grow_to(std::min(status.retained_bytes, log_kept_bytes_max_));
+  // On a full drive the log reuses its files instead of adding one.
+  const bool must_reuse = status.wants_file && parts_.reserve.short_of_space();
+  if (status.flush_frees_space && (status.retained_bytes > log_kept_bytes_max_ || must_reuse)) {
     warn("flush", parts_.store.flush());
     drop_log();
   }
@@ -178,6 +188,15 @@ void Maintenance::drop_log() {
   parts_.log.drop_below(*persisted);
   crash_point("log dropped");
   persisted_index_.store(*persisted, std::memory_order_release);
+}
+
+/// Deleted rows free their space only when a compaction has rewritten the files that hold them.
+void Maintenance::reserve_for_compaction() {
+  const auto files = parts_.store.live_files();
+  if (!files) return warn("live files", files.error());
+  std::uint64_t bytes = 0;
+  for (const RocksStore::LiveFile& file : *files) bytes += file.bytes;
+  parts_.reserve.grow_to(bytes / 2);
 }
 
 void Maintenance::fill_members() {

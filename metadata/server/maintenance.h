@@ -60,6 +60,7 @@ class Maintenance {
   void let_drives_go();
   void keep_log();
   void drop_log();
+  void reserve_for_compaction();
   void fill_members();
   Result<> join(const LogSet::Drive& drive);
 
