@@ -111,6 +111,7 @@ firn_library(volume
     server/drive_index.cpp
     server/drive_open.cpp
     server/drive_open.h
+    server/drive_parts.h
     server/drive_read.cpp
     server/drive_rewrite.cpp
     server/drive_scrub.cpp
@@ -121,12 +122,15 @@ firn_library(volume
     server/local_drive.h
     server/pace.cpp
     server/pace.h
+    server/segment_allocator.cpp
+    server/segment_allocator.h
     server/served_drives.cpp
     server/served_drives.h
     server/shard_connection.cpp
     server/shard_connection.h
     server/shard_requests.cpp
     server/shard_server.cpp
+    server/space.cpp
     shard/async_condition.h
     shard/drive_format.cpp
     shard/drive_format.h
@@ -146,6 +150,7 @@ firn_library(volume
   HEADERS
     include/firn/volume/disk.h
     include/firn/volume/drive.h
+    include/firn/volume/space.h
     include/firn/volume/shard_server.h
   DEPS base erasure volume_client volume_wire
   LINKS Uring::uring RocksDB::rocksdb

@@ -232,9 +232,9 @@ def start_with(node, drives):
 
 
 def fill(balloon):
-    block = b"x" * (1 << 20)
     with open(balloon, "wb", buffering=0) as file:
-        for _ in range(3):
+        # A large write can fail as a whole and leave most of a MiB free.
+        for block in [b"x" * (1 << 20)] * 3 + [b"x" * 4096] * 2:
             with contextlib.suppress(OSError):  # ENOSPC.
                 while file.write(block):
                     pass

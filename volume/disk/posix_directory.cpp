@@ -7,10 +7,13 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
+
+#include "firn/base/file_space.h"
 
 namespace firn::volume::posix {
 namespace {
@@ -20,6 +23,8 @@ constexpr mode_t kDirectoryMode = 0700;
 constexpr std::uint64_t kStatBlockBytes = 512;  // Of st_blocks, whatever the file system's are.
 /// Larger than any small file of ours; anything beyond is not one.
 constexpr std::size_t kSmallFileBytesMax = 16U << 20;
+/// Zeros written by one call where there is no fallocate: a slow drive must finish well within its timeout.
+constexpr std::uint64_t kFillBytesMax = 16U << 20;
 
 std::string parent_of(const std::string& path) {
   const auto parent = std::filesystem::path(path).parent_path();
@@ -36,6 +41,12 @@ Result<> write_all(int file, const std::string& path, std::string_view content) 
   return {};
 }
 
+/// The kernel waits for direct writes in flight before it shrinks a file. A crash in between leaves a harmless page.
+int await_direct_writes(int file, off_t size_bytes) {
+  const bool done = ::ftruncate(file, size_bytes + off_t{kPageBytes}) == 0 && ::ftruncate(file, size_bytes) == 0;
+  return done ? 0 : errno;
+}
+
 }  // namespace
 
 Error failure(int error_number, const std::string& what) {
@@ -44,7 +55,8 @@ Error failure(int error_number, const std::string& what) {
   if (error_number == ENOSPC || error_number == EDQUOT) code = Errc::drive_full;
   if (error_number == ETIME) return error(Errc::request_timeout, what + ": the drive does not answer");
   // The process or the machine has none left, which is no fault of the drive, and passes.
-  if (error_number == EMFILE || error_number == ENFILE) code = Errc::slow_down;
+  if (error_number == EMFILE || error_number == ENFILE || error_number == ENOMEM || error_number == ENOBUFS)
+    code = Errc::slow_down;
   return error(code, what + ": " + std::generic_category().message(error_number));
 }
 
@@ -65,19 +77,27 @@ Result<OpenedFile> open_file(const std::string& path, Disk::Open how) {
   return opened;
 }
 
-Result<> preallocate(int file, const std::string& path, std::uint64_t size_bytes) {
+Result<std::uint64_t> preallocate(int file, const std::string& path, std::uint64_t size_bytes, ByteRange range) {
   struct stat status{};
   if (::fstat(file, &status) != 0) return failure(errno, "stat " + path);
-  int failed = ::fallocate(file, 0, 0, static_cast<off_t>(size_bytes)) == 0 ? 0 : errno;
-  if (failed == EOPNOTSUPP) failed = ::posix_fallocate(file, 0, static_cast<off_t>(size_bytes));
-  // As large as it should be: then nothing was changed, the call only waited for direct writes under way.
-  const bool is_large = static_cast<std::uint64_t>(status.st_size) >= size_bytes;
+  const bool is_short = static_cast<std::uint64_t>(status.st_size) < size_bytes;
+  if (is_short && ::ftruncate(file, static_cast<off_t>(size_bytes)) != 0) return failure(errno, "extend " + path);
+  // Files are allocated from their start, so the number of blocks tells how far.
+  const std::uint64_t blocks_bytes = static_cast<std::uint64_t>(status.st_blocks) * kStatBlockBytes;
+  const std::uint64_t allocated = std::min(blocks_bytes / kPageBytes * kPageBytes, size_bytes);
+  int failed = fallocate_range(file, range);
+  if (failed == EOPNOTSUPP) {
+    failed = range.offset == 0 && !is_short ? await_direct_writes(file, status.st_size) : 0;
+    if (failed == 0 && allocated < range.end()) {
+      range.length = std::min(range.length, kFillBytesMax);
+      failed = fill_holes(file, range);
+    }
+  }
   // XFS sets the whole length aside before it sees what the file has: where that is all, a full drive is no obstacle.
-  const bool has_all = is_large && static_cast<std::uint64_t>(status.st_blocks) * kStatBlockBytes >= size_bytes;
-  if (failed != 0 && !(failed == ENOSPC && has_all)) return failure(failed, "preallocate " + path);
-  if (is_large) return {};
-  if (::fsync(file) != 0) return failure(errno, "fsync " + path);
-  return {};
+  if (failed == ENOSPC && allocated >= range.end()) failed = 0;
+  if (failed != 0) return failure(failed, "preallocate " + path);
+  if (is_short && ::fsync(file) != 0) return failure(errno, "fsync " + path);
+  return std::max(allocated, range.end());
 }
 
 Result<std::vector<std::string>> list(const std::string& directory) {
@@ -151,7 +171,11 @@ Result<> sync_directory(const std::string& directory) {
 Result<DiskSpace> space(const std::string& directory) {
   struct statvfs status{};
   if (::statvfs(directory.c_str(), &status) != 0) return failure(errno, "statvfs " + directory);
-  return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize, .free_bytes = status.f_bavail * status.f_frsize};
+  struct stat entry{};
+  if (::stat(directory.c_str(), &entry) != 0) return failure(errno, "stat " + directory);
+  return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize,
+                   .free_bytes = status.f_bavail * status.f_frsize,
+                   .device = entry.st_dev};
 }
 
 Result<std::shared_ptr<FileDescriptor>> lock(const std::string& path) {

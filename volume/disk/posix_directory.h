@@ -10,8 +10,8 @@
 /// What a Disk does with names and small files. Every call may block: they run on the blocking pool.
 namespace firn::volume::posix {
 
-/// `errno` as our Error: ENOENT not_found, ENOSPC and EDQUOT drive_full, EMFILE and ENFILE slow_down, ETIME
-/// request_timeout, the rest io_error.
+/// `errno` as our Error: ENOENT not_found, ENOSPC and EDQUOT drive_full, EMFILE, ENFILE, ENOMEM and ENOBUFS
+/// slow_down, ETIME request_timeout, the rest io_error.
 Error failure(int error_number, const std::string& what);
 
 /// A descriptor that closes itself.
@@ -36,7 +36,8 @@ struct OpenedFile {
 };
 
 Result<OpenedFile> open_file(const std::string& path, Disk::Open how);
-Result<> preallocate(int file, const std::string& path, std::uint64_t size_bytes);
+/// Implements DiskFile::preallocate.
+Result<std::uint64_t> preallocate(int file, const std::string& path, std::uint64_t size_bytes, ByteRange range);
 Result<std::vector<std::string>> list(const std::string& directory);
 Result<> make_directories(const std::string& directory);
 Result<std::string> read_small(const std::string& path);

@@ -90,9 +90,9 @@ Result<> ThreadFile::synced(std::int32_t result) const {
   return status.st_nlink > 0 ? Result<>() : error(Errc::io_error, path_ + " was removed");
 }
 
-Task<> ThreadFile::preallocate(std::uint64_t size_bytes) {
-  std::function<Result<>()> work = [file = file_, path = path_, size_bytes] {
-    return posix::preallocate(file->value(), path, size_bytes);
+Task<std::uint64_t> ThreadFile::preallocate(std::uint64_t size_bytes, ByteRange range) {
+  std::function<Result<std::uint64_t>()> work = [file = file_, path = path_, size_bytes, range] {
+    return posix::preallocate(file->value(), path, size_bytes, range);
   };
   co_return co_await calls_->run(std::move(work));
 }

@@ -32,7 +32,7 @@ class ThreadFile : public DiskFile {
   Task<> read_two(ReadPart first, ReadPart second) override;
   Task<> write(std::uint64_t offset_bytes, ByteView bytes) override;
   Task<> sync() override;
-  Task<> preallocate(std::uint64_t size_bytes) override;
+  Task<std::uint64_t> preallocate(std::uint64_t size_bytes, ByteRange range) override;
 
  protected:
   /// Whether a flush with this result may be repeated. A failed flush of the page cache may have dropped pages, and a

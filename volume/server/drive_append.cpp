@@ -60,6 +60,7 @@ std::optional<Result<LocalDrive::Reserved>> LocalDrive::try_reserve(Lane& lane, 
   }
   if (lane.prepared && !(lane.current && lane.current->has_room(record_bytes))) rotate(lane);
   if (!lane.current || !lane.current->has_room(record_bytes)) return std::nullopt;
+  if (!lane.current->is_allocated(record_bytes)) return std::nullopt;
   if (!lane.current->in_window(record_bytes) || unsynced_bytes_ + record_bytes > kUnsyncedBytesMax) return std::nullopt;
   Reserved reserved{lane.current, lane.current->reserve(record_bytes)};
   prepare_ahead(lane);
@@ -72,10 +73,10 @@ Task<LocalDrive::Reserved> LocalDrive::reserve(Lane& lane, std::uint64_t record_
     std::unique_lock lock(mutex_);
     if (auto outcome = try_reserve(lane, record_bytes, request)) co_return std::move(*outcome);
     const bool full = !lane.current || !lane.current->has_room(record_bytes);
-    if (full && !lane.preparing) {
+    if ((full || !lane.current->is_allocated(record_bytes)) && !lane.preparing) {
       // An attempt that began after this append found no room has failed.
       if (awaited_attempt != 0 && lane.attempts >= awaited_attempt && lane.refusal) co_return *lane.refusal;
-      prepare_in_background(lane);
+      full ? prepare_in_background(lane) : grow_in_background();
       awaited_attempt = lane.attempts + 1;
     }
     // Whoever waits for a flush sees to it: rewriting asks for one after many records only, and one that is under way
@@ -96,6 +97,13 @@ void LocalDrive::rotate(Lane& lane) {
 }
 
 void LocalDrive::prepare_ahead(Lane& lane) {
+  if (lane.current->unallocated_bytes() > 0) {
+    // Half a step before the allocated space ends, and once for each step.
+    const std::uint64_t allocated = lane.current->allocated_bytes;
+    if (lane.preparing || lane.current->is_allocated(growth_step_bytes(allocated) / 2)) return;
+    if (std::exchange(lane.grown_ahead_from_bytes, allocated) != allocated) grow_in_background();
+    return;
+  }
   // From half on, and once: on a full drive only an append that finds no room asks again.
   if (lane.prepared_ahead || lane.may_take_the_spare || lane.current->tail_bytes() < identity_.segment_bytes / 2)
     return;

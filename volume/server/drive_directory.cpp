@@ -5,25 +5,12 @@
 #include "disk/drive_calls.h"
 #include "firn/base/digest.h"
 #include "firn/volume/record.h"
+#include "firn/volume/space.h"
 #include "shard/drive_format.h"
 #include "shard/segment_format.h"
 
 namespace firn::volume {
 namespace {
-
-constexpr std::uint64_t kSmallSegmentBytes = 64ULL << 20;
-/// Fewer files and summaries on large drives; a sealed segment is what rewriting and rebuilding handle at once.
-constexpr std::uint64_t kLargeSegmentBytes = 256ULL << 20;
-constexpr std::uint64_t kLargeDriveBytes = 64ULL << 30;
-/// One is rewriting's and one is being filled: with fewer than this, little would be left.
-constexpr std::uint64_t kSegmentsMin = 16;
-
-std::uint64_t segment_bytes_for(std::uint64_t drive_bytes) {
-  if (drive_bytes >= kLargeDriveBytes) return kLargeSegmentBytes;
-  std::uint64_t segment_bytes = kSmallSegmentBytes;
-  while (segment_bytes > kSegmentBytesMin && drive_bytes / segment_bytes < kSegmentsMin) segment_bytes /= 2;
-  return segment_bytes;
-}
 
 /// What a file system, or a format that was cut short, leaves in a directory that is empty for our purposes.
 bool may_be_in_an_empty_one(const std::string& name) {
@@ -85,7 +72,7 @@ Task<> Drive::format(Disk& machine, std::string directory, DriveIdentity identit
   CO_TRY_LET(const auto lock, co_await disk.lock(directory + "/" + kLockFile));
   if (identity.segment_bytes == 0) {
     CO_TRY_LET(const DiskSpace space, co_await disk.space(directory));
-    identity.segment_bytes = segment_bytes_for(space.total_bytes);
+    identity.segment_bytes = segment_bytes_for({.total_bytes = space.total_bytes, .free_bytes = space.free_bytes});
   }
   if (identity.segment_bytes < kSegmentBytesMin || identity.segment_bytes > kSegmentBytesMax ||
       identity.segment_bytes % kPageBytes != 0) {

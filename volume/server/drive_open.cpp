@@ -88,6 +88,8 @@ Task<> Opening::read_epochs() {
 
 Task<> Opening::find_segments() {
   CO_TRY(co_await parts_.disk->make_directories(path(kSegmentsDirectory)));
+  CO_TRY_LET(const DiskSpace space, co_await parts_.disk->space(parts_.directory));
+  parts_.device = space.device;
   CO_TRY_LET(const auto names, co_await parts_.disk->list(path(kSegmentsDirectory)));
   for (const std::string& name : names) {
     SegmentId id;
@@ -237,7 +239,7 @@ Task<std::optional<SegmentIdentity>> Opening::latest_life(SegmentId id, std::sha
 Task<> Opening::recover(SegmentId id) {
   CO_TRY_LET(auto file, co_await parts_.disk->open(segment_path(parts_.directory, id), Disk::Open::existing));
   // Waits for direct writes of a killed process that are still on their way, and completes a file cut short.
-  CO_TRY(co_await file->preallocate(parts_.identity.segment_bytes));
+  CO_TRY(co_await probe_segment(*file, parts_.identity.segment_bytes));
   CO_TRY_LET(const std::optional<SegmentIdentity> taken, co_await latest_life(id, file));
   if (!taken) co_return Unit{};
   parts_.birth = std::max(parts_.birth, taken->birth);

@@ -85,15 +85,19 @@ Task<RecordBytes> LocalDrive::read_at(const RecordKey& key, const RecordRow& row
 Task<DriveUsage> LocalDrive::usage() {
   const Pass pass(*this);
   if (stopping_) co_return error(Errc::drive_out, directory_ + " is closed");
-  CO_TRY_LET(const DiskSpace space, co_await disk_->space(directory_));
-  const std::uint64_t keep = reserve_bytes(space);
-  const std::uint64_t creatable = space.free_bytes > keep ? (space.free_bytes - keep) / identity_.segment_bytes : 0;
+  CO_TRY_LET(const std::uint64_t usable, co_await allocator_.usable_bytes());
+  const std::uint64_t segment_bytes = identity_.segment_bytes;
   const std::lock_guard lock(mutex_);
-  // One segment is kept for rewriting. Objects never get it: it is no capacity, and not in use when rewriting has it.
-  const std::uint64_t segments = std::max<std::uint64_t>(segments_.size() + creatable, 1) - 1;
+  const std::shared_ptr<OpenSegment>& newest = clients_.current ? clients_.current : clients_.prepared;
+  const std::uint64_t unallocated = newest ? newest->unallocated_bytes() : 0;
+  const std::uint64_t reachable =
+      segments_.size() * segment_bytes - unallocated + usable / kGrowthStepBytesMin * kGrowthStepBytesMin;
   DriveUsage usage;
-  usage.capacity_bytes = segments * identity_.segment_bytes;
-  usage.allocated_bytes = std::min<std::uint64_t>(segments_.occupied_segments(), segments) * identity_.segment_bytes;
+  // One segment is kept for rewriting. Objects never get it: it is no capacity, and not in use when rewriting has it.
+  // The first segment is filled without one.
+  usage.capacity_bytes =
+      reachable < segment_bytes ? reachable : std::max<std::uint64_t>(reachable / segment_bytes - 1, 1) * segment_bytes;
+  usage.allocated_bytes = std::min(segments_.occupied_segments() * segment_bytes - unallocated, usage.capacity_bytes);
   usage.live_bytes = segments_.live_bytes();
   for (const auto& [key, row] : pending_) usage.live_bytes += row.record_bytes();
   co_return usage;

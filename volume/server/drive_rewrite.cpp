@@ -26,9 +26,8 @@ constexpr std::chrono::seconds kRestWhenFull{1};
 }  // namespace
 
 Task<std::optional<SegmentId>> LocalDrive::pick_for_rewriting() {
-  CO_TRY_LET(const DiskSpace space, co_await disk_->space(directory_));
-  const std::uint64_t keep = reserve_bytes(space);
-  const std::uint64_t creatable = space.free_bytes > keep ? (space.free_bytes - keep) / identity_.segment_bytes : 0;
+  CO_TRY_LET(const std::uint64_t usable, co_await allocator_.usable_bytes());
+  const std::uint64_t creatable = usable / identity_.segment_bytes;
   const std::lock_guard lock(mutex_);
   if (fence_reason_ || stopping_) co_return std::optional<SegmentId>{};
   const std::uint64_t takable = creatable + segments_.free_segments();

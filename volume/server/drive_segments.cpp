@@ -37,13 +37,45 @@ Task<> LocalDrive::prepare(Lane& lane) {
   co_return Unit{};
 }
 
+void LocalDrive::grow_in_background() {
+  clients_.preparing = true;
+  run_in_background(&LocalDrive::grow_current);
+}
+
+Task<> LocalDrive::grow_current() {
+  std::shared_ptr<OpenSegment> segment;
+  Result<std::uint64_t> allocated = std::uint64_t{0};
+  {
+    const std::lock_guard lock(mutex_);
+    // A failed write may have closed the segment meanwhile.
+    if (clients_.current && clients_.current->unallocated_bytes() > 0) segment = clients_.current;
+    if (segment) allocated = segment->allocated_bytes;
+  }
+  if (segment) allocated = co_await allocator_.grow(*segment->file(), *allocated);
+  const std::lock_guard lock(mutex_);
+  clients_.preparing = false;
+  ++clients_.attempts;
+  clients_.refusal = allocated ? std::nullopt : std::optional(allocated.error());
+  if (segment && allocated) segment->allocated_bytes = *allocated;
+  room_.notify_all();
+  co_return Unit{};
+}
+
+/// How much of a segment is allocated before its first record, on a drive with that many segments.
+std::uint64_t LocalDrive::initial_bytes(std::uint32_t segments) const {
+  return segments > 1 ? identity_.segment_bytes : std::min(kGrowthStepBytesMin, identity_.segment_bytes);
+}
+
 Task<std::shared_ptr<OpenSegment>> LocalDrive::take_segment(bool may_take_the_spare) {
   for (;;) {
     std::optional<SegmentId> id;
     {
       const std::lock_guard lock(mutex_);
       if (fence_reason_ || stopping_) co_return refusal();
-      if (may_take_the_spare || segments_.free_segments() > 1) id = segments_.take_free();
+      // A drive's only segment needs no spare: there is nothing to rewrite before a second one is taken. It is
+      // partly allocated, so rewriting never takes it.
+      const bool only = segments_.size() == 1;
+      if (may_take_the_spare ? !only : only || segments_.free_segments() > 1) id = segments_.take_free();
     }
     if (id) co_return co_await begin_incarnation(*id);
     // None to spare: make one more, which is then free, and look again.
@@ -52,18 +84,21 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::take_segment(bool may_take_the_sp
 }
 
 Task<> LocalDrive::create_segment() {
-  const AsyncTurn::Pass turn = co_await create_turn_.enter();
-  CO_TRY_LET(const DiskSpace space, co_await disk_->space(directory_));
-  if (space.free_bytes < reserve_bytes(space) + identity_.segment_bytes) {
-    co_return error(Errc::drive_full, directory_ + " is full but for its reserve");
+  ByteRange range;
+  {
+    // Only the clients' lane creates the first segment, so this cannot change while the turn is awaited.
+    const std::lock_guard lock(mutex_);
+    range.length = initial_bytes(segments_.size() + 1);
   }
+  CO_TRY_LET(const AsyncTurn::Pass turn, co_await allocator_.claim(range.length));
   SegmentId id;
   {
     const std::lock_guard lock(mutex_);
     id = SegmentId{segments_.size()};
   }
   CO_TRY_LET(auto file, co_await disk_->open(segment_path(id), Disk::Open::create));
-  auto allocated = co_await file->preallocate(identity_.segment_bytes);
+  const auto taken = co_await allocator_.allocate(*file, range);
+  Result<> allocated = taken ? Result<>() : taken.error();
   if (allocated) allocated = co_await disk_->sync_directory(directory_ + "/" + kSegmentsDirectory);
   if (!allocated) {
     file.reset();
@@ -89,8 +124,13 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::begin_incarnation(SegmentId id) {
 
 Task<std::shared_ptr<OpenSegment>> LocalDrive::write_segment_header(SegmentId id) {
   CO_TRY_LET(auto file, co_await segment_file(id));
+  ByteRange range;
+  {
+    const std::lock_guard lock(mutex_);
+    range.length = initial_bytes(segments_.size());
+  }
   // Waits for direct writes of a killed process that are still on their way, and completes a file cut short.
-  CO_TRY(co_await file->preallocate(identity_.segment_bytes));
+  CO_TRY_LET(const std::uint64_t allocated_bytes, co_await allocator_.allocate(*file, range));
   // The header may be ahead of the index: it was prepared and never used.
   SegmentIdentity identity = segment_identity(identity_, id);
   auto old = co_await read_segment_header(file, identity);
@@ -126,13 +166,16 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::write_segment_header(SegmentId id
     CO_TRY(co_await write_index(std::move(batch)));
   }
   CO_TRY(co_await flush_index());
-  co_return std::make_shared<OpenSegment>(identity, std::move(file));
+  auto segment = std::make_shared<OpenSegment>(identity, std::move(file));
+  segment->allocated_bytes = allocated_bytes;
+  co_return segment;
 }
 
 Task<> LocalDrive::ensure_spare() {
   {
     const std::lock_guard lock(mutex_);
-    if (segments_.free_segments() > 0) co_return Unit{};
+    if (segments_.free_segments() > 0 || segments_.size() == 0) co_return Unit{};
+    if (segments_.size() == 1 && segments_.at(SegmentId{0}).row.state != SegmentState::sealed) co_return Unit{};
   }
   co_return co_await create_segment();
 }

@@ -134,6 +134,7 @@ Task<> take_sound_copies(std::shared_ptr<DriveParts> parts, std::vector<Copies> 
 
 Task<> reopen_segment(DriveParts& parts, SegmentIdentity identity, std::shared_ptr<DiskFile> file,
                       std::uint64_t tail_bytes) {
+  CO_TRY_LET(const std::uint64_t allocated_bytes, co_await probe_segment(*file, identity.segment_bytes));
   // It may have been sealed and the index not know it. That summary would hide what is appended from here on.
   const std::uint64_t footer_offset = identity.segment_bytes - kPageBytes;
   Buffer footer(kPageBytes);
@@ -147,6 +148,7 @@ Task<> reopen_segment(DriveParts& parts, SegmentIdentity identity, std::shared_p
   SegmentTable::Segment& own = parts.segments.at(identity.segment);
   auto segment = std::make_shared<OpenSegment>(identity, std::move(file));
   segment->resume(tail_bytes, own.row.records);
+  segment->allocated_bytes = std::max(allocated_bytes, tail_bytes);
   own.use = SegmentTable::Use::taken;
   parts.open_segments.push_back(std::move(segment));
   co_return Unit{};
@@ -173,7 +175,7 @@ Task<> IndexRebuild::read_headers() {
   for (const SegmentId id : present_) {
     CO_TRY(expect_time());
     CO_TRY_LET(auto file, co_await parts_.disk->open(segment_path(parts_.directory, id), Disk::Open::existing));
-    CO_TRY(co_await file->preallocate(parts_.identity.segment_bytes));
+    CO_TRY(co_await probe_segment(*file, parts_.identity.segment_bytes));
     auto header = co_await read_segment_header(file, segment_identity(parts_.identity, id));
     if (!header && header.code() == Errc::not_found) continue;  // Never taken: free.
     if (header.code() == Errc::io_error && ++unreadable <= kUnreadableHeadersMax) {

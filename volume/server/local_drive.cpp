@@ -11,11 +11,6 @@
 namespace firn::volume {
 namespace {
 
-/// Of the drive's size, kept free by appends: the metadata's log and state, and the index.
-constexpr std::uint64_t kReservePercent = 2;
-constexpr std::uint64_t kReserveBytesMin = 256ULL << 20;
-/// A small drive must stay useful: never more than this part of it.
-constexpr std::uint64_t kReserveShareMax = 8;
 constexpr std::chrono::seconds kFailedClosePatience{5};
 
 }  // namespace
@@ -33,6 +28,10 @@ LocalDrive::LocalDrive(DriveParts parts)
       grace_timer_(home_),
       scrub_timer_(home_),
       space_timer_(home_),
+      allocator_(disk_, {.directory = directory_,
+                         .segment_bytes = identity_.segment_bytes,
+                         .reserve_bytes = options_.reserve_bytes,
+                         .device = parts.device}),
       segments_(std::move(parts.segments)),
       epochs_(std::move(parts.epochs)),
       birth_(parts.birth),
@@ -177,12 +176,6 @@ boost::asio::awaitable<void> LocalDrive::background(std::shared_ptr<LocalDrive> 
 
 void LocalDrive::report(const Result<>& outcome) const {
   if (!outcome) log::debug("{}: {}", directory_, outcome.error().detail);
-}
-
-std::uint64_t LocalDrive::reserve_bytes(const DiskSpace& space) const {
-  if (options_.reserve_bytes != 0) return options_.reserve_bytes;
-  const std::uint64_t wanted = std::max(space.total_bytes / 100 * kReservePercent, kReserveBytesMin);
-  return std::min(wanted, space.total_bytes / kReserveShareMax);
 }
 
 }  // namespace firn::volume

@@ -14,6 +14,8 @@
 #include "disk/drive_calls.h"
 #include "firn/base/gate.h"
 #include "firn/volume/drive.h"
+#include "server/drive_parts.h"
+#include "server/segment_allocator.h"
 #include "shard/async_condition.h"
 #include "shard/drive_format.h"
 #include "shard/index.h"
@@ -32,25 +34,6 @@ struct RecordKeyHash {
   std::size_t operator()(const RecordKey& key) const noexcept {
     return std::hash<ExtentId>{}(key.extent) * 31 + key.stripe * 0x9E3779B97F4A7C15ULL + key.shard;
   }
-};
-
-/// What start-up hands to the drive.
-struct DriveParts {
-  Runtime& runtime;
-  std::shared_ptr<DriveCalls> calls;
-  std::shared_ptr<Disk> disk;  ///< By `calls`.
-  std::string directory;
-  DriveIdentity identity;
-  Drive::Options options;
-  Index::Options index_options;
-  std::shared_ptr<DiskLock> lock;
-  std::shared_ptr<Index> index;
-  SetEpochs epochs;
-  SegmentTable segments;
-  /// Unsealed ones with records; appends go on in the last, the others are sealed.
-  std::vector<std::shared_ptr<OpenSegment>> open_segments;
-  std::uint64_t birth = 0;  ///< The highest seen.
-  DriveStats stats;
 };
 
 /// A drive whose directory is on this machine.
@@ -92,11 +75,12 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   struct Lane {
     bool may_take_the_spare = false;  ///< Rewriting may take the last free segment: that is what it is kept for.
     std::shared_ptr<OpenSegment> current;
-    std::shared_ptr<OpenSegment> prepared;  ///< Its header is on disk.
-    bool preparing = false;
-    bool prepared_ahead = false;   ///< Asked for while `current` was filling.
-    std::uint64_t attempts = 0;    ///< Preparations that have ended,
-    std::optional<Error> refusal;  ///< and why the last one brought nothing, if so.
+    std::shared_ptr<OpenSegment> prepared;     ///< Its header is on disk.
+    bool preparing = false;                    ///< The next segment, or more space in `current`.
+    std::uint64_t grown_ahead_from_bytes = 0;  ///< What `current` had when more was last requested early.
+    bool prepared_ahead = false;               ///< Asked for while `current` was filling.
+    std::uint64_t attempts = 0;                ///< Preparations that have ended,
+    std::optional<Error> refusal;              ///< and why the last one brought nothing, if so.
   };
   struct Reserved {
     std::shared_ptr<OpenSegment> segment;
@@ -203,6 +187,9 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   Task<> prepare_clients();
   Task<> prepare_rewriting();
   Task<> prepare(Lane& lane);
+  void grow_in_background();  ///< mutex_ held. Only the clients' segment can be partly allocated.
+  Task<> grow_current();
+  std::uint64_t initial_bytes(std::uint32_t segments) const;
   Task<std::shared_ptr<OpenSegment>> take_segment(bool may_take_the_spare);
   Task<> create_segment();
   Task<std::shared_ptr<OpenSegment>> begin_incarnation(SegmentId id);
@@ -239,7 +226,6 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   void fence_locked(const Error& reason);      ///< mutex_ held.
   void note_unreadable(const RecordKey& key, const Error& why);
   std::string segment_path(SegmentId id) const { return volume::segment_path(directory_, id); }
-  std::uint64_t reserve_bytes(const DiskSpace& space) const;
 
   const std::shared_ptr<DriveCalls> calls_;
   const std::shared_ptr<Disk> disk_;
@@ -255,7 +241,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   /// Being written, or waiting for space: what is in memory is ahead of the index by this one. Whose turn it is has it.
   std::shared_ptr<IndexChange> owed_;
   AsyncTurn epochs_turn_;
-  AsyncTurn create_turn_;
+  SegmentAllocator allocator_;
 
   std::atomic<bool> fenced_{false};
   std::atomic<bool> stopping_{false};

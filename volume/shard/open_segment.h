@@ -42,6 +42,9 @@ class OpenSegment {
 
   /// Whether `record_bytes` and a summary that counts it fit.
   bool has_room(std::uint64_t record_bytes) const;
+  /// Whether the disk blocks for `record_bytes` more are allocated. Appends never go beyond them.
+  bool is_allocated(std::uint64_t record_bytes) const { return tail_bytes_ + record_bytes <= allocated_bytes; }
+  std::uint64_t unallocated_bytes() const { return identity_.segment_bytes - allocated_bytes; }
   /// Whether it would not reach further than a scan looks, nor be one too many.
   bool in_window(std::uint64_t record_bytes) const;
   Place reserve(std::uint64_t record_bytes);
@@ -61,6 +64,8 @@ class OpenSegment {
 
   /// Written since it was last flushed.
   bool dirty = false;
+  /// Disk blocks are allocated up to here. Never below the tail.
+  std::uint64_t allocated_bytes = 0;
 
  private:
   enum class State : std::uint8_t { writing, written, settled };

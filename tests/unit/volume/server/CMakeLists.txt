@@ -9,6 +9,7 @@ firn_test(volume_drive_test
     drive_directory_test.cpp
     drive_fault_test.cpp
     drive_full_test.cpp
+    drive_growth_test.cpp
     drive_scrub_test.cpp
     drive_space_test.cpp
     drive_sync_test.cpp

@@ -84,18 +84,20 @@ class SimFile final : public DiskFile {
     co_return co_await disk_.turn();
   }
 
-  Task<> preallocate(std::uint64_t size_bytes) override {
+  Task<std::uint64_t> preallocate(std::uint64_t size_bytes, ByteRange range) override {
     CO_TRY(co_await disk_.turn());
     const std::lock_guard lock(disk_.mutex_);
     CO_TRY(disk_.alive(generation_));
     CO_TRY(disk_.change());
     const auto injection = disk_.take_injection(SimDisk::Operation::preallocate, path_);
     if (injection.fault == SimDisk::Fault::fail) co_return error(injection.code, "injected: preallocate " + path_);
-    const std::uint64_t more = size_bytes - std::min(size_bytes, file_->now.size_bytes);
-    if (disk_.used_bytes() + more > disk_.total_bytes_) co_return error(Errc::drive_full, "preallocate " + path_);
+    const std::uint64_t more = range.end() - std::min(range.end(), file_->allocated_bytes);
+    if (more > 0 && disk_.used_bytes() + more > disk_.total_bytes_)
+      co_return error(Errc::drive_full, "preallocate " + path_);
+    file_->allocated_bytes += more;
     file_->now.size_bytes = std::max(file_->now.size_bytes, size_bytes);
     file_->synced.size_bytes = file_->now.size_bytes;
-    co_return Unit{};
+    co_return file_->allocated_bytes;
   }
 
  private:
@@ -178,6 +180,7 @@ void SimDisk::store(File& file, std::uint64_t offset_bytes, ByteView bytes) {
     file.dirty.insert(page);
   }
   file.now.size_bytes = std::max(file.now.size_bytes, offset_bytes + bytes.size());
+  if (offset_bytes + bytes.size() > file.allocated_bytes) ++unallocated_writes_;
 }
 
 void SimDisk::tear_page(const Page& written, Page& kept) {
@@ -237,6 +240,11 @@ std::uint64_t SimDisk::changes() {
   return changes_;
 }
 
+std::uint64_t SimDisk::unallocated_writes() {
+  const std::lock_guard lock(mutex_);
+  return unallocated_writes_;
+}
+
 std::uint64_t SimDisk::space_questions() {
   const std::lock_guard lock(mutex_);
   return space_questions_;
@@ -280,7 +288,7 @@ std::vector<std::string> SimDisk::files() {
 
 std::uint64_t SimDisk::used_bytes() const {
   std::uint64_t used = 0;
-  for (const auto& [name, file] : files_) used += file->now.size_bytes;
+  for (const auto& [name, file] : files_) used += file->allocated_bytes;
   return used;
 }
 

@@ -69,6 +69,8 @@ class SimDisk final : public Disk {
   std::uint64_t changes();
   /// How often it was asked for its space.
   std::uint64_t space_questions();
+  /// Counts writes beyond the preallocated part of a file.
+  std::uint64_t unallocated_writes();
 
   void flip_bit(const std::string& path, std::uint64_t byte, unsigned bit);
   std::vector<std::string> files();
@@ -88,6 +90,7 @@ class SimDisk final : public Disk {
     Content synced;
     std::set<std::uint64_t> dirty;
     bool name_synced = false;
+    std::uint64_t allocated_bytes = 0;
   };
 
   Task<> turn();
@@ -106,6 +109,7 @@ class SimDisk final : public Disk {
   std::uint64_t generation_ = 1;
   std::uint64_t changes_ = 0;
   std::uint64_t space_questions_ = 0;
+  std::uint64_t unallocated_writes_ = 0;
   std::optional<std::uint64_t> power_off_at_;
   bool power_off_ = false;
   std::map<std::string, std::shared_ptr<File>> files_;

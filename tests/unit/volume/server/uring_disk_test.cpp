@@ -119,7 +119,7 @@ TEST_P(RealDisk, NamesItsBackend) { EXPECT_EQ(disk_->backend(), backend_name({Ge
 TEST_P(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
   auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
-  ASSERT_TRUE(run((*file)->preallocate(1 << 20)));
+  ASSERT_TRUE(run((*file)->preallocate(1 << 20, {0, 1 << 20})));
   Buffer written(64 << 10);
   for (std::size_t i = 0; i < written.size(); ++i) written.data()[i] = static_cast<std::byte>(i / 7);
   ASSERT_TRUE(run((*file)->write(8192, written.view())));
@@ -141,7 +141,7 @@ TEST_P(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
 TEST_P(RealDisk, ReadsAndWritesLargeAndSmallBuffers) {
   auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
-  ASSERT_TRUE(run((*file)->preallocate(64 << 20)));
+  ASSERT_TRUE(run((*file)->preallocate(64 << 20, {0, 64 << 20})));
   std::vector<Buffer> written;
   std::uint64_t offset = 0;
   for (const std::size_t pages : {1, 15, 16, 17, 257, 64, 2000}) {
@@ -286,7 +286,7 @@ TEST_P(HangingDisk, IsGivenUpAndStaysLockedUntilItAnswers) {
 TEST_P(HangingDisk, IsOnlyBusyWhileItAnswersOtherReads) {
   const auto made = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(made);
-  ASSERT_TRUE(run((*made)->preallocate(kPageBytes)));
+  ASSERT_TRUE(run((*made)->preallocate(kPageBytes, {0, kPageBytes})));
   const auto file = run(disk_of_drive_->open(directory_ + "/file", Disk::Open::existing));
   ASSERT_TRUE(file);
   auto read = begin_read();
@@ -389,7 +389,7 @@ TEST_P(RealDisk, AnswersEveryRequest) {
   constexpr int kRounds = 1'000;
   const auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
-  ASSERT_TRUE(run((*file)->preallocate(kAtOnce * kPageBytes)));
+  ASSERT_TRUE(run((*file)->preallocate(kAtOnce * kPageBytes, {0, kAtOnce * kPageBytes})));
   const Buffer page(kPageBytes);
   std::vector<std::future<Result<>>> writes(kAtOnce);
   for (int round = 0; round < kRounds; ++round) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "firn/base/buffer.h"
+#include "firn/base/ids.h"
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
 #include "firn/base/spare_threads.h"
@@ -40,9 +41,11 @@ class DiskFile {
   virtual Task<> write(std::uint64_t offset_bytes, ByteView bytes) = 0;
   /// fdatasync. Errc::io_error also when the file has been removed: nothing in it will be found again.
   virtual Task<> sync() = 0;
-  /// Gives the file real space up to `size_bytes` and at least that size, then fsyncs it. On space that is there
-  /// already: only waits for direct writes still under way, those of a killed process included. Errc::drive_full.
-  virtual Task<> preallocate(std::uint64_t size_bytes) = 0;
+  /// Extends the file to `size_bytes` if it is shorter, durably, and allocates disk blocks for the page-aligned
+  /// `range`. The content does not change, and nobody may write to the range meanwhile. Returns how many bytes at the
+  /// start of the file are allocated. Without fallocate that may be short of the range's end: call again for the rest.
+  /// A range at offset 0 also waits for direct writes in flight, including those of a killed process. Errc::drive_full.
+  virtual Task<std::uint64_t> preallocate(std::uint64_t size_bytes, ByteRange range) = 0;
 };
 
 /// An exclusive lock on a file, held until destroyed.
@@ -54,6 +57,7 @@ class DiskLock {
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;
+  std::uint64_t device = 0;  ///< Equal for directories on one file system; 0 if unknown.
 };
 
 /// The only door to a drive's file system.
