@@ -21,9 +21,9 @@ from harness.server import REPOSITORY, FirnServer, find_binary  # noqa: E402
 
 EARLIER = REPOSITORY / "build" / "earlier" / "build" / "release" / "bin" / "firnd"
 GB = 10**9
-# What a test with four nodes takes beside the server that tests share: 15 GB were seen, most of it preallocated segments.
-TESTS_BYTES = 18 * GB
-# As volume/server/local_drive.cpp has them.
+# Most tests take under 1 GB. A drive that outgrows its first segment takes three, 0.8 GB: this allows for twelve such drives.
+TESTS_BYTES = 10 * GB
+# As volume/server/space.cpp has them.
 DRIVE_RESERVE_PERCENT = 2
 DRIVE_RESERVE_BYTES_MIN = 256 << 20
 

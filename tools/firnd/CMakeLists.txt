@@ -76,6 +76,8 @@ firn_library(server
     map_lookup.h
     metadata_options.cpp
     metadata_options.h
+    space_budget.cpp
+    space_budget.h
     open_files.cpp
     open_files.h
     map_growth.cpp

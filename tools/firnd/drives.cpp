@@ -14,6 +14,7 @@
 #include "firn/base/spelled.h"
 #include "gather.h"
 #include "random_bytes.h"
+#include "space_budget.h"
 
 namespace firn::server {
 namespace {
@@ -118,13 +119,17 @@ boost::asio::awaitable<std::vector<FoundDirectory>> look_at_drives(Runtime& runt
 }
 
 Task<std::vector<DriveIndex>> format_drives(Runtime& runtime, volume::Disk& disk, DrivePlan& plan) {
+  std::function<Result<std::vector<FileSystem>>()> measure = [plan] { return file_systems_of(plan); };
+  CO_TRY_LET(const auto file_systems, co_await run_blocking(runtime, std::move(measure)));
+  if (plan.first_start) CO_TRY(check_free_space(file_systems));
   if (plan.cluster == Uuid{}) plan.cluster = random_uuid();
-  const volume::DriveIdentity identity{.cluster = plan.cluster,
-                                       .shape = plan.shape,
-                                       .drives = plan.drives,
-                                       .created_unix_ms = system_clock_source().now_unix_ms()};
+  volume::DriveIdentity identity{.cluster = plan.cluster,
+                                 .shape = plan.shape,
+                                 .drives = plan.drives,
+                                 .created_unix_ms = system_clock_source().now_unix_ms()};
   std::vector<Task<DriveIndex>> tasks;
   for (auto& place : plan.places) {
+    identity.segment_bytes = segment_bytes_on(file_systems, place.path);
     if (place.action == DrivePlan::Action::format) tasks.push_back(format_one(disk, place, identity));
   }
   std::vector<DriveIndex> formatted;
