@@ -183,6 +183,15 @@ Result<> check_signed_headers(const RequestToSign& request, std::string_view sig
   return unsigned_headers(std::move(missing));
 }
 
+/// An If-Range that does not match turns a range request into one for the whole object, so the holder of a URL that
+/// was presigned for one range must not add it.
+bool may_widen_signed_range(const RequestToSign& request, std::string_view signed_headers) {
+  if (header(request.headers, "If-Range").empty() || names(signed_headers, "if-range")) return false;
+  return names(signed_headers, "range") || std::ranges::any_of(request.query.parameters(), [](const auto& given) {
+           return iequals(given.name, "range");
+         });
+}
+
 bool is_sha256_text(std::string_view text) {
   return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
@@ -257,6 +266,9 @@ Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechan
   if (!claim) return claim;
   if (auto token = check_token(request, mechanism); !token) return std::move(token).error();
   if (auto covered = check_signed_headers(request, claim->signed_headers); !covered) return std::move(covered).error();
+  if (mechanism == Mechanism::presigned && may_widen_signed_range(request, claim->signed_headers)) {
+    return unsigned_headers("if-range");
+  }
   return claim;
 }
 

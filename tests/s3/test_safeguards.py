@@ -218,3 +218,14 @@ def test_a_trailer_that_the_payload_cannot_have_is_rejected(wire, path):
     lines = [("x-amz-trailer", "x-amz-checksum-crc32"), ("content-length", len(NEW))]
     assert send_lines(wire, "PUT", path, lines, NEW).code == "InvalidRequest"
     assert wire.get(path).body == OLD
+
+
+@pytest.mark.parametrize("where", ["header", "query"])
+def test_unsigned_if_range_does_not_widen_a_presigned_range(wire, bucket, where):
+    assert wire.put(f"/{bucket}/k", b"0123456789").status == 200
+    sent = {"range": "bytes=0-1"} if where == "header" else {}
+    query = [] if sent else [("Range", "bytes=0-1")]
+    target = wire.presigned("GET", f"/{bucket}/k", query, headers=sent)
+    sent["host"] = wire.host
+    assert wire.send("GET", target, sent).body == b"01"
+    assert wire.send("GET", target, sent | {"if-range": '"other"'}).code == "AccessDenied"
