@@ -114,9 +114,11 @@ Task<StatusMetrics::Counts> StatusWatch::count(std::int64_t drives_out) {
   if (degraded > 0) {  // Every unreadable object is one of these.
     CO_TRY_LET(unreadable, co_await metadata::count_unreadable(storage_.runtime(), storage_.node()));
   }
-  // A count of few objects is cheap, even if it was slow on a busy machine: repeat it on every poll.
+  // A count of few rows is cheap, even if it was slow on a busy machine: repeat it on every poll.
   schedule_ = {};
-  if (degraded >= kQueuedCountedMax) schedule_.counted(begun, Clock::now(), drives_out);
+  if (degraded >= kQueuedCountedMax || queue.size() >= kQueuedCountedMax) {
+    schedule_.counted(begun, Clock::now(), drives_out);
+  }
   co_return StatusMetrics::Counts{.below_full_redundancy = degraded,
                                   .unreadable = unreadable.objects,
                                   .lost = unreadable.lost,
