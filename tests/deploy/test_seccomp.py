@@ -13,6 +13,7 @@ import sys
 import pytest
 
 from harness import seccomp
+from harness.certificates import Authority
 from harness.firn import Firn
 from harness.seccomp import IO_URING
 from harness.server import REPOSITORY, DidNotStart
@@ -111,8 +112,9 @@ def test_a_call_that_the_profile_lacks_fails_these_tests(make_server, tmp_path):
         confine(make_server(), profile).start()
 
 
-def test_the_containers_profile_has_all_that_a_cluster_needs(make_cluster, rng):
-    cluster = make_cluster()
+@pytest.mark.parametrize("tls", [False, True])
+def test_the_containers_profile_has_all_that_a_cluster_needs(make_cluster, tmp_path, rng, tls):
+    cluster = make_cluster(authority=Authority(tmp_path / "authority") if tls else None)
     for node in cluster.nodes:
         confine(node, PROFILE)
     cluster.start(120)

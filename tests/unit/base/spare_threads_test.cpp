@@ -82,6 +82,25 @@ TEST(SpareThreads, TakeACallOnceOneIsFreeWhenNoOtherCanBeMade) {
   made->get_future().wait();
 }
 
+TEST(CallDrives, DoesNotCountTheWaitForAThreadAgainstADrive) {
+  constexpr std::chrono::milliseconds kTimeout{200};
+  const auto release = std::make_shared<std::latch>(1);
+  std::promise<void> go;
+  auto returned = std::async(std::launch::async, [&go, kTimeout] {
+    go.get_future().wait();
+    return call_drives({[] {}}, kTimeout);
+  });
+  {
+    const NoThreadLeft lack;
+    // More than the idle threads that other tests may have left.
+    for (int i = 0; i < 200; ++i) run_on_spare_thread([release] { release->wait(); });
+    go.set_value();
+    EXPECT_EQ(returned.wait_for(3 * kTimeout), std::future_status::timeout);
+  }
+  release->count_down();
+  EXPECT_EQ(returned.get(), std::vector<bool>{true});
+}
+
 TEST(CallDrive, NeedsNoOtherThreadOnOneThatCanBeSpared) {
   const auto here = [] {
     const auto outer = std::this_thread::get_id();
