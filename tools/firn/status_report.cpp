@@ -94,6 +94,22 @@ std::string absent_line(const boost::json::object& status) {
   return sets == 0 ? line : line + ", except for " + spoken_count(sets, "set") + " with too few shards online";
 }
 
+/// Empty unless a reconciliation is pending.
+std::string reconciliation_lines(const boost::json::object& status) {
+  const auto* const field = status.if_contains("reconciliation");
+  if (field == nullptr || !field->is_object() || !flag_at(field->as_object(), "pending")) return {};
+  const auto drives = array_at(field->as_object(), "waiting_for_drives");
+  std::string step = "checking the drives";
+  if (!drives.empty()) {
+    step = fmt::format("waiting for {} {}; {} any that will not return", drives.size() == 1 ? "drive" : "drives",
+                       numbers(drives), status.contains("growth") ? "drain" : "replace");
+  } else if (text_at(field->as_object(), "state") == "waiting_for_nodes") {
+    step = "shards are missing; waiting up to --rebuild-after for nodes added after the backup";
+  }
+  return "recovery  RECONCILIATION PENDING: " + step +
+         "\n          deletion and rebalancing are paused, and the object counts may be too low\n";
+}
+
 std::string growth_line(const boost::json::object& status) {
   const auto growth = object_at(status, "growth");
   const auto moving = number_at(growth, "moving"), waiting = number_at(growth, "waiting");
@@ -261,6 +277,7 @@ std::string status_report(const boost::json::object& status) {
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
   text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);
+  text += reconciliation_lines(status);
   text += io_backend_line(status);
   if (status.contains("growth")) text += room_line(object_at(status, "growth"));
   if (status.contains("growth")) text += zones_line(status);

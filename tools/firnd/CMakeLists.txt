@@ -92,6 +92,16 @@ firn_library(server
     random_bytes.h
     rebuild_forecast.cpp
     rebuild_forecast.h
+    recovery/adoption.cpp
+    recovery/adoption.h
+    recovery/census.cpp
+    recovery/census.h
+    recovery/reconciler.cpp
+    recovery/reconciler.h
+    recovery/state.cpp
+    recovery/state.h
+    recovery/status.cpp
+    recovery/status.h
     refusal.h
     replace_drive.cpp
     replace_drive.h

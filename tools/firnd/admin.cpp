@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "recovery/status.h"
+
 namespace firn::server {
 namespace {
 
@@ -59,7 +61,8 @@ Task<gateway::AdminReply> Admin::handle(gateway::AdminRequest request) {
 
 Task<gateway::AdminReply> Admin::answer(gateway::AdminRequest request) {
   if (request.method == "GET" && request.path == "status") {
-    CO_TRY_LET(const auto content, co_await status());
+    CO_TRY_LET(auto content, co_await status());
+    co_await add_reconciliation(content, storage_.metadata(), storage_.map_record());
     co_return reply(content);
   }
   if (request.method == "GET" && request.path == "usage") {

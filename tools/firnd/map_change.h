@@ -83,6 +83,15 @@ class MapChange {
   /// The same of one drive.
   void retire_drive(DriveIndex drive);
 
+  /// After a recovery: the slot belongs to `to`, and still moves from `from` if that is set. Any other move is dropped.
+  void assign_slot(SetId set, std::uint8_t shard, DriveIndex to, std::optional<DriveIndex> from);
+  /// After a recovery: adds a formatted drive under the number written on it. It is out until its node serves it.
+  void readmit_drive(NodeId node, DriveIndex index, const Uuid& uuid);
+  /// After a recovery: no set keeps an epoch below this one.
+  void raise_epochs(SetEpoch least);
+  /// Leaves a gap before the next drive number, for drives that a recovered map does not know. Idempotent.
+  void skip_drive_numbers();
+
   /// As changed so far.
   const metadata::MapRecord& map() const { return map_; }
   /// The new map, or nothing if all was so already.

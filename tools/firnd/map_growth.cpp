@@ -15,6 +15,9 @@ metadata::MoveRecord* find_move(metadata::SetRecord& set, std::uint8_t shard) {
 /// counts as missing.
 constexpr Uuid kNobody{};
 
+/// More drives than a cluster gains between a backup and its restore.
+constexpr std::uint32_t kSkippedDriveNumbers = 1'000;
+
 }  // namespace
 
 metadata::SetRecord* MapChange::find(SetId set) {
@@ -116,6 +119,42 @@ DriveIndex MapChange::add_drive(NodeId node) {
       {.index = index, .uuid = {}, .domain = domain_of(node), .out = true, .zone = zone_of(map_, node)});
   map_changed_ = true;
   return index;
+}
+
+void MapChange::assign_slot(SetId id, std::uint8_t shard, DriveIndex to, std::optional<DriveIndex> from) {
+  auto* set = find(id);
+  const auto* source = from ? find(*from) : nullptr;
+  if (set == nullptr || shard >= set->members.size() || find(to) == nullptr || (from && source == nullptr)) return;
+  std::erase_if(set->moves, [shard](const auto& each) { return each.shard == shard; });
+  if (source != nullptr) set->moves.push_back({shard, source->index, source->uuid, false});
+  set->members[shard] = to;
+  ++set->epoch.value;
+  map_changed_ = true;
+}
+
+void MapChange::readmit_drive(NodeId node, DriveIndex index, const Uuid& uuid) {
+  if (find(index) != nullptr) return;
+  metadata::DriveRecord record{
+      .index = index, .uuid = uuid, .domain = domain_of(node), .out = true, .zone = zone_of(map_, node)};
+  map_.drives.insert(std::ranges::upper_bound(map_.drives, index, {}, &metadata::DriveRecord::index),
+                     std::move(record));
+  map_.next_drive = next_drive(map_);
+  map_changed_ = true;
+}
+
+void MapChange::raise_epochs(SetEpoch least) {
+  for (auto& set : map_.sets) {
+    map_changed_ |= set.epoch < least;
+    set.epoch = std::max(set.epoch, least);
+  }
+}
+
+void MapChange::skip_drive_numbers() {
+  std::uint32_t next = kSkippedDriveNumbers;
+  for (const auto& drive : map_.drives) next = std::max(next, drive.index.value + 1U + kSkippedDriveNumbers);
+  if (next <= map_.next_drive || next + kSkippedDriveNumbers > UINT16_MAX) return;
+  map_.next_drive = next;
+  map_changed_ = true;
 }
 
 void MapChange::set_node_leaving(NodeId node, bool leaving) {

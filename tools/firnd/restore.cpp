@@ -63,6 +63,7 @@ Result<NodeId> find_node(const std::vector<FoundDirectory>& found, const metadat
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
     const NodeId owner = owner_of(map, directory.inspection.identity->index);
+    if (owner.value == 0) continue;  // Added after the backup.
     if (said.value != 0 && owner != said) {
       return refusal(directory.path.string() + " is a drive of node " + std::to_string(owner.value));
     }
@@ -84,7 +85,12 @@ Result<DrivePlan> plan_node_restore(const std::vector<FoundDirectory>& found, co
   survey->cluster = map.cluster;
   survey->shape = shape;
   survey->drives_total = static_cast<std::uint16_t>(map.drives.size());
-  return plan_node(found, *survey, drives_of_node(map, node));
+  const auto in_map = drives_of_node(map, node);
+  const auto formatted = own_drives(found).value_or(std::vector<DriveIndex>{});
+  if (!in_map.empty() && !formatted.empty() && std::ranges::find_first_of(formatted, in_map) == formatted.end()) {
+    return refusal("none of these drives belongs to node " + std::to_string(node.value) + " in the backup");
+  }
+  return plan_node(found, *survey, drives_after_recovery(formatted, found.size(), in_map));
 }
 
 Task<Restored> prepare(Runtime& runtime, volume::Disk& disk, DrivePlan& plan) {

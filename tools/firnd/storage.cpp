@@ -233,6 +233,15 @@ Task<Uuid> Storage::gateway_id() {
 }
 
 Task<> Storage::open_store() {
+  reconciler_ = std::make_unique<Reconciler>(
+      Reconciler::Parts{.runtime = runtime_,
+                        .metadata = metadata(),
+                        .volumes = *volumes_,
+                        .keeper = *keeper_,
+                        .find = [this](DriveIndex drive) { return find_service(drive); },
+                        .lease = [this](metadata::GroupId group) { return store_->first_open_lease(group); },
+                        .leads = [this] { return node_->is_leader(); },
+                        .node_timeout = options_.rebuild_after});
   CO_TRY(
       co_await until_led<Unit>(runtime_, [this] { return begin_store(); }, [this] { return !cluster_ || closing(); }));
   if (cluster_) {
@@ -244,6 +253,7 @@ Task<> Storage::open_store() {
     }
   } else {
     start_maintenance();
+    reconciler_->start_polling();
   }
   start_repair();
   for (const auto drive : replacements_) spawn_replacement(drive);
@@ -259,6 +269,9 @@ Task<> Storage::begin_store() {
   store_ = std::make_unique<objects::Store>(
       metadata(), *volumes_, objects::Store::Options{.gateway = id, .body_cache_bytes = options_.body_cache_bytes});
   CO_TRY(co_await store_->start());
+  SetEpoch highest;
+  for (const auto& [index, drive] : drives()) highest = std::max(highest, drive->stats().highest_epoch);
+  CO_TRY(co_await reconciler_->open(highest));
   co_return co_await sweep_what_came_back(drives());
 }
 
@@ -300,7 +313,8 @@ objects::MaintenanceContext Storage::maintenance_context() {
 }
 
 void Storage::start_maintenance() {
-  maintenance_ = objects::Maintenance::make(maintenance_context(), {.reclaim_grace = options_.reclaim_grace});
+  maintenance_ = objects::Maintenance::make(paused_by(*reconciler_, maintenance_context()),
+                                            {.reclaim_grace = options_.reclaim_grace});
   maintenance_->start();
 }
 
@@ -369,6 +383,7 @@ boost::asio::awaitable<void> Storage::end_background() {
   moving_ = nullptr;
   if (mover_) co_await mover_->stop();
   if (moves_) co_await moves_->stop();
+  if (reconciler_) co_await reconciler_->stop();
   co_await background_.close();
   repairing_ = nullptr;
   if (repair_) co_await repair_->stop();

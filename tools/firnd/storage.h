@@ -32,6 +32,7 @@
 #include "growth/mover.h"
 #include "growth/shard_moves.h"
 #include "map_keeper.h"
+#include "recovery/reconciler.h"
 #include "watched_volumes.h"
 
 namespace firn::server {
@@ -237,6 +238,7 @@ class Storage {
   std::atomic<bool> clients_served_{false};
   std::atomic<bool> closing_{false};
   std::unique_ptr<objects::Store> store_;
+  std::unique_ptr<Reconciler> reconciler_;             // Io thread 0.
   std::unique_ptr<objects::Maintenance> maintenance_;  // Io thread 0; in a cluster only while this node leads.
   std::unique_ptr<objects::Repair> repair_;
   std::atomic<objects::Repair*> repairing_{nullptr};  // The same, while it may be told of damage.

@@ -260,6 +260,7 @@ void Storage::make_leadership() {
                                                      .gone = [this] { return cluster_->gone_peers(); },
                                                      .begin_maintenance =
                                                          [this] {
+                                                           reconciler_->begin();
                                                            start_maintenance();
                                                            moves_->begin();
                                                            return maintenance_.get();

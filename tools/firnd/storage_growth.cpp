@@ -13,6 +13,17 @@
 #include "storage.h"
 
 namespace firn::server {
+namespace {
+
+/// A recovered map knows neither which drive numbers are free nor which drives are empty.
+Task<> check_reconciled(metadata::Client& metadata, const metadata::MapRecord& map) {
+  CO_TRY_LET(const Reconciliation state, co_await load_reconciliation(metadata, map));
+  if (state == Reconciliation::done) co_return Unit{};
+  co_return denial("The metadata is not reconciled with the drives yet; firn status shows what that waits for.");
+}
+
+}  // namespace
+
 void Storage::start_mover() {
   moves_ = std::make_unique<ShardMoves>(
       ShardMoves::Parts{.runtime = runtime_,
@@ -51,12 +62,22 @@ boost::asio::awaitable<void> Storage::grow() {
     const auto map = co_await metadata().cluster_map();
     tell(map ? Result<>() : map.error());
   }
+  tell(co_await reconciler_->poll());
   tell(co_await admit_newcomers());
+  if (reconciler_->pending()) co_return;
   co_await moves_->look(!leadership_->some_are_cut_off());  // No drive receives what some nodes could not read.
 }
 
 Task<> Storage::admit_newcomers() {
+  const bool recovered = was_recovered(keeper_->current());
+  // Its own drives first: until others raise the highest number, an added drive can be told from a retired one.
+  if (recovered) CO_TRY(co_await reconciler_->readmit(cluster_->hello(cluster_->own())));
   for (const auto& hello : cluster_->newcomers()) {
+    if (recovered && !hello.formatted.empty()) {
+      CO_TRY(co_await reconciler_->readmit(hello));
+      continue;
+    }
+    if (reconciler_->pending()) continue;  // Its drives could get the numbers of drives that have yet to return.
     log::info("node {} ({}:{}) is let in, with {} drives", hello.node.value, hello.host, hello.port, hello.drive_count);
     CO_TRY(co_await keeper_->change([&hello](MapChange& change) {
       change.add_node({.node = hello.node, .host = hello.host, .port = hello.port}, hello.drive_count);
@@ -168,6 +189,7 @@ Task<> Storage::retire(Leaving leaving) {
   if (!cluster_) co_return denial("Only drives of a cluster can be retired.");
   if (leaving.node && cluster_->roster().retired(*leaving.node)) co_return denial("The node is retired already.");
   if (leaving.node && !cluster_->roster().find(*leaving.node)) co_return denial("There is no such node.");
+  CO_TRY(co_await check_reconciled(metadata(), keeper_->current()));
   const auto living = co_await cluster_hellos();
   if (!leaving.node) CO_TRY(check_metadata_stays(living, leaving.drives));
   leaving.is_dead = leaving.node && std::ranges::find(living, *leaving.node, &Hello::node) == living.end();
@@ -177,6 +199,7 @@ Task<> Storage::retire(Leaving leaving) {
 /// Another directory of this machine becomes a drive.
 Task<> Storage::add_drive(std::filesystem::path directory) {
   if (!cluster_) co_return denial("Only a cluster takes more drives.");
+  CO_TRY(co_await check_reconciled(metadata(), keeper_->current()));
   if (taking_a_drive_) co_return client_error(Errc::conditional_request_conflict, "another drive is being taken");
   if (!background_.enter()) co_return error(Errc::cancelled, "stopping");
   const Gate::Pass pass(background_);

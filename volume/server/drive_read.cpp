@@ -106,6 +106,7 @@ Task<DriveUsage> LocalDrive::usage() {
 DriveStats LocalDrive::stats() const {
   const std::lock_guard lock(mutex_);
   DriveStats stats = stats_;
+  for (const auto& [set, epoch] : epochs_) stats.highest_epoch = std::max(stats.highest_epoch, epoch);
   stats.reads = reads_.load(std::memory_order_relaxed);
   stats.read_bytes = read_bytes_.load(std::memory_order_relaxed);
   return stats;

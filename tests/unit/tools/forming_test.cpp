@@ -52,6 +52,37 @@ TEST(Forming, BeginsOnNodeOneWhenAllOthersAreFresh) {
   EXPECT_EQ(step->own, (std::vector{DriveIndex{0}, DriveIndex{1}, DriveIndex{2}, DriveIndex{3}}));
 }
 
+/// Node 3 with these formatted drives asks node 1, whose map was restored and has drives 8 to 11 for it.
+Result<FormingStep> rejoin(std::vector<DriveIndex> formatted, std::vector<DriveIndex> conflicts = {}) {
+  Newcomer self = newcomer(3);
+  self.drive_count = static_cast<std::uint16_t>(formatted.size());
+  self.formatted = std::move(formatted);
+  Hello peer = member(1);
+  peer.recovered = true;
+  peer.conflicts = std::move(conflicts);
+  Answers answers;
+  answers.emplace(NodeId{1}, std::move(peer));
+  return next_step(self, answers);
+}
+
+TEST(Forming, JoinsARestoredClusterWithoutDrivesThatWereRetiredAfterTheBackup) {
+  const auto step = rejoin({DriveIndex{8}, DriveIndex{11}});
+  ASSERT_TRUE(step) << refusal(step);
+  EXPECT_EQ(step->kind, Kind::join);
+  EXPECT_EQ(step->own, (std::vector{DriveIndex{8}, DriveIndex{11}}));
+}
+
+TEST(Forming, WaitsUntilARestoredMapHasTheDrivesThatWereAddedAfterTheBackup) {
+  const auto step = rejoin({DriveIndex{8}, DriveIndex{9}, DriveIndex{10}, DriveIndex{11}, DriveIndex{20}});
+  ASSERT_TRUE(step) << refusal(step);
+  EXPECT_EQ(step->kind, Kind::wait);
+  EXPECT_THAT(step->why, HasSubstr("drive 21"));
+}
+
+TEST(Forming, RejectsADriveWhoseNumberBelongsToAnotherNode) {
+  EXPECT_THAT(refusal(rejoin({DriveIndex{8}, DriveIndex{20}}, {DriveIndex{20}})), HasSubstr("drive 21"));
+}
+
 TEST(Forming, BeginsOnNoOtherNode) {
   for (std::uint32_t node = 2; node <= 4; ++node) {
     EXPECT_EQ(next_step(newcomer(node), all_fresh(node))->kind, Kind::wait);

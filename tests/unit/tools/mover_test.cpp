@@ -113,7 +113,7 @@ struct Moving : ::testing::Test {
        .keeper = keeper,
        .own = [this](DriveIndex drive) { return drive == kTo ? target : own_source; },
        .remove_left = [this](DriveIndex, std::vector<volume::RecordKey> keys, SetEpoch) { return remove(keys.size()); },
-       .find = [this](DriveIndex drive) { return cluster.shared_drive(drive.value); }},
+       .find = [this](DriveIndex drive) { return drive == kTo ? target : cluster.shared_drive(drive.value); }},
       options_};
 
   Task<> remove(std::size_t records) {
@@ -271,6 +271,25 @@ TEST_F(LeavingBehind, IsRemovedWhereNobodyNeedsIt) {
   put_one();
   start();
   EXPECT_TRUE(eventually([this] { return removed > 0; }));
+}
+
+TEST_F(LeavingBehind, IsKeptAndQueuedForRepairWhenTheNewDriveLacksIt) {
+  put_one();
+  start([](MapChange& change) { change.finish_move(change.map().sets.front().id, 0, kTo); });
+  let_it_walk();
+  EXPECT_EQ(removed, 0U);
+  EXPECT_EQ(metadata.missing(), (std::map<ExtentId, std::uint32_t>{{extent_id(1), 0b000001}}));
+}
+
+TEST_F(LeavingBehind, IsKeptAndQueuedForRepairWhenTheNewCopyIsDamaged) {
+  put_one();
+  const auto key = own_source->keys().front();
+  ASSERT_TRUE(cluster.run(copy(*own_source, *target, key, metadata.map().sets.front().epoch)));
+  target->flip(key, kPageBytes);
+  start([](MapChange& change) { change.finish_move(change.map().sets.front().id, 0, kTo); });
+  let_it_walk();
+  EXPECT_EQ(removed, 0U);
+  EXPECT_EQ(metadata.missing(), (std::map<ExtentId, std::uint32_t>{{extent_id(1), 0b000001}}));
 }
 
 TEST_F(LeavingBehind, IsKeptWhileTheSetIsShortOfADrive) {

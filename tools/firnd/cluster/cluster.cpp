@@ -11,6 +11,8 @@
 #include "map_change.h"
 #include "open_files.h"
 #include "random_bytes.h"
+#include "recovery/adoption.h"
+#include "recovery/state.h"
 
 namespace firn::server {
 namespace {
@@ -96,6 +98,7 @@ Hello Cluster::hello(NodeId asker) const {
   Hello hello = facts_;
   if (map_) {
     hello.yours = drives_of_node(*map_, asker);
+    hello.recovered = was_recovered(*map_);
   } else if (asker.value >= 1 && asker.value <= drive_counts_.size()) {
     hello.yours = drives_of(asker, drive_counts_);
   }
@@ -114,12 +117,18 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
     roots_.heard(from, asker->root_digest);
     clocks_.heard(from, asker->unix_ms);
   }
+  Hello reply = hello(from);
   if (asker && asker->node == from && !asker->begun) {
     const std::lock_guard lock(mutex_);
-    if (map_ && drives_of_node(*map_, from).empty() && !roster_.retired(from))
+    if (!map_ || roster_.retired(from)) co_return encode(reply);
+    for (const auto& drive : asker->formatted) {
+      if (reply.recovered && is_anothers(*map_, drive.index, from)) reply.conflicts.push_back(drive.index);
+    }
+    if (drives_of_node(*map_, from).empty() || !returning_drives(*map_, *asker).empty()) {
       asked_.insert_or_assign(from, *std::move(asker));
+    }
   }
-  co_return encode(hello(from));
+  co_return encode(reply);
 }
 
 std::vector<Hello> Cluster::newcomers() const {
@@ -127,7 +136,8 @@ std::vector<Hello> Cluster::newcomers() const {
   const std::lock_guard lock(mutex_);
   for (const auto& [node, hello] : asked_) {
     const bool fits = !hello.shape || *hello.shape == shape_;
-    const bool foreign = hello.cluster != Uuid{} && hello.cluster != cluster_;
+    const bool foreign = (hello.cluster != Uuid{} && hello.cluster != cluster_) ||
+                         (!hello.formatted.empty() && hello.formatted_for != cluster_);
     if (fits && !foreign && !hello.host.empty() && hello.drive_count > 0) all.push_back(hello);
   }
   return all;
@@ -162,6 +172,11 @@ Task<DrivePlan> Cluster::form(const std::vector<FoundDirectory>& found, std::fun
   {
     const std::lock_guard lock(mutex_);
     facts_.begun = survey.begun;
+    for (const auto& directory : found) {
+      if (survey.begun || !is_drive(directory)) continue;
+      facts_.formatted.push_back({directory.inspection.identity->index, directory.inspection.identity->drive});
+      facts_.formatted_for = survey.cluster;
+    }
   }
   surveyed_.store(true);
   std::vector<DriveIndex> own;
@@ -176,7 +191,8 @@ Task<DrivePlan> Cluster::form(const std::vector<FoundDirectory>& found, std::fun
                         .cluster = survey.cluster,
                         .drives_total = survey.drives_total,
                         .shape = survey.shape,
-                        .has_records = survey.has_records};
+                        .has_records = survey.has_records,
+                        .formatted = own_drives(found).value_or(std::vector<DriveIndex>{})};
     CO_TRY_LET(auto step, co_await settle(self, std::move(closing)));
     begins_ = step.kind == FormingStep::Kind::begin;
     survey.cluster = step.cluster == Uuid{} ? random_uuid() : step.cluster;  // Node 1 alone gets that far without one.
@@ -233,6 +249,7 @@ void Cluster::announce() {
   const std::lock_guard lock(mutex_);
   facts_.cluster = cluster_;
   facts_.begun = true;
+  facts_.formatted.clear();
   facts_.drives_total = drives_total_;
   facts_.shape = shape_;
 }

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <numeric>
 
+#include "cluster/node_plan.h"
 #include "drive_plan.h"
+#include "firn/base/spelled.h"
 #include "firn/config/config.h"
 #include "placement.h"
 #include "refusal.h"
@@ -115,7 +117,15 @@ Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
     return refusal("--metadata-groups " + std::to_string(self.metadata_groups) + ": the cluster has " +
                    std::to_string(peer.metadata_groups) + ", which is fixed");
   }
-  if (peer.yours.size() != self.drive_count) {
+  auto own = peer.yours;
+  if (peer.recovered) {
+    for (const auto drive : self.formatted) {
+      if (std::ranges::count(own, drive) == 0)
+        return wait_for("the leader has not added " + firn::spelled(drive) + " yet");
+    }
+    own = drives_after_recovery(self.formatted, self.drive_count, peer.yours);
+  }
+  if (own.size() != self.drive_count) {
     return refusal("the cluster knows this node with " + std::to_string(peer.yours.size()) + " drives, and " +
                    std::to_string(self.drive_count) + " are named");
   }
@@ -123,7 +133,7 @@ Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
                      .cluster = peer.cluster,
                      .shape = *peer.shape,
                      .drives_total = peer.drives_total,
-                     .own = peer.yours};
+                     .own = std::move(own)};
 }
 
 }  // namespace
@@ -136,9 +146,19 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
       return refusal("this node, " + std::to_string(self.node.value) + ", was retired: its number is not used again. " +
                      "Give the machine a place at the end of --nodes");
     }
+    if (answer && !answer->conflicts.empty()) {
+      return refusal("one of these directories is " + firn::spelled(answer->conflicts.front()) +
+                     ", and the cluster has given that number to a drive of another node. If the directory belongs " +
+                     "to this node, copy its contents elsewhere and start the node with an empty one");
+    }
     if (answer && answer->cluster != Uuid{} && !answer->yours.empty()) return join(self, *answer);
   }
   if (self.node == kFirstNode) return begin(self, answers);
+  if (std::ranges::any_of(answers, [](const auto& each) { return each.second && each.second->recovered; })) {
+    return wait_for(self.formatted.empty()
+                        ? "the leader admits this node once no reconciliation is pending (firn status)"
+                        : "the leader has not added this node's drives yet");
+  }
   std::string refused;
   for (const auto& [node, answer] : answers) {
     const bool speaks = !answer && (answer.error().code != Errc::drive_unreachable || !answer.error().message.empty());

@@ -20,10 +20,11 @@ struct Newcomer {
   std::uint64_t list_hash = 0;
   std::uint16_t metadata_groups = 1;
   std::uint16_t drive_count = 0;
-  Uuid cluster;                         ///< Of drives that an unfinished start has formatted; else zero.
-  std::uint16_t drives_total = 0;       ///< As those drives say.
-  std::optional<erasure::Shape> shape;  ///< As those drives say, or as asked for.
-  bool has_records = false;             ///< Objects' bytes are on its drives.
+  Uuid cluster;                            ///< Of drives that an unfinished start has formatted; else zero.
+  std::uint16_t drives_total = 0;          ///< As those drives say.
+  std::optional<erasure::Shape> shape;     ///< As those drives say, or as asked for.
+  bool has_records = false;                ///< Objects' bytes are on its drives.
+  std::vector<DriveIndex> formatted = {};  ///< The numbers written on its drives.
 };
 
 /// What it is to do next.

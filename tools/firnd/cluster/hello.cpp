@@ -73,17 +73,17 @@ class Fields {
   std::optional<Error> failure_;
 };
 
-void read_drives(Fields& fields, Hello& hello) {
-  for (const auto& each : fields.array("drives")) {
-    if (!each.is_object()) return fields.fail("drives");
+void read_drives(Fields& fields, const char* name, std::vector<Hello::Drive>& drives) {
+  for (const auto& each : fields.array(name)) {
+    if (!each.is_object()) return fields.fail(name);
     Fields drive(each.as_object());
     const DriveIndex index{static_cast<std::uint16_t>(drive.number("index", UINT16_MAX))};
-    hello.drives.push_back({index, drive.uuid("uuid"), drive.flag("well")});
+    drives.push_back({index, drive.uuid("uuid"), drive.flag("well")});
     constexpr const char* kCapacity = "capacity_bytes";
-    if (drive.has(kCapacity)) hello.drives.back().capacity_bytes = drive.number(kCapacity, INT64_MAX);
+    if (drive.has(kCapacity)) drives.back().capacity_bytes = drive.number(kCapacity, INT64_MAX);
     constexpr const char* kKeeps = "keeps_metadata";
-    if (drive.has(kKeeps)) hello.drives.back().keeps_metadata = drive.flag(kKeeps);
-    if (drive.failure()) return fields.fail("drives");
+    if (drive.has(kKeeps)) drives.back().keeps_metadata = drive.flag(kKeeps);
+    if (drive.failure()) return fields.fail(name);
   }
 }
 
@@ -138,17 +138,42 @@ void read_later(Fields& fields, Hello& hello) {
   read_ids(fields, kOtherLeases, hello.other_open_leases);
 }
 
-}  // namespace
+void read_recovery(Fields& fields, Hello& hello) {
+  if (fields.has("formatted")) {
+    read_drives(fields, "formatted", hello.formatted);
+    hello.formatted_for = fields.uuid("formatted_for");
+  }
+  if (fields.has("recovered")) hello.recovered = fields.flag("recovered");
+  if (fields.has("conflicts")) read_ids(fields, "conflicts", hello.conflicts);
+}
 
-std::string encode(const Hello& hello) {
-  json::array drives, yours, unreached;
-  for (const auto& drive : hello.drives) {
+json::array encode_drives(const std::vector<Hello::Drive>& list) {
+  json::array drives;
+  for (const auto& drive : list) {
     drives.push_back(json::object{{"index", drive.index.value},
                                   {"uuid", to_string(drive.uuid)},
                                   {"well", drive.well},
                                   {"capacity_bytes", drive.capacity_bytes},
                                   {"keeps_metadata", drive.keeps_metadata}});
   }
+  return drives;
+}
+
+void encode_recovery(const Hello& hello, json::object& object) {
+  if (!hello.formatted.empty()) {
+    object["formatted"] = encode_drives(hello.formatted);
+    object["formatted_for"] = to_string(hello.formatted_for);
+  }
+  if (hello.recovered) object["recovered"] = true;
+  if (hello.conflicts.empty()) return;
+  auto& conflicts = object["conflicts"].emplace_array();
+  for (const auto drive : hello.conflicts) conflicts.emplace_back(drive.value);
+}
+
+}  // namespace
+
+std::string encode(const Hello& hello) {
+  json::array yours, unreached;
   for (const auto drive : hello.yours) yours.emplace_back(drive.value);
   for (const auto node : hello.unreached) unreached.emplace_back(node.value);
   json::array reads(hello.reads_since.begin(), hello.reads_since.end());
@@ -161,7 +186,7 @@ std::string encode(const Hello& hello) {
                       {"drives_total", hello.drives_total},
                       {"shape", hello.shape ? config::to_string(*hello.shape) : ""},
                       {"yours", std::move(yours)},
-                      {"drives", std::move(drives)},
+                      {"drives", encode_drives(hello.drives)},
                       {"first_open_lease", hello.first_open_lease.value},
                       {kReads, std::move(reads)},
                       {"serving", hello.serving},
@@ -185,6 +210,7 @@ std::string encode(const Hello& hello) {
     object[kGroups] = hello.metadata_groups;
     object[kOtherLeases] = std::move(leases);
   }
+  encode_recovery(hello, object);
   return json::serialize(object);
 }
 
@@ -208,10 +234,11 @@ Result<Hello> decode_hello(std::string_view text) {
   hello.drives_total = static_cast<std::uint16_t>(fields.number("drives_total", UINT16_MAX));
   read_shape(fields, hello);
   read_ids(fields, "yours", hello.yours);
-  read_drives(fields, hello);
+  read_drives(fields, "drives", hello.drives);
   hello.first_open_lease.value = fields.number("first_open_lease", UINT64_MAX);
   hello.serving = fields.flag("serving");
   read_later(fields, hello);
+  read_recovery(fields, hello);
   if (fields.failure()) return *fields.failure();
   return hello;
 }

@@ -4,7 +4,10 @@
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "gather.h"
 #include "growth/mover.h"
+#include "owed_shards.h"
+#include "recovery/state.h"
 
 namespace firn::server {
 namespace {
@@ -58,27 +61,92 @@ Task<std::set<ExtentId>> short_of_shards(metadata::Client& metadata, const Exten
   co_return extents;
 }
 
+/// Where reads look for the record. The source of an unfinished move comes first: its copy is known to be synced.
+std::vector<DriveIndex> drives_for(const metadata::MapRecord& map, const volume::RecordInfo& record) {
+  const metadata::SetRecord& set = *find_set(map, record.set);
+  std::vector<DriveIndex> drives;
+  for (const auto& move : set.moves) {
+    if (move.shard == record.key.shard && !move.done) drives.push_back(move.from);
+  }
+  drives.push_back(set.members[record.key.shard]);
+  return drives;
+}
+
+bool is_missing_or_damaged(const Result<>& read) {
+  return read.code() == Errc::not_found || read.code() == Errc::corrupt;
+}
+
 }  // namespace
 
-Task<bool> Mover::remove_page(DriveIndex drive, const std::vector<volume::RecordInfo>& page, const Left& left) {
+Task<> Mover::read_any(std::vector<std::shared_ptr<volume::DriveService>> drives, volume::RecordInfo record) {
+  Result<> outcome(Errc::not_found);
+  for (const auto& drive : drives) {
+    if (!drive) co_return error(Errc::drive_unreachable, "absent");
+    const auto read = co_await read_whole(drive, record);
+    if (read) co_return Unit{};
+    outcome = read.error();
+    if (!is_missing_or_damaged(outcome)) break;
+  }
+  co_return outcome;
+}
+
+Task<std::vector<Result<>>> Mover::check_new_copies(const std::vector<volume::RecordInfo>& records,
+                                                    const metadata::MapRecord& map) {
+  std::vector<Result<>> checks;
+  const auto begun = Clock::now();
+  std::uint64_t bytes = 0;
+  for (std::size_t first = 0; first < records.size(); first += kCopiesAtOnce) {
+    if (stopping_) co_return error(Errc::cancelled, "stopping");
+    std::vector<Task<>> reads;
+    for (std::size_t i = first; i < std::min(records.size(), first + kCopiesAtOnce); ++i) {
+      std::vector<std::shared_ptr<volume::DriveService>> drives;
+      for (const DriveIndex drive : drives_for(map, records[i])) drives.push_back(parts_.find(drive));
+      reads.push_back(read_any(std::move(drives), records[i]));
+      bytes += records[i].stored_bytes;
+    }
+    const auto results = co_await gather(parts_.runtime, std::move(reads));
+    checks.insert(checks.end(), results.begin(), results.end());
+    const auto due = begun + std::chrono::milliseconds(bytes * 1'000 / options_.bytes_per_second);
+    if (due > Clock::now()) co_await sleep(due - Clock::now());
+  }
+  if (std::ranges::all_of(checks, [](const Result<>& check) { return check.has_value(); })) co_return checks;
+  // An extent that was deleted has no new copy, and needs none.
+  std::vector<ExtentId> extents;
+  for (const auto& record : records) extents.push_back(record.key.extent);
+  CO_TRY_LET(const auto needed, co_await parts_.metadata.needed(std::move(extents)));
+  for (std::size_t i = 0; i < checks.size(); ++i) {
+    if (!needed[i]) checks[i] = Unit{};
+  }
+  co_return checks;
+}
+
+Task<bool> Mover::remove_page(DriveIndex drive, const std::vector<volume::RecordInfo>& page, const Left& left,
+                              const metadata::MapRecord& map) {
   std::vector<volume::RecordInfo> left_here;
   std::ranges::copy_if(page, std::back_inserter(left_here), [&left](const volume::RecordInfo& record) {
     const auto found = left.find({record.set, record.key.shard});
     return found != left.end() && record.set_epoch <= found->second;
   });
   if (left_here.empty()) co_return true;
+  CO_TRY_LET(const auto copies, co_await check_new_copies(left_here, map));
   CO_TRY_LET(const auto needed,
              co_await short_of_shards(parts_.metadata, left_here.front().key.extent, left_here.back().key.extent));
   // After that list: a shard may have been given back to this drive, and repair have found it here.
-  CO_TRY_LET(const auto map, co_await parts_.metadata.cluster_map());
+  CO_TRY_LET(const auto newest, co_await parts_.metadata.cluster_map());
   std::map<SetId, std::vector<volume::RecordKey>> keys;
   bool all = true;
-  for (const auto& record : left_here) {
-    const auto* set = find_set(map, record.set);
+  for (std::size_t i = 0; i < left_here.size(); ++i) {
+    const volume::RecordInfo& record = left_here[i];
+    const auto* set = find_set(newest, record.set);
     const bool as_before = set != nullptr && set->epoch == left.at({record.set, record.key.shard});
     const bool kept = !as_before || needed.contains(record.key.extent);
-    all &= !kept;
-    if (!kept) keys[record.set].push_back(record.key);
+    // This may be the only copy. Repair rebuilds the shard in its slot, from this one if need be.
+    if (!kept && is_missing_or_damaged(copies[i])) {
+      CO_TRY(co_await record_owed_record(parts_.metadata, record.set, record.key));
+    }
+    const bool goes = !kept && copies[i].has_value();
+    all &= goes;
+    if (goes) keys[record.set].push_back(record.key);
   }
   for (auto& [set, records] : keys) {
     // All shards of a set have its epoch here.
@@ -119,6 +187,8 @@ boost::asio::awaitable<void> Mover::remove_leftovers() {
 Task<bool> Mover::remove_leftovers_of(volume::DriveService& drive) {
   // As recorded now, not as this node may have heard last.
   CO_TRY_LET(const auto map, co_await parts_.metadata.cluster_map());
+  CO_TRY_LET(const Reconciliation state, co_await load_reconciliation(parts_.metadata, map));
+  if (state != Reconciliation::done) co_return error(Errc::cancelled, "reconciliation is pending");
   Left left = not_on(map, drive.index());
   bool all =
       std::erase_if(left, [&map](const auto& each) { return !is_whole(map, *find_set(map, each.first.first)); }) == 0;
@@ -126,7 +196,7 @@ Task<bool> Mover::remove_leftovers_of(volume::DriveService& drive) {
   for (bool more = !left.empty(); more;) {
     if (stopping_) co_return error(Errc::cancelled, "stopping");
     CO_TRY_LET(const auto page, co_await drive.list(after, kPage));
-    CO_TRY_LET(const bool whole_page, co_await remove_page(drive.index(), page, left));
+    CO_TRY_LET(const bool whole_page, co_await remove_page(drive.index(), page, left, map));
     all &= whole_page;
     if (!page.empty()) after = page.back().key;
     more = page.size() == kPage;

@@ -11,6 +11,7 @@
 #include "firn/volume/record.h"
 #include "gather.h"
 #include "owed_shards.h"
+#include "recovery/state.h"
 
 namespace firn::server {
 namespace {
@@ -36,9 +37,11 @@ Task<Epochs> records_between(volume::DriveService& drive, volume::RecordKey befo
   co_return records;
 }
 
+}  // namespace
+
 /// The record as it is on its drive, its block checksums with it, verified. Errc::corrupt also of one that the drive
 /// can't read: where all of it fails, it fences itself.
-Task<volume::RecordBytes> read_whole(std::shared_ptr<volume::DriveService> from, volume::RecordInfo record) {
+Task<volume::RecordBytes> Mover::read_whole(std::shared_ptr<volume::DriveService> from, volume::RecordInfo record) {
   auto answer = co_await from->read(record.key, {0, record.stored_bytes});
   if (answer.code() == Errc::io_error) co_return error(Errc::corrupt, answer.error().detail);
   CO_TRY_LET(auto read, std::move(answer));
@@ -49,8 +52,6 @@ Task<volume::RecordBytes> read_whole(std::shared_ptr<volume::DriveService> from,
   CO_TRY(volume::verify_blocks(read.header(), 0, read.blocks()));
   co_return read;
 }
-
-}  // namespace
 
 Mover::Mover(Parts parts, Options options)
     : parts_(std::move(parts)),
@@ -89,6 +90,12 @@ boost::asio::awaitable<void> Mover::run() {
   const Gate::Pass pass(gate_);
   while (!stopping_) {
     poked_ = false;
+    const bool reconciled = co_await is_reconciled();
+    if (!reconciled) {
+      leaving_.clear();  // The grace period starts again afterwards.
+      if (!poked_) co_await sleep(kPause);
+      continue;
+    }
     for (const Source& source : sources()) {
       if (stopping_) break;
       const auto done = co_await pull(source);
@@ -101,6 +108,16 @@ boost::asio::awaitable<void> Mover::run() {
     copied_.count(0, Clock::now());
     if (!poked_) co_await sleep(kPause);
   }
+}
+
+boost::asio::awaitable<bool> Mover::is_reconciled() {
+  const auto& map = parts_.keeper.current();
+  const std::uint64_t version = map.version;
+  if (version == reconciled_version_) co_return true;
+  const auto state = co_await load_reconciliation(parts_.metadata, map);
+  if (!state || *state != Reconciliation::done) co_return false;
+  reconciled_version_ = version;
+  co_return true;
 }
 
 const Mover::Incoming* Mover::Source::find(const volume::RecordInfo& record) const {

@@ -29,7 +29,8 @@ namespace firn::server {
 /// Threads: io thread 0; `poke` and `progress` from anywhere.
 /// Durability: a move is recorded as done when the walk, begun after the old drive refuses appends of older epochs, has
 /// found every record on the new one, verified and synced, or listed as missing. What it leaves behind is removed
-/// a while later.
+/// a while later, each record only after its new copy has been read and verified. After a restore or a forced
+/// membership nothing is copied or removed until the reconciliation is done.
 /// Memory: `kCopiesAtOnce` records.
 class Mover {
  public:
@@ -95,6 +96,9 @@ class Mover {
 
   boost::asio::awaitable<void> run();
   boost::asio::awaitable<void> sleep(Clock::duration duration);
+  boost::asio::awaitable<bool> is_reconciled();
+  /// Reads a whole record and verifies it.
+  static Task<volume::RecordBytes> read_whole(std::shared_ptr<volume::DriveService> from, volume::RecordInfo record);
   std::vector<Source> sources() const;
   Task<> pull(const Source& source);
   Task<> refuse_older_epochs(const Source& source);
@@ -109,7 +113,12 @@ class Mover {
   boost::asio::awaitable<void> remove_leftovers();
   /// False where some had to stay: of extents that are short of a shard. Also of a page.
   Task<bool> remove_leftovers_of(volume::DriveService& drive);
-  Task<bool> remove_page(DriveIndex drive, const std::vector<volume::RecordInfo>& page, const Left& left);
+  Task<bool> remove_page(DriveIndex drive, const std::vector<volume::RecordInfo>& page, const Left& left,
+                         const metadata::MapRecord& map);
+  /// For each leftover record: success if it may be removed, else why its new copy could not be read.
+  Task<std::vector<Result<>>> check_new_copies(const std::vector<volume::RecordInfo>& records,
+                                               const metadata::MapRecord& map);
+  static Task<> read_any(std::vector<std::shared_ptr<volume::DriveService>> drives, volume::RecordInfo record);
 
   Parts parts_;
   const Options options_;
@@ -117,6 +126,7 @@ class Mover {
   boost::asio::steady_timer timer_;
   bool stopping_ = false;
   bool poked_ = false;
+  std::uint64_t reconciled_version_ = 0;  // A reconciliation restarts only together with a change of the map.
   /// Shards of which the walk has found a damaged record that can't be listed yet.
   std::set<std::pair<SetId, std::uint8_t>> damaged_uploads_;
   struct Leaving {

@@ -77,6 +77,7 @@ struct DriveStats {
   std::uint64_t scrubbed_bytes = 0;
   std::uint64_t damaged_records = 0;
   ScrubRound scrub;
+  SetEpoch highest_epoch = {};  ///< Over all sets. The drive rejects appends under an older epoch of a set.
 };
 
 struct ScrubReport {
