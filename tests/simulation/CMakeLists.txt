@@ -16,6 +16,7 @@ firn_test(simulation_test
     wakeup.h
     operator.cpp operator.h
     restarts_test.cpp
+    restore_test.cpp
     simulation.cpp simulation.h
     simulation_test.cpp
     trace.h

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "apply/leap.h"
 #include "firn/base/assert.h"
 #include "rows/try.h"
 
@@ -98,6 +99,19 @@ void LogGroup::commit(LogEntry::Kind kind, metadata::Origin origin, std::string 
                       .at = VirtualTime::elapsed()});
   if (on_applied) on_applied(index);
   changed_.notify();
+}
+
+void LogGroup::restore(metadata::MapState backup) {
+  state_ = std::move(backup);
+  for (Entry& entry : entries_) entry.map.reset();  // Starting nodes must not learn of the lost maps.
+  metadata::Progress progress = metadata::load_progress(state_).value();
+  progress.applied_index = entries_.size();
+  metadata::Transaction changes(state_);
+  metadata::store_progress(changes, progress);
+  state_.commit(changes);
+  applier_.emplace(metadata::Applier::open(state_).value());
+  commit(LogEntry::Kind::leap, {},
+         metadata::encode_leap({.now = system_clock_source().now_unix_ms(), .agreement = {}}));
 }
 
 Result<metadata::MapState> LogGroup::replay(std::uint64_t restart_at) const {

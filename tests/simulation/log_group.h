@@ -58,6 +58,10 @@ class LogGroup {
   /// Deposes leaders that are cut off, and elects others. Until `ended`.
   boost::asio::awaitable<void> hold_elections(const bool& ended);
 
+  /// Replaces the state with an older one and applies the epoch bump of a restore or a forced membership. No node may
+  /// be running. `replay` does not work afterwards.
+  void restore(metadata::MapState backup);
+
   /// What a replica comes to that applies the whole log anew, with a restart after `restart_at`.
   Result<metadata::MapState> replay(std::uint64_t restart_at) const;
 

@@ -39,6 +39,9 @@ constexpr auto kRemovalPatience = 8s;
 constexpr auto kAbsencePatience = 5s;
 constexpr auto kFailurePatience = 3s;
 
+/// How long a reconciliation waits for nodes that the restored map does not know.
+constexpr auto kReturnTimeout = 1min;
+
 /// One of its starts finds a node in another of the zones.
 constexpr std::uint32_t kZones = 3;
 constexpr std::uint64_t kStartElsewhere = 2;
@@ -212,7 +215,22 @@ boost::asio::awaitable<void> Node::tend_leases() {
 
 boost::asio::awaitable<void> Node::renew_leases() { (void)co_await store_->renew_leases(); }
 
-boost::asio::awaitable<void> Node::grow() { co_await moves_->look(!leadership_->some_are_cut_off()); }
+boost::asio::awaitable<void> Node::grow() {
+  if (server::was_recovered(keeper_->current())) co_await reconcile();
+  if (!reconciler_->pending()) co_await moves_->look(!leadership_->some_are_cut_off());
+}
+
+/// Every running node offers its drives, as a node that joins without metadata does. Failures are retried next time.
+boost::asio::awaitable<void> Node::reconcile() {
+  (void)co_await reconciler_->poll();
+  for (Node* const peer : peers_()) {
+    if (peer == nullptr || !peer->serving()) continue;
+    server::Hello offer = peer->hello();
+    offer.formatted = std::exchange(offer.drives, {});
+    offer.host = "node-" + std::to_string(offer.node.value);
+    (void)co_await reconciler_->readmit(std::move(offer));
+  }
+}
 
 /// Who retires the node closes its leases by this.
 Task<> Node::note_gateway() {
@@ -235,6 +253,15 @@ void Node::start_moves() {
                            .find = [this](DriveIndex drive) { return services_[drive]; }},
       server::Mover::Options{.grace = kGrace});
   mover_->start();
+  reconciler_ = std::make_unique<server::Reconciler>(
+      server::Reconciler::Parts{.runtime = ground_.runtime,
+                                .metadata = client_,
+                                .volumes = *volumes_,
+                                .keeper = *keeper_,
+                                .find = [this](DriveIndex drive) { return services_[drive]; },
+                                .lease = [this](metadata::GroupId) { return store_->first_open_lease(); },
+                                .leads = [this] { return alive() && maintains_; },
+                                .node_timeout = kReturnTimeout});
   moves_ = std::make_unique<server::ShardMoves>(
       server::ShardMoves::Parts{.runtime = ground_.runtime,
                                 .metadata = client_,
@@ -323,8 +350,10 @@ objects::MaintenanceContext Node::maintenance_context() {
 }
 
 objects::Maintenance* Node::begin_maintenance() {
-  maintenance_.push_back(objects::Maintenance::make(maintenance_context(),
-                                                    {.reclaim_grace = kGrace, .absence_patience = kRemovalPatience}));
+  if (reconciler_) reconciler_->begin();
+  auto context = reconciler_ ? server::paused_by(*reconciler_, maintenance_context()) : maintenance_context();
+  maintenance_.push_back(
+      objects::Maintenance::make(std::move(context), {.reclaim_grace = kGrace, .absence_patience = kRemovalPatience}));
   maintenance_.back()->start();
   maintains_ = true;
   if (moves_) moves_->begin();
@@ -366,6 +395,7 @@ boost::asio::awaitable<void> Node::bury() {
   if (repair_) co_await repair_->stop();
   if (maintains_) co_await end_maintenance();
   if (moves_) co_await moves_->stop();
+  if (reconciler_) co_await reconciler_->stop();
   if (keeper_) co_await keeper_->stop();
   while (under_way_ > 0 || log_.under_way() > 0) co_await sleep(200ms);
 }

@@ -16,6 +16,7 @@
 #include "growth/shard_moves.h"
 #include "map_keeper.h"
 #include "node_client.h"
+#include "recovery/reconciler.h"
 #include "watched_volumes.h"
 
 namespace firn::simulation {
@@ -75,6 +76,7 @@ class Node {
   Task<> note_gateway();
   void start_moves();
   boost::asio::awaitable<void> grow();
+  boost::asio::awaitable<void> reconcile();
   boost::asio::awaitable<void> tend_leases();
   boost::asio::awaitable<void> renew_leases();
   Task<> remove_left(DriveIndex drive, std::vector<volume::RecordKey> keys, SetEpoch until);
@@ -108,6 +110,7 @@ class Node {
   server::Roster roster_;
   std::unique_ptr<server::Mover> mover_;
   std::unique_ptr<server::ShardMoves> moves_;
+  std::unique_ptr<server::Reconciler> reconciler_;
   std::unique_ptr<server::Leadership> leadership_;
   std::vector<std::unique_ptr<objects::Maintenance>> maintenance_;  // The last runs while this node leads.
   bool maintains_ = false;

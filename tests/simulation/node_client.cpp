@@ -9,7 +9,8 @@ using namespace metadata;  // Every word here is the metadata tier's.
 
 template <class T>
 Task<T> NodeClient::command(Operation operation) {
-  std::string entry = encode_command({.request_id = next_request_++,
+  std::string entry = encode_command({.shard_epoch = load_progress(group_.state())->shard_epoch,
+                                      .request_id = next_request_++,
                                       .time_ms = system_clock_source().now_unix_ms(),
                                       .operation = std::move(operation)});
   Answer answer = co_await propose(log_, std::move(entry));

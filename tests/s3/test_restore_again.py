@@ -1,0 +1,55 @@
+"""Restores of one machine that meet what an earlier restore left on the drives."""
+
+import shutil
+
+from s3.test_administration import remove_metadata, restore
+
+from harness.firn import Firn
+
+
+def restore_and_start(server, backup):
+    assert server.stop() == 0
+    remove_metadata(server)
+    done = restore(server, backup)
+    assert done.returncode == 0, done
+    server.start()
+    return Firn(server).status_when(lambda status: not status["reconciliation"]["pending"])
+
+
+def test_a_backup_of_restored_metadata_can_be_restored_twice(make_server, tmp_path, rng):
+    server = make_server().start()
+    server.client().create_bucket(Bucket="bucket")
+    Firn(server).text("metadata", "backup", tmp_path / "first")
+    restore_and_start(server, tmp_path / "first")
+    Firn(server).text("metadata", "backup", tmp_path / "second")
+    restore_and_start(server, tmp_path / "second")
+    # Replacing a drive raises the sets' epochs above those that a restore of the second backup starts with.
+    assert server.stop() == 0
+    shutil.rmtree(server.drives[5])
+    server.drives[5].mkdir()
+    server.start()
+    Firn(server).status_when(lambda status: all(drive["state"] == "in" for drive in status["drives"]))
+    assert server.stop() == 0
+    server.drives[4].rename(tmp_path / "away")
+    assert server.start().stop() == 0
+    (tmp_path / "away").rename(server.drives[4])
+    server.start()
+
+    restore_and_start(server, tmp_path / "second")
+    body = rng.randbytes(100_000)
+    server.client().put_object(Bucket="bucket", Key="key", Body=body)
+    assert server.client().get_object(Bucket="bucket", Key="key")["Body"].read() == body
+
+
+def test_a_restore_counts_the_objects_whose_shards_are_gone(make_server, tmp_path, rng):
+    server = make_server(flags=["--reclaim-grace", "1"]).start()
+    s3 = server.client()
+    s3.create_bucket(Bucket="bucket")
+    for key in "kept", "deleted":
+        s3.put_object(Bucket="bucket", Key=key, Body=rng.randbytes(100_000))
+    firn = Firn(server)
+    firn.text("metadata", "backup", tmp_path / "backup")
+    both = sum(drive["live_bytes"] for drive in firn.json("status")["drives"])
+    s3.delete_object(Bucket="bucket", Key="deleted")
+    firn.status_when(lambda status: sum(drive["live_bytes"] for drive in status["drives"]) == both // 2)
+    assert restore_and_start(server, tmp_path / "backup")["objects_below_full_redundancy"] == 1
