@@ -23,7 +23,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- with .Values.additionalLabels }}
-{{ toYaml . }}
+{{ include "firn.strings" . }}
 {{- end }}
 {{- end -}}
 
@@ -62,4 +62,40 @@ matchExpressions:
 {{- else -}}
 matchLabels: {{- include "firn.selector" . | nindent 2 }}
 {{- end -}}
+{{- end -}}
+
+{{/*
+A value as it was written; takes (list NAME VALUE). Helm parses numbers as floats and would print 1209600 as 1.2096e+06.
+Fails where the spelling is lost: more digits than a float holds, or a tag such as 1.10.
+*/}}
+{{- define "firn.text" -}}
+{{- $name := first . -}}
+{{- $value := last . -}}
+{{- if kindIs "float64" $value -}}
+{{- if or (and (eq $name "image.tag") (ne (floor $value) $value)) (ge $value 9007199254740992.0) -}}
+{{- fail (printf "%s: put the value in quotes, because YAML reads it as a floating-point number" $name) -}}
+{{- end -}}
+{{- toJson $value -}}
+{{- else if kindIs "slice" $value -}}
+{{- range $index, $item := $value }}{{ if $index }},{{ end }}{{ include "firn.text" (list $name $item) }}{{ end -}}
+{{- else if not (kindIs "invalid" $value) -}}
+{{- toString $value -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The same for a secret, where even a whole number may have lost leading zeros. */}}
+{{- define "firn.secretText" -}}
+{{- if or (kindIs "float64" (last .)) (kindIs "bool" (last .)) -}}
+{{- fail (printf "%s: put the value in quotes, because YAML does not read it as text" (first .)) -}}
+{{- end -}}
+{{- include "firn.text" . -}}
+{{- end -}}
+
+{{/* Labels or annotations as YAML. Kubernetes accepts only strings as their values. */}}
+{{- define "firn.strings" -}}
+{{- $strings := dict -}}
+{{- range $name, $value := . -}}
+{{- $_ := set $strings $name (include "firn.text" (list $name $value)) -}}
+{{- end -}}
+{{- toYaml $strings -}}
 {{- end -}}

@@ -8,10 +8,10 @@ metadata:
   labels:
     {{- include "firn.labels" . | nindent 4 }}
     {{- with .Values.ingress.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "firn.strings" . | nindent 4 }}
     {{- end }}
   {{- with .Values.ingress.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- include "firn.strings" . | nindent 4 }}
   {{- end }}
 spec:
   {{- with .Values.ingress.ingressClassName }}

@@ -7,7 +7,7 @@ metadata:
   labels: {{- include "firn.labels" . | nindent 4 }}
 type: Opaque
 data:
-  rootUser: {{ required "rootUser, rootPassword and clusterKey are needed, or existingSecret" .Values.rootUser | b64enc }}
-  rootPassword: {{ required "rootPassword is needed, or existingSecret" .Values.rootPassword | b64enc }}
-  clusterKey: {{ required "clusterKey is needed, or existingSecret" .Values.clusterKey | b64enc }}
+  rootUser: {{ required "rootUser, rootPassword and clusterKey are needed, or existingSecret" (include "firn.secretText" (list "rootUser" .Values.rootUser)) | b64enc | quote }}
+  rootPassword: {{ required "rootPassword is needed, or existingSecret" (include "firn.secretText" (list "rootPassword" .Values.rootPassword)) | b64enc | quote }}
+  clusterKey: {{ required "clusterKey is needed, or existingSecret" (include "firn.secretText" (list "clusterKey" .Values.clusterKey)) | b64enc | quote }}
 {{- end }}

@@ -10,7 +10,7 @@ metadata:
   labels:
     {{- include "firn.labels" . | nindent 4 }}
     {{- with .Values.metrics.serviceMonitor.additionalLabels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "firn.strings" . | nindent 4 }}
     {{- end }}
 spec:
   namespaceSelector:

@@ -24,7 +24,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "firn.labels" . | nindent 4 }}
   {{- with .Values.additionalAnnotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- include "firn.strings" . | nindent 4 }}
   {{- end }}
 spec:
   serviceName: {{ $name }}-nodes
@@ -42,7 +42,7 @@ spec:
       labels:
         {{- include "firn.labels" . | nindent 8 }}
         {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "firn.strings" . | nindent 8 }}
         {{- end }}
       annotations:
         kube-score/ignore: container-image-pull-policy{{ if not .Values.persistence.enabled }},container-ephemeral-storage-request-and-limit{{ end }}
@@ -50,7 +50,7 @@ spec:
         checksum/secret: {{ include (print $.Template.BasePath "/secret.yaml") . | sha256sum }}
         {{- end }}
         {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
+        {{- include "firn.strings" . | nindent 8 }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "firn.serviceAccount" . }}
@@ -65,7 +65,7 @@ spec:
       {{- with .Values.runtimeClassName }}
       runtimeClassName: {{ . }}
       {{- end }}
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ include "firn.text" (list "terminationGracePeriodSeconds" .Values.terminationGracePeriodSeconds) }}
       securityContext:
         runAsNonRoot: true
         seccompProfile:
@@ -97,17 +97,20 @@ spec:
             matchLabels: {{- include "firn.selector" . | nindent 14 }}
         {{- end }}
       {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
+      nodeSelector: {{- include "firn.strings" . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: firnd
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ include "firn.text" (list "image.tag" .Values.image.tag) | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           {{- with .Values.extraArgs }}
-          args: {{- toYaml . | nindent 12 }}
+          args:
+            {{- range . }}
+            - {{ include "firn.text" (list "extraArgs" .) | quote }}
+            {{- end }}
           {{- end }}
           env:
             - name: FIRN_NODES
@@ -120,18 +123,18 @@ spec:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             {{- end }}
             - name: FIRN_STOP_GRACE
-              value: {{ .Values.stopGraceSeconds | quote }}
+              value: {{ include "firn.text" (list "stopGraceSeconds" .Values.stopGraceSeconds) | quote }}
             {{- with .Values.erasure }}
             - name: FIRN_ERASURE
               value: {{ . | quote }}
             {{- end }}
             {{- if .Values.tls.enabled }}
             - name: FIRN_TLS_CERT
-              value: /etc/firn/tls/{{ .Values.tls.publicCrt }}
+              value: {{ print "/etc/firn/tls/" .Values.tls.publicCrt | quote }}
             - name: FIRN_TLS_KEY
-              value: /etc/firn/tls/{{ .Values.tls.privateKey }}
+              value: {{ print "/etc/firn/tls/" .Values.tls.privateKey | quote }}
             - name: FIRN_PEER_TLS_CA
-              value: /etc/firn/tls/{{ .Values.tls.caCrt }}
+              value: {{ print "/etc/firn/tls/" .Values.tls.caCrt | quote }}
             {{- end }}
             {{- if .Values.metrics.public }}
             - name: FIRN_METRICS_PUBLIC
@@ -148,7 +151,8 @@ spec:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: rootPassword}
             {{- range $variable, $value := .Values.environment }}
             - name: {{ $variable }}
-              value: {{ $value | quote }}
+              {{- $secret := regexMatch "_(USER|PASSWORD|TOKEN|KEY)$" $variable }}
+              value: {{ include (ternary "firn.secretText" "firn.text" $secret) (list $variable $value) | quote }}
             {{- end }}
           ports:
             - name: s3
@@ -174,7 +178,7 @@ spec:
             preStop:
               # Clients are sent elsewhere meanwhile. SIGTERM comes after it.
               exec:
-                command: [sleep, {{ .Values.preStopSeconds | quote }}]
+                command: [sleep, {{ include "firn.text" (list "preStopSeconds" .Values.preStopSeconds) | quote }}]
           resources: {{- toYaml $resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
@@ -215,7 +219,7 @@ spec:
     - metadata:
         name: data{{ $drive }}
         {{- with $.Values.persistence.annotations }}
-        annotations: {{- toYaml . | nindent 10 }}
+        annotations: {{- include "firn.strings" . | nindent 10 }}
         {{- end }}
       spec:
         accessModes: [{{ $.Values.persistence.accessMode }}]
@@ -224,6 +228,6 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ $.Values.persistence.size }}
+            storage: {{ include "firn.text" (list "persistence.size" $.Values.persistence.size) | quote }}
     {{- end }}
   {{- end }}
