@@ -71,6 +71,7 @@ firn_library(base
     include/firn/base/held_memory.h
     include/firn/base/ids.h
     include/firn/base/log.h
+    include/firn/base/log_format.h
     include/firn/base/md5.h
     include/firn/base/metrics.h
     include/firn/base/rate_meter.h

@@ -6,15 +6,19 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <boost/locale/utf.hpp>
 #include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "firn/base/log_format.h"
+
 namespace firn::log {
 namespace {
 
 std::atomic<Level> current_level{Level::info};
+std::atomic<bool> json_lines{false};
 
 spdlog::level::level_enum to_spdlog(Level level) {
   switch (level) {
@@ -67,6 +71,23 @@ std::string escaped(std::string_view text) {
   return safe;
 }
 
+/// `text` has no control characters. Bytes that are not UTF-8 become U+FFFD, as JSON requires.
+std::string json_escaped(std::string_view text) {
+  namespace utf = boost::locale::utf;
+  std::string safe;
+  for (const char *at = text.data(), *end = at + text.size(); at != end;) {
+    const char* const begin = at;
+    if (utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, end))) {
+      if (*begin == '"' || *begin == '\\') safe += '\\';
+      safe.append(begin, at);
+    } else {
+      safe += "\\ufffd";
+      at = begin + 1;
+    }
+  }
+  return safe;
+}
+
 constexpr std::array<std::pair<std::string_view, Level>, 6> kLevels = {{
     {"trace", Level::trace},
     {"debug", Level::debug},
@@ -92,7 +113,15 @@ bool parse(std::string_view name, Level& level) {
 }
 
 void write(Level level, std::string_view text) {
-  if (enabled(level)) logger().log(to_spdlog(level), escaped(text));
+  if (!enabled(level)) return;
+  const auto line = escaped(text);
+  logger().log(to_spdlog(level), json_lines.load(std::memory_order_relaxed) ? json_escaped(line) : line);
+}
+
+void use_json() {
+  logger().set_pattern(R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l","message":"%v"})",
+                       spdlog::pattern_time_type::utc);
+  json_lines.store(true, std::memory_order_relaxed);
 }
 
 void detail::format_and_write(Level level, fmt::string_view format, fmt::format_args args) {
