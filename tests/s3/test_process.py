@@ -168,10 +168,8 @@ def test_the_shape_is_fixed_at_the_first_start(make_server):
     server.start()
 
 
-def test_fewer_drives_need_a_shape(make_server, tmp_path):
+def test_four_drives_get_two_parity_shards(make_server, tmp_path):
     server = make_server(drives=[tmp_path / "data" / f"d{i}" for i in range(4)])
-    assert "--erasure" in refusal(server)
-    server.flags = ["--erasure", "2+2"]
     s3 = server.start().client()
     s3.create_bucket(Bucket="bkt")
     s3.put_object(Bucket="bkt", Key="k", Body=b"x" * 3_000_000)

@@ -4,12 +4,29 @@ firn_library(config
     src/command_line.cpp
     src/config.cpp
     src/ellipses.cpp
+    src/env_file.cpp
+    src/env_file.h
+    src/literal.cpp
+    src/literal.h
+    src/load.cpp
     src/markdown.cpp
+    src/minio.cpp
+    src/minio.h
     src/nodes.cpp
     src/nodes.h
+    src/paths.cpp
+    src/paths.h
+    src/quantities.cpp
+    src/quantities.h
     src/sources.cpp
+    src/sources.h
+    src/text.cpp
+    src/text.h
+    src/unused_variables.cpp
+    src/unused_variables.h
     src/values.cpp
     src/values.h
+    src/yaml_file.cpp
   HEADERS
     include/firn/config/config.h
     include/firn/config/ellipses.h

@@ -17,7 +17,8 @@ std::string value_of(const config::Environment& environment, std::string_view na
 }  // namespace
 
 Result<config::Config> server_config(const AccessFlags& flags, const config::Environment& environment) {
-  std::vector<std::string> words{"firnd"};
+  // Only the server decides whether a well-known credential is acceptable.
+  std::vector<std::string> words{"firnd", "--allow-default-credentials"};
   const auto add = [&words](const char* flag, const std::string& value) {
     if (!value.empty()) words.insert(words.end(), {flag, value});
   };

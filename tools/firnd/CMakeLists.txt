@@ -76,6 +76,8 @@ firn_library(server
     map_lookup.h
     metadata_options.cpp
     metadata_options.h
+    mount_points.cpp
+    mount_points.h
     space_budget.cpp
     space_budget.h
     open_files.cpp
@@ -117,6 +119,8 @@ firn_library(server
     running.h
     server.cpp
     server.h
+    startup.cpp
+    startup.h
     status_metrics.cpp
     status_metrics.h
     status_watch.cpp

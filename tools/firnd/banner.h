@@ -20,7 +20,8 @@ struct Started {
   std::uint16_t port = 0;
 };
 
-/// Printed once to standard output when requests are answered; the last line is one to paste.
+/// Printed once to standard output when requests are answered; the last line is one to paste. Follows the
+/// settings quiet, log_json and anonymous.
 std::string banner(const config::Config& config, const Started& started);
 
 /// A new secret on a terminal: the only time it is shown.

@@ -12,6 +12,9 @@ namespace {
 
 using State = volume::DriveInspection::State;
 
+/// Four drives get 2+2 and five get 3+2, as on MinIO.
+constexpr std::size_t kDefaultShapeDrivesMin = 4;
+
 std::string why_without(const FoundDirectory& directory) {
   if (directory.failure) return directory.failure->detail;
   return directory.unmounted ? "empty, and not mounted as the other drives are" : "not there";
@@ -34,14 +37,16 @@ Result<DrivePlan> plan_first_start(const std::vector<FoundDirectory>& found, std
   for (const auto& directory : found) {
     if (directory.failure) return refusal(directory.path.string() + ": " + directory.failure->detail);
   }
-  if (found.size() < 2) return refusal("one drive keeps nothing safe: name at least two");
-  if (!asked && found.size() < kDefaultShape.total()) {
-    return refusal("erasure coding " + config::to_string(kDefaultShape) + " needs six drives and " +
-                   std::to_string(found.size()) + " are named: choose another with --erasure, for example --erasure " +
-                   // Of one parity shard no drive may be out, or nothing can be written.
-                   (found.size() > 2 ? std::to_string(found.size() - 2) + "+2" : "1+1"));
+  if (found.size() < 2) return refusal("one drive cannot be erasure coded: name at least two, or use --data DIR");
+  if (!asked && found.size() < kDefaultShapeDrivesMin) {
+    // With one parity shard, writes stop when a drive is out.
+    return refusal("the default erasure coding needs four drives and " + std::to_string(found.size()) +
+                   " are named: choose one with --erasure, for example --erasure " +
+                   (found.size() > 2 ? "1+2" : "1+1"));
   }
-  DrivePlan plan{.first_start = true, .shape = asked.value_or(kDefaultShape)};
+  auto fitting = kDefaultShape;
+  if (!asked && found.size() < fitting.total()) fitting.data = static_cast<std::uint8_t>(found.size() - fitting.parity);
+  DrivePlan plan{.first_start = true, .shape = asked.value_or(fitting)};
   if (plan.shape.total() > found.size()) {
     return refusal("erasure coding " + config::to_string(plan.shape) + " needs " + std::to_string(plan.shape.total()) +
                    " drives and " + std::to_string(found.size()) + " are named");

@@ -1,10 +1,7 @@
 #include "drives.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <array>
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -13,6 +10,7 @@
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "gather.h"
+#include "mount_points.h"
 #include "random_bytes.h"
 #include "space_budget.h"
 
@@ -29,34 +27,6 @@ MetadataKind metadata_kind(const std::filesystem::path& drive) {
   std::error_code ignored;
   if (std::filesystem::exists(drive / kClusterLog, ignored)) return MetadataKind::cluster;
   return std::filesystem::exists(drive / kSingleLog, ignored) ? MetadataKind::single : MetadataKind::unknown;
-}
-
-/// On the machine's own disk. A container has another root, but these files are mounted there from the machine.
-constexpr std::array kOfTheMachine{"/", "/etc/hosts", "/etc/hostname"};
-
-/// The directory begins a file system that is neither its parent's nor the machine's. In a container each drive is
-/// mounted: also one whose disk is not, which is then a directory of the machine's own.
-bool has_own_file_system(const std::filesystem::path& path) {
-  struct stat own{}, parent{};
-  if (stat(path.c_str(), &own) != 0 || stat(path.parent_path().c_str(), &parent) != 0) return false;
-  return own.st_dev != parent.st_dev && std::ranges::none_of(kOfTheMachine, [&own](const char* file) {
-           struct stat machine{};
-           return stat(file, &machine) == 0 && machine.st_dev == own.st_dev;
-         });
-}
-
-/// Where every drive has a file system of its own, an empty directory without one is a mount point whose disk is
-/// missing.
-void mark_unmounted(std::vector<FoundDirectory>& found) {
-  bool all_mounted = false;
-  for (const auto& directory : found) {
-    if (!is_drive(directory)) continue;
-    if (!has_own_file_system(directory.path)) return;
-    all_mounted = true;
-  }
-  for (auto& directory : found) {
-    directory.unmounted = all_mounted && is_empty(directory) && !has_own_file_system(directory.path);
-  }
 }
 
 /// An empty directory that takes no writes: operators leave mount points so (`chattr +i` stops root, too). Known even

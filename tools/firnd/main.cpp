@@ -7,10 +7,15 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <string>
+#include <string_view>
 #include <thread>
+#include <utility>
 #include <variant>
+#include <vector>
 
 #include "firn/base/log.h"
+#include "firn/base/log_format.h"
 #include "firn/config/config.h"
 #include "server.h"
 
@@ -39,6 +44,15 @@ void warn_of_unknown_variables() {
   for (const auto& name : firn::config::unknown_variables(environ)) {
     firn::log::warn("{}: there is no such setting. firnd --help lists every one", name);
   }
+}
+
+std::vector<std::string> variable_names() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text(*entry);
+    names.emplace_back(text.substr(0, text.find('=')));
+  }
+  return names;
 }
 
 /// Signals that the server answers, blocked in every thread that is started after this.
@@ -87,16 +101,42 @@ class Signals {
   std::thread waiter_;
 };
 
+/// A new node may be joining a cluster that Firn 0.1.0 created with the literal spelling of its key. If every node that
+/// responds rejects the normalised key, it tries the literal one, and then waits with the normalised one.
+firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config config, const Signals& signals) {
+  const auto attempt = [&signals](const firn::config::Config& with) {
+    return firn::server::Server::start(with, [&signals] { return signals.ending(); });
+  };
+  if (!config.cluster || !config.cluster->other_secrets) return attempt(config);
+  if (auto server = attempt(config); server.code() != firn::Errc::access_denied) return server;
+  firn::log::warn("the other nodes reject the normalised FIRN_CLUSTER_KEY; trying it literally, as Firn 0.1.0 read it");
+  auto literal = config;
+  literal.cluster->key = config.cluster->other_secrets->cluster_key;
+  literal.root = config.cluster->other_secrets->root;
+  literal.literal_settings = true;
+  if (auto server = attempt(literal); server.code() != firn::Errc::access_denied) return server;
+  config.cluster->other_secrets.reset();
+  return attempt(config);
+}
+
 int serve(firn::config::Config config) {
+  const bool json = config.log_json;
+  if (json) firn::log::use_json();
   firn::log::set_level(config.log_level);
   warn_of_unknown_variables();
+  for (const auto& warning : std::exchange(config.warnings, {})) firn::log::warn("{}", warning);
   raise_descriptor_limit();
   Signals signals(block_answered_signals());
-  auto server = firn::server::Server::start(std::move(config), [&signals] { return signals.ending(); });
+  auto server = start(std::move(config), signals);
   if (!server) {
     const auto& failure = server.error();
     if (failure.code == firn::Errc::cancelled && signals.ending()) return EXIT_SUCCESS;
-    fmt::print(stderr, "firnd: {}\n", failure.message.empty() ? failure.detail : failure.message);
+    const auto& why = failure.message.empty() ? failure.detail : failure.message;
+    if (json && firn::log::enabled(firn::log::Level::error)) {
+      firn::log::error("{}", why);
+    } else {
+      fmt::print(stderr, "firnd: {}\n", why);
+    }
     return kStartFailed;
   }
   int received = signals.next();
@@ -111,7 +151,8 @@ int serve(firn::config::Config config) {
 int main(int argc, char** argv) {
   mallopt(M_ARENA_MAX, kMallocArenas);
   mallopt(M_MMAP_THRESHOLD, kKeptByMallocMax);
-  auto loaded = firn::config::load(argc, argv, [](const char* name) -> const char* { return std::getenv(name); });
+  auto loaded = firn::config::load(
+      argc, argv, [](const char* name) -> const char* { return std::getenv(name); }, variable_names());
   if (!loaded) {
     warn_of_unknown_variables();  // One of them may be why.
     fmt::print(stderr, "firnd: {}\n", loaded.error().message);

@@ -155,7 +155,7 @@ Task<> Storage::exchange_drive(DriveIndex index, std::filesystem::path directory
     co_return denial(spelled(index) + " is another node's");
   }
   DrivePlan::Place place = *planned;
-  if (!directory.empty()) place.path = directory.lexically_normal();
+  if (!directory.empty()) place.path = config::absolute_directory(directory.native());
   if (place.path.empty()) co_return denial("there is no directory for this drive: name one");
   std::vector<std::filesystem::path> directories;
   for (const auto& other : plan_.places) {

@@ -64,6 +64,7 @@ Task<Credential> settle_root(metadata::Client& metadata, std::optional<Credentia
   if (!stored && stored.error().code != Errc::not_found) co_return std::move(stored).error();
   if (given) {
     const std::string value = encode_root(*given);
+    if (stored && *stored != value) log::warn("the configured root credential replaces a different, stored one");
     if (!stored || *stored != value) CO_TRY(co_await metadata.put_config(std::string(kRootEntry), value));
     co_return *std::move(given);
   }

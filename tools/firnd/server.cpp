@@ -20,6 +20,7 @@
 #include "open_files.h"
 #include "resource_plan.h"
 #include "root_credential.h"
+#include "startup.h"
 #include "status_watch.h"
 #include "storage.h"
 #include "until_led.h"
@@ -63,6 +64,7 @@ std::optional<Cluster::Options> cluster_options(const config::Config& config, co
                           .listen_host = config.listen_host,
                           .drive_count = static_cast<std::uint16_t>(config.drives.size()),
                           .erasure = config.erasure,
+                          .initial_erasure = config.initial_erasure,
                           .zone = config.zone,
                           .root_digest = root_digest(*config.root, config.cluster->key),
                           .shard_connections_max = files.peers,
@@ -120,6 +122,7 @@ class Process final : public Server {
                             .rebuild_after = config_.rebuild_after,
                             .open_segments_max = files_.segments,
                             .cluster = cluster_options(config_, files_, resources),
+                            .literal_settings = config_.literal_settings,
                             .stopping = std::move(stopping)}),
         health_(storage_),
         admin_(storage_),
@@ -134,6 +137,7 @@ class Process final : public Server {
  private:
   Task<config::Config::Credential> known_root();
   Result<> announce_root(const config::Config::Credential& pair);
+  void create_buckets();
   void say_started();
 
   const config::Config config_;
@@ -164,6 +168,9 @@ Result<> Process::open() {
                                           [this] { return !config_.cluster || storage_.closing(); }));
   if (!root) return std::move(root).error();
   root_ = *std::move(root);
+  if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
+  warn_about_coding(config_, storage_.plan().shape, storage_.volumes().map()->drives.size());
+  create_buckets();
   gateway_->serve(storage_.store(), {root_.user, root_.password}, &admin_);
   storage_.serves();
   watch_.start();
@@ -187,6 +194,15 @@ Result<> Process::announce_root(const config::Config::Credential& pair) {
   if (auto written = write_root_file(path, pair); !written) return written;
   root_file_ = path.string();
   return {};
+}
+
+/// A failure does not stop the start: a store that is full or degraded still serves reads.
+void Process::create_buckets() {
+  const auto create = [this] { return create_default_buckets(storage_.store(), config_.default_buckets); };
+  const auto created = wait_on(
+      runtime_.io(0), until_led<Unit>(runtime_, create, [this] { return !config_.cluster || storage_.closing(); }));
+  if (!created)
+    log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
 }
 
 void Process::say_started() {
@@ -222,6 +238,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, std::functi
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
   }
+  if (auto prepared = prepare_start(config); !prepared) return std::move(prepared).error();
   const auto resources = plan_resources(config);
   if (!resources) return resources.error();
   const std::uint64_t limit = open_files_limit();

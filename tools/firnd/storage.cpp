@@ -14,6 +14,7 @@
 #include "owed_shards.h"
 #include "random_bytes.h"
 #include "restore_mark.h"
+#include "startup.h"
 #include "until_led.h"
 
 namespace firn::server {
@@ -49,6 +50,7 @@ Result<> Storage::open_parts() {
   }
   if (auto done = settle_changeover(); !done) return done;
   if (auto done = wait_on(runtime_.io(0), cluster_ ? prepare_node() : prepare_drives()); !done) return done;
+  mark_drives(plan_, options_.literal_settings);
   if (auto done = open_drives_and_metadata(); !done) return done;
   changeover_.unlock();
   if (cluster_) {

@@ -65,6 +65,8 @@ class Storage {
     std::size_t open_segments_max = volume::Drive::Options{}.open_segments_max;
     /// Unset: one machine by itself.
     std::optional<Cluster::Options> cluster;
+    /// As config::Config::literal_settings.
+    bool literal_settings = false;
     /// Whether a start that waits for other nodes is to end.
     std::function<bool()> stopping;
   };

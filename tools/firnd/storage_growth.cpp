@@ -203,7 +203,7 @@ Task<> Storage::add_drive(std::filesystem::path directory) {
   if (taking_a_drive_) co_return client_error(Errc::conditional_request_conflict, "another drive is being taken");
   if (!background_.enter()) co_return error(Errc::cancelled, "stopping");
   const Gate::Pass pass(background_);
-  directory = directory.lexically_normal();
+  directory = config::absolute_directory(directory.native());
   std::vector<std::filesystem::path> directories;
   for (const auto& place : plan_.places) {
     if (place.path != directory) {

@@ -60,8 +60,11 @@ TEST(DrivePlan, FormatsAllAtAFirstStart) {
   }
 }
 
-TEST(DrivePlan, WantsAShapeForFewerThanSixDrives) {
-  EXPECT_THAT(refusal(all_in(State::empty, 4)), HasSubstr("--erasure 2+2"));
+TEST(DrivePlan, WantsAShapeForFewerThanFourDrives) {
+  EXPECT_EQ(plan_drives(all_in(State::empty, 5), {})->shape, (erasure::Shape{3, 2}));
+  EXPECT_EQ(plan_drives(all_in(State::empty, 4), {})->shape, (erasure::Shape{2, 2}));
+  EXPECT_THAT(refusal(all_in(State::empty, 3)), HasSubstr("--erasure 1+2"));
+  EXPECT_THAT(refusal(all_in(State::empty, 1)), HasSubstr("--data"));
   EXPECT_THAT(refusal(all_in(State::empty, 2)), HasSubstr("--erasure 1+1"));
   EXPECT_EQ(refusal(all_in(State::empty, 4), erasure::Shape{2, 2}), "accepted");
 }

@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
-#include <deque>
+#include <string_view>
 
 #include "firn/config/config.h"
 #include "values.h"
@@ -12,12 +13,43 @@
 namespace firn::config {
 namespace {
 
+/// A flag of `minio server` that is accepted and has no effect.
+struct IgnoredFlag {
+  std::string_view name;
+  bool has_value = true;
+  std::string_view why = "Firn has no such setting";
+};
+constexpr auto kIgnoredFlags = std::to_array<IgnoredFlag>({
+    {"console-address", true, "Firn has no web console"},
+    {"ftp", true, "Firn has no FTP server"},
+    {"sftp", true, "Firn has no SFTP server"},
+    {"log-dir", true, "Firn logs to standard error"},
+    {"shutdown-timeout", true, "use --stop-grace"},
+    {"interface"},
+    {"listeners"},
+    {"idle-timeout"},
+    {"read-header-timeout"},
+    {"conn-user-timeout"},
+    {"dns-cache-ttl"},
+    {"max-idle-conns-per-host"},
+    {"crossdomain-xml"},
+    {"memlimit"},
+    {"send-buf-size"},
+    {"recv-buf-size"},
+    {"log-size"},
+    {"log-prefix"},
+    {"log-compress", false},
+    {"compat", false},
+    {"no-compat", false},
+});
+
 /// Where CLI11 puts what it reads; it keeps references, so this must not move.
 struct Slots {
   std::array<std::vector<std::string>, kKeys> words;
   std::array<bool, kKeys> switches{};
   std::array<CLI::Option*, kKeys> options{};
-  std::string config_path;
+  std::string config_path, address, config_dir;
+  std::vector<std::string> positionals;
   bool markdown = false;
 };
 
@@ -37,8 +69,10 @@ void declare(CLI::App& app, Slots& slots) {
       slots.options[at] = app.add_flag(flag, slots.switches[at], help_of(row));
       continue;
     }
-    auto* option = app.add_option(flag, slots.words[at], help_of(row))->type_name(std::string(row.placeholder));
+    const std::string names = row.key == Key::certs_dir ? "-S," + flag : flag;
+    auto* option = app.add_option(names, slots.words[at], help_of(row))->type_name(std::string(row.placeholder));
     option->expected(1, row.kind == Kind::words ? CLI::detail::expected_max_vector_size : 1);
+    option->allow_extra_args(row.kind == Kind::words);  // Or it would swallow the directories that follow.
     slots.options[at] = option;
   }
   app.add_option("--config", slots.config_path, "Read settings that are given nowhere else from this YAML file.")
@@ -47,8 +81,65 @@ void declare(CLI::App& app, Slots& slots) {
   app.set_version_flag("--version", "firnd " FIRN_VERSION);
 }
 
+void declare_minio(CLI::App& app, Slots& slots) {
+  app.add_option("server", slots.positionals,
+                 "MinIO's way to start: `firnd server DIR...`. One directory means --data, several mean --drives. "
+                 "Listens on port 9000 of all addresses by default.")
+      ->type_name("DIR");
+  app.add_option("--address", slots.address, "MinIO's name for --listen. [MINIO_ADDRESS]")
+      ->type_name("HOST:PORT")
+      ->take_last()
+      ->excludes("--listen");
+  app.add_option("-C,--config-dir", slots.config_dir)->group("");
+  for (const auto& flag : kIgnoredFlags) {
+    const std::string name = "--" + std::string(flag.name);
+    (flag.has_value ? app.add_option(name)->take_all() : app.add_flag(name))->group("");
+  }
+}
+
+/// The arguments in reverse, as CLI11 takes them. Go programs accept -address for --address.
+std::vector<std::string> arguments_for(const CLI::App& app, int argc, const char* const* argv) {
+  const bool minio = std::find(argv, argv + argc, std::string_view("server")) != argv + argc;
+  std::vector<std::string> arguments;
+  for (int i = argc - 1; i > 0; --i) {
+    auto& word = arguments.emplace_back(argv[i]);
+    if (!minio || word.size() <= 2 || !word.starts_with('-')) continue;
+    if (app.get_option_no_throw("-" + word.substr(0, word.find('='))) != nullptr) word.insert(0, "-");
+  }
+  return arguments;
+}
+
+Result<> take_minio(const CLI::App& app, const Slots& slots, CommandLine& line) {
+  const auto invalid = [](const std::string& why) { return client_error(Errc::invalid_argument, why); };
+  line.server = !slots.positionals.empty();
+  line.config_dir = slots.config_dir;
+  line.minio_syntax = line.server || !slots.address.empty() || !slots.config_dir.empty();
+  if (line.server && slots.positionals.front() != "server") {
+    return invalid("unexpected argument \"" + slots.positionals.front() +
+                   "\": write `firnd server DIR...`, --data DIR or --drives DIR... firnd --help lists every setting.");
+  }
+  if (slots.positionals.size() > 1) {
+    auto& drives = given(line.values, Key::drives);
+    if (drives) return invalid("`server DIR...` and --drives exclude each other: give one of them");
+    drives = Value{Source::flag, {slots.positionals.begin() + 1, slots.positionals.end()}, "`server DIR...`", true};
+  }
+  if (!slots.address.empty()) given(line.values, Key::listen) = Value{Source::flag, {slots.address}, "--address", true};
+  for (const auto& flag : kIgnoredFlags) {
+    const std::string name = "--" + std::string(flag.name);
+    if (app.count(name) == 0) continue;
+    line.minio_syntax = true;
+    if (flag.name == "interface") {
+      line.unsupported.push_back(name + " requests binding to a network interface, which Firn does not provide");
+    } else {
+      line.warnings.push_back(name + " is ignored: " + std::string(flag.why));
+    }
+  }
+  return {};
+}
+
 std::string variables_footer() {
-  std::string text = "Only by variable, or in the file:\n";
+  std::string text =
+      "Secrets have no flag. Set the variable, or VARIABLE_FILE to the name of a file that holds the secret:\n";
   for (const auto& row : kSettings) {
     if (row.flag.empty()) text += "  " + std::string(row.variable) + "\n      " + std::string(row.help) + "\n";
   }
@@ -78,11 +169,12 @@ Result<CommandLine> read_command_line(int argc, const char* const* argv) {
       "firnd");
   Slots slots;
   declare(app, slots);
+  declare_minio(app, slots);
   app.get_formatter()->column_width(34);
   app.footer(variables_footer());
   CommandLine line;
   try {
-    app.parse(argc, argv);
+    app.parse(arguments_for(app, argc, argv));
   } catch (const CLI::CallForHelp&) {
     line.printed = app.help();
     return line;
@@ -93,8 +185,10 @@ Result<CommandLine> read_command_line(int argc, const char* const* argv) {
     return client_error(Errc::invalid_argument, std::string(failure.what()) + ". firnd --help lists every setting.");
   }
   if (slots.markdown) line.printed = settings_markdown();
+  if (slots.positionals == std::vector<std::string>{"server", "help"}) line.printed = app.help();
   line.values = taken(slots);
   line.config_path = slots.config_path;
+  if (auto taken_over = take_minio(app, slots, line); !taken_over) return std::move(taken_over).error();
   return line;
 }
 

@@ -9,7 +9,10 @@
 
 #include "firn/config/ellipses.h"
 #include "firn/config/settings.h"
+#include "literal.h"
+#include "minio.h"
 #include "nodes.h"
+#include "text.h"
 #include "values.h"
 
 namespace firn::config {
@@ -51,8 +54,6 @@ bool printable(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c < 0x7F; });
 }
 
-const std::optional<Value>& given(const Values& values, Key key) { return values[static_cast<std::size_t>(key)]; }
-
 /// A file may hold any text, the file system takes none that is empty or has a NUL in it.
 bool names_a_path(std::string_view text) { return !text.empty() && text.find('\0') == std::string_view::npos; }
 
@@ -65,7 +66,7 @@ Result<std::vector<fs::path>> expand_drives(const Values& values) {
     if (!expanded) return bad_value(values, Key::drives, expanded.error().message);
     for (const auto& text : *expanded) {
       if (!names_a_path(text)) return bad_value(values, Key::drives, "\"" + text + "\" is no directory's name");
-      const fs::path path = fs::absolute(text).lexically_normal();
+      const fs::path path = absolute_directory(text);
       if (!seen.insert(path).second) return bad_value(values, Key::drives, path.string() + " is named twice");
       drives.push_back(path);
     }
@@ -77,21 +78,33 @@ Result<std::vector<fs::path>> expand_drives(const Values& values) {
   return drives;
 }
 
+void use_data_directory(const fs::path& root, Config& config) {
+  config.data_directory = root;
+  config.drives.clear();
+  for (unsigned i = 1; i <= kDataDrives; ++i) config.drives.push_back(root / ("drive" + std::to_string(i)));
+}
+
 /// `data` or `drives`, whichever has the stronger source; both from one source contradict each other.
-Result<std::vector<fs::path>> choose_drives(const Values& values) {
+Result<> take_drives(const Values& values, Config& config) {
   const auto& data = given(values, Key::data);
   const auto& drives = given(values, Key::drives);
   if (data && drives && data->source == drives->source) {
     return client_error(Errc::invalid_argument, name_of(values, Key::data) + " and " + name_of(values, Key::drives) +
                                                     " exclude each other: give one of them");
   }
-  if (drives && (!data || drives->source > data->source)) return expand_drives(values);
+  if (drives && (!data || drives->source > data->source)) {
+    auto paths = expand_drives(values);
+    if (!paths) return std::move(paths).error();
+    config.drives = *std::move(paths);
+    // To MinIO one directory is a whole store, unless it is a node's only drive or the last one left.
+    const bool alone = drives->minio_syntax && config.drives.size() == 1 && words_of(values, Key::nodes).empty();
+    if (alone && !holds_a_drive(config.drives)) use_data_directory(fs::path(config.drives.front()), config);
+    return {};
+  }
   const std::string text = text_of(values, Key::data);
   if (!names_a_path(text)) return bad_value(values, Key::data, "\"" + text + "\" is no directory's name");
-  const fs::path root = fs::absolute(text).lexically_normal();
-  std::vector<fs::path> paths;
-  for (unsigned i = 1; i <= kDataDrives; ++i) paths.push_back(root / ("drive" + std::to_string(i)));
-  return paths;
+  use_data_directory(absolute_directory(text), config);
+  return {};
 }
 
 Result<> take_listen(const Values& values, Config& config) {
@@ -109,6 +122,7 @@ Result<> take_listen(const Values& values, Config& config) {
   std::string host = text.substr(0, colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   config.listen_host = host.empty() || host == "*" ? "0.0.0.0" : host;
+  config.listen_everywhere = host.empty() && has_minio_syntax(values, Key::listen);
   config.listen_port = port;
   return {};
 }
@@ -119,11 +133,12 @@ Result<> take_root(const Values& values, Config& config) {
   if (root.user.empty() || root.password.empty()) {
     const Key have = root.user.empty() ? Key::root_password : Key::root_user;
     const Key miss = root.user.empty() ? Key::root_user : Key::root_password;
-    return bad_value(values, have, "is given without " + std::string(setting(miss).variable));
+    const auto other = has_minio_syntax(values, have) ? setting(miss).minio : setting(miss).variable;
+    return bad_value(values, have, "is given without " + std::string(other));
   }
-  if (auto checked = check_root_credential(root); !checked) {
-    return bad_value(values, Key::root_password, checked.error().message);
-  }
+  auto checked = check_root_credential(root);
+  if (checked && !config.allow_default_credentials) checked = check_not_well_known(root);
+  if (!checked) return bad_value(values, Key::root_password, checked.error().message);
   config.root = std::move(root);
   return {};
 }
@@ -137,6 +152,29 @@ Result<> take_tls(const Values& values, Config& config) {
   return {};
 }
 
+Result<> take_switches(const Values& values, Config& config) {
+  for (const auto& [key, field] : {std::pair{Key::metrics_public, &config.metrics_public},
+                                   std::pair{Key::allow_default_credentials, &config.allow_default_credentials},
+                                   std::pair{Key::quiet, &config.quiet}, std::pair{Key::log_json, &config.log_json},
+                                   std::pair{Key::anonymous, &config.anonymous}}) {
+    const auto on = boolean_of(values, key);
+    if (!on) return on.error();
+    *field = *on;
+  }
+  return {};
+}
+
+Result<> take_log_level(const Values& values, Config& config) {
+  const auto text = text_of(values, Key::log_level);
+  auto level = to_lower(text);
+  if (level == "warning") level = "warn";
+  if (level == "err") level = "error";
+  if (level == "none") level = "off";
+  if (log::parse(level, config.log_level)) return {};
+  return bad_value(values, Key::log_level,
+                   "there is no level " + text + "; write " + std::string(setting(Key::log_level).help));
+}
+
 Result<> take_names(const Values& values, Config& config) {
   config.region = text_of(values, Key::region);
   if (config.region.empty() || !printable(config.region)) return bad_value(values, Key::region, "is no region name");
@@ -146,25 +184,24 @@ Result<> take_names(const Values& values, Config& config) {
     return bad_value(values, Key::zone, "is up to " + std::to_string(kZoneCharsMax) + " characters without spaces");
   }
   config.access_log_path = text_of(values, Key::access_log);
-  config.metrics_token = text_of(values, Key::metrics_token);
-  const auto level = text_of(values, Key::log_level);
-  if (!log::parse(level, config.log_level)) return bad_value(values, Key::log_level, "there is no level " + level);
-  if (const auto text = text_of(values, Key::erasure); !text.empty()) {
+  config.metrics_token = trim(text_of(values, Key::metrics_token));
+  if (auto text = text_of(values, Key::erasure); !text.empty()) {
+    std::erase(text, ' ');
     const auto shape = parse_shape(text);
     if (!shape) return bad_value(values, Key::erasure, shape.error().message);
     config.erasure = *shape;
   }
-  const auto open = boolean_of(values, Key::metrics_public);
-  if (!open) return open.error();
-  config.metrics_public = *open;
   return {};
 }
 
 /// A number within bounds, or an error that names them.
 Result<std::uint64_t> bounded(const Values& values, Key key, std::uint64_t least, std::uint64_t most) {
-  const auto number = setting(key).kind == Kind::bytes ? bytes_of(values, key) : number_of(values, key);
+  const auto number = number_of(values, key);
   if (number && (*number < least || *number > most)) {
-    return bad_value(values, key, "must be between " + std::to_string(least) + " and " + std::to_string(most));
+    const auto kind = setting(key).kind;
+    const std::string unit = kind == Kind::bytes ? " bytes" : kind == Kind::seconds ? " seconds" : "";
+    if (most == UINT64_MAX) return bad_value(values, key, "must be at least " + std::to_string(least) + unit);
+    return bad_value(values, key, "must be between " + std::to_string(least) + " and " + std::to_string(most) + unit);
   }
   return number;
 }
@@ -211,7 +248,7 @@ Result<> take_resources(const Values& values, Config& config) {
                   .metadata_cache = given(values, Key::metadata_cache).has_value(),
                   .body_cache = given(values, Key::body_cache).has_value(),
                   .connections_max = given(values, Key::connections_max).has_value()};
-  const auto backend = text_of(values, Key::io_backend);
+  const auto backend = to_lower(text_of(values, Key::io_backend));
   if (backend == "io_uring") {
     config.io_backend = Config::IoBackend::io_uring;
   } else if (backend == "threads") {
@@ -220,13 +257,6 @@ Result<> take_resources(const Values& values, Config& config) {
     return bad_value(values, Key::io_backend, "must be auto, io_uring or threads, not \"" + backend + "\"");
   }
   return {};
-}
-
-/// `over` where it says something, else `under`.
-void lay_over(Values& under, Values over) {
-  for (std::size_t i = 0; i < kKeys; ++i) {
-    if (over[i]) under[i] = std::move(over[i]);
-  }
 }
 
 }  // namespace
@@ -246,8 +276,17 @@ Result<> check_root_credential(const Config::Credential& root) {
   if (!printable(root.user) || !printable(root.password) || root.user.find_first_of("/=,") != std::string::npos) {
     return refuse("root user and password are printable ASCII without spaces, the user without / = ,");
   }
+  return {};
+}
+
+Result<> check_not_well_known(const Config::Credential& root) {
   for (const auto& [user, password] : kKnownDefaults) {
-    if (root.user == user && root.password == password) return refuse("this pair is a default that everybody knows");
+    if (root.user != user || root.password != password) continue;
+    const auto& allow = setting(Key::allow_default_credentials);
+    return client_error(Errc::invalid_argument,
+                        "the root credential is a default that everybody knows. Choose another, or on a laptop or in "
+                        "CI set " +
+                            std::string(allow.variable) + "=true (--" + std::string(allow.flag) + ")");
   }
   return {};
 }
@@ -272,30 +311,18 @@ std::string to_string(erasure::Shape shape) { return std::to_string(shape.data) 
 
 Result<Config> understand(const Values& values) {
   Config config;
-  auto drives = choose_drives(values);
-  if (!drives) return std::move(drives).error();
-  config.drives = *std::move(drives);
-  for (const auto take : {take_listen, take_root, take_tls, take_names, take_sizes, take_resources, take_cluster}) {
+  for (const auto take :
+       {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level, take_sizes,
+        take_resources, take_cluster, take_parity, take_default_buckets, take_server_url}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;
 }
 
-Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment) {
-  auto line = read_command_line(argc, argv);
-  if (!line) return std::move(line).error();
-  if (line->printed) return std::variant<Config, Printed>(Printed{*std::move(line->printed)});
-  Values values;
-  if (!line->config_path.empty()) {
-    auto file = read_yaml(line->config_path);
-    if (!file) return std::move(file).error();
-    values = *std::move(file);
-  }
-  lay_over(values, read_environment(environment));
-  lay_over(values, std::move(line->values));
-  auto config = understand(values);
-  if (!config) return std::move(config).error();
-  return std::variant<Config, Printed>(*std::move(config));
+std::vector<fs::path> named_directories(const Values& values) {
+  Config config;
+  if (!take_drives(values, config)) return {};
+  return config.drives.empty() ? directories_of_nodes(values) : config.drives;
 }
 
 }  // namespace firn::config

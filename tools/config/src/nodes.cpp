@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/digest.h"
 #include "firn/config/ellipses.h"
 
 namespace firn::config {
@@ -29,7 +30,7 @@ std::optional<std::uint16_t> parse_port(std::string_view text) {
   return port;
 }
 
-Result<Endpoint> parse_url(std::string_view url) {
+Result<Endpoint> parse_url(std::string_view url, std::uint16_t default_port) {
   const auto refuse = [&](std::string_view why) {
     return client_error(Errc::invalid_argument, "\"" + std::string(url) + "\" " + std::string(why));
   };
@@ -38,7 +39,7 @@ Result<Endpoint> parse_url(std::string_view url) {
     if (rest.starts_with(scheme)) rest.remove_prefix(scheme.size());
   }
   if (rest.size() == url.size()) return refuse("is not http://HOST:PORT");
-  Endpoint endpoint;
+  Endpoint endpoint{.port = default_port};
   const auto slash = std::min(rest.find('/'), rest.size());
   endpoint.path = rest.substr(slash);
   rest = rest.substr(0, slash);
@@ -60,14 +61,14 @@ Result<Endpoint> parse_url(std::string_view url) {
   return endpoint;
 }
 
-Result<std::vector<Endpoint>> expand(const std::vector<std::string>& words) {
+Result<std::vector<Endpoint>> expand(const std::vector<std::string>& words, std::uint16_t default_port) {
   std::vector<Endpoint> endpoints;
   for (const auto& word : words) {
     if (!names_a_node(word)) return client_error(Errc::invalid_argument, "\"" + word + "\" is not http://HOST:PORT");
     const auto urls = expand_ellipses(word);
     if (!urls) return urls.error();
     for (const auto& url : *urls) {
-      auto endpoint = parse_url(url);
+      auto endpoint = parse_url(url, default_port);
       if (!endpoint) return std::move(endpoint).error();
       endpoints.push_back(*std::move(endpoint));
     }
@@ -84,7 +85,7 @@ Config::Node* find(std::vector<Config::Node>& nodes, const Endpoint& endpoint) {
 
 /// --nodes: each URL is a node.
 Result<std::vector<Config::Node>> nodes_of_list(const Values& values) {
-  const auto endpoints = expand(words_of(values, Key::nodes));
+  const auto endpoints = expand(words_of(values, Key::nodes), kDefaultPort);
   if (!endpoints) return bad_value(values, Key::nodes, endpoints.error().message);
   std::vector<Config::Node> nodes;
   for (const auto& endpoint : *endpoints) {
@@ -100,15 +101,15 @@ Result<std::vector<Config::Node>> nodes_of_list(const Values& values) {
 }
 
 /// Drives as URLs, MinIO's way: the nodes in the order in which they are first named, each with its directories.
-Result<std::vector<Config::Node>> nodes_of_drives(const Values& values) {
-  const auto endpoints = expand(words_of(values, Key::drives));
+Result<std::vector<Config::Node>> nodes_of_drives(const Values& values, std::uint16_t default_port) {
+  const auto endpoints = expand(words_of(values, Key::drives), default_port);
   if (!endpoints) return bad_value(values, Key::drives, endpoints.error().message);
   std::vector<Config::Node> nodes;
   for (const auto& endpoint : *endpoints) {
     auto* node = find(nodes, endpoint);
     if (node == nullptr) node = &nodes.emplace_back(Config::Node{endpoint.host, endpoint.port, {}});
-    const auto path = std::filesystem::path(endpoint.path).lexically_normal();
-    if (path.empty() || path == "/" || endpoint.path.find('\0') != std::string::npos) {
+    const auto path = absolute_directory("/" + endpoint.path.substr(endpoint.path.empty() ? 0 : 1));
+    if (path == "/" || endpoint.path.find('\0') != std::string::npos) {
       return bad_value(values, Key::drives, "a URL without a directory");
     }
     if (std::find(node->drives.begin(), node->drives.end(), path) != node->drives.end()) {
@@ -122,6 +123,12 @@ Result<std::vector<Config::Node>> nodes_of_drives(const Values& values) {
 Result<> take_key(const Values& values, Config& config) {
   config.cluster->key = text_of(values, Key::cluster_key);
   const std::string variable(setting(Key::cluster_key).variable);
+  // MinIO's nodes authenticate each other with the root credential.
+  if (config.cluster->key.empty() && config.root && config.drives.empty() && has_minio_syntax(values, Key::drives)) {
+    config.cluster->key = to_hex(hmac_sha256(config.root->password, "firn cluster key 1\n" + config.root->user));
+    config.warnings.push_back(variable + " is not set, so the cluster key is derived from the root credential: " +
+                              "changing that credential requires restarting all nodes together");
+  }
   if (config.cluster->key.empty()) {
     return client_error(Errc::invalid_argument, "a cluster needs " + variable + ": the same secret on every node");
   }
@@ -264,6 +271,19 @@ Result<std::uint32_t> find_own(const Config& config, const LocalMachine& machine
 
 bool names_a_node(std::string_view word) { return word.find("://") != std::string_view::npos; }
 
+bool is_server_url(std::string_view url) {
+  const auto endpoint = parse_url(url, kDefaultPort);
+  return endpoint && endpoint->path.empty();
+}
+
+std::vector<std::filesystem::path> directories_of_nodes(const Values& values) {
+  std::set<std::filesystem::path> directories;
+  for (const auto& node : nodes_of_drives(values, kDefaultPort).value_or({})) {
+    directories.insert(node.drives.begin(), node.drives.end());
+  }
+  return {directories.begin(), directories.end()};
+}
+
 Result<> take_cluster(const Values& values, Config& config) {
   const bool listed = !words_of(values, Key::nodes).empty();
   const auto words = words_of(values, Key::drives);
@@ -271,7 +291,9 @@ Result<> take_cluster(const Values& values, Config& config) {
   const bool urls = config.drives.empty() && std::any_of(words.begin(), words.end(), names_a_node);
   if (listed && urls) return bad_value(values, Key::drives, "names nodes, and so does nodes: give them once");
   if (!listed && !urls) return take_groups(values, config);
-  auto nodes = listed ? nodes_of_list(values) : nodes_of_drives(values);
+  // On MinIO, a URL without a port has that of --address.
+  const auto default_port = has_minio_syntax(values, Key::listen) ? config.listen_port : kDefaultPort;
+  auto nodes = listed ? nodes_of_list(values) : nodes_of_drives(values, default_port);
   if (!nodes) return std::move(nodes).error();
   const Key key = listed ? Key::nodes : Key::drives;
   if (nodes->size() < 2) return bad_value(values, key, "one node is no cluster: name directories alone");

@@ -11,6 +11,12 @@ namespace firn::config {
 /// Whether a word of `drives` is a URL, and so says whose directory it is.
 bool names_a_node(std::string_view word);
 
+/// Whether it is http://HOST[:PORT] or https://HOST[:PORT], without a path.
+bool is_server_url(std::string_view url);
+
+/// The distinct directories in the URLs of `drives`, whichever node they belong to. Empty if a URL is invalid.
+std::vector<std::filesystem::path> directories_of_nodes(const Values& values);
+
 /// Fills `config.cluster` when nodes are named; the rest of `config` is there already.
 Result<> take_cluster(const Values& values, Config& config);
 

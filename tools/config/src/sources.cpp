@@ -1,119 +1,233 @@
-#include <yaml-cpp/yaml.h>
+#include "sources.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <fstream>
-#include <sstream>
+#include <array>
 #include <string_view>
+#include <utility>
 
-#include "values.h"
+#include "env_file.h"
+#include "firn/config/ellipses.h"
+#include "minio.h"
+#include "paths.h"
+#include "text.h"
 
 namespace firn::config {
 namespace {
 
-/// A variable's text as words: variables and flags of MinIO separate by spaces or, for domains, by commas.
-std::vector<std::string> split(std::string_view text) {
-  std::vector<std::string> words;
-  std::size_t begin = 0;
-  while (begin < text.size()) {
-    const auto end = std::min(text.find_first_of(" ,\t\n", begin), text.size());
-    if (end > begin) words.emplace_back(text.substr(begin, end - begin));
-    begin = end + 1;
+constexpr std::string_view kListSeparators = " ,\t\r\n";
+
+/// Further names for the settings of kSettings. A later row overrides an earlier one, and kSettings overrides all.
+constexpr auto kMinioAliases = std::to_array<std::pair<Key, std::string_view>>({
+    {Key::root_user, "MINIO_ACCESS_KEY"},
+    {Key::root_password, "MINIO_SECRET_KEY"},
+    {Key::region, "MINIO_SITE_REGION"},
+    {Key::region, "MINIO_REGION_NAME"},
+    {Key::drives, "MINIO_ENDPOINTS"},
+    {Key::drives, "MINIO_ARGS"},
+});
+
+Error invalid(const std::string& name, const std::string& why) {
+  return client_error(Errc::invalid_argument, name + ": " + why);
+}
+
+/// MinIO's image presets its _FILE variables to these names, whether or not such files are mounted.
+bool is_preset(std::string_view path) { return path == "access_key" || path == "secret_key" || path == "config.env"; }
+
+Result<> read_env_file(Variables& variables, Warnings& warnings) {
+  const std::string name = "MINIO_CONFIG_ENV_FILE";
+  const auto path = clean_path(variables.text(name), variables.environment());
+  if (!path) return invalid(name, path.error().message);
+  if (path->empty()) return {};
+  const auto bytes = read_file(*path);
+  if (bytes.code() == Errc::not_found && is_preset(*path)) return {};
+  if (!bytes) return invalid(name, bytes.error().message);
+  auto file = parse_env_file(*bytes, *path, variables.environment());
+  if (!file) return invalid(name, file.error().message);
+  warnings.insert(warnings.end(), file->warnings.begin(), file->warnings.end());
+  if (bytes->empty()) warnings.push_back(name + ": " + *path + " is empty");
+  variables.overlay(std::move(file->variables));
+  return {};
+}
+
+/// The content of the file that the variable `name` points to; empty if the variable is not set.
+Result<std::string> read_secret_file(const std::string& name, Variables& variables) {
+  auto path = clean_path(variables.text(name), variables.environment());
+  if (!path) return invalid(name, path.error().message);
+  if (path->empty()) return path;
+  // As on MinIO, a relative name is first taken as that of a Docker secret.
+  Result<std::string> bytes = path->starts_with('/') ? Errc::not_found : read_file("/run/secrets/" + *path);
+  if (!bytes) bytes = read_file(*path);
+  if (bytes.code() == Errc::not_found && is_preset(*path)) return std::string();
+  const auto text = bytes ? decode_text(*bytes) : bytes;
+  if (!text) return client_error(text.error().code, name + ": " + text.error().message);
+  const auto secret = trim(*text);
+  if (secret.empty()) return invalid(name, *path + " is empty");
+  if (secret.find('\n') != std::string_view::npos) {
+    return invalid(name, *path + " has several lines; it must contain only the secret");
   }
-  return words;
+  return std::string(secret);
 }
 
-Value value_of(const Setting& row, Source source, const std::string& text) {
-  return Value{source, row.kind == Kind::words ? split(text) : std::vector<std::string>{text}};
+/// Reads the variable `name`, and NAME_FILE for a secret.
+Result<> read_variable(Key key, const std::string& name, Variables& variables, Settings& settings) {
+  if (name.empty()) return {};
+  const bool minio = name.starts_with("MINIO_");
+  const bool secret = setting(key).kind == Kind::secret;
+  Value value{.source = minio ? Source::minio : Source::firn, .origin = name, .minio_syntax = minio};
+  // A service file may leave a variable blank: it counts as not given.
+  if (!variables.text(name).empty()) value.words = {variables.find(name)};
+  const auto content = secret ? read_secret_file(name + "_FILE", variables) : std::string();
+  if (content.code() == Errc::not_found && minio && !value.words.empty()) {
+    settings.warnings.push_back(content.error().message + "; using " + name);
+  } else if (!content) {
+    return client_error(Errc::invalid_argument, content.error().message);
+  } else if (!content->empty()) {
+    if (!value.words.empty() && trim(value.words.front()) != *content) {
+      if (!minio) return invalid(name, name + "_FILE is set too, with a different value; remove one of them");
+      settings.warnings.push_back(name + " and " + name + "_FILE differ; the file takes precedence");
+    }
+    value.words = {*content};
+    value.origin += "_FILE";
+  }
+  value.is_one_text = true;
+  if (!value.words.empty()) given(settings.values, key) = std::move(value);
+  return {};
 }
 
-const Setting* find_yaml(std::string_view name) {
+Result<> read_variables(std::string_view Setting::* column, Variables& variables, Settings& settings) {
   for (const auto& row : kSettings) {
-    if (row.yaml == name) return &row;
+    if (auto read = read_variable(row.key, std::string(row.*column), variables, settings); !read) return read;
   }
-  return nullptr;
+  return {};
 }
 
-/// The endpoint is what `firn` asks; the others Kubernetes sets for a service called firn.
-bool is_for_others(std::string_view variable) {
-  return variable == "FIRN_ENDPOINT" || variable == "FIRN_PORT" || variable.starts_with("FIRN_PORT_") ||
-         variable.starts_with("FIRN_SERVICE_");
+Result<CommandLine> read_minio_options(Variables& variables) {
+  const std::string name = "MINIO_OPTS";
+  const auto words = split_quoted(variables.text(name), " \t\r\n");
+  if (!words) return invalid(name, words.error().message);
+  if (words->empty()) return CommandLine{};
+  std::vector<const char*> argv{"firnd", "server"};
+  for (const auto& word : *words) argv.push_back(word.c_str());
+  auto line = read_command_line(static_cast<int>(argv.size()), argv.data());
+  if (!line) return invalid(name, line.error().message);
+  if (line->printed || !line->config_path.empty()) {
+    return invalid(name, "--config, --help and --version belong on the command line");
+  }
+  for (const auto& row : kSettings) {
+    auto& value = given(line->values, row.key);
+    if (!value) continue;
+    value->origin = name_of(line->values, row.key) + " in " + name;
+    value->source = Source::minio;
+  }
+  return line;
 }
 
-Error in_file(const std::string& path, const YAML::Mark& mark, const std::string& why) {
-  return client_error(Errc::invalid_argument, path + ", line " + std::to_string(mark.line + 1) + ": " + why);
+Result<> check_directories(const std::string& word, Key key) {
+  const auto names = key == Key::drives ? expand_ellipses(word) : std::vector{word};
+  if (!names) return {};  // Reported when the ranges are expanded for use.
+  for (const auto& name : *names) {
+    if (auto plain = check_no_pattern(name); !plain) return plain;
+  }
+  return {};
 }
 
-Result<Value> read_node(const std::string& path, const Setting& row, const YAML::Node& node) {
-  if (node.IsScalar()) return value_of(row, Source::file, node.Scalar());
-  if (!node.IsSequence() || row.kind != Kind::words) {
-    return in_file(path, node.Mark(), "\"" + std::string(row.yaml) + "\" must be a single value");
+Result<> normalise_word(std::string& word, const Setting& row, Source source, const Environment& environment) {
+  if (row.kind != Kind::path && row.key != Key::drives) {
+    word = std::string(unquote(word));
+    return {};
   }
-  Value value{Source::file, {}};
-  for (const auto& item : node) {
-    if (!item.IsScalar()) return in_file(path, item.Mark(), "expected text");
-    value.words.push_back(item.Scalar());
-  }
-  return value;
+  // The YAML parser has expanded its values already.
+  auto path = source == Source::file ? word : expand_variables(word, environment);
+  if (path) path = clean_path(*path, environment);
+  if (!path) return std::move(path).error();
+  word = *std::move(path);
+  return row.key == Key::data || row.key == Key::drives ? check_directories(word, row.key) : Result<>();
 }
 
-Result<Values> read_map(const std::string& path, const YAML::Node& root) {
-  Values values;
-  if (root.IsNull()) return values;  // An empty file says nothing.
-  if (!root.IsMap()) return in_file(path, root.Mark(), "expected \"name: value\" lines");
-  for (const auto& entry : root) {
-    const auto name = entry.first.Scalar();
-    const Setting* row = find_yaml(name);
-    if (row == nullptr) return in_file(path, entry.first.Mark(), "there is no setting \"" + name + "\"");
-    auto value = read_node(path, *row, entry.second);
-    if (!value) return std::move(value).error();
-    values[static_cast<std::size_t>(row->key)] = *std::move(value);
+/// Quotes and dollar signs are legal in a secret, and a client that reads the same variable keeps them too.
+void normalise_secret(Values& values, Key key, Warnings& warnings) {
+  auto& value = *given(values, key);
+  auto& secret = value.words.front();
+  secret = std::string(trim(secret));
+  if (unquote(secret) != secret) {
+    warnings.push_back(name_of(values, key) +
+                       " is enclosed in quotes, and they are part of the value; remove them if that is not intended");
+  } else if (value.source != Source::file && secret.starts_with("${") && secret.ends_with('}')) {
+    warnings.push_back(name_of(values, key) +
+                       " looks like an unexpanded variable, and is used as written; set it to the secret itself");
   }
-  return values;
+}
+
+Result<> normalise_value(Value& value, const Setting& row, const Environment& environment) {
+  if (row.kind == Kind::words && value.is_one_text) {
+    auto words = split_quoted(unquote(value.words.front()), kListSeparators);
+    if (!words) return std::move(words).error();
+    value.words = *std::move(words);
+    value.is_one_text = false;
+  }
+  for (auto& word : value.words) {
+    if (auto clean = normalise_word(word, row, value.source, environment); !clean) return clean;
+  }
+  return {};
+}
+
+void add_notes(Settings& settings, const CommandLine& line) {
+  settings.warnings.insert(settings.warnings.end(), line.warnings.begin(), line.warnings.end());
+  settings.unsupported.insert(settings.unsupported.end(), line.unsupported.begin(), line.unsupported.end());
 }
 
 }  // namespace
 
-Values read_environment(const Environment& environment) {
-  Values values;
+const char* Variables::find(const std::string& name) {
+  read_.insert(name);
+  const auto found = file_.find(name);
+  return found == file_.end() ? process_(name.c_str()) : found->second.c_str();
+}
+
+std::string Variables::text(const std::string& name) {
+  const char* value = find(name);
+  return value == nullptr ? std::string() : std::string(unquote(value));
+}
+
+Environment Variables::environment() {
+  return [this](const char* name) { return find(name); };
+}
+
+Result<> normalise(Values& values, const Environment& environment, Warnings& warnings) {
   for (const auto& row : kSettings) {
-    auto& value = values[static_cast<std::size_t>(row.key)];
-    // An empty variable is one that a service file leaves blank: not given.
-    const auto take = [&](std::string_view name, Source source) {
-      const char* text = name.empty() ? nullptr : environment(std::string(name).c_str());
-      if (text != nullptr && *text != '\0') value = value_of(row, source, text);
-    };
-    take(row.minio, Source::minio);
-    take(row.variable, Source::firn);
+    auto& value = given(values, row.key);
+    if (!value) continue;
+    if (row.kind == Kind::secret) {
+      normalise_secret(values, row.key, warnings);
+    } else if (const auto clean = normalise_value(*value, row, environment); !clean) {
+      return bad_value(values, row.key, clean.error().message);
+    }
   }
-  return values;
+  return {};
 }
 
-std::vector<std::string> unknown_variables(const char* const* environment) {
-  std::vector<std::string> unknown;
-  for (; *environment != nullptr; ++environment) {
-    const std::string_view entry(*environment);
-    const auto name = entry.substr(0, entry.find('='));
-    if (!name.starts_with("FIRN_") || is_for_others(name)) continue;
-    if (std::ranges::find(kSettings, name, &Setting::variable) == kSettings.end()) unknown.emplace_back(name);
+Result<Settings> read_settings(const CommandLine& line, const std::string& yaml, Variables& variables) {
+  Settings settings{.server = line.server};
+  if (auto read = read_env_file(variables, settings.warnings); !read) return std::move(read).error();
+  auto file = parse_yaml(yaml, line.config_path, variables.environment());
+  if (!file) return std::move(file).error();
+  settings.values = *std::move(file);
+  for (const auto& [key, name] : kMinioAliases) {
+    if (auto read = read_variable(key, std::string(name), variables, settings); !read) return std::move(read).error();
   }
-  return unknown;
-}
-
-// yaml-cpp reports by exceptions; they end here.
-Result<Values> parse_yaml(const std::string& text, const std::string& path) {
-  try {
-    return read_map(path, YAML::Load(text));
-  } catch (const YAML::Exception& failure) {
-    return in_file(path, failure.mark, failure.msg);
-  }
-}
-
-Result<Values> read_yaml(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::ostringstream text;
-  if (!file || !(text << file.rdbuf())) return client_error(Errc::invalid_argument, "cannot read " + path);
-  return parse_yaml(text.str(), path);
+  if (auto read = read_variables(&Setting::minio, variables, settings); !read) return std::move(read).error();
+  const auto options = read_minio_options(variables);
+  if (!options) return options.error();
+  lay_arguments_over(settings.values, options->values, settings.warnings);
+  if (auto read = read_variables(&Setting::variable, variables, settings); !read) return std::move(read).error();
+  lay_arguments_over(settings.values, line.values, settings.warnings);
+  add_notes(settings, *options);
+  add_notes(settings, line);
+  const auto environment = variables.environment();
+  if (auto clean = normalise(settings.values, environment, settings.warnings); !clean) return std::move(clean).error();
+  const auto& config_dir = line.config_dir.empty() ? options->config_dir : line.config_dir;
+  if (auto found = find_certificates(settings, config_dir, environment); !found) return std::move(found).error();
+  return settings;
 }
 
 }  // namespace firn::config

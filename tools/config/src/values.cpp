@@ -1,35 +1,23 @@
 #include "values.h"
 
-#include <charconv>
-#include <utility>
+#include "quantities.h"
+#include "text.h"
 
 namespace firn::config {
-namespace {
 
-const std::optional<Value>& given(const Values& values, Key key) { return values[static_cast<std::size_t>(key)]; }
-
-Result<std::uint64_t> parse_number(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || failure != std::errc{} || end != text.data() + text.size()) return Errc::invalid_argument;
-  return value;
+void lay_over(Values& under, const Values& over) {
+  for (std::size_t i = 0; i < kKeys; ++i) {
+    if (over[i]) under[i] = over[i];
+  }
 }
 
-struct Unit {
-  std::string_view suffix;
-  std::uint64_t bytes;
-};
-constexpr Unit kUnits[] = {
-    {"KiB", 1ULL << 10},  {"MiB", 1ULL << 20},      {"GiB", 1ULL << 30},          {"TiB", 1ULL << 40}, {"KB", 1'000ULL},
-    {"MB", 1'000'000ULL}, {"GB", 1'000'000'000ULL}, {"TB", 1'000'000'000'000ULL}, {"B", 1ULL},
-};
-
-}  // namespace
+bool has_minio_syntax(const Values& values, Key key) { return given(values, key) && given(values, key)->minio_syntax; }
 
 std::string name_of(const Values& values, Key key) {
   const Setting& row = setting(key);
   const auto& value = given(values, key);
   if (!value) return "the default of " + std::string(row.yaml);
+  if (!value->origin.empty()) return value->origin;
   switch (value->source) {
     case Source::flag:
       return "--" + std::string(row.flag);
@@ -62,33 +50,27 @@ std::vector<std::string> words_of(const Values& values, Key key) {
 
 Result<std::uint64_t> number_of(const Values& values, Key key) {
   const auto text = text_of(values, key);
-  const auto number = parse_number(text);
-  if (!number) return bad_value(values, key, "\"" + text + "\" is not a number");
-  return number;
-}
-
-Result<std::uint64_t> bytes_of(const Values& values, Key key) {
-  const auto text = text_of(values, key);
-  std::string_view digits = text;
-  std::uint64_t factor = 1;
-  for (const auto& unit : kUnits) {
-    if (!digits.ends_with(unit.suffix)) continue;
-    digits.remove_suffix(unit.suffix.size());
-    factor = unit.bytes;
-    break;
+  const auto checked = [&](std::optional<std::uint64_t> number, const char* why) -> Result<std::uint64_t> {
+    if (!number) return bad_value(values, key, "\"" + text + "\" " + why);
+    return *number;
+  };
+  if (setting(key).kind == Kind::bytes) {
+    return checked(parse_size(text), "is not a size; write 1048576, 512MiB, 1.5Gi or 1G");
   }
-  while (digits.ends_with(' ')) digits.remove_suffix(1);
-  const auto count = parse_number(digits);
-  if (!count || (*count != 0 && *count > UINT64_MAX / factor)) {
-    return bad_value(values, key, "\"" + text + "\" is not a size; write 1048576, 512MiB or 4GiB");
+  if (setting(key).kind == Kind::seconds) {
+    return checked(parse_duration(text), "is not a duration in whole seconds; write 600, 30s, 1h30m or 90d");
   }
-  return *count * factor;
+  return checked(parse_number(text), "is not a number; write digits only");
 }
 
 Result<bool> boolean_of(const Values& values, Key key) {
   const auto text = text_of(values, key);
-  if (text == "true" || text == "on" || text == "1" || text == "yes") return true;
-  if (text == "false" || text == "off" || text == "0" || text == "no") return false;
+  if (key == Key::metrics_public && has_minio_syntax(values, key)) {
+    const auto type = to_lower(text);
+    if (type == "public" || type == "jwt") return type == "public";
+    return bad_value(values, key, "\"" + text + "\" is neither public nor jwt");
+  }
+  if (const auto on = parse_boolean(text)) return *on;
   return bad_value(values, key, "\"" + text + "\" is neither true nor false");
 }
 

@@ -191,6 +191,7 @@ Task<DrivePlan> Cluster::form(const std::vector<FoundDirectory>& found, std::fun
                         .cluster = survey.cluster,
                         .drives_total = survey.drives_total,
                         .shape = survey.shape,
+                        .initial_shape = options_.initial_erasure,
                         .has_records = survey.has_records,
                         .formatted = own_drives(found).value_or(std::vector<DriveIndex>{})};
     CO_TRY_LET(auto step, co_await settle(self, std::move(closing)));
@@ -214,6 +215,7 @@ Task<DrivePlan> Cluster::form(const std::vector<FoundDirectory>& found, std::fun
 boost::asio::awaitable<Result<FormingStep>> Cluster::settle(Newcomer self, std::function<bool()> closing) {
   while (!closing()) {
     const auto answers = co_await ask_all();
+    if (options_.cluster.other_secrets && key_is_rejected(answers)) co_return Errc::access_denied;
     auto step = next_step(self, answers);
     if (!step || step->kind != FormingStep::Kind::wait) co_return step;
     {

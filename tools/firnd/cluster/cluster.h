@@ -41,6 +41,7 @@ class Cluster {
     std::string listen_host;
     std::uint16_t drive_count = 0;
     std::optional<erasure::Shape> erasure;
+    std::optional<erasure::Shape> initial_erasure;  ///< As config::Config::initial_erasure.
     std::string zone = {};
     std::uint16_t root_digest = 0;  ///< Of the root credential it was given.
     std::size_t shard_connections_max = volume::ShardServer::Options{}.connections_max;

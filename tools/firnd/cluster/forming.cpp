@@ -89,7 +89,7 @@ Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
         "`firn metadata restore`, or name empty directories");
   }
   FormingStep step{.kind = FormingStep::Kind::begin, .cluster = self.cluster};
-  step.shape = self.shape.value_or(kDefaultShape);
+  step.shape = self.shape.value_or(self.initial_shape.value_or(kDefaultShape));
   for (const auto& [node, answer] : answers) {
     if (!self.shape && answer->shape) step.shape = *answer->shape;
   }
@@ -137,6 +137,11 @@ Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
 }
 
 }  // namespace
+
+bool key_is_rejected(const Answers& answers) {
+  return std::ranges::any_of(answers, [](const auto& entry) { return entry.second.code() == Errc::access_denied; }) &&
+         std::ranges::none_of(answers, [](const auto& entry) { return entry.second.has_value(); });
+}
 
 Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
   const auto cluster = only_cluster(self, answers);

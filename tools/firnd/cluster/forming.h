@@ -20,12 +20,17 @@ struct Newcomer {
   std::uint64_t list_hash = 0;
   std::uint16_t metadata_groups = 1;
   std::uint16_t drive_count = 0;
-  Uuid cluster;                            ///< Of drives that an unfinished start has formatted; else zero.
-  std::uint16_t drives_total = 0;          ///< As those drives say.
-  std::optional<erasure::Shape> shape;     ///< As those drives say, or as asked for.
+  Uuid cluster;                         ///< Of drives that an unfinished start has formatted; else zero.
+  std::uint16_t drives_total = 0;       ///< As those drives say.
+  std::optional<erasure::Shape> shape;  ///< As those drives say, or as asked for.
+  /// For a new cluster, if no node has a `shape`.
+  std::optional<erasure::Shape> initial_shape;
   bool has_records = false;                ///< Objects' bytes are on its drives.
   std::vector<DriveIndex> formatted = {};  ///< The numbers written on its drives.
 };
+
+/// Whether a node rejected this node's cluster key, and none accepted it.
+bool key_is_rejected(const std::map<NodeId, Result<Hello>>& answers);
 
 /// What it is to do next.
 struct FormingStep {

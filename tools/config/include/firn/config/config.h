@@ -20,12 +20,25 @@ namespace firn::config {
 struct Config {
   std::vector<std::filesystem::path> drives;  ///< Absolute, in the order given: the first start numbers them so.
   std::optional<erasure::Shape> erasure;  ///< As asked for; unset: the stored one, or the default at the first start.
+  /// The coding of a new store if `erasure` is unset. Unlike that, it need not match an existing store.
+  std::optional<erasure::Shape> initial_erasure;
+  struct Parity {
+    std::uint64_t shards = 0;
+    std::string setting;  ///< The flag or variable that requested it.
+  };
+  std::optional<Parity> parity;
+  std::filesystem::path data_directory;  ///< The parent of `drives` if one directory was given; else empty.
   std::string listen_host;
+  bool listen_everywhere = false;  ///< MinIO's ":9000": IPv6 as well, where the machine has it.
   std::uint16_t listen_port = 0;
   struct Credential {
     std::string user, password;
   };
   std::optional<Credential> root;
+  bool allow_default_credentials = false;
+  std::string server_url;
+  std::vector<std::string> default_buckets;
+  bool quiet = false, log_json = false, anonymous = false;
   std::string region;
   std::vector<std::string> domains;
   std::string tls_certificate_path, tls_key_path;
@@ -60,17 +73,33 @@ struct Config {
     std::vector<std::filesystem::path> drives;  ///< Only where the list names them: else as `Config::drives`.
     friend bool operator==(const Node&, const Node&) = default;
   };
+  struct Secrets {
+    std::string cluster_key;
+    Credential root;
+  };
   struct Cluster {
     std::vector<Node> nodes;  ///< NodeId 1 is the first.
     std::uint32_t own = 0;    ///< This node's id; 0 until `settle_own_node` has found it.
     std::string key;
+    /// The literal spelling of the secrets, if it differs. A new node tries it if the others reject `key`.
+    std::optional<Secrets> other_secrets;
     std::uint16_t metadata_port_offset = 0, shard_port_offset = 0;
     std::uint16_t metadata_groups = 1;  ///< As it begins, or has begun, with.
     std::optional<PeerTls> tls;         ///< Between the nodes; unset: plain.
     bool listen_given = false;          ///< Otherwise `listen_*` follow from the own entry.
   };
   std::optional<Cluster> cluster;  ///< Unset: one machine by itself.
+
+  /// A path or a secret is used exactly as written, as Firn 0.1.0 did.
+  bool literal_settings = false;
+  /// Lines for the log. None contains a secret.
+  std::vector<std::string> warnings;
+  /// Requests that Firn cannot meet. They stop a first start, and are warnings on existing drives.
+  std::vector<std::string> unsupported;
 };
+
+/// An empty file on the drives of a store that was created with normalised settings (docs/formats/drive.md).
+inline constexpr std::string_view kNormalisedMark = "firn.settings-v2";
 
 /// Shortest root user and password, and longest: MinIO's own bounds but for the upper ones, so that a move needs no
 /// new credentials.
@@ -78,8 +107,10 @@ inline constexpr std::size_t kRootUserCharsMin = 3;
 inline constexpr std::size_t kRootPasswordCharsMin = 8;
 inline constexpr std::size_t kRootCharsMax = 128;
 
-/// Errc::invalid_argument, with what is wrong: too short, too long, unprintable, or a default everybody knows.
+/// Errc::invalid_argument, with what is wrong: too short, too long or unprintable.
 Result<> check_root_credential(const Config::Credential& root);
+/// Errc::invalid_argument for a well-known pair such as minioadmin. The message names the setting that allows it.
+Result<> check_not_well_known(const Config::Credential& root);
 
 /// Most metadata groups: each takes memory and threads on every node.
 inline constexpr std::uint16_t kMetadataGroupsMax = 16;
@@ -95,6 +126,9 @@ struct LocalMachine {
 /// and fills in what follows: `own`, `drives`, `listen_*`. Errc::invalid_argument when nothing or too much fits;
 /// Errc::request_timeout while names can't be resolved.
 Result<> settle_own_node(Config& config, const LocalMachine& machine);
+
+/// The one spelling of a directory: absolute, without ".", ".." or a trailing slash. Symbolic links are kept.
+std::filesystem::path absolute_directory(std::string_view text);
 
 /// "4+2".
 Result<erasure::Shape> parse_shape(std::string_view text);
@@ -113,7 +147,13 @@ struct Printed {
 };
 
 /// Flag over FIRN_ variable over MINIO_ variable over the file of --config over the default.
-/// Errc::invalid_argument with a message for people.
-Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment);
+/// Errc::invalid_argument with a message for people. `variable_names` lists the environment, so that the result can
+/// name each MINIO_ variable that has no effect. Reads the files that settings name, and looks for existing drives.
+Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
+                                           const std::vector<std::string>& variable_names = {});
+
+/// The checks that depend on whether `config.drives` hold a store already. A first start fails on `unsupported` and on
+/// a data directory with other contents, and applies `initial_erasure`. A later start only adds to `warnings`.
+Result<> check_against_drives(Config& config);
 
 }  // namespace firn::config

@@ -11,11 +11,13 @@ namespace firn::config {
 /// What a setting's text must look like.
 enum class Kind : std::uint8_t {
   text,
-  words,  ///< Several: repeated arguments, a YAML list, or text separated by spaces or commas.
+  path,    ///< Quotes are removed; ~ and ${NAME} are expanded.
+  secret,  ///< Can come from the file that VARIABLE_FILE names, and never appears in a message.
+  words,   ///< Several: repeated arguments, a YAML list, or text separated by spaces or commas.
   number,
-  bytes,    ///< 1048576, 512MiB, 4GiB.
+  bytes,    ///< 1048576, 512Mi, 1.5GiB, 1G.
   boolean,  ///< A flag without a value; true or false elsewhere.
-  seconds,
+  seconds,  ///< 600, 30s, 1h30m, 90d.
 };
 
 /// Settings in the order of `kSettings`.
@@ -56,6 +58,15 @@ enum class Key : std::uint8_t {
   peer_tls_ca,
   peer_tls_cert,
   peer_tls_key,
+  // Firn 0.1.0 ends here (src/literal.cpp).
+  parity,
+  certs_dir,
+  server_url,
+  default_buckets,
+  allow_default_credentials,
+  quiet,
+  log_json,
+  anonymous,
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
@@ -75,33 +86,35 @@ struct Setting {
 };
 
 inline constexpr std::array<Setting, kKeys> kSettings{{
-    {Key::data, Kind::text, "data", "FIRN_DATA", "", "data", "DIR", "./firn-data",
+    {Key::data, Kind::path, "data", "FIRN_DATA", "", "data", "DIR", "./firn-data",
      "Keep everything in DIR/drive1 to DIR/drive6. Not together with drives."},
     {Key::drives, Kind::words, "drives", "FIRN_DRIVES", "MINIO_VOLUMES", "drives", "DIR...", "",
      "Keep everything in these directories, one per drive. {1...4} is expanded. http://HOST:PORT/DIR names the nodes "
      "too."},
     {Key::erasure, Kind::text, "erasure", "FIRN_ERASURE", "", "erasure", "K+M", "",
-     "Data and parity shards of every object. 4+2 from six drives on; fewer drives need it. Fixed at the first start."},
-    {Key::listen, Kind::text, "listen", "FIRN_LISTEN", "", "listen", "HOST:PORT", "127.0.0.1:9000", "Serve S3 here."},
-    {Key::root_user, Kind::text, "", "FIRN_ROOT_USER", "MINIO_ROOT_USER", "root_user", "NAME", "",
+     "Data and parity shards of every object. Default: 4+2; 3+2 on five drives; 2+2 on four. Fixed at the first "
+     "start."},
+    {Key::listen, Kind::text, "listen", "FIRN_LISTEN", "MINIO_ADDRESS", "listen", "HOST:PORT", "127.0.0.1:9000",
+     "Serve S3 here."},
+    {Key::root_user, Kind::secret, "", "FIRN_ROOT_USER", "MINIO_ROOT_USER", "root_user", "NAME", "",
      "Access key of the root credential, at least 3 characters. Replaces the stored one at every start."},
-    {Key::root_password, Kind::text, "", "FIRN_ROOT_PASSWORD", "MINIO_ROOT_PASSWORD", "root_password", "SECRET", "",
+    {Key::root_password, Kind::secret, "", "FIRN_ROOT_PASSWORD", "MINIO_ROOT_PASSWORD", "root_password", "SECRET", "",
      "Secret key of the root credential, at least 8 characters. Together with the user, or neither."},
     {Key::region, Kind::text, "region", "FIRN_REGION", "MINIO_REGION", "region", "NAME", "us-east-1",
      "The region clients are told. Signatures for any region are accepted."},
     {Key::domains, Kind::words, "domain", "FIRN_DOMAIN", "MINIO_DOMAIN", "domain", "NAME...", "",
      "Also answer for BUCKET.NAME (virtual-host style), with or without a port."},
-    {Key::tls_cert, Kind::text, "tls-cert", "FIRN_TLS_CERT", "", "tls_cert", "FILE", "",
+    {Key::tls_cert, Kind::path, "tls-cert", "FIRN_TLS_CERT", "", "tls_cert", "FILE", "",
      "Serve HTTPS with this PEM certificate chain; read again when it changes."},
-    {Key::tls_key, Kind::text, "tls-key", "FIRN_TLS_KEY", "", "tls_key", "FILE", "",
+    {Key::tls_key, Kind::path, "tls-key", "FIRN_TLS_KEY", "", "tls_key", "FILE", "",
      "The certificate's private key, PEM."},
-    {Key::access_log, Kind::text, "access-log", "FIRN_ACCESS_LOG", "", "access_log", "FILE", "",
+    {Key::access_log, Kind::path, "access-log", "FIRN_ACCESS_LOG", "", "access_log", "FILE", "",
      "Write one line per request to FILE, or to standard output for -. SIGHUP opens FILE anew."},
     {Key::log_level, Kind::text, "log-level", "FIRN_LOG_LEVEL", "", "log_level", "LEVEL", "info",
      "trace, debug, info, warn, error or off."},
-    {Key::metrics_public, Kind::boolean, "metrics-public", "FIRN_METRICS_PUBLIC", "", "metrics_public", "", "false",
-     "Answer /firn/metrics without a token."},
-    {Key::metrics_token, Kind::text, "", "FIRN_METRICS_TOKEN", "", "metrics_token", "TOKEN", "",
+    {Key::metrics_public, Kind::boolean, "metrics-public", "FIRN_METRICS_PUBLIC", "MINIO_PROMETHEUS_AUTH_TYPE",
+     "metrics_public", "", "false", "Answer /firn/metrics without a token."},
+    {Key::metrics_token, Kind::secret, "", "FIRN_METRICS_TOKEN", "", "metrics_token", "TOKEN", "",
      "Bearer token that /firn/metrics asks for; without one and without metrics-public nobody gets them."},
     {Key::write_memory, Kind::bytes, "write-memory", "FIRN_WRITE_MEMORY", "", "write_memory", "BYTES", "512MiB",
      "Memory that uploads under way may take together; beyond it they wait, then are told 503 SlowDown."},
@@ -115,14 +128,14 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Threads that serve connections and drives; 0: one for each core, within the process's limits."},
     {Key::io_backend, Kind::text, "io-backend", "FIRN_IO_BACKEND", "", "io_backend", "NAME", "auto",
      "Disk I/O: io_uring, threads (a thread pool), or auto: io_uring where the kernel allows it, else threads."},
-    {Key::stop_grace, Kind::seconds, "stop-grace", "FIRN_STOP_GRACE", "", "stop_grace", "SECONDS", "10",
+    {Key::stop_grace, Kind::seconds, "stop-grace", "FIRN_STOP_GRACE", "", "stop_grace", "DURATION", "10",
      "How long requests under way may go on after SIGTERM."},
-    {Key::reclaim_grace, Kind::seconds, "reclaim-grace", "FIRN_RECLAIM_GRACE", "", "reclaim_grace", "SECONDS", "30",
+    {Key::reclaim_grace, Kind::seconds, "reclaim-grace", "FIRN_RECLAIM_GRACE", "", "reclaim_grace", "DURATION", "30",
      "How long the bytes of what was deleted or overwritten stay at least. Downloads under way keep them "
      "longer, up to four hours."},
-    {Key::scrub_period, Kind::seconds, "scrub-period", "FIRN_SCRUB_PERIOD", "", "scrub_period", "SECONDS", "2592000",
+    {Key::scrub_period, Kind::seconds, "scrub-period", "FIRN_SCRUB_PERIOD", "", "scrub_period", "DURATION", "2592000",
      "Read and verify all that the drives hold once in this time (30 days), evenly over it; 0: only by firn scrub."},
-    {Key::rebuild_after, Kind::seconds, "rebuild-after", "FIRN_REBUILD_AFTER", "", "rebuild_after", "SECONDS", "600",
+    {Key::rebuild_after, Kind::seconds, "rebuild-after", "FIRN_REBUILD_AFTER", "", "rebuild_after", "DURATION", "600",
      "How long a node of a cluster may be away before other drives get what it holds; the same on each node."},
     {Key::repair_rate, Kind::bytes, "repair-rate", "FIRN_REPAIR_RATE", "", "repair_rate", "BYTES", "200MiB",
      "What this machine reads of objects a second, at most, to rebuild what its drives lack."},
@@ -136,7 +149,7 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Where this node stands: a datacentre, a room, a rack. Objects are spread so that they bear the loss of a zone, "
      "where "
      "there are enough. Counts once every node has one."},
-    {Key::cluster_key, Kind::text, "", "FIRN_CLUSTER_KEY", "", "cluster_key", "SECRET", "",
+    {Key::cluster_key, Kind::secret, "", "FIRN_CLUSTER_KEY", "", "cluster_key", "SECRET", "",
      "What the nodes of a cluster prove to each other, at least 16 characters; the same on each."},
     {Key::metadata_port_offset, Kind::number, "metadata-port-offset", "FIRN_METADATA_PORT_OFFSET", "",
      "metadata_port_offset", "COUNT", "100", "Nodes speak of metadata on the port of --nodes plus this."},
@@ -144,12 +157,28 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "COUNT", "200", "Nodes exchange shards on the port of --nodes plus this."},
     {Key::metadata_groups, Kind::number, "metadata-groups", "FIRN_METADATA_GROUPS", "", "metadata_groups", "COUNT", "1",
      "Groups that a cluster's buckets are divided among, up to 16; the same on each node, and fixed when it begins."},
-    {Key::peer_tls_ca, Kind::text, "peer-tls-ca", "FIRN_PEER_TLS_CA", "", "peer_tls_ca", "FILE", "",
+    {Key::peer_tls_ca, Kind::path, "peer-tls-ca", "FIRN_PEER_TLS_CA", "", "peer_tls_ca", "FILE", "",
      "Nodes speak mutual TLS, and accept what the authority in this PEM file has signed. Needed with tls-cert."},
-    {Key::peer_tls_cert, Kind::text, "peer-tls-cert", "FIRN_PEER_TLS_CERT", "", "peer_tls_cert", "FILE", "",
+    {Key::peer_tls_cert, Kind::path, "peer-tls-cert", "FIRN_PEER_TLS_CERT", "", "peer_tls_cert", "FILE", "",
      "The certificate that this node shows to the others; tls-cert's without it. For servers and clients both."},
-    {Key::peer_tls_key, Kind::text, "peer-tls-key", "FIRN_PEER_TLS_KEY", "", "peer_tls_key", "FILE", "",
+    {Key::peer_tls_key, Kind::path, "peer-tls-key", "FIRN_PEER_TLS_KEY", "", "peer_tls_key", "FILE", "",
      "The private key of peer-tls-cert."},
+    {Key::parity, Kind::text, "parity", "FIRN_PARITY", "MINIO_STORAGE_CLASS_STANDARD", "parity", "EC:M", "",
+     "Parity shards of a new store, 1 to 4. The data shards follow from the number of drives. erasure overrides it."},
+    {Key::certs_dir, Kind::path, "certs-dir", "FIRN_CERTS_DIR", "", "certs_dir", "DIR", "",
+     "Serve HTTPS with DIR/public.crt and DIR/private.key. A single file in DIR/CAs is the default for peer-tls-ca."},
+    {Key::server_url, Kind::text, "server-url", "FIRN_SERVER_URL", "MINIO_SERVER_URL", "server_url", "URL", "",
+     "The URL that clients use, such as that of a load balancer. The startup banner shows it."},
+    {Key::default_buckets, Kind::words, "default-buckets", "FIRN_DEFAULT_BUCKETS", "MINIO_DEFAULT_BUCKETS",
+     "default_buckets", "NAME...", "", "Create these buckets at every start if they do not exist."},
+    {Key::allow_default_credentials, Kind::boolean, "allow-default-credentials", "FIRN_ALLOW_DEFAULT_CREDENTIALS", "",
+     "allow_default_credentials", "", "false",
+     "Accept a well-known root credential such as minioadmin. Only for laptops and CI."},
+    {Key::quiet, Kind::boolean, "quiet", "FIRN_QUIET", "", "quiet", "", "false", "Do not print the startup banner."},
+    {Key::log_json, Kind::boolean, "json", "FIRN_LOG_JSON", "", "log_json", "", "false",
+     "Write the log and the startup banner as one JSON object per line."},
+    {Key::anonymous, Kind::boolean, "anonymous", "FIRN_ANONYMOUS", "", "anonymous", "", "false",
+     "Omit the access key from the startup banner."},
 }};
 
 namespace detail {

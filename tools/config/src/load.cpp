@@ -1,0 +1,134 @@
+#include <algorithm>
+#include <array>
+#include <system_error>
+#include <utility>
+
+#include "firn/config/config.h"
+#include "literal.h"
+#include "paths.h"
+#include "sources.h"
+#include "text.h"
+#include "unused_variables.h"
+#include "values.h"
+
+namespace firn::config {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// File systems, desktops and version control leave these in a directory that is otherwise empty.
+constexpr auto kHarmlessEntries = std::to_array<std::string_view>(
+    {"lost+found", ".snapshot", ".snapshots", ".zfs", ".DS_Store", ".gitkeep", ".gitignore", ".keep"});
+
+/// Keeps the first of equal lines: systemd's unit passes MINIO_OPTS both as arguments and as a variable.
+void append_new(Warnings& lines, const Warnings& more) {
+  for (const auto& line : more) {
+    if (std::ranges::find(lines, line) == lines.end()) lines.push_back(line);
+  }
+}
+
+Result<std::string> read_config_file(const std::string& path, const Environment& environment) {
+  if (path.empty()) return std::string();
+  auto bytes = read_file(path);
+  if (const auto clean = clean_path(path, environment); bytes.code() == Errc::not_found && clean) {
+    bytes = read_file(*clean);
+  }
+  if (!bytes) return client_error(Errc::invalid_argument, bytes.error().message);
+  // A failed export leaves such a file, and the defaults would open an empty store.
+  if (bytes->empty()) return client_error(Errc::invalid_argument, path + " is empty; put the settings in it");
+  return bytes;
+}
+
+Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal) {
+  if (!settings) return std::move(settings).error();
+  if (settings->server && !given(settings->values, Key::data) && !given(settings->values, Key::drives)) {
+    return client_error(Errc::invalid_argument, "`firnd server` needs directories, as arguments or in MINIO_VOLUMES");
+  }
+  const bool kept = keep_literal_spelling(literal, *settings);
+  auto config = understand(settings->values);
+  if (!config) return config;
+  config->literal_settings = kept;
+  append_new(config->warnings, settings->warnings);
+  append_new(config->unsupported, settings->unsupported);
+  if (settings->server && !config->cluster && !given(settings->values, Key::listen)) {
+    config->listen_host = "0.0.0.0";
+    config->listen_everywhere = true;
+  }
+  offer_literal_secrets(literal, *config);
+  return config;
+}
+
+/// A start that worked with 0.1.0 on its drives still works. Otherwise returns `failure`.
+Result<Config> fall_back(const LiteralSettings& literal, const Error& failure) {
+  if (!literal.complete || !formatted_by_first_release(named_directories(literal.values))) return failure;
+  auto config = understand(literal.values);
+  if (!config) return failure;
+  config->literal_settings = true;
+  config->warnings.push_back(failure.message +
+                             ". Until that is corrected, all settings are read literally, as Firn 0.1.0 did when it "
+                             "created these drives");
+  return config;
+}
+
+/// The first entry of the data directory that is not Firn's; empty if there is none.
+std::string foreign_entry(const Config& config) {
+  std::error_code failure;
+  for (fs::directory_iterator at(config.data_directory, failure), end; !failure && at != end; at.increment(failure)) {
+    auto name = at->path().filename().string();
+    const bool drive = std::ranges::find(config.drives, at->path()) != config.drives.end();
+    if (!drive && std::ranges::find(kHarmlessEntries, name) == kHarmlessEntries.end()) return name;
+  }
+  return {};
+}
+
+Result<> check_data_directory(Config& config, bool first_start) {
+  if (config.data_directory.empty()) return {};
+  const auto directory = config.data_directory.string();
+  std::error_code ignored;
+  if (fs::exists(config.data_directory / ".minio.sys", ignored)) {
+    const auto found = directory + " holds MinIO's data (.minio.sys), which Firn cannot read";
+    if (first_start) {
+      return client_error(Errc::invalid_argument,
+                          found + ". Use an empty directory, and copy through S3: docs/operations/from-minio.md");
+    }
+    config.warnings.push_back(found + ": those objects are not served. See docs/operations/from-minio.md");
+  }
+  const auto entry = first_start ? foreign_entry(config) : std::string();
+  if (entry.empty()) return {};
+  return client_error(Errc::invalid_argument, directory + " holds something else than Firn's data (" + entry +
+                                                  "). Name an empty directory, or one that does not exist yet.");
+}
+
+}  // namespace
+
+Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
+                                           const std::vector<std::string>& variable_names) {
+  auto line = read_command_line(argc, argv);
+  if (!line) return std::move(line).error();
+  if (line->printed) return std::variant<Config, Printed>(Printed{*std::move(line->printed)});
+  const auto yaml = read_config_file(line->config_path, environment);
+  if (!yaml) return yaml.error();
+  Variables variables(environment), literal_variables(environment);
+  const auto literal = read_literally(*line, *yaml, literal_variables);
+  auto config = understand_settings(read_settings(*line, *yaml, variables), literal);
+  const bool understood = config.has_value();
+  if (!understood) config = fall_back(literal, config.error());
+  if (!config) return std::move(config).error();
+  report_unused_variables(variable_names, understood ? variables : literal_variables, *config);
+  return std::variant<Config, Printed>(*std::move(config));
+}
+
+Result<> check_against_drives(Config& config) {
+  const bool first_start = !holds_a_drive(config.drives);
+  if (auto checked = check_data_directory(config, first_start); !checked) return checked;
+  if (first_start && !config.unsupported.empty()) {
+    std::string message;
+    for (const auto& line : config.unsupported) message += line + ". ";
+    return client_error(Errc::invalid_argument, message + "Change or remove that to start a new store.");
+  }
+  append_new(config.warnings, std::exchange(config.unsupported, {}));
+  if (first_start && !config.cluster && !config.erasure) config.erasure = config.initial_erasure;
+  return {};
+}
+
+}  // namespace firn::config
