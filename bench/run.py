@@ -50,6 +50,7 @@ def parse(arguments):
                    metavar="NAME=ENDPOINT,PID,ACCESS,SECRET[,DRIVE:DRIVE...]",
                    help="a server that runs here already; its drives, if device figures are wanted")
     p.add_argument("--against-threads", action="store_true", help="also firnd with a thread pool instead of io_uring")
+    p.add_argument("--against-firnd", type=pathlib.Path, metavar="BINARY", help="also another build of firnd")
     p.add_argument("--against-minio", type=pathlib.Path, metavar="BINARY", help="start MinIO twice, with and without osync")
     p.add_argument("--osync", action=argparse.BooleanOptionalAction, default=True, help="the second MinIO")
     p.add_argument("--runs", type=int, default=RUNS)
@@ -117,6 +118,8 @@ def make_servers(options, setup):
         if not options.firnd.exists():
             sys.exit(f"bench: there is no {options.firnd}: ./dev build, or --firnd PATH")
         made.append(firnd(report.OURS, options.firnd, setup))
+    if options.against_firnd:
+        made.append(firnd("firn-other", options.against_firnd, setup))
     if options.against_threads:
         made.append(firnd("firn-threads", options.firnd, setup, {"FIRN_IO_BACKEND": "threads"}))
     if options.against_minio:
