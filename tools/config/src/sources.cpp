@@ -126,7 +126,10 @@ Result<> check_directories(const std::string& word, Key key) {
   const auto names = key == Key::drives ? expand_ellipses(word) : std::vector{word};
   if (!names) return {};  // Reported when the ranges are expanded for use.
   for (const auto& name : *names) {
-    if (auto plain = check_no_pattern(name); !plain) return plain;
+    // In a URL, only the part after the host is a directory.
+    const auto scheme_end = key == Key::drives ? name.find("://") : std::string::npos;
+    const auto start = scheme_end == std::string::npos ? 0 : std::min(name.find('/', scheme_end + 3), name.size());
+    if (auto plain = check_no_pattern(name.substr(start)); !plain) return plain;
   }
   return {};
 }
