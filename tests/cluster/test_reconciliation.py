@@ -154,7 +154,7 @@ CHANGES = [add_nodes, add_drives, drain_last_node, retire_last_node, retire_driv
 @pytest.mark.parametrize("change", CHANGES)
 @pytest.mark.parametrize("recovery", ["restore", "force-membership"])
 def test_recovery_keeps_every_object_after_a_cluster_change(make_cluster, rng, tmp_path, recovery, change):
-    flags = ["--rebuild-after", "10"] if change is rebuild_last_node else []
+    flags = ["--rebuild-after", "10"] if change in (rebuild_last_node, retire_last_node) else []
     if change is add_nodes:
         flags += ["--metadata-groups", "2"]
     cluster, bodies = start_filled(make_cluster, rng, flags, room=6)
@@ -177,6 +177,7 @@ def test_recovery_keeps_every_object_after_a_cluster_change(make_cluster, rng, t
         for node in cluster.nodes:
             forget_metadata(node)
         for drive, meta in old.items():
+            shutil.rmtree(drive / "meta", ignore_errors=True)  # A retired drive still has its own.
             meta.rename(drive / "meta")
         first.drives = list(dict.fromkeys([*old, *first.drives]))
         forced = firn_metadata(first, "force-membership", "--accept-loss")
@@ -185,6 +186,8 @@ def test_recovery_keeps_every_object_after_a_cluster_change(make_cluster, rng, t
         node.start(120)
     cluster.wait_until(lambda: not reconciliation(first)["pending"], 120)
     check_all(first, bodies)
+    if change is retire_last_node:  # The old map has the node again, and rebalancing would wait for it.
+        Firn(first).text("drain-node", 4)
     wait_until_at_rest(cluster, len(bodies))
     check_all(first, bodies)
     assert first.run_job("verify")["problems"] == 0
