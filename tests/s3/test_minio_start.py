@@ -155,3 +155,23 @@ def test_an_unmounted_disk_is_noticed_however_its_path_is_spelled(make_server, s
         assert server.start().stop() == 0
     assert "empty, and not mounted" in server.log_text()
     assert not list((server.root / "disk4" / below).iterdir())
+
+
+@pytest.mark.skipif(not shutil.which("unshare"), reason="no unshare")
+def test_an_unmounted_disk_is_noticed_below_another_mount(make_server):
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
+        pytest.skip("needs a mount namespace")
+    server = make_server()
+    mount = ("for d in disk1 disk2 disk3 srv srv/disk4; do mkdir $d; mount -t tmpfs -o size=400m disk $d; done; "
+             "echo mounted; read -r _")
+    with subprocess.Popen(["unshare", "--mount", "sh", "-ec", mount], cwd=server.root, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as namespace:
+        assert namespace.stdout.readline() == b"mounted\n"
+        inside = ["nsenter", "--mount", "--wd", "--target", str(namespace.pid)]
+        server.command = lambda: [*inside, str(server.binary), "--drives", "disk{1...3}", "srv/disk4",
+                                  "--listen", f"127.0.0.1:{server.port}"]
+        assert server.start().stop() == 0
+        subprocess.run([*inside, "umount", "srv/disk4"], check=True)
+        assert server.start().stop() == 0
+        assert subprocess.check_output([*inside, "ls", "-A", "srv/disk4"]) == b""
+    assert "empty, and not mounted" in server.log_text()

@@ -48,18 +48,24 @@ bool has_own_file_system(const fs::path& path, const fs::path& ancestor) {
          std::ranges::none_of(kOfTheMachine, [&own](const char* file) { return device_of(file) == own; });
 }
 
+bool is_mount_point(const fs::path& path) { return device_of(path) != device_of(resolved(path).parent_path()); }
+
 }  // namespace
 
 void mark_unmounted(std::vector<FoundDirectory>& found) {
   const auto ancestor = common_ancestor(found);
   bool all_mounted = false;
+  bool all_mount_points = true;
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
     if (!has_own_file_system(directory.path, ancestor)) return;
     all_mounted = true;
+    all_mount_points = all_mount_points && is_mount_point(directory.path);
   }
   for (auto& directory : found) {
-    directory.unmounted = all_mounted && is_empty(directory) && !has_own_file_system(directory.path, ancestor);
+    if (!all_mounted || !is_empty(directory)) continue;
+    directory.unmounted =
+        !has_own_file_system(directory.path, ancestor) || (all_mount_points && !is_mount_point(directory.path));
   }
 }
 

@@ -312,5 +312,30 @@ TEST_F(SettingsSources, StartsThatWorkedOnOldDrivesStillWork) {
   EXPECT_THAT(rejection({"--config", write("f.yaml", "regoin: a\n")}), HasSubstr("no setting"));
 }
 
+TEST_F(SettingsSources, MinioVariablesThatWereIgnoredDoNotOpenOldDrivesWider) {
+  make_old_drive("firn-data/drive1");
+  const Variables variables{{"MINIO_OPTS", "--address :9100"},
+                            {"MINIO_PROMETHEUS_AUTH_TYPE", "public"},
+                            {"MINIO_ACCESS_KEY", "a-client"},
+                            {"MINIO_SECRET_KEY", "a-client-secret"}};
+  const auto old = start({}, variables);
+  EXPECT_EQ(old.listen_host + ":" + std::to_string(old.listen_port), "127.0.0.1:9000");
+  EXPECT_FALSE(old.metrics_public);
+  EXPECT_FALSE(old.root);
+  for (const char* name : {"MINIO_OPTS", "MINIO_PROMETHEUS_AUTH_TYPE", "MINIO_ACCESS_KEY"}) {
+    EXPECT_THAT(old.warnings, Contains(AllOf(HasSubstr(name), HasSubstr("is ignored"))));
+  }
+  const auto as_minio = start({"server", "firn-data"}, variables);
+  EXPECT_EQ(as_minio.listen_port, 9100);
+  EXPECT_TRUE(as_minio.metrics_public && as_minio.root);
+}
+
+TEST_F(SettingsSources, AWrongNewVariableStopsTheStartOnOldDrivesToo) {
+  make_old_drive("firn-data/drive1");
+  write("certs/public.crt", "certificate");
+  EXPECT_FALSE(attempt({}, {{"FIRN_CERTS_DIR", "certs"}})) << "it would serve plain HTTP";
+  EXPECT_FALSE(attempt({}, {{"FIRN_ROOT_USER_FILE", "missing"}, {"FIRN_ROOT_PASSWORD_FILE", "missing"}}));
+}
+
 }  // namespace
 }  // namespace firn::config

@@ -79,7 +79,7 @@ Config::Credential root_of(const Values& values) {
 }
 
 /// The settings that clients or other nodes depend on, as far as 0.1.0 could have used their literal values.
-std::vector<Key> keys_to_keep(const LiteralSettings& literal) {
+std::vector<Key> keys_to_keep(const LiteralSettings& literal, const Values& normalised) {
   const auto& values = literal.values;
   std::vector<Key> keys;
   if (check_root_credential(root_of(values))) keys = {Key::root_user, Key::root_password};
@@ -88,12 +88,19 @@ std::vector<Key> keys_to_keep(const LiteralSettings& literal) {
     const auto text = text_of(values, key);
     if (!text.empty() && trim(text) == text) keys.push_back(key);
   }
-  // The nodes that are not upgraded yet ignore MINIO_OPTS, and ports and TLS must match theirs.
-  if (const auto config = understand(values); literal.complete && config && config->cluster) {
-    for (const Key key : {Key::listen, Key::tls_cert, Key::tls_key, Key::peer_tls_ca}) {
-      if (!given(values, key)) keys.push_back(key);
-    }
+  const auto config = understand(values);
+  if (!literal.complete || !config) return keys;
+  // A MINIO_ variable that 0.1.0 ignored must not open a port or the metrics, or replace the stored credential.
+  for (const Key key : {Key::listen, Key::metrics_public, Key::root_user, Key::root_password}) {
+    if (given(normalised, key) && given(normalised, key)->source == Source::minio) keys.push_back(key);
   }
+  // Clients, and the nodes that are not upgraded yet, expect TLS to stay as it is.
+  const auto& certs_dir = given(normalised, Key::certs_dir);
+  if (!given(values, Key::tls_cert) && certs_dir && certs_dir->source == Source::minio) {
+    keys.insert(keys.end(), {Key::tls_cert, Key::tls_key, Key::peer_tls_ca});
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   return keys;
 }
 
@@ -107,7 +114,10 @@ LiteralSettings read_literally(const CommandLine& line, const std::string& yaml,
     literal.complete = false;
   }
   for (const auto& row : kSettings) {
+    const std::string name(row.variable);
+    if (row.kind == Kind::secret) literal.new_variables |= !variables.text(name + "_FILE").empty();
     if (!known_to_first_release(row.key)) {
+      literal.new_variables |= !variables.text(name).empty();
       // `firn` always passes allow_default_credentials, and must read the settings as its server does.
       literal.complete &= !given(line.values, row.key) || row.key == Key::allow_default_credentials;
       continue;
@@ -134,19 +144,19 @@ bool formatted_by_first_release(const std::vector<fs::path>& directories) {
 
 bool keep_literal_spelling(const LiteralSettings& literal, Settings& settings) {
   bool kept = keep_directories(literal, settings);
-  auto keys = keys_to_keep(literal);
+  auto keys = keys_to_keep(literal, settings.values);
   std::erase_if(keys, [&](Key key) { return words_of(literal.values, key) == words_of(settings.values, key); });
   if (keys.empty() || !formatted_by_first_release(named_directories(settings.values))) return kept;
   for (const Key key : keys) {
     const auto& row = setting(key);
-    if (given(literal.values, key)) {
+    if (given(literal.values, key) && (row.kind == Kind::secret || key == Key::zone)) {
       settings.warnings.push_back(name_of(literal.values, key) +
                                   " is used literally, as Firn 0.1.0 did when it created these drives: white space, "
                                   "quotes and ${NAME} are part of the value, and no file overrides it. To change that, "
                                   "write the plain value there, or remove it and use a _FILE variable");
     } else {
       settings.warnings.push_back(name_of(settings.values, key) + " is ignored, as Firn 0.1.0 did when it created " +
-                                  "this cluster. Set " + std::string(row.variable) + " on every node instead");
+                                  "these drives. Set " + std::string(row.variable) + " instead");
     }
     given(settings.values, key) = given(literal.values, key);
     kept = true;

@@ -17,6 +17,8 @@ struct LiteralSettings {
   Values values;
   /// False if the command line or the file has something that 0.1.0 rejected. `values` holds the rest.
   bool complete = true;
+  /// A FIRN_ variable that 0.1.0 did not have is set. `values` leaves it out, so they must not be used as a whole.
+  bool new_variables = false;
 };
 
 LiteralSettings read_literally(const CommandLine& line, const std::string& yaml, Variables& variables);

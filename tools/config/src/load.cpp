@@ -60,7 +60,8 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
 
 /// A start that worked with 0.1.0 on its drives still works. Otherwise returns `failure`.
 Result<Config> fall_back(const LiteralSettings& literal, const Error& failure) {
-  if (!literal.complete || !formatted_by_first_release(named_directories(literal.values))) return failure;
+  if (!literal.complete || literal.new_variables) return failure;
+  if (!formatted_by_first_release(named_directories(literal.values))) return failure;
   auto config = understand(literal.values);
   if (!config) return failure;
   config->literal_settings = true;
