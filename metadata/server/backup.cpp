@@ -32,6 +32,8 @@ constexpr std::uint32_t kBlockBytesMax = 64 << 20;
 constexpr std::size_t kBlockHeadBytes = 16;
 /// Written between two syncs: a drive that is given everything at once holds up all others that write to it.
 constexpr std::uint64_t kUnsyncedBytesMax = 64 << 20;
+/// More than gateways take in a millisecond.
+constexpr std::uint64_t kLeasesPerMs = 16;
 
 std::string header_page(std::uint16_t groups) {
   std::string page(kMagic);
@@ -214,6 +216,8 @@ Result<> leap_and_begin(RocksStore& rocks, GroupId group, UnixMs now,
   Transaction changes(reader);
   TRY_LET(Progress progress, load_progress(reader));
   progress.next_lease = std::max(progress.next_lease, first_lease(group).value);  // It may never have given out any.
+  // A backup taken soon after a recovery has lease numbers ahead of the clock. Each restore of it needs new ones.
+  progress.next_lease += static_cast<std::uint64_t>(std::max<UnixMs>(now - progress.time_ms, 0)) * kLeasesPerMs;
   TRY(edit_map(changes, change_map));
   TRY(leap(changes, progress, now));
   progress.applied_index += kLeap;

@@ -391,5 +391,19 @@ TEST_F(LeveledState, RestoreRebuildsExtentReferencesThatTheBackupLacks) {
   EXPECT_EQ(query::needed(reader, {object.slices[0].extent}).value(), std::vector{true});
 }
 
+TEST(Restore, GivesOutNewLeasesEachTimeTheSameBackupIsRestored) {
+  Machine machine;
+  machine.make_bucket("bucket");
+  ASSERT_TRUE(machine.leap(machine.now_ms));
+  const test::TempDirectory folder;
+  ASSERT_TRUE(write_backup({&machine.state}, folder.path() / "backup"));
+  const auto first_lease_after = [&](UnixMs delay_ms) {
+    const auto store = *RocksStore::open({.directory = folder.path() / std::to_string(delay_ms)}, {});
+    EXPECT_TRUE(read_backup(*store, folder.path() / "backup", {}, machine.now_ms + delay_ms));
+    return load_progress(RocksReader(*store, Wait::allowed)).value().next_lease;
+  };
+  EXPECT_GT(first_lease_after(2'000), first_lease_after(1'000) + 1'000);
+}
+
 }  // namespace
 }  // namespace firn::metadata
