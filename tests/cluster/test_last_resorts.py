@@ -177,7 +177,7 @@ def test_a_node_that_is_forced_by_mistake_removes_nothing_of_the_others(make_clu
     time.sleep(10)  # Its sweep of drives that it takes for its own would begin within three seconds.
     assert "extents without a holder" not in mistaken.log_text()
 
-    cluster.kill()  # As administration.md has it: that one joins anew, and the others start again.
+    cluster.kill()  # As disaster-recovery.md has it: that one joins anew, and the others start again.
     forget_metadata(mistaken)
     cluster.start()
     cluster.wait_until_whole(120)
