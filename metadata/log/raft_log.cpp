@@ -244,8 +244,11 @@ FirnRaftStatus RaftLog::standing() const {
 std::vector<FirnRaftMember> RaftLog::raft_members() const {
   FirnRaftStatus status{};
   std::vector<FirnRaftMember> members(kMembersMax);
-  members.resize(std::min(firn_raft_status(raft_, &status, members.data(), members.size()), members.size()));
-  return members;
+  while (true) {
+    const std::size_t room = members.size();
+    members.resize(firn_raft_status(raft_, &status, members.data(), room));
+    if (members.size() <= room) return members;
+  }
 }
 
 void RaftLog::on_failed(const Error& why) {

@@ -46,7 +46,7 @@ firn_test(metadata_log_test
 add_subdirectory(transport)
 
 firn_test(metadata_cluster_test
-  SOURCES cluster_drives_test.cpp cluster_memory_test.cpp cluster_test.cpp forced_membership_test.cpp test_cluster.cpp test_cluster.h
+  SOURCES cluster_drives_test.cpp cluster_memory_test.cpp cluster_size_test.cpp cluster_test.cpp forced_membership_test.cpp test_cluster.cpp test_cluster.h
   SUPPORT metadata_test_support
   PRIVATE_OF metadata
   TIMEOUT 600)
