@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <system_error>
 
 namespace firn::server {
@@ -50,22 +51,26 @@ bool has_own_file_system(const fs::path& path, const fs::path& ancestor) {
 
 bool is_mount_point(const fs::path& path) { return device_of(path) != device_of(resolved(path).parent_path()); }
 
+std::ptrdiff_t depth_of(const fs::path& path) { return std::ranges::distance(resolved(path)); }
+
 }  // namespace
 
 void mark_unmounted(std::vector<FoundDirectory>& found) {
   const auto ancestor = common_ancestor(found);
-  bool all_mounted = false;
   bool all_mount_points = true;
+  std::set<std::ptrdiff_t> depths;
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
     if (!has_own_file_system(directory.path, ancestor)) return;
-    all_mounted = true;
     all_mount_points = all_mount_points && is_mount_point(directory.path);
+    depths.insert(depth_of(directory.path));
   }
   for (auto& directory : found) {
-    if (!all_mounted || !is_empty(directory)) continue;
-    directory.unmounted =
-        !has_own_file_system(directory.path, ancestor) || (all_mount_points && !is_mount_point(directory.path));
+    if (depths.empty() || !is_empty(directory)) continue;
+    const bool mounted = has_own_file_system(directory.path, ancestor);
+    // Where the drives are subdirectories of their mounts, a directory at another depth is no missing disk of theirs.
+    directory.unmounted = all_mount_points ? !mounted || !is_mount_point(directory.path)
+                                           : !mounted && depths.contains(depth_of(directory.path));
   }
 }
 
