@@ -22,7 +22,8 @@ if(FIRN_TESTS)
 endif()
 
 # A module joins the build by having a CMakeLists.txt. The order is the order of the layers: lowest first.
-foreach(module base erasure volume metadata gateway replication iceberg-hooks tools tests bench)
+foreach(module base erasure config volume metadata gateway cluster/placement maintenance cluster replication iceberg-hooks node
+               admin tools tests bench)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

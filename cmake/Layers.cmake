@@ -1,20 +1,34 @@
 # Who may depend on whom. Reviewed like an API: a new edge needs a line in docs/architecture.md.
-set(ALLOW_base)
-set(ALLOW_erasure         base)
-set(ALLOW_metadata_client base)
-set(ALLOW_volume_client   base erasure)
-set(ALLOW_volume_wire     base erasure volume_client)
-set(ALLOW_volume_remote   base erasure volume_client volume_wire)
-set(ALLOW_volume          base erasure volume_client volume_wire)
-set(ALLOW_metadata        base metadata_client)
-set(ALLOW_metadata_transport base metadata)
-set(ALLOW_objects         base metadata_client volume_client)
-set(ALLOW_gateway         base objects metadata_client)
-set(ALLOW_config          base erasure)   # tools/config: what firnd was told
-# tools/firnd without `main`: the only library that links the servers.
-set(ALLOW_server         base config erasure gateway metadata metadata_client metadata_transport objects volume volume_client
-                         volume_remote)
-set(ALLOW_cli            base config gateway server)   # tools/firn without `main`
+set(ALLOW_EVERYWHERE base hash tls)
+set(CLIENTS metadata_client volume_client)
+
+set(ALLOW_base               "")
+set(ALLOW_hash               "")
+set(ALLOW_tls                "")
+set(ALLOW_erasure            "")
+set(ALLOW_config             erasure)
+
+# The data path.
+set(ALLOW_metadata_client    "")
+set(ALLOW_volume_client      erasure)
+set(ALLOW_volume_wire        erasure volume_client)
+set(ALLOW_volume_remote      erasure volume_client volume_wire)
+set(ALLOW_volume             erasure volume_client volume_wire)
+set(ALLOW_metadata           metadata_client)
+set(ALLOW_metadata_transport metadata)
+set(ALLOW_objects            ${CLIENTS})
+set(ALLOW_gateway            objects metadata_client)
+
+# The control plane. Only `node` starts the metadata and volume servers.
+set(ALLOW_placement          erasure ${CLIENTS})
+set(ALLOW_maintenance        ${ALLOW_placement} placement)
+set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
+set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
+set(ALLOW_admin              ${ALLOW_node} node gateway)
+
+# The programs without their `main`.
+set(ALLOW_server             ${ALLOW_admin} admin)  # tools/firnd
+set(ALLOW_cli                config gateway node)   # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.
 add_custom_target(firn_layers)
@@ -35,11 +49,11 @@ add_custom_target(firn_fuzzers)
 function(firn_library name)
   cmake_parse_arguments(A "" "INCLUDE_DIR;PCH_FROM" "SOURCES;HEADERS;DEPS;LINKS;PUBLIC_LINKS;PRIVATE_DIRS;PCH" ${ARGN})
   firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
-  if(NOT DEFINED ALLOW_${name} AND NOT name STREQUAL "base")
+  if(NOT DEFINED ALLOW_${name})
     message(FATAL_ERROR "layering: ${name} has no line in cmake/Layers.cmake")
   endif()
   foreach(dep IN LISTS A_DEPS)
-    if(NOT dep IN_LIST ALLOW_${name})
+    if(NOT dep IN_LIST ALLOW_${name} AND NOT dep IN_LIST ALLOW_EVERYWHERE)
       message(FATAL_ERROR "layering: ${name} may not depend on ${dep} (cmake/Layers.cmake)")
     endif()
   endforeach()
@@ -122,15 +136,18 @@ function(firn_test name)
   target_compile_definitions(${name} PRIVATE FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 endfunction()
 
-# Precompiles what most unit tests include: firn_test shares it where no module's own is named by PCH_FROM. `source` is
-# one without content, which the headers are built for.
-function(firn_test_headers source)
-  if(NOT FIRN_TESTS OR NOT FIRN_PCH)
+# Precompiles headers that several targets share by PCH_FROM <name>. They must all have the compile definitions of LINKS.
+#   firn_shared_headers(services HEADERS <vector> <boost/json/value.hpp> LINKS Boost::json)
+function(firn_shared_headers name)
+  cmake_parse_arguments(A "" "" "HEADERS;LINKS" ${ARGN})
+  firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
+  if(NOT FIRN_PCH)
     return()
   endif()
-  add_library(firn_tests OBJECT ${source})
-  target_link_libraries(firn_tests PRIVATE firn::base GTest::gmock firn_boost_asio firn_warnings)
-  firn_precompile(firn_tests "${ARGN}" "")
+  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}_headers.cpp CONTENT "")
+  add_library(firn_${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}_headers.cpp)
+  target_link_libraries(firn_${name} PRIVATE firn::base ${A_LINKS} firn_boost_asio firn_warnings)
+  firn_precompile(firn_${name} "${A_HEADERS}" "")
 endfunction()
 
 # What several test binaries share (a simulated disk, a cluster in one process): name it in firn_test's SUPPORT.

@@ -127,7 +127,7 @@ firn_library(gateway
     include/firn/gateway/admin.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
-  DEPS base objects metadata_client
+  DEPS base hash tls objects metadata_client
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <memory> <optional> <span> <string> <string_view>

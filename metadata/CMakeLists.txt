@@ -9,7 +9,7 @@ firn_library(metadata_client
     include/firn/metadata/client.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h
-  DEPS base
+  DEPS base hash
   LINKS xxHash::headers)
 
 # Generated code is outside code: its folder is a system directory, its sources are not held to our warnings.
@@ -65,7 +65,7 @@ firn_library(metadata_transport
     transport/snapshot_fetch.cpp
   HEADERS
     include/firn/metadata/peer_transport.h
-  DEPS base metadata
+  DEPS base tls metadata
   LINKS metadata_peer_proto grpc::grpc++
   PCH
     <chrono> <condition_variable> <cstdint> <deque> <map> <memory> <mutex> <set> <string> <vector>
@@ -228,7 +228,7 @@ firn_library(metadata
     include/firn/metadata/transport.h
     include/firn/metadata/unreadable.h
     include/firn/metadata/upload_id.h
-  DEPS base metadata_client
+  DEPS base hash metadata_client
   LINKS metadata_proto raft::raft RocksDB::rocksdb
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>

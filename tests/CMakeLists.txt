@@ -1,14 +1,18 @@
 # Unit tests, one folder per module; the Python tests beside them are run by ./dev test.
-firn_test_headers(unit/precompiled.cpp
-  <gmock/gmock.h> <gtest/gtest.h> <algorithm> <array> <chrono> <filesystem> <fstream> <functional> <map> <memory>
-  <optional> <string> <thread> <vector> <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>
-  <boost/asio/steady_timer.hpp> <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <firn/base/wait_on.h>)
-foreach(module base erasure volume metadata gateway tools)
-  if(FIRN_TESTS)
-    add_subdirectory(unit/${module})
-  endif()
-endforeach()
 if(FIRN_TESTS)
+  # Tests are compiled with little optimisation, which halves their build time. The libraries under test keep theirs.
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    add_compile_options(-Og -g0)
+  endif()
+  firn_shared_headers(tests
+    HEADERS
+      <gmock/gmock.h> <gtest/gtest.h> <algorithm> <array> <chrono> <filesystem> <fstream> <functional> <map> <memory>
+      <optional> <string> <thread> <vector> <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>
+      <boost/asio/steady_timer.hpp> <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <firn/base/wait_on.h>
+    LINKS GTest::gmock)
+  foreach(module base hash erasure config volume metadata gateway placement maintenance cluster node admin tools)
+    add_subdirectory(unit/${module})
+  endforeach()
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()
 if(FIRN_FUZZ)

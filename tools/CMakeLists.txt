@@ -1,4 +1,3 @@
-# The binaries. Only this folder links the servers.
-add_subdirectory(config)
+# The programs' `main` and command lines.
 add_subdirectory(firnd)
 add_subdirectory(firn)

@@ -43,7 +43,7 @@ firn_library(volume_client
     include/firn/volume/drive_service.h
     include/firn/volume/record.h
     include/firn/volume/stripe.h
-  DEPS base erasure
+  DEPS base hash erasure
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
     <unordered_map> <utility> <variant> <vector>
@@ -65,7 +65,7 @@ firn_library(volume_wire
     wire/messages.h
     wire/plain_channel.cpp
     wire/tls_channel.cpp
-  DEPS base erasure volume_client
+  DEPS base hash tls erasure volume_client
   LINKS OpenSSL::SSL OpenSSL::Crypto
   PCH_FROM volume_client)
 
@@ -152,6 +152,6 @@ firn_library(volume
     include/firn/volume/drive.h
     include/firn/volume/space.h
     include/firn/volume/shard_server.h
-  DEPS base erasure volume_client volume_wire
+  DEPS base hash erasure volume_client volume_wire
   LINKS Uring::uring RocksDB::rocksdb
   PCH_FROM volume_client)

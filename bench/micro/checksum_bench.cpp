@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
 #include "firn/base/metrics.h"
 #include "firn/erasure/codec.h"
+#include "firn/hash/checksum.h"
 
 namespace firn {
 namespace {

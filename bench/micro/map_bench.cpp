@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "command/command.h"
-#include "growth/growth.h"
-#include "map_change.h"
-#include "map_lookup.h"
+#include "firn/cluster/rebalance/growth.h"
+#include "firn/placement/map_change.h"
+#include "firn/placement/map_lookup.h"
 #include "parts.h"
 #include "rows/rows.h"
 

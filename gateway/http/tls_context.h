@@ -10,7 +10,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
-#include "firn/base/tls_files.h"
+#include "firn/tls/tls_files.h"
 #include "http/transport.h"
 
 namespace firn::gateway {

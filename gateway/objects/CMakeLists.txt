@@ -2,15 +2,6 @@
 
 firn_library(objects
   SOURCES
-    maintenance/background.cpp
-    maintenance/background.h
-    maintenance/maintenance.cpp
-    maintenance/orphan_sweeper.cpp
-    maintenance/orphan_sweeper.h
-    maintenance/reclaimer.cpp
-    maintenance/reclaimer.h
-    maintenance/repairer.cpp
-    maintenance/repairer.h
     src/body_cache.cpp
     src/body_cache.h
     src/body_writer.cpp
@@ -38,10 +29,9 @@ firn_library(objects
     include/firn/objects/body.h
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
-    include/firn/objects/maintenance.h
     include/firn/objects/names.h
     include/firn/objects/store.h
-  DEPS base metadata_client volume_client
+  DEPS base hash metadata_client volume_client
   PCH
     <algorithm> <array> <chrono> <cstdint> <functional> <memory> <mutex> <optional> <span> <string> <string_view>
     <utility> <variant> <vector> <boost/asio/awaitable.hpp> <boost/asio/steady_timer.hpp>

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "s3/error_elements.h"
 
 namespace firn::gateway {

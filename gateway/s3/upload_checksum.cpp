@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "firn/metadata/checksum.h"
 #include "firn/objects/store.h"
 

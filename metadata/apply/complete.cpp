@@ -3,8 +3,8 @@
 
 #include "apply/context.h"
 #include "apply/extents.h"
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "firn/metadata/checksum.h"
 #include "rows/bytes.h"
 #include "rows/proto_codec.h"

@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "firn/base/assert.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::metadata {
 namespace {

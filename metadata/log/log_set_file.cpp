@@ -5,7 +5,7 @@
 
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "log/log_set.h"
 #include "rows/try.h"
 

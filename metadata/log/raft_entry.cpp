@@ -1,7 +1,7 @@
 #include "log/raft_entry.h"
 
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 
 namespace firn::metadata {

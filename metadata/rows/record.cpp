@@ -4,8 +4,8 @@
 
 #include <charconv>
 
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "rows/proto_codec.h"
 #include "rows/seal.h"
 

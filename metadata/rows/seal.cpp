@@ -1,7 +1,7 @@
 #include "rows/seal.h"
 
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 
 namespace firn::metadata {

@@ -12,7 +12,7 @@
 #include "apply/leap.h"
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/rows.h"

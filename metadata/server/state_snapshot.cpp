@@ -4,8 +4,8 @@
 
 #include "files/crash_point.h"
 #include "files/posix_file.h"
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "rows/try.h"
 

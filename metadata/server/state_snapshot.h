@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "firn/metadata/transport.h"
 #include "store/rocks_store.h"
 #include "store/state_mirror.h"

@@ -1,6 +1,6 @@
 #include "firn/metadata/checksum.h"
 
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -4,7 +4,7 @@
 #include <system_error>
 
 #include "files/posix_file.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "rows/try.h"
 #include "store/state_directory.h"
 

@@ -7,8 +7,8 @@
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/version.h>
 
-#include "firn/base/checksum.h"
 #include "firn/base/log.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 
 namespace firn::metadata {

@@ -6,9 +6,9 @@
 #include <optional>
 #include <regex>
 
-#include "firn/base/checksum.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "rows/try.h"
 

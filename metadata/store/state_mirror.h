@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "firn/base/checksum.h"
 #include "firn/base/ids.h"
+#include "firn/hash/checksum.h"
 #include "store/state_directory.h"
 
 namespace firn::metadata {

@@ -6,7 +6,7 @@
 
 #include "firn/base/cluster_identity.h"
 #include "firn/base/result.h"
-#include "firn/base/tls_files.h"
+#include "firn/tls/tls_files.h"
 
 namespace firn::metadata::transport {
 

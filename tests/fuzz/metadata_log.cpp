@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "firn/base/assert.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "log/log_format.h"
 #include "log/log_set.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "firn/base/assert.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "rows/keys.h"
 #include "rows/record.h"
 #include "rows/rows.h"

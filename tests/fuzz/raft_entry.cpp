@@ -6,7 +6,7 @@
 
 #include "firn/base/assert.h"
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "log/raft_entry.h"
 #include "rows/bytes.h"
 #include "server/cluster_message.h"

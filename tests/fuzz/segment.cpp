@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "firn/base/assert.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "pages.h"
 #include "shard/index_format.h"
 #include "shard/sealed_page.h"

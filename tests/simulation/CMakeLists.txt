@@ -24,6 +24,6 @@ firn_test(simulation_test
     world.h
   DEPS objects volume_client
   SUPPORT metadata_test_support
-  PRIVATE_OF metadata server
+  PRIVATE_OF metadata maintenance cluster node
   LABELS simulation
   TIMEOUT 1800)

@@ -5,8 +5,8 @@
 #include <cmath>
 
 #include "apply/extents.h"
-#include "growth/growth.h"
-#include "map_lookup.h"
+#include "firn/cluster/rebalance/growth.h"
+#include "firn/placement/map_lookup.h"
 #include "query/query.h"
 #include "rows/keys.h"
 

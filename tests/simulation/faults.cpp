@@ -1,6 +1,6 @@
 #include "faults.h"
 
-#include "map_lookup.h"
+#include "firn/placement/map_lookup.h"
 
 namespace firn::simulation {
 

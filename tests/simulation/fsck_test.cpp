@@ -1,4 +1,4 @@
-#include "fsck.h"
+#include "firn/maintenance/fsck.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 
 #include "clients.h"
 #include "cluster.h"
-#include "map_lookup.h"
+#include "firn/placement/map_lookup.h"
 #include "query/query.h"
 #include "world.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "firn/placement/map_change.h"
 #include "machine.h"
-#include "map_change.h"
 
 namespace firn::simulation {
 namespace {

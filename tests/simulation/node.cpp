@@ -2,10 +2,10 @@
 
 #include <boost/asio/co_spawn.hpp>
 
-#include "cluster/departure.h"
-#include "growth/leaving.h"
-#include "map_lookup.h"
-#include "owed_shards.h"
+#include "firn/cluster/membership/departure.h"
+#include "firn/cluster/rebalance/leaving.h"
+#include "firn/maintenance/owed_shards.h"
+#include "firn/placement/map_lookup.h"
 
 namespace firn::simulation {
 namespace {

@@ -6,18 +6,18 @@
 #include <set>
 #include <vector>
 
-#include "cluster/leadership.h"
-#include "cluster/roster.h"
 #include "drive.h"
 #include "firn/base/clock.h"
-#include "firn/objects/maintenance.h"
+#include "firn/cluster/map/map_keeper.h"
+#include "firn/cluster/map/watched_volumes.h"
+#include "firn/cluster/membership/leadership.h"
+#include "firn/cluster/membership/roster.h"
+#include "firn/cluster/rebalance/mover.h"
+#include "firn/cluster/rebalance/shard_moves.h"
+#include "firn/cluster/recovery/reconciler.h"
+#include "firn/maintenance/maintenance.h"
 #include "firn/objects/store.h"
-#include "growth/mover.h"
-#include "growth/shard_moves.h"
-#include "map_keeper.h"
 #include "node_client.h"
-#include "recovery/reconciler.h"
-#include "watched_volumes.h"
 
 namespace firn::simulation {
 

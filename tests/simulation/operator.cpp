@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "map_lookup.h"
+#include "firn/placement/map_lookup.h"
 
 namespace firn::simulation {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "cluster.h"
-#include "growth/leaving.h"
+#include "firn/cluster/rebalance/leaving.h"
 
 namespace firn::simulation {
 

@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "growth/growth.h"
+#include "firn/cluster/rebalance/growth.h"
+#include "firn/placement/map_change.h"
 #include "machine.h"
-#include "map_change.h"
 
 namespace firn::simulation {
 namespace {

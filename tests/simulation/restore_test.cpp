@@ -9,8 +9,8 @@
 
 #include "apply/leap.h"
 #include "cluster.h"
-#include "growth/leaving.h"
-#include "map_lookup.h"
+#include "firn/cluster/rebalance/leaving.h"
+#include "firn/placement/map_lookup.h"
 #include "query/query.h"
 #include "world.h"
 

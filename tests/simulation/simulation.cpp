@@ -4,7 +4,7 @@
 
 #include "cluster.h"
 #include "faults.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "operator.h"
 #include "query/check.h"
 #include "query/query.h"

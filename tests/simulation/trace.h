@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "firn/base/checksum.h"
 #include "firn/base/log.h"
+#include "firn/hash/checksum.h"
 #include "virtual_time.h"
 
 namespace firn::simulation {

@@ -18,9 +18,10 @@ firn_library(cli
     status_report.cpp
     table.cpp
     table.h
-  DEPS base config gateway server
+  DEPS base tls config gateway node
   LINKS CLI11::CLI11 pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto
-  PUBLIC_LINKS Boost::json)
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)
 set_source_files_properties(command_line.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firn

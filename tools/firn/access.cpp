@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "firn/server/access.h"
+#include "firn/node/offline/access.h"
 
 namespace firn::cli {
 namespace {

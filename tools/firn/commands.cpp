@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "admin_client.h"
-#include "firn/server/access.h"
-#include "firn/server/become_cluster.h"
-#include "firn/server/force_membership.h"
-#include "firn/server/restore.h"
+#include "firn/node/offline/access.h"
+#include "firn/node/offline/become_cluster.h"
+#include "firn/node/offline/force_membership.h"
+#include "firn/node/offline/restore.h"
 #include "report.h"
 #include "scrub.h"
 

@@ -20,7 +20,7 @@
 #include <charconv>
 #include <stdexcept>
 
-#include "firn/base/tls_files.h"
+#include "firn/tls/tls_files.h"
 
 namespace firn::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "firn/base/log.h"
-#include "firn/server/access.h"
+#include "firn/node/offline/access.h"
 
 namespace firn::server {
 namespace {

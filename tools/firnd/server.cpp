@@ -7,23 +7,23 @@
 #include <thread>
 #include <utility>
 
-#include "admin.h"
 #include "banner.h"
-#include "cluster/local_machine.h"
-#include "cluster_probe.h"
+#include "firn/admin/admin.h"
+#include "firn/admin/cluster_probe.h"
+#include "firn/admin/status_watch.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
 #include "firn/base/wait_on.h"
+#include "firn/cluster/map/until_led.h"
 #include "firn/gateway/server.h"
-#include "firn/server/access.h"
-#include "open_files.h"
-#include "resource_plan.h"
-#include "root_credential.h"
-#include "startup.h"
-#include "status_watch.h"
-#include "storage.h"
-#include "until_led.h"
+#include "firn/node/local_machine.h"
+#include "firn/node/offline/access.h"
+#include "firn/node/resources/open_files.h"
+#include "firn/node/resources/resource_plan.h"
+#include "firn/node/root_credential.h"
+#include "firn/node/startup.h"
+#include "firn/node/storage.h"
 
 namespace firn::server {
 namespace {

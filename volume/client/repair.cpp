@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 #include "flight.h"
 #include "stripe_check.h"
 

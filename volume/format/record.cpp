@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "firn/base/checksum.h"
 #include "firn/erasure/codec.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::volume {
 namespace {

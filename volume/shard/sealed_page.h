@@ -5,7 +5,7 @@
 #include <span>
 
 #include "firn/base/buffer.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 
 /// Pages that begin with a magic number and an XXH3-64 of themselves.
 namespace firn::volume {

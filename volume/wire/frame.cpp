@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firn/base/assert.h"
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::volume::wire {
 namespace {

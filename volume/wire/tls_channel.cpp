@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "firn/base/tls_files.h"
+#include "firn/tls/tls_files.h"
 #include "wire/channel.h"
 
 namespace firn::volume::wire {

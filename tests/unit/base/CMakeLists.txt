@@ -2,9 +2,7 @@ firn_test(base_test
   SOURCES
     assert_test.cpp
     buffer_test.cpp
-    checksum_test.cpp
     clock_test.cpp
-    crc_test.cpp
     digest_test.cpp
     errc_test.cpp
     file_space_test.cpp
@@ -12,7 +10,6 @@ firn_test(base_test
     gate_test.cpp
     ids_test.cpp
     log_test.cpp
-    md5_test.cpp
     metrics_test.cpp
     refusal_log_test.cpp
     result_test.cpp
@@ -20,8 +17,7 @@ firn_test(base_test
     spare_threads_test.cpp
     text_codec_test.cpp
   SUPPORT temp_directory
-  PRIVATE_OF base
-  LINKS xxHash::xxhash)
+  PRIVATE_OF base)
 
 firn_test_support(temp_directory
   SOURCES temp_directory.cpp temp_directory.h

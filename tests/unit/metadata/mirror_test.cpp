@@ -12,8 +12,8 @@
 #include <thread>
 
 #include "files/posix_file.h"
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "rows/try.h"
 #include "store/mirror_file_system.h"

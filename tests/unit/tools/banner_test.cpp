@@ -1,6 +1,6 @@
 #include "banner.h"
 
-#include "firn/server/access.h"
+#include "firn/node/offline/access.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

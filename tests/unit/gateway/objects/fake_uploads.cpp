@@ -2,8 +2,8 @@
 #include <cstring>
 
 #include "fake_metadata.h"
-#include "firn/base/checksum.h"
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/objects/checksum.h"
 

@@ -5,8 +5,8 @@
 #include <cstring>
 #include <thread>
 
-#include "firn/base/checksum.h"
 #include "firn/base/wait_on.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::metadata {
 

@@ -12,7 +12,7 @@
 #include <random>
 #include <thread>
 
-#include "firn/base/checksum.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::volume {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "firn/base/buffer.h"
-#include "firn/base/md5.h"
+#include "firn/hash/md5.h"
 #include "firn/metadata/checksum.h"
 
 namespace firn::objects {

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <cstdint>
+#include <memory>
+#include <set>
+
+#include "firn/admin/count_schedule.h"
+#include "firn/admin/status_metrics.h"
+#include "firn/base/gate.h"
+#include "firn/node/storage.h"
+
+namespace firn::server {
+
+/// Looks at the storage every few seconds, so that whoever reads the metrics gets numbers that are there and waits for
+/// nothing.
+///
+/// Threads: `start` from the main thread, all else on io thread 0. What a drive or the metadata has to be asked for is
+/// not waited for: one that hangs keeps nothing else from being told, and is not asked again meanwhile.
+class StatusWatch {
+ public:
+  StatusWatch(Storage& storage, MetricRegistry& registry);
+
+  /// Once the storage is open. Ends when it begins to close.
+  void start();
+  /// After the storage has closed, which ends what was asked.
+  boost::asio::awaitable<void> close();
+
+ private:
+  using Clock = CountSchedule::Clock;
+  boost::asio::awaitable<void> run();
+  void look();
+  std::vector<StatusReading::Drive> own_drives(const volume::ClusterMap& map);
+  boost::asio::awaitable<void> ask_drive(DriveIndex index, std::shared_ptr<volume::Drive> drive);
+  boost::asio::awaitable<void> ask_metadata(std::int64_t drives_out);
+  Task<StatusMetrics::Counts> count(std::int64_t drives_out);
+
+  Storage& storage_;
+  StatusMetrics metrics_;
+  Gate gate_;
+  boost::asio::steady_timer pause_;
+  std::set<const volume::Drive*> asked_;  // Those that have not answered yet.
+  bool counting_ = false;                 // Metadata has not.
+  CountSchedule schedule_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,8 @@
+#define FIRN_MD5_LANES 4
+#include "md5_kernel_body.h"
+
+namespace firn {
+
+const Md5Kernel kMd5Avx2Four = {kLanes, 3, blocks};
+
+}  // namespace firn

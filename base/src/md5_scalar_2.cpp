@@ -1,8 +1,0 @@
-#define FIRN_MD5_LANES 2
-#include "src/md5_kernel_body.h"
-
-namespace firn {
-
-const Md5Kernel kMd5ScalarTwo = {kLanes, 2, blocks};
-
-}  // namespace firn

@@ -1,8 +1,0 @@
-#define FIRN_MD5_LANES 4
-#include "src/md5_kernel_body.h"
-
-namespace firn {
-
-const Md5Kernel kMd5Sse2 = {kLanes, 3, blocks};
-
-}  // namespace firn

@@ -1,0 +1,47 @@
+#include "firn/base/synced_files.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <system_error>
+
+namespace firn::server {
+
+namespace fs = std::filesystem;
+
+bool is_present(const fs::path& path) {
+  std::error_code ignored;
+  return fs::exists(path, ignored);
+}
+
+Error failed_file(const char* doing, const fs::path& path, int code) {
+  return client_error(Errc::io_error, std::string(doing) + " " + path.string() + ": " + std::strerror(code));
+}
+
+Result<> sync_folder(const fs::path& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return failed_file("open", path, errno);
+  const int code = fsync(file) == 0 ? 0 : errno;
+  close(file);
+  return code == 0 ? Result<>() : Result<>(failed_file("sync", path, code));
+}
+
+Result<> make_file(const fs::path& path) {
+  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (file < 0) return failed_file("make", path, errno);
+  close(file);
+  return sync_folder(path.parent_path());
+}
+
+Result<> remove_path(const fs::path& path) {
+  if (!is_present(path)) return {};
+  std::error_code code;
+  fs::remove_all(path, code);
+  if (code) return failed_file("remove", path, code.value());
+  return sync_folder(path.parent_path());
+}
+
+}  // namespace firn::server

@@ -1,0 +1,57 @@
+# The control plane: membership, the cluster map, rebalancing and recovery.
+firn_library(cluster
+  SOURCES
+    health/availability.cpp
+    health/rebuild_forecast.cpp
+    map/map_keeper.cpp
+    map/watched_volumes.cpp
+    membership/clocks.cpp
+    membership/departure.cpp
+    membership/forming.cpp
+    membership/hello.cpp
+    membership/leadership.cpp
+    membership/liveness.cpp
+    membership/roster.cpp
+    rebalance/absences.cpp
+    rebalance/growth.cpp
+    rebalance/leaders.cpp
+    rebalance/leaving.cpp
+    rebalance/leftovers.cpp
+    rebalance/losses.cpp
+    rebalance/mover.cpp
+    rebalance/shard_moves.cpp
+    rebalance/voters.cpp
+    recovery/adoption.cpp
+    recovery/census.cpp
+    recovery/reconciler.cpp
+    recovery/state.cpp
+    recovery/status.cpp
+  HEADERS
+    include/firn/cluster/health/availability.h
+    include/firn/cluster/health/rebuild_forecast.h
+    include/firn/cluster/map/map_keeper.h
+    include/firn/cluster/map/until_led.h
+    include/firn/cluster/map/watched_volumes.h
+    include/firn/cluster/membership/clocks.h
+    include/firn/cluster/membership/departure.h
+    include/firn/cluster/membership/forming.h
+    include/firn/cluster/membership/hello.h
+    include/firn/cluster/membership/leadership.h
+    include/firn/cluster/membership/liveness.h
+    include/firn/cluster/membership/roster.h
+    include/firn/cluster/rebalance/absences.h
+    include/firn/cluster/rebalance/growth.h
+    include/firn/cluster/rebalance/leaders.h
+    include/firn/cluster/rebalance/leaving.h
+    include/firn/cluster/rebalance/losses.h
+    include/firn/cluster/rebalance/mover.h
+    include/firn/cluster/rebalance/shard_moves.h
+    include/firn/cluster/rebalance/voters.h
+    include/firn/cluster/recovery/adoption.h
+    include/firn/cluster/recovery/census.h
+    include/firn/cluster/recovery/reconciler.h
+    include/firn/cluster/recovery/state.h
+    include/firn/cluster/recovery/status.h
+  DEPS base hash config erasure metadata metadata_client volume_client placement maintenance
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

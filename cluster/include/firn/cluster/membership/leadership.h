@@ -1,0 +1,87 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "firn/base/runtime.h"
+#include "firn/cluster/map/map_keeper.h"
+#include "firn/cluster/membership/liveness.h"
+#include "firn/maintenance/maintenance.h"
+
+namespace firn::server {
+
+/// What runs once in a cluster, on the node that leads the metadata: it watches the others, records which drives are
+/// out and in, and has garbage collection running.
+///
+/// Threads: io thread 0.
+class Leadership {
+ public:
+  /// Between looks at the other nodes.
+  static constexpr std::chrono::milliseconds kWatchPause{500};
+
+  struct Parts {
+    Runtime& runtime;
+    MapKeeper& keeper;
+    /// Who is of the cluster now.
+    std::function<std::vector<NodeId>()> roster;
+    /// What else is done after each look at the others.
+    std::function<boost::asio::awaitable<void>()> after_look = {};
+    /// What every node does as often, whether it leads or not.
+    std::function<boost::asio::awaitable<void>()> always = {};
+    std::function<bool()> leads;
+    std::function<bool()> closing;
+    /// This node's, and those of the others of its cluster that answer.
+    std::function<boost::asio::awaitable<std::vector<Hello>>()> hellos;
+    /// The other nodes that are known to be gone, if they don't answer. May be empty: then silence alone counts.
+    std::function<std::vector<NodeId>()> gone;
+    /// Starts it; from now on this node leads.
+    std::function<objects::Maintenance*()> begin_maintenance;
+    /// It leads no longer.
+    std::function<boost::asio::awaitable<void>()> end_maintenance;
+  };
+  explicit Leadership(Parts parts) : parts_(std::move(parts)), pause_(parts_.runtime.io(0)) {}
+
+  /// Until `closing`. Maintenance may run when it returns.
+  boost::asio::awaitable<void> run();
+  /// Something has changed about the other nodes, or about who leads: looks at once.
+  void wake();
+  /// Of a metadata group. 0 while this node does not lead, or has not heard of them all.
+  LeaseId first_open_lease(metadata::GroupId group = {}) const {
+    return liveness_ ? liveness_->first_open_lease(group) : LeaseId{0};
+  }
+  /// The same of the nodes heard lately alone, as Liveness has it.
+  LeaseId first_open_lease_heard(metadata::GroupId group = {}) const {
+    return liveness_ ? liveness_->first_open_lease_heard(group, std::chrono::steady_clock::now()) : LeaseId{0};
+  }
+  /// Of a metadata group, as Liveness has it; 0 while this node does not lead.
+  std::uint64_t reads_since(metadata::GroupId group) const {
+    return liveness_ ? liveness_->reads_since(group, std::chrono::steady_clock::now()) : 0;
+  }
+  /// The node answers clients, and stays.
+  bool serves(NodeId node) const { return liveness_ && liveness_->stays(node, std::chrono::steady_clock::now()); }
+  /// This node leads, and the other one does not rebuild what its drives lack.
+  bool repairs_for(NodeId node) const {
+    return liveness_ && !liveness_->repairs(node, std::chrono::steady_clock::now());
+  }
+  /// Some nodes that this one hears have not reached each other for long. No shards should begin to move: sets that do
+  /// without one of them would get shards there.
+  bool some_are_cut_off() const { return some_are_cut_off_; }
+
+ private:
+  boost::asio::awaitable<void> follow_leader();
+  boost::asio::awaitable<void> watch_nodes(Liveness& liveness);
+  Task<> carry_out(const Liveness::Changes& changes);
+
+  const Parts parts_;
+  boost::asio::steady_timer pause_;
+  bool woken_ = false;
+  std::unique_ptr<Liveness> liveness_;  // While this node leads, as are the next two.
+  objects::Maintenance* maintenance_ = nullptr;
+  bool some_are_cut_off_ = false;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "firn/cluster/map/map_keeper.h"
+#include "firn/cluster/membership/hello.h"
+#include "firn/metadata/client.h"
+
+namespace firn::server {
+
+/// The configuration entry with the identity of a node's gateway towards the metadata tier.
+std::string gateway_entry(NodeId node);
+
+/// These drives, or all of the node.
+struct Leaving {
+  std::vector<DriveIndex> drives;
+  std::optional<NodeId> node;
+  bool accept_loss = false;  ///< For `retire`: though objects lack shards.
+  bool is_dead = false;      ///< For `retire`: the node does not answer.
+};
+
+/// Empties them; with `undo` they take data again. Errc::invalid_request with a message for people. On io thread 0, as
+/// the next.
+Task<> drain(MapKeeper& keeper, Leaving leaving, bool undo);
+/// Errc::invalid_request where a node would be left with drives but none that keeps its metadata.
+Result<> check_metadata_stays(const std::vector<Hello>& nodes, const std::vector<DriveIndex>& retiring);
+/// Drops what was drained from the cluster for good. Refused while anything lacks a shard: repair looks for it on the
+/// drives that shards have left, too.
+Task<> retire(metadata::Client& metadata, MapKeeper& keeper, Leaving leaving);
+
+}  // namespace firn::server

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "firn/base/gate.h"
+#include "firn/base/runtime.h"
+#include "firn/cluster/map/map_keeper.h"
+#include "firn/metadata/client.h"
+#include "firn/volume/drive_service.h"
+
+namespace firn::server {
+
+/// The map for planning: as if those of the drives that are out were to leave.
+metadata::MapRecord as_if_leaving(metadata::MapRecord map, const std::set<DriveIndex>& lost);
+
+/// Sets that can't be rebuilt while drives are away: when these return they are needed.
+std::set<SetId> unreadable_sets(const metadata::MapRecord& map);
+
+/// Whether the drives that stay can take what the lost ones held, and remain fit for use: as far as they say what they
+/// hold, and the map how large they are.
+bool have_room_for(const metadata::MapRecord& map, const std::set<DriveIndex>& lost,
+                   const std::map<DriveIndex, std::uint64_t>& live_bytes);
+
+/// Which of the places of lost drives may go to others now. It is found out beside the leader's other work: drives that
+/// hang are asked too, and lists may be long.
+///
+/// One shard of a set at a time: the next only when repair has rebuilt that one. So if all return, as after a rack had
+/// no power, no set is short of more than one.
+/// Threads: io thread 0.
+class Losses {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+  struct Parts {
+    Runtime& runtime;
+    metadata::Client& metadata;
+    MapKeeper& keeper;
+    /// Whether the node answers clients, and stays.
+    std::function<bool(NodeId)> serves;
+    /// Of any node; null when it is not reached.
+    std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
+  };
+  explicit Losses(Parts parts) : parts_(std::move(parts)), gate_(parts_.runtime.io(0).get_executor()) {}
+
+  /// As of now. True when there is something new to plan by.
+  bool look(const std::set<DriveIndex>& lost, Time now);
+  /// The map as it is while nothing is known, or nothing can be done.
+  metadata::MapRecord map_to_plan() const;
+  /// Of it: what has to wait.
+  std::set<SetId> held() const;
+  /// A place of the set went to another drive.
+  void given_up(SetId set) {
+    waiting_.insert(set);
+    given_up_.insert(set);
+  }
+  boost::asio::awaitable<void> stop() { return gate_.close(); }
+
+ private:
+  boost::asio::awaitable<void> study(std::set<DriveIndex> lost);
+  Task<> forget_those_that_return(std::set<DriveIndex>& lost);
+  boost::asio::awaitable<bool> others_have_room(const std::set<DriveIndex>& lost);
+  Task<std::set<SetId>> sets_under_repair();
+
+  const Parts parts_;
+  Gate gate_;
+  bool studying_ = false;
+  bool news_ = false;
+  std::set<DriveIndex> studied_;  // As they were asked about.
+  Time stale_at_{};
+  std::set<DriveIndex> leave_;  // Those of them to plan without.
+  std::set<SetId> waiting_;
+  std::set<SetId> given_up_;  // Since the last study began, which may not have seen it.
+};
+
+}  // namespace firn::server

@@ -1,0 +1,47 @@
+#include "firn/cluster/membership/clocks.h"
+
+#include <algorithm>
+
+#include "firn/base/log.h"
+
+namespace firn::server {
+namespace {
+
+using std::chrono::duration_cast;
+using std::chrono::seconds;
+
+bool too_far(std::chrono::milliseconds ahead) { return std::chrono::abs(ahead) > ClockComparison::kApartMax; }
+
+}  // namespace
+
+bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
+  if (unix_ms == 0) return false;
+  const std::chrono::milliseconds ahead(static_cast<UnixMs>(unix_ms) - clock_.now_unix_ms());
+  const std::lock_guard lock(mutex_);
+  const auto before = nodes_.find(node);
+  const bool was_too_far = before != nodes_.end() && too_far(before->second.ahead);
+  nodes_.insert_or_assign(node, Said{ahead, clock_.steady_now()});
+  if (!too_far(ahead) || was_too_far) return false;
+  log::warn("the clock of node {} is {} seconds {} this node's: the one that is wrong will refuse its clients",
+            node.value, duration_cast<seconds>(std::chrono::abs(ahead)).count(),
+            ahead.count() > 0 ? "ahead of" : "behind");
+  return true;
+}
+
+std::map<NodeId, seconds> ClockComparison::ahead() const {
+  const auto now = clock_.steady_now();
+  const std::lock_guard lock(mutex_);
+  std::map<NodeId, seconds> ahead;
+  for (const auto& [node, said] : nodes_) {
+    if (now - said.at <= kHeardWithin) ahead.emplace(node, duration_cast<seconds>(said.ahead));
+  }
+  return ahead;
+}
+
+seconds ClockComparison::apart() const {
+  seconds most{0};
+  for (const auto& [node, difference] : ahead()) most = std::max(most, std::chrono::abs(difference));
+  return most;
+}
+
+}  // namespace firn::server

@@ -1,0 +1,252 @@
+#include "firn/cluster/membership/hello.h"
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <charconv>
+#include <utility>
+
+#include "firn/config/config.h"
+#include "firn/hash/checksum.h"
+
+namespace firn::server {
+namespace {
+
+namespace json = boost::json;
+
+// Only in clusters with several metadata groups.
+constexpr const char* kGroups = "metadata_groups";
+constexpr const char* kOtherLeases = "other_open_leases";
+
+constexpr const char* kReads = "reads_since";
+constexpr const char* kRepairing = "repairing_bytes_per_second";
+constexpr const char* kRepairsFailing = "repairs_failing";
+
+Error malformed(std::string_view field) { return error(Errc::corrupt, "hello: " + std::string(field)); }
+
+/// Reads fields of one object; the first that is not as it must be is kept as the failure.
+class Fields {
+ public:
+  explicit Fields(const json::object& object) : object_(object) {}
+
+  std::uint64_t number(std::string_view name, std::uint64_t most) {
+    const auto* value = object_.if_contains(name);
+    boost::system::error_code failure;
+    const auto parsed = value == nullptr ? 0 : value->to_number<std::uint64_t>(failure);
+    if (value != nullptr && !failure && parsed <= most) return parsed;
+    fail(name);
+    return 0;
+  }
+  bool flag(std::string_view name) {
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_bool()) return value->as_bool();
+    fail(name);
+    return false;
+  }
+  std::string text(std::string_view name) {
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_string()) return std::string(value->as_string());
+    fail(name);
+    return {};
+  }
+  Uuid uuid(std::string_view name) {
+    Uuid uuid;
+    if (const auto spelled = text(name); !spelled.empty() && !parse(spelled, uuid)) fail(name);
+    return uuid;
+  }
+  const json::array& array(std::string_view name) {
+    static const json::array kEmpty;
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_array()) return value->as_array();
+    fail(name);
+    return kEmpty;
+  }
+  bool has(std::string_view name) const { return object_.contains(name); }
+  void fail(std::string_view name) {
+    if (!failure_) failure_ = malformed(name);
+  }
+  const std::optional<Error>& failure() const { return failure_; }
+
+ private:
+  const json::object& object_;
+  std::optional<Error> failure_;
+};
+
+void read_drives(Fields& fields, const char* name, std::vector<Hello::Drive>& drives) {
+  for (const auto& each : fields.array(name)) {
+    if (!each.is_object()) return fields.fail(name);
+    Fields drive(each.as_object());
+    const DriveIndex index{static_cast<std::uint16_t>(drive.number("index", UINT16_MAX))};
+    drives.push_back({index, drive.uuid("uuid"), drive.flag("well")});
+    constexpr const char* kCapacity = "capacity_bytes";
+    if (drive.has(kCapacity)) drives.back().capacity_bytes = drive.number(kCapacity, INT64_MAX);
+    constexpr const char* kKeeps = "keeps_metadata";
+    if (drive.has(kKeeps)) drives.back().keeps_metadata = drive.flag(kKeeps);
+    if (drive.failure()) return fields.fail(name);
+  }
+}
+
+template <class Id>
+void read_ids(Fields& fields, const char* name, std::vector<Id>& ids) {
+  for (const auto& each : fields.array(name)) {
+    boost::system::error_code failure;
+    const auto number = each.to_number<decltype(Id::value)>(failure);
+    if (failure) return fields.fail(name);
+    ids.push_back(Id{number});
+  }
+}
+
+void read_reads_since(Fields& fields, Hello& hello) {
+  if (!fields.has(kReads)) return;
+  for (const auto& each : fields.array(kReads)) {
+    boost::system::error_code failure;
+    hello.reads_since.push_back(each.to_number<std::uint64_t>(failure));
+    if (failure) return fields.fail(kReads);
+  }
+}
+
+void read_shape(Fields& fields, Hello& hello) {
+  const auto text = fields.text("shape");
+  if (text.empty()) return;
+  const auto shape = config::parse_shape(text);
+  if (!shape) return fields.fail("shape");
+  hello.shape = *shape;
+}
+
+/// What nodes of the first release don't say.
+void read_later(Fields& fields, Hello& hello) {
+  if (fields.has("closing")) hello.closing = fields.flag("closing");
+  if (fields.has("writes_since")) hello.writes_since = fields.number("writes_since", UINT64_MAX);
+  if (fields.has("unreached")) read_ids(fields, "unreached", hello.unreached);
+  if (fields.has("leaving")) hello.leaving = fields.flag("leaving");
+  if (fields.has("host")) hello.host = fields.text("host");
+  if (fields.has("port")) hello.port = static_cast<std::uint16_t>(fields.number("port", UINT16_MAX));
+  if (fields.has("zone")) hello.zone = fields.text("zone");
+  if (fields.has("retired")) hello.retired = fields.flag("retired");
+  constexpr const char* kMoving = "moving_bytes_per_second";
+  if (fields.has(kMoving)) hello.moving_bytes_per_second = fields.number(kMoving, UINT64_MAX);
+  if (fields.has(kRepairing)) hello.repairing_bytes_per_second = fields.number(kRepairing, UINT64_MAX);
+  if (fields.has(kRepairsFailing)) hello.repairs_failing = fields.number(kRepairsFailing, UINT64_MAX);
+  constexpr const char* kRoot = "root_digest";
+  if (fields.has(kRoot)) hello.root_digest = static_cast<std::uint16_t>(fields.number(kRoot, UINT16_MAX));
+  if (fields.has("history")) hello.history = fields.number("history", UINT64_MAX);
+  if (fields.has("unix_ms")) hello.unix_ms = fields.number("unix_ms", INT64_MAX);
+  read_reads_since(fields, hello);
+  if (!fields.has(kGroups)) return;
+  hello.metadata_groups = static_cast<std::uint16_t>(fields.number(kGroups, UINT16_MAX));
+  read_ids(fields, kOtherLeases, hello.other_open_leases);
+}
+
+void read_recovery(Fields& fields, Hello& hello) {
+  if (fields.has("formatted")) {
+    read_drives(fields, "formatted", hello.formatted);
+    hello.formatted_for = fields.uuid("formatted_for");
+  }
+  if (fields.has("recovered")) hello.recovered = fields.flag("recovered");
+  if (fields.has("conflicts")) read_ids(fields, "conflicts", hello.conflicts);
+}
+
+json::array encode_drives(const std::vector<Hello::Drive>& list) {
+  json::array drives;
+  for (const auto& drive : list) {
+    drives.push_back(json::object{{"index", drive.index.value},
+                                  {"uuid", to_string(drive.uuid)},
+                                  {"well", drive.well},
+                                  {"capacity_bytes", drive.capacity_bytes},
+                                  {"keeps_metadata", drive.keeps_metadata}});
+  }
+  return drives;
+}
+
+void encode_recovery(const Hello& hello, json::object& object) {
+  if (!hello.formatted.empty()) {
+    object["formatted"] = encode_drives(hello.formatted);
+    object["formatted_for"] = to_string(hello.formatted_for);
+  }
+  if (hello.recovered) object["recovered"] = true;
+  if (hello.conflicts.empty()) return;
+  auto& conflicts = object["conflicts"].emplace_array();
+  for (const auto drive : hello.conflicts) conflicts.emplace_back(drive.value);
+}
+
+}  // namespace
+
+std::string encode(const Hello& hello) {
+  json::array yours, unreached;
+  for (const auto drive : hello.yours) yours.emplace_back(drive.value);
+  for (const auto node : hello.unreached) unreached.emplace_back(node.value);
+  json::array reads(hello.reads_since.begin(), hello.reads_since.end());
+  json::object object{{"release", hello.release},
+                      {"node", hello.node.value},
+                      {"list_hash", hello.list_hash},
+                      {"cluster", hello.cluster == Uuid{} ? "" : to_string(hello.cluster)},
+                      {"begun", hello.begun},
+                      {"drive_count", hello.drive_count},
+                      {"drives_total", hello.drives_total},
+                      {"shape", hello.shape ? config::to_string(*hello.shape) : ""},
+                      {"yours", std::move(yours)},
+                      {"drives", encode_drives(hello.drives)},
+                      {"first_open_lease", hello.first_open_lease.value},
+                      {kReads, std::move(reads)},
+                      {"serving", hello.serving},
+                      {"leaving", hello.leaving},
+                      {"closing", hello.closing},
+                      {"writes_since", hello.writes_since},
+                      {"unreached", std::move(unreached)},
+                      {"host", hello.host},
+                      {"port", hello.port},
+                      {"zone", hello.zone},
+                      {"retired", hello.retired},
+                      {"moving_bytes_per_second", hello.moving_bytes_per_second},
+                      {"root_digest", hello.root_digest},
+                      {"history", hello.history},
+                      {"unix_ms", hello.unix_ms}};
+  if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
+  if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
+  if (hello.metadata_groups > 1) {
+    json::array leases;
+    for (const auto lease : hello.other_open_leases) leases.emplace_back(lease.value);
+    object[kGroups] = hello.metadata_groups;
+    object[kOtherLeases] = std::move(leases);
+  }
+  encode_recovery(hello, object);
+  return json::serialize(object);
+}
+
+Result<Hello> decode_hello(std::string_view text) {
+  boost::system::error_code failure;
+  const auto value = json::parse(text, failure);
+  if (failure || !value.is_object()) return malformed("not an object");
+  Fields fields(value.as_object());
+  Hello hello;
+  hello.release = static_cast<std::uint32_t>(fields.number("release", UINT32_MAX));
+  if (!fields.failure() && (hello.release > kClusterRelease + 1 || hello.release + 1 < kClusterRelease)) {
+    return error(Errc::unsupported_version, "release " + std::to_string(hello.release) +
+                                                " of the cluster's protocol; " + "this node has " +
+                                                std::to_string(kClusterRelease));
+  }
+  hello.node.value = static_cast<std::uint32_t>(fields.number("node", UINT32_MAX));
+  hello.list_hash = fields.number("list_hash", UINT64_MAX);
+  hello.cluster = fields.uuid("cluster");
+  hello.begun = fields.flag("begun");
+  hello.drive_count = static_cast<std::uint16_t>(fields.number("drive_count", UINT16_MAX));
+  hello.drives_total = static_cast<std::uint16_t>(fields.number("drives_total", UINT16_MAX));
+  read_shape(fields, hello);
+  read_ids(fields, "yours", hello.yours);
+  read_drives(fields, "drives", hello.drives);
+  hello.first_open_lease.value = fields.number("first_open_lease", UINT64_MAX);
+  hello.serving = fields.flag("serving");
+  read_later(fields, hello);
+  read_recovery(fields, hello);
+  if (fields.failure()) return *fields.failure();
+  return hello;
+}
+
+std::uint64_t list_hash(const std::vector<std::string>& nodes) {
+  std::string joined;
+  for (const auto& node : nodes) joined += node + "\n";
+  return xxh3(ByteView(reinterpret_cast<const std::byte*>(joined.data()), joined.size()));
+}
+
+}  // namespace firn::server

@@ -1,0 +1,126 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "firn/erasure/codec.h"
+#include "firn/metadata/model.h"
+#include "firn/placement/map_lookup.h"
+#include "firn/placement/placement.h"
+#include "firn/volume/cluster_map.h"
+
+namespace firn::server {
+
+/// The recorded map in the volume tier's words.
+volume::ClusterMap to_cluster_map(const metadata::MapRecord& record);
+
+/// The map of a first start: each drive a failure domain of its own. Each set begins one drive further, so that all
+/// drives carry the same and are read alike; there are several for each drive, so that what is in them can be spread
+/// over the drives that a cluster will have.
+metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape);
+
+/// For placement: by size, once all of those that stay have told theirs, and all alike until then. Where nodes have
+/// told their zones, those that have not are left out.
+std::vector<PlacementDrive> placement_drives(const std::vector<metadata::DriveRecord>& drives);
+
+/// How many sets a cluster of so many drives should have. Those that are formed in need come on top: at most as many.
+std::size_t sets_for(std::size_t drives);
+/// Sets with a place on the drive, or one that still moves from it.
+std::size_t places_on(const metadata::MapRecord& map, DriveIndex drive);
+
+/// The map of a cluster that begins: many sets, spread over nodes and then drives. `drives` say whose they are.
+metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRecord> drives, erasure::Shape shape);
+
+/// Changes of drives' states, together one new version of the map.
+///
+/// Each set that has a changed drive gets a higher epoch. Then it is settled which sets take new extents: of those
+/// whose quorum can be met, the ones spread over the most domains and drives, with the fewest of them out. When there
+/// is none, sets are formed over the domains that are in, the k+m places dealt out evenly, as long as none gets more
+/// than m of them: one set over single drives (two of six gone: 2|2|1|1), many over nodes.
+///
+/// Sets are never dropped, so in a cluster those that were formed in need serve in the next need too: drives that are
+/// in stand in for the others, and give the places back when these return.
+class MapChange {
+ public:
+  explicit MapChange(metadata::MapRecord before);
+
+  void put_out(DriveIndex drive);
+  void put_in(DriveIndex drive);
+  /// Sets with this drive take no new extents, as long as there are or can be others; what is being written goes on.
+  void set_closing(DriveIndex drive, bool closing);
+  /// As `noted_capacity` has it.
+  void set_capacity(DriveIndex drive, std::uint64_t bytes);
+  /// Of all its drives.
+  void set_zone(NodeId node, const std::string& zone);
+  /// Another drive in its place, empty: out until what it owes has been rebuilt.
+  void replace(DriveIndex drive, const Uuid& uuid);
+
+  /// The shard's place moves to another drive: it takes appends from now on, and both are read. Until that is finished
+  /// it can move nowhere but back.
+  void begin_move(SetId set, std::uint8_t shard, DriveIndex to);
+  /// `to` holds all that the drive before it had.
+  void finish_move(SetId set, std::uint8_t shard, DriveIndex to);
+  /// Another drive in place of one that is out and does not return; nothing if it has. From now on no commit counts on
+  /// what that one holds; the set stays short of it until what it owes is on the list, and `end_give_up`.
+  void begin_give_up(SetId set, std::uint8_t shard, DriveIndex to);
+  void end_give_up(SetId set, std::uint8_t shard, DriveIndex to);
+  /// Nothing comes to the drive any more, and what it holds is to go.
+  void set_leaving(DriveIndex drive, bool leaving);
+  /// Sets of drives that are in without these, unless there are enough: for nodes that can't reach them.
+  void provide_sets(const std::set<DriveIndex>& without);
+  /// Sets over all drives that stay, so that a cluster that has grown has enough of them.
+  void add_sets(std::size_t count);
+  /// A node that asks to be let in, with so many drives.
+  void add_node(const metadata::NodeRecord& node, std::size_t drives);
+  /// One drive more of a node: its index.
+  DriveIndex add_drive(NodeId node);
+  void set_node_leaving(NodeId node, bool leaving);
+  /// The node and its drives are gone for good. They must hold no place.
+  void retire_node(NodeId node);
+  /// The same of one drive.
+  void retire_drive(DriveIndex drive);
+
+  /// After a recovery: the slot belongs to `to`, and still moves from `from` if that is set. Any other move is dropped.
+  void assign_slot(SetId set, std::uint8_t shard, DriveIndex to, std::optional<DriveIndex> from);
+  /// After a recovery: adds a formatted drive under the number written on it. It is out until its node serves it.
+  void readmit_drive(NodeId node, DriveIndex index, const Uuid& uuid);
+  /// After a recovery: no set keeps an epoch below this one.
+  void raise_epochs(SetEpoch least);
+  /// Leaves a gap before the next drive number, for drives that a recovered map does not know. Idempotent.
+  void skip_drive_numbers();
+
+  /// As changed so far.
+  const metadata::MapRecord& map() const { return map_; }
+  /// The new map, or nothing if all was so already.
+  std::optional<metadata::MapRecord> finish();
+
+ private:
+  metadata::DriveRecord* find(DriveIndex drive);
+  metadata::SetRecord* find(SetId set);
+  metadata::NodeRecord& node_record(NodeId node);
+  void settle_open_sets();
+  bool open_or_form_sets(const std::set<DriveIndex>& without);
+  bool few_are_open() const;
+  bool open_best_sets(const std::set<DriveIndex>& without);
+  enum class Bears : std::uint8_t { node, zone };
+  std::vector<SetId> sets_without(const std::set<DriveIndex>& without, Bears loss_of) const;
+  bool has_sets_without(const std::set<DriveIndex>& without, Bears loss_of) const;
+  void form_missing_sets(const std::set<DriveIndex>& without);
+  bool form_sets(const std::set<DriveIndex>& without, const std::function<bool()>& enough);
+  std::size_t reuse_sets(const std::set<DriveIndex>& without, std::size_t count);
+  std::size_t room_for_stopgaps() const;
+  void give_places_back();
+  bool move_place(SetId set, std::uint8_t shard, DriveIndex to);
+  void append_sets(const std::vector<PlacementDrive>& drives, std::size_t count, bool stopgap);
+
+  metadata::MapRecord map_;
+  std::set<DriveIndex> changed_;
+  std::set<DriveIndex> returned_;  // They were out, or about to be.
+  std::set<SetId> serving_;        // In a need that lasts: their places stay as they are.
+  bool map_changed_ = false;       // What changes no set's epoch.
+};
+
+}  // namespace firn::server

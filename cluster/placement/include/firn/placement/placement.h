@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "firn/base/ids.h"
+#include "firn/erasure/codec.h"
+
+namespace firn::server {
+
+/// The default coding, for which six drives are enough.
+inline constexpr erasure::Shape kDefaultShape{4, 2};
+
+/// A drive that may hold shards, and how much of all shards it should have.
+struct PlacementDrive {
+  DriveIndex index;
+  std::string domain;     ///< What it fails with: its node.
+  double weight = 1;      ///< In proportion to how much it should have.
+  bool leaving = false;   ///< Is to have none.
+  std::string zone = {};  ///< Where the node stands; all alike where that is not told.
+};
+
+/// Sebastiano Vigna's splitmix64: a well mixed number for each input, the same on every machine.
+std::uint64_t mixed(std::uint64_t value);
+
+/// Whether the loss of any one domain would leave k shards of a set spread over that many.
+bool domains_suffice(std::size_t domains, erasure::Shape shape);
+
+/// How many shards of one set may lie where, so that the set is spread as well as can be: over zones if their number
+/// allows that none has more than m of them; else over nodes first, and over zones as far as that leaves a choice. Then
+/// over the nodes of a zone, and over the drives of a node. Drives that leave take none.
+struct Spread {
+  struct Zone {
+    std::size_t domains = 0;  ///< With drives that take shards, as is `weight`.
+    double weight = 0;
+    std::size_t most = 0;
+  };
+  struct Domain {
+    std::size_t zone = 0;
+    std::size_t drives = 0;
+    double weight = 0;
+    std::size_t most = 0;
+    std::size_t most_on_a_drive = 0;
+  };
+  Spread(const std::vector<PlacementDrive>& drives, erasure::Shape shape);
+  bool possible() const { return possible_; }
+
+  std::vector<std::size_t> domain_of;  ///< By drive.
+  std::vector<Domain> domains;
+  std::vector<Zone> zones;
+
+ private:
+  void bound(erasure::Shape shape);
+  bool possible_ = false;
+};
+
+/// The places of `count` sets: shard i of the n-th set is on `[n][i]`.
+///
+/// Each set is spread over the zones and domains as evenly as their number allows (six shards over four nodes:
+/// 2|2|1|1), then over the drives of each; over all sets, every drive of a domain carries about what its weight says,
+/// those of one weight the same within one shard, and data shards, which alone are read while all is well, are dealt
+/// out as evenly as all of them. Deterministic for a seed. No drive of `drives` leaves.
+std::vector<std::vector<DriveIndex>> place_sets(const std::vector<PlacementDrive>& drives, erasure::Shape shape,
+                                                std::size_t count, std::uint64_t seed);
+
+}  // namespace firn::server

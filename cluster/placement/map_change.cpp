@@ -1,0 +1,381 @@
+#include "firn/placement/map_change.h"
+
+#include <algorithm>
+#include <bit>
+#include <string_view>
+#include <utility>
+
+#include "firn/base/assert.h"
+#include "firn/placement/balance.h"
+
+namespace firn::server {
+namespace {
+
+/// So that a drive that is lost is rebuilt from, and to, nearly all others.
+constexpr std::size_t kClusterSetsMin = 64;
+constexpr std::size_t kSetsPerDrive = 4;
+/// That take new extents at a time in a cluster, if there can be so many: enough for all drives to have some.
+constexpr std::ptrdiff_t kOpenSetsMin = 8;
+
+std::string domain_of(DriveIndex drive) { return "drive-" + std::to_string(drive.value + 1); }
+
+bool has_member(const metadata::SetRecord& set, DriveIndex drive) {
+  return std::find(set.members.begin(), set.members.end(), drive) != set.members.end();
+}
+
+std::vector<PlacementDrive> living_drives(std::vector<metadata::DriveRecord> drives) {
+  std::erase_if(drives, [](const auto& drive) { return drive.out || drive.leaving; });
+  return placement_drives(drives);
+}
+
+std::size_t count_domains(const std::vector<PlacementDrive>& drives) {
+  std::set<std::string_view> domains;
+  for (const auto& drive : drives) domains.insert(drive.domain);
+  return domains.size();
+}
+
+/// Over how many zones, domains and drives a set is spread.
+struct Width {
+  std::size_t zones = SIZE_MAX;
+  std::size_t domains = SIZE_MAX;
+  std::size_t drives = SIZE_MAX;
+  auto operator<=>(const Width&) const = default;
+};
+
+Width width_of(const volume::ClusterMap& map, const volume::StripeSet& set) {
+  std::set<std::string_view> zones, domains;
+  for (const auto member : set.members) {
+    const auto& drive = map.drives.find(member)->second;
+    zones.insert(drive.zone);
+    domains.insert(drive.domain);
+  }
+  return {zones.size(), domains.size(), std::set<DriveIndex>(set.members.begin(), set.members.end()).size()};
+}
+
+Width narrower(const Width& a, const Width& b) {
+  return {std::min(a.zones, b.zones), std::min(a.domains, b.domains), std::min(a.drives, b.drives)};
+}
+
+Width common_width(const metadata::MapRecord& record, const volume::ClusterMap& map) {
+  Width common;
+  for (const auto& set : record.sets) {
+    if (set.stopgap) continue;
+    const Width width = width_of(map, *map.find_set(set.id));
+    common = narrower(common, width);
+  }
+  return common;
+}
+
+volume::StripeSet to_stripe_set(const metadata::SetRecord& set) {
+  volume::StripeSet stripe{set.id, set.epoch, {set.data_shards, set.parity_shards}, set.members, set.open};
+  for (const auto& move : set.moves) stripe.moves.push_back({move.shard, move.from, move.from_uuid, move.done});
+  return stripe;
+}
+
+}  // namespace
+
+std::vector<PlacementDrive> placement_drives(const std::vector<metadata::DriveRecord>& drives) {
+  const bool sizes =
+      std::ranges::all_of(drives, [](const auto& drive) { return drive.leaving || drive.capacity_bytes > 0; });
+  const bool zones =
+      std::ranges::any_of(drives, [](const auto& drive) { return !drive.leaving && !drive.zone.empty(); });
+  std::vector<PlacementDrive> all;
+  for (const auto& drive : drives) {
+    if (zones && drive.zone.empty() && !drive.leaving) continue;
+    all.push_back({.index = drive.index,
+                   .domain = drive.domain,
+                   .weight = sizes && !drive.leaving ? static_cast<double>(drive.capacity_bytes) : 1,
+                   .leaving = drive.leaving,
+                   .zone = drive.zone});
+  }
+  return all;
+}
+
+std::size_t sets_for(std::size_t drives) { return std::max(kClusterSetsMin, kSetsPerDrive * drives); }
+
+std::size_t places_on(const metadata::MapRecord& map, DriveIndex drive) {
+  return static_cast<std::size_t>(std::count_if(map.sets.begin(), map.sets.end(), [drive](const auto& set) {
+    return has_member(set, drive) || std::any_of(set.moves.begin(), set.moves.end(), [drive](const auto& move) {
+             return !move.done && move.from == drive;
+           });
+  }));
+}
+
+volume::ClusterMap to_cluster_map(const metadata::MapRecord& record) {
+  volume::ClusterMap map{.version = record.version, .cluster = record.cluster};
+  for (const auto& drive : record.drives) {
+    const auto state = drive.out ? volume::DriveState::out : volume::DriveState::in;
+    map.drives.emplace(drive.index, volume::DriveEntry{drive.index, drive.uuid, drive.domain, state, drive.zone});
+  }
+  for (const auto& set : record.sets) map.sets.emplace(set.id, to_stripe_set(set));
+  return map;
+}
+
+metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape) {
+  FIRN_ASSERT(shape.total() <= drives.size());
+  metadata::MapRecord map{.version = 1, .cluster = cluster};
+  const auto count = static_cast<std::uint16_t>(drives.size());
+  for (std::uint16_t i = 0; i < count; ++i) {
+    map.drives.push_back({DriveIndex{i}, drives[i], domain_of(DriveIndex{i}), false});
+  }
+  for (std::uint32_t first = 0; first < kSetsPerDrive * count; ++first) {
+    metadata::SetRecord set{SetId{first + 1}, SetEpoch{1}, shape.data, shape.parity, {}, true};
+    for (std::uint16_t shard = 0; shard < shape.total(); ++shard) {
+      set.members.push_back(DriveIndex{static_cast<std::uint16_t>((first + shard) % count)});
+    }
+    map.sets.push_back(std::move(set));
+  }
+  return map;
+}
+
+metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRecord> drives, erasure::Shape shape) {
+  metadata::MapRecord map{.version = 1, .cluster = cluster, .drives = std::move(drives)};
+  SetId id{0};
+  for (auto& members : deal_sets(living_drives(map.drives), shape, sets_for(map.drives.size()), seed_of(cluster))) {
+    ++id.value;
+    map.sets.push_back({id, SetEpoch{1}, shape.data, shape.parity, std::move(members), true});
+  }
+  return map;
+}
+
+MapChange::MapChange(metadata::MapRecord before) : map_(std::move(before)) {
+  for (const auto& set : map_.sets) {
+    if (set.stopgap && set.open) serving_.insert(set.id);
+  }
+}
+
+metadata::DriveRecord* MapChange::find(DriveIndex drive) {
+  return const_cast<metadata::DriveRecord*>(find_drive(map_, drive));  // Of a map of its own.
+}
+
+void MapChange::put_out(DriveIndex drive) {
+  auto* record = find(drive);
+  if (record == nullptr || record->out) return;
+  record->out = true;
+  record->closing = false;
+  changed_.insert(drive);
+}
+
+void MapChange::put_in(DriveIndex drive) {
+  auto* record = find(drive);
+  if (record == nullptr || !record->out) return;
+  record->out = false;
+  changed_.insert(drive);
+  returned_.insert(drive);
+}
+
+void MapChange::set_closing(DriveIndex drive, bool closing) {
+  auto* record = find(drive);
+  if (record == nullptr || record->out || record->closing == closing) return;
+  record->closing = closing;
+  if (!closing) returned_.insert(drive);
+  map_changed_ = true;
+}
+
+void MapChange::set_capacity(DriveIndex drive, std::uint64_t bytes) {
+  auto* record = find(drive);
+  if (record == nullptr || record->capacity_bytes == bytes) return;
+  record->capacity_bytes = bytes;
+  map_changed_ = true;
+}
+
+void MapChange::set_zone(NodeId node, const std::string& zone) {
+  for (auto& drive : map_.drives) {
+    if (node_of(drive.domain) != node || drive.zone == zone) continue;
+    drive.zone = zone;
+    map_changed_ = true;
+  }
+}
+
+void MapChange::replace(DriveIndex drive, const Uuid& uuid) {
+  auto* record = find(drive);
+  if (record == nullptr || record->uuid == uuid) return;
+  record->uuid = uuid;
+  record->out = true;
+  record->closing = false;
+  record->capacity_bytes = 0;
+  for (auto& set : map_.sets) {
+    for (auto& move : set.moves) {
+      // What its predecessor took is not here: a commit that counts on it must say that it is missing.
+      if (!move.done && move.from == drive) move.from_uuid = uuid;
+    }
+    // Nor is what had moved to it.
+    std::erase_if(set.moves, [&](const auto& move) { return move.done && set.members[move.shard] == drive; });
+  }
+  changed_.insert(drive);
+}
+
+std::optional<metadata::MapRecord> MapChange::finish() {
+  if (changed_.empty() && !map_changed_) return std::nullopt;
+  ++map_.version;
+  for (auto& set : map_.sets) {
+    const bool touched =
+        std::any_of(changed_.begin(), changed_.end(), [&](auto drive) { return has_member(set, drive); });
+    if (touched) ++set.epoch.value;
+  }
+  give_places_back();
+  settle_open_sets();
+  return map_;
+}
+
+/// To drives that have returned, from those that stood in for them. What these took meanwhile is all that has to move,
+/// where a move that went on would take everything along, and back again.
+void MapChange::give_places_back() {
+  if (returned_.empty()) return;
+  const auto map = to_cluster_map(map_);
+  for (const auto& set : std::vector(map_.sets)) {
+    if (!set.stopgap) continue;
+    for (const auto& move : set.moves) {
+      const auto* from = find_drive(map_, move.from);
+      if (move.done || !returned_.contains(move.from) || from->out || from->closing || from->leaving) continue;
+      const auto now = to_stripe_set(*find_set(map_, set.id));
+      auto back = now;
+      back.members[move.shard] = move.from;
+      // Else the shard was on its way to where the set is spread better.
+      if (width_of(map, back) >= width_of(map, now)) move_place(set.id, move.shard, move.from);
+    }
+  }
+}
+
+void MapChange::settle_open_sets() {
+  if (room_for_stopgaps() == 0) serving_.clear();  // There will be no others.
+  std::set<DriveIndex> closing;
+  for (const auto& drive : map_.drives) {
+    if (drive.closing) closing.insert(drive.index);
+  }
+  if (!open_or_form_sets(closing) && !closing.empty()) open_or_form_sets({});
+}
+
+bool MapChange::open_or_form_sets(const std::set<DriveIndex>& without) {
+  const bool opened = open_best_sets(without);
+  if (opened && !few_are_open()) return true;
+  auto before = map_.sets;
+  const auto enough = [&] { return open_best_sets(without) && !few_are_open(); };
+  const bool formed = form_sets(without, enough) && open_best_sets(without);
+  if (formed && (!opened || !few_are_open())) return true;
+  map_.sets = std::move(before);
+  return opened;
+}
+
+/// Where nodes are of different sizes, a few sets may do without one that is away: all writes would go to their drives.
+bool MapChange::few_are_open() const {
+  const auto wide = std::ranges::count(map_.sets, false, &metadata::SetRecord::stopgap);
+  return spans_nodes(map_) &&
+         std::ranges::count(map_.sets, true, &metadata::SetRecord::open) < std::min(wide, kOpenSetsMin);
+}
+
+bool MapChange::open_best_sets(const std::set<DriveIndex>& without) {
+  // Width first: an extent on a set of four drives bears the loss of fewer of them for ever, one that lacks a shard on
+  // a set of six only until repair. The same of nodes, before drives, and of zones before these.
+  struct Rank {
+    Width width;
+    int shards_in = 0;
+    auto operator<=>(const Rank&) const = default;
+  };
+  const auto map = to_cluster_map(map_);
+  // Beyond what all have that were not formed in need, width is no merit: in a cluster that grows the first few sets
+  // that have moved would take all writes.
+  const Width common = common_width(map_, map);
+  const auto rank = [&](const metadata::SetRecord& record) -> std::optional<Rank> {
+    if (std::ranges::any_of(record.members, [&](auto member) { return without.contains(member); })) return std::nullopt;
+    const auto& set = *map.find_set(record.id);
+    const auto quorum = write_quorum(map, set);
+    if (!quorum.reachable()) return std::nullopt;
+    return Rank{narrower(width_of(map, set), common), std::popcount(quorum.available)};
+  };
+  std::optional<Rank> best;
+  for (const auto& set : map_.sets) best = std::max(best, rank(set));
+  std::ptrdiff_t wide = 0;
+  for (auto& set : map_.sets) {
+    set.open = best && rank(set) == best;
+    wide += set.open && !set.stopgap ? 1 : 0;
+  }
+  // Those formed in need lie on some of the drives alone, and would fill them first.
+  for (auto& set : map_.sets) set.open &= !set.stopgap || wide < kOpenSetsMin;
+  return best.has_value();
+}
+
+void MapChange::provide_sets(const std::set<DriveIndex>& without) {
+  form_missing_sets(without);
+  const auto serving = sets_without(without, Bears::node);
+  serving_.insert(serving.begin(), serving.end());
+}
+
+void MapChange::form_missing_sets(const std::set<DriveIndex>& without) {
+  const bool zoned = std::ranges::any_of(map_.drives, [](const auto& drive) { return !drive.zone.empty(); });
+  const bool some = has_sets_without(without, Bears::node);
+  if (some && (!zoned || has_sets_without(without, Bears::zone))) return;
+  auto before = map_.sets;
+  // The zones that are left may be too few: each look would then add sets no better than those that are there.
+  const auto enough = [&] { return has_sets_without(without, some ? Bears::zone : Bears::node); };
+  if (form_sets(without, enough) && (!some || enough())) {
+    map_changed_ = true;
+  } else {
+    map_.sets = std::move(before);
+  }
+}
+
+/// Whose drives are all in.
+std::vector<SetId> MapChange::sets_without(const std::set<DriveIndex>& without, Bears loss_of) const {
+  const auto map = to_cluster_map(map_);
+  const auto can_take = [&](DriveIndex drive) { return map.is_in(drive) && !without.contains(drive); };
+  std::vector<SetId> sets;
+  for (const auto& [id, set] : map.sets) {
+    const bool serves = std::ranges::all_of(set.members, can_take) && write_quorum(map, set).reachable() &&
+                        (loss_of == Bears::node || bears_the_loss_of_a_zone(map, set));
+    if (serves) sets.push_back(id);
+  }
+  return sets;
+}
+
+bool MapChange::has_sets_without(const std::set<DriveIndex>& without, Bears loss_of) const {
+  return std::ssize(sets_without(without, loss_of)) >= kOpenSetsMin;
+}
+
+/// As few as do, and some for each drive: those of a need before, as far as they can do without these, and new ones.
+bool MapChange::form_sets(const std::set<DriveIndex>& without, const std::function<bool()>& enough) {
+  if (map_.sets.empty()) return false;
+  const auto& model = map_.sets.front();
+  const erasure::Shape shape{model.data_shards, model.parity_shards};
+  auto living = living_drives(map_.drives);
+  std::erase_if(living, [&](const auto& drive) { return without.contains(drive.index); });
+  if (!domains_suffice(count_domains(living), shape)) return false;
+  const bool cluster = spans_nodes(map_);
+  const std::size_t most = cluster ? sets_for(living.size()) : 1;
+  const std::size_t room = cluster ? room_for_stopgaps() : most;
+  const auto before = map_.sets;
+  for (auto count = std::max<std::size_t>(kOpenSetsMin, living.size());; count *= 2) {
+    map_.sets = before;
+    const std::size_t wanted = std::min(count, most);
+    const std::size_t reused = cluster ? reuse_sets(without, wanted) : 0;
+    // Writes go on beyond the bound: by as few as do.
+    const std::size_t most_now = reused == 0 ? std::max(room, static_cast<std::size_t>(kOpenSetsMin)) : room;
+    append_sets(living, std::min(wanted - reused, most_now), true);
+    if (count >= most || enough()) return true;
+  }
+}
+
+/// The map is one row, and sets stay in it for ever. That all of so many can't serve takes moves that don't end over
+/// many outages.
+std::size_t MapChange::room_for_stopgaps() const {
+  const auto formed = static_cast<std::size_t>(std::ranges::count(map_.sets, true, &metadata::SetRecord::stopgap));
+  const std::size_t most = sets_for(map_.drives.size());
+  return most > formed ? most - formed : 0;
+}
+
+void MapChange::append_sets(const std::vector<PlacementDrive>& drives, std::size_t count, bool stopgap) {
+  const erasure::Shape shape{map_.sets.front().data_shards, map_.sets.front().parity_shards};
+  SetId last{0};
+  SetEpoch epoch{1};
+  for (const auto& other : map_.sets) {
+    last = std::max(last, other.id);
+    // After a restore the drives may know a set of this number, and its epochs, from a map that was lost.
+    epoch = std::max(epoch, other.epoch);
+  }
+  for (auto& members : deal_sets(drives, shape, count, seed_of(map_.cluster) + last.value)) {
+    ++last.value;
+    map_.sets.push_back({last, epoch, shape.data, shape.parity, std::move(members), true, stopgap});
+  }
+}
+
+}  // namespace firn::server

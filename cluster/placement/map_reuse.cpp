@@ -1,0 +1,172 @@
+// What MapChange does so that a cluster's sets stay few: those that were formed in need serve in the next need, too.
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "firn/placement/map_change.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::size_t kNone = SIZE_MAX;
+
+/// A set that is to do without the drives that are gone. By shard, as numbers of drives:
+struct Draft {
+  const metadata::SetRecord* set = nullptr;
+  std::vector<std::size_t> takes;  // Who takes new records.
+  std::vector<std::size_t> keeps;  // Who else may hold older ones.
+  std::vector<std::size_t> homeless;
+  std::size_t turned = 0;  // Moves under way that turn round.
+};
+
+class Reuse {
+ public:
+  Reuse(const metadata::MapRecord& map, const std::set<DriveIndex>& without)
+      : map_(map),
+        gone_(gone_drives(map, without)),
+        drives_(drives_by_use(map, gone_)),
+        spread_(drives_, shape()),
+        load_(drives_.size()) {}
+
+  /// Up to so many, those first for which the fewest drives have to stand in. The places of `serving` stay.
+  std::vector<Draft> choose(std::size_t count, const std::set<SetId>& serving) {
+    std::vector<Draft> sets, chosen;
+    for (const auto& set : map_.sets) {
+      if (!set.stopgap) continue;
+      auto draft = begin(set);
+      const bool stays = draft && draft->homeless.empty() && draft->turned == 0;
+      if (draft && (stays || !serving.contains(set.id))) sets.push_back(*std::move(draft));
+    }
+    std::ranges::stable_sort(sets, {}, [](const Draft& each) { return std::pair(each.homeless.size(), each.turned); });
+    for (auto& draft : sets) {
+      if (chosen.size() == count) break;
+      if (!house(draft)) continue;
+      for (const std::size_t drive : draft.takes) {
+        if (drive != kNone) load_[drive] += 1 / drives_[drive].weight;
+      }
+      chosen.push_back(std::move(draft));
+    }
+    return chosen;
+  }
+  DriveIndex index_of(std::size_t drive) const { return drives_[drive].index; }
+
+ private:
+  static std::set<DriveIndex> gone_drives(const metadata::MapRecord& map, std::set<DriveIndex> without) {
+    for (const auto& drive : map.drives) {
+      if (drive.out) without.insert(drive.index);
+    }
+    return without;
+  }
+
+  /// Those that are gone as if they were to leave: neither is given anything.
+  static std::vector<PlacementDrive> drives_by_use(const metadata::MapRecord& map, const std::set<DriveIndex>& gone) {
+    auto drives = map.drives;
+    for (auto& drive : drives) drive.leaving |= gone.contains(drive.index);
+    return placement_drives(drives);
+  }
+
+  erasure::Shape shape() const { return {map_.sets.front().data_shards, map_.sets.front().parity_shards}; }
+  std::size_t number_of(DriveIndex index) const {
+    const auto found = std::ranges::find(drives_, index, &PlacementDrive::index);
+    return found == drives_.end() ? kNone : static_cast<std::size_t>(found - drives_.begin());
+  }
+  bool is_gone(std::size_t drive) const { return gone_.contains(drives_[drive].index); }
+  std::size_t zone_of(std::size_t drive) const { return spread_.domains[spread_.domain_of[drive]].zone; }
+
+  std::optional<Draft> begin(const metadata::SetRecord& set) const {
+    Draft draft{.set = &set, .takes = {}, .keeps = {}, .homeless = {}};
+    for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
+      std::size_t member = number_of(set.members[shard]), from = kNone;
+      const auto move = std::ranges::find(set.moves, shard, &metadata::MoveRecord::shard);
+      const bool moves = move != set.moves.end() && !move->done;
+      if (moves) from = number_of(move->from);
+      if (member == kNone || (moves && from == kNone)) return std::nullopt;  // Nobody knows its zone.
+      if (is_gone(member)) {
+        // A shard that moves lies on two drives: the other one may take it, or none.
+        if (moves && (drives_[from].leaving || move->from_uuid == Uuid{})) return std::nullopt;
+        std::swap(member, from);
+        moves ? void(++draft.turned) : draft.homeless.push_back(shard);
+      }
+      draft.takes.push_back(member);
+      draft.keeps.push_back(from);
+    }
+    // What is on a drive that leaves stays there for now, and counts for its node and zone.
+    const auto well_placed = [&](std::size_t drive) {
+      return drive == kNone || drives_[drive].leaving || fits(draft, drive);
+    };
+    return std::ranges::all_of(draft.takes, well_placed) ? std::optional(std::move(draft)) : std::nullopt;
+  }
+
+  /// The drive, its node and its zone take no more shards than an even spread over what is left has there.
+  bool fits(const Draft& draft, std::size_t drive) const {
+    const std::size_t number = spread_.domain_of[drive];
+    const auto& domain = spread_.domains[number];
+    std::size_t on_drive = 0, on_domain = 0, in_zone = 0;
+    for (const std::size_t other : draft.takes) {
+      if (other == kNone) continue;
+      on_drive += other == drive ? 1 : 0;
+      on_domain += spread_.domain_of[other] == number ? 1 : 0;
+      in_zone += zone_of(other) == domain.zone ? 1 : 0;
+    }
+    return on_drive <= domain.most_on_a_drive && on_domain <= domain.most && in_zone <= spread_.zones[domain.zone].most;
+  }
+
+  /// Whichever shards have moved, the loss of the drive's node, or of its zone, leaves enough of them.
+  bool bears_its_loss(const Draft& draft, std::size_t drive) const {
+    const auto shards = [&](auto there) {
+      std::size_t count = 0;
+      for (std::size_t shard = 0; shard < draft.takes.size(); ++shard) {
+        const std::size_t takes = draft.takes[shard], keeps = draft.keeps[shard];
+        count += (takes != kNone && there(takes)) || (keeps != kNone && there(keeps)) ? 1 : 0;
+      }
+      return count;
+    };
+    const std::size_t domain = spread_.domain_of[drive], zone = zone_of(drive), parity = shape().parity;
+    return shards([&](std::size_t other) { return spread_.domain_of[other] == domain; }) <= parity &&
+           shards([&](std::size_t other) { return zone_of(other) == zone; }) <=
+               std::max(parity, spread_.zones[zone].most);
+  }
+
+  /// Finds drives that stand in. False where one is missing.
+  bool house(Draft& draft) const {
+    for (const std::size_t shard : draft.homeless) {
+      const auto order = [&](std::size_t drive) {
+        return std::tuple(load_[drive], mixed(std::uint64_t{draft.set->id.value} * 0x10001 + drive));
+      };
+      std::size_t best = kNone;
+      for (std::size_t drive = 0; drive < drives_.size(); ++drive) {
+        if (drives_[drive].leaving || (best != kNone && order(best) < order(drive))) continue;
+        draft.takes[shard] = drive;
+        if (fits(draft, drive) && bears_its_loss(draft, drive)) best = drive;
+      }
+      draft.takes[shard] = best;
+      if (best == kNone) return false;
+    }
+    return true;
+  }
+
+  const metadata::MapRecord& map_;
+  const std::set<DriveIndex> gone_;  // They are out, or to be done without.
+  const std::vector<PlacementDrive> drives_;
+  const Spread spread_;
+  std::vector<double> load_;  // Places in the sets that were chosen, by the drive's weight.
+};
+
+}  // namespace
+
+/// Has up to `count` sets of a need before do without these drives and those that are out. Tells how many do.
+std::size_t MapChange::reuse_sets(const std::set<DriveIndex>& without, std::size_t count) {
+  const auto before = map_;
+  Reuse reuse(before, without);
+  const auto sets = reuse.choose(count, serving_);
+  for (const auto& draft : sets) {
+    for (std::size_t shard = 0; shard < draft.takes.size(); ++shard) {
+      if (draft.takes[shard] == kNone) continue;
+      move_place(draft.set->id, static_cast<std::uint8_t>(shard), reuse.index_of(draft.takes[shard]));
+    }
+  }
+  return sets.size();
+}
+
+}  // namespace firn::server

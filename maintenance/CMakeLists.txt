@@ -1,0 +1,21 @@
+# Background work on stored data: garbage collection, repair and checks.
+firn_library(maintenance
+  SOURCES
+    fsck.cpp
+    maintenance.cpp
+    orphan_sweeper.cpp
+    orphan_sweeper.h
+    owed_shards.cpp
+    reclaimer.cpp
+    reclaimer.h
+    repairer.cpp
+    repairer.h
+    unreadable_objects.cpp
+  HEADERS
+    include/firn/maintenance/fsck.h
+    include/firn/maintenance/maintenance.h
+    include/firn/maintenance/owed_shards.h
+    include/firn/maintenance/unreadable_objects.h
+  DEPS base erasure metadata_client volume_client placement
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

@@ -1,0 +1,133 @@
+#include "reclaimer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/base/log.h"
+
+namespace firn::objects {
+
+Reclaimer::Reclaimer(MaintenanceContext context, Options options, SweepAgain sweep_again)
+    : context_(std::move(context)),
+      options_(options),
+      sweep_again_(std::move(sweep_again)),
+      loop_(
+          context_.runtime.io(0), [this] { return step(); },
+          std::clamp(options.grace, BackgroundLoop::kPauseMin, BackgroundLoop::kPauseMax)) {}
+
+boost::asio::awaitable<BackgroundLoop::Outcome> Reclaimer::step() {
+  bool progressed = false;
+  for (metadata::GroupId group; group.value < context_.metadata.groups(); ++group.value) {
+    Walk walk{.group = group};
+    const auto reclaimed = co_await reclaim(context_.metadata.group(group), queues_[group], walk);
+    if (!reclaimed) log::warn("reclaim: {} {}", to_string(reclaimed.error().code), reclaimed.error().detail);
+    progressed |= walk.progressed;
+  }
+  co_return progressed ? BackgroundLoop::Outcome::progressed : BackgroundLoop::Outcome::idle;
+}
+
+Task<> Reclaimer::reclaim(metadata::Client& metadata, Queue& queue, Walk& walk) {
+  if (queue.seen_at && context_.clock.steady_now() - *queue.seen_at >= options_.grace) {
+    queue.aged = queue.seen;
+    queue.seen_at.reset();
+  }
+  for (bool more = true; more && !loop_.stopping();) {
+    CO_TRY_LET(more, co_await reclaim_batch(metadata, queue, walk));
+  }
+  if (!walk.looks_young || queue.seen_at || loop_.stopping()) co_return Unit{};
+  CO_TRY_LET(const auto freed, co_await metadata.list_freed(walk.after, kListMax));
+  if (freed.empty()) co_return Unit{};
+  queue.seen = freed.back().sequence;
+  queue.seen_at = context_.clock.steady_now();
+  co_return Unit{};
+}
+
+Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk) {
+  CO_TRY_LET(const auto freed, co_await metadata.list_freed(walk.after, kBatch));
+  const auto map = context_.volumes.map();
+  block_those_without_a_drive(*map, walk);
+  Due due = find_due(freed, queue, walk);
+  const std::uint64_t last = due.last;
+  if (last == 0) co_return false;
+  CO_TRY_LET(auto removed, co_await remove(std::move(due), walk));
+  if (!removed.empty()) {
+    CO_TRY(co_await note_absences());
+    const auto dropped = co_await metadata.drop_freed(std::move(removed), map->version);
+    // A drive that was out may have come in and been swept while these were still on the list: it is told now.
+    if (dropped.code() == Errc::conditional_request_conflict) co_return context_.volumes.map()->version != map->version;
+    CO_TRY(dropped);
+    walk.progressed = true;
+  }
+  walk.after = last;
+  co_return true;
+}
+
+void Reclaimer::block_those_without_a_drive(const volume::ClusterMap& map, Walk& walk) {
+  std::set<DriveIndex> lately;
+  for (const auto& [drive, entry] : map.drives) {
+    if (map.is_in(drive)) {
+      absences_.erase(drive);
+      continue;
+    }
+    const auto absence = absences_.try_emplace(drive, Absence{.since = context_.clock.steady_now()}).first;
+    if (!is_long(absence->second)) lately.insert(drive);
+  }
+  if (lately.empty()) return;
+  for (const auto& [id, set] : map.sets) {
+    const auto is_away = [&](DriveIndex drive) { return lately.contains(drive); };
+    const bool blocked = std::ranges::any_of(set.members, is_away) ||
+                         std::ranges::any_of(set.moves, [&](const auto& move) { return is_away(move.from); });
+    if (blocked) walk.blocked.insert(id);
+  }
+}
+
+bool Reclaimer::is_long(const Absence& absence) const {
+  return context_.clock.steady_now() - absence.since >= options_.absence_patience;
+}
+
+/// Those that are out for long may miss what is dropped next.
+Task<> Reclaimer::note_absences() {
+  const auto absences = absences_;  // A copy: drives may return meanwhile.
+  for (const auto& [drive, absence] : absences) {
+    if (absence.noted || !is_long(absence)) continue;
+    CO_TRY(co_await sweep_again_(drive));
+    const auto found = absences_.find(drive);
+    if (found != absences_.end() && found->second.since == absence.since) found->second.noted = true;
+  }
+  co_return Unit{};
+}
+
+Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& freed, const Queue& queue,
+                                   Walk& walk) const {
+  const UnixMs now = context_.clock.now_unix_ms();
+  const std::uint64_t reads_since = context_.reads_since ? context_.reads_since(walk.group) : metadata::kNeverFreed;
+  Due due;
+  walk.looks_young = false;
+  for (const auto& entry : freed) {
+    if (entry.freed_ms > now - options_.grace.count() && entry.sequence > queue.aged) {
+      walk.looks_young = entry.freed_ms > now;
+      break;  // The queue is in the order of freeing.
+    }
+    if (entry.sequence >= reads_since) break;
+    due.last = entry.sequence;
+    if (walk.blocked.contains(entry.set)) continue;
+    due.extents[entry.set].push_back(entry.extent);
+    due.sequences[entry.set].push_back(entry.sequence);
+  }
+  return due;
+}
+
+Task<std::vector<std::uint64_t>> Reclaimer::remove(Due due, Walk& walk) {
+  const auto untold = co_await context_.volumes.remove(std::move(due.extents));
+  if (!untold.sets.empty() && !std::exchange(walk.warned, true)) {  // Those that follow would say the same.
+    log::warn("reclaim: extents could not be removed:{}", untold.why);
+  }
+  walk.blocked.insert(untold.sets.begin(), untold.sets.end());
+  std::vector<std::uint64_t> removed;
+  for (const auto& [set, sequences] : due.sequences) {
+    if (!untold.sets.contains(set)) removed.insert(removed.end(), sequences.begin(), sequences.end());
+  }
+  co_return removed;
+}
+
+}  // namespace firn::objects

@@ -1,0 +1,92 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "firn/base/background.h"
+
+namespace firn::objects {
+
+/// Garbage collection: takes extents that lost their last holder off the drives, after a grace period, and once no
+/// reader is open any more that may have found them in a record: these are told of within that period.
+///
+/// The period is over when this clock says so, or when the entry was in the queue that long ago: the metadata's time
+/// never goes back, so one node whose clock was ahead makes all that is freed later look young until then.
+///
+/// Durability: a free-queue entry is dropped only once every drive's index has flushed the removal, so a crash at any
+/// point repeats removals (they are idempotent) and forgets none. A drive that is in and can't forget holds up its own
+/// sets alone, and so does one that has gone out lately. One that is out for longer is not waited for: before the first
+/// entry that it may miss is dropped, it is recorded that an orphan sweep of all of it is due. One that returns before
+/// the entry is dropped, whose sweep may have met it, makes another version of the map, under which nothing is dropped
+/// before that drive was told.
+class Reclaimer {
+ public:
+  struct Options {
+    std::chrono::milliseconds grace;
+    std::chrono::milliseconds absence_patience;
+  };
+  /// Records that all of a drive must be swept.
+  using SweepAgain = std::function<Task<>(DriveIndex)>;
+  Reclaimer(MaintenanceContext context, Options options, SweepAgain sweep_again);
+  void start() { loop_.start(); }
+  boost::asio::awaitable<void> stop() { return loop_.stop(); }
+  void poke() { loop_.poke(); }
+  /// It is in again, and misses nothing from now on. On io thread 0.
+  void drive_returned(DriveIndex drive) { absences_.erase(drive); }
+
+ private:
+  /// One list, removal and flush: enough to amortise an index flush, little enough to stay responsive.
+  static constexpr std::size_t kBatch = 1'000;
+  /// The most that are listed to learn how far the queue goes: 5 MB of entries.
+  static constexpr std::size_t kListMax = 100'000;
+
+  /// A metadata group's free queue, whose entries count up.
+  struct Queue {
+    std::uint64_t aged = 0;  ///< Entries up to this one have been there for the grace period.
+    std::uint64_t seen = 0;  ///< The last one there was at `seen_at`.
+    std::optional<std::chrono::steady_clock::time_point> seen_at;
+  };
+  /// What one step meets in a queue.
+  struct Walk {
+    metadata::GroupId group;
+    std::set<SetId> blocked;   ///< With a drive that is in and can't forget, or that has gone out lately.
+    std::uint64_t after = 0;   ///< The last entry that was dealt with: it is gone, or held up.
+    bool looks_young = false;  ///< An entry of a time that is still to come ended the last list.
+    bool progressed = false;
+    bool warned = false;
+  };
+  /// Of a drive that is out.
+  struct Absence {
+    std::chrono::steady_clock::time_point since;
+    bool noted = false;  ///< That it must be swept.
+  };
+  /// What can go, and its places in the queue.
+  struct Due {
+    volume::ExtentsBySet extents;
+    std::map<SetId, std::vector<std::uint64_t>> sequences;
+    std::uint64_t last = 0;  ///< The last entry whose time has come, be it held up or not; 0: there is none.
+  };
+
+  boost::asio::awaitable<BackgroundLoop::Outcome> step();
+  Task<> reclaim(metadata::Client& metadata, Queue& queue, Walk& walk);
+  /// Whether another batch may find something.
+  Task<bool> reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk);
+  Due find_due(const std::vector<metadata::FreedExtent>& freed, const Queue& queue, Walk& walk) const;
+  /// The entries that no drive has any more.
+  Task<std::vector<std::uint64_t>> remove(Due due, Walk& walk);
+  void block_those_without_a_drive(const volume::ClusterMap& map, Walk& walk);
+  bool is_long(const Absence& absence) const;
+  Task<> note_absences();
+
+  MaintenanceContext context_;
+  const Options options_;
+  const SweepAgain sweep_again_;
+  std::map<DriveIndex, Absence> absences_;
+  std::map<metadata::GroupId, Queue> queues_;
+  BackgroundLoop loop_;
+};
+
+}  // namespace firn::objects

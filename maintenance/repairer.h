@@ -1,0 +1,101 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "firn/base/background.h"
+#include "firn/base/rate_meter.h"
+
+namespace firn::objects {
+
+/// Works off the list of extents that are short of a shard: written while a drive was out, owed by a replacement, or
+/// found damaged. The fewer further shards an extent can lose, the sooner it is its turn; which ones can lose none is
+/// looked up again and again while the others are repaired.
+///
+/// An extent is rebuilt by the node that has the first drive which lacks one of its shards. Where two do it at once, as
+/// when they know different maps, both write the same.
+///
+/// Threads: as Repair; the work runs on io thread 0.
+/// Durability: what is found damaged is recorded missing in metadata before it is rebuilt, and taken off only after the
+/// rebuilt shard was synced and read back, so the count below full redundancy is never too low.
+/// Memory: `kReportsMax` reports; past that they are dropped, for the next read or scrub finds the damage again. One
+/// page of the list for each of two walks, and `Options::stripes_at_once`: up to `kAtOnce` extents are repaired
+/// together, of which small ones share a stripe's memory.
+class Repairer final : public Repair {
+ public:
+  Repairer(MaintenanceContext context, Options options);
+  void start() override { loop_.start(); }
+  boost::asio::awaitable<void> stop() override { return loop_.stop(); }
+  void poke() override { loop_.poke(); }
+
+  void report(const volume::DamagedRecord& damaged) override;
+  Progress progress() const override;
+
+ private:
+  static constexpr std::size_t kReportsMax = 10'000;
+  static constexpr std::size_t kBatch = 1'000;
+  static constexpr std::uint64_t kStripeBytes = 4ULL << 20;  ///< Of 4+2, in a large extent.
+  static constexpr std::size_t kAtOnce = 8;                  ///< Enough to share flushes; more would hold up clients.
+  /// An extent's turn is how many further shards it can lose. Those that have lost more than parity makes good come
+  /// last: most can't be rebuilt, and trying takes as long as a repair.
+  static constexpr unsigned kLastTurn = erasure::kParityShardsMax;
+  /// The least time between two looks for extents that can lose no shard more. After a look that took long, because the
+  /// list has millions or repairs failed, the others get ten times as long.
+  static constexpr std::chrono::steady_clock::duration kLookPause = std::chrono::seconds(10);
+  static constexpr int kLookShare = 10;
+  static constexpr std::chrono::milliseconds kFruitlessPauseMax{60'000};
+  /// Between two looks at a list that others add to.
+  static constexpr std::chrono::milliseconds kSharedPauseMax{5'000};
+  /// How long what left the list is asked for. If it was freed, it is gone by then, or will be removed once more.
+  static constexpr std::chrono::minutes kRemovedPatience{10};
+
+  using Extents = std::vector<metadata::DegradedExtent>;
+
+  boost::asio::awaitable<BackgroundLoop::Outcome> step();
+  /// Records in metadata what was reported. What is refused stays reported.
+  Task<bool> record_reports();
+  Task<bool> repair_degraded();
+  /// Walks the list once and repairs the extents whose turn it is, or was before.
+  Task<bool> repair_turn(unsigned turn);
+  /// The next extents to be repaired together; moves `next` behind them.
+  Extents choose(Extents::const_iterator& next, Extents::const_iterator end, unsigned turn);
+  /// `out`: shards whose drive is.
+  static unsigned turn_of(unsigned parity, erasure::ShardMask missing, erasure::ShardMask out);
+  /// Whether at least one of them could be repaired.
+  boost::asio::awaitable<bool> repair_together(Extents extents);
+  boost::asio::awaitable<bool> repair_or_warn(metadata::DegradedExtent extent);
+  Task<> repair_extent(const metadata::DegradedExtent& extent);
+  /// Records which other shards are bad after a rebuild found too few valid ones, so the extent counts as unreadable.
+  Task<> record_unreadable(volume::ExtentPart part, erasure::ShardMask missing, Errc failure);
+  Task<bool> still_degraded(ExtentId extent);
+  Task<> forget_removed();
+  SetEpoch epoch_of(SetId set) const;
+  /// Rests until so many bytes may have been read since `begun`.
+  boost::asio::awaitable<void> throttle(std::uint64_t bytes, std::chrono::steady_clock::time_point begun);
+
+  MaintenanceContext context_;
+  Options options_;
+  std::deque<volume::DamagedRecord> reports_;
+  std::set<volume::RecordKey> reported_;
+  unsigned turns_seen_ = 0;  ///< Bit i: the list had an extent of turn i.
+  std::chrono::steady_clock::time_point next_look_;
+  std::uint64_t spent_bytes_ = 0;  ///< Read and written since the last rest.
+  struct Removed {
+    SetId set;
+    std::chrono::steady_clock::time_point since;
+  };
+  /// Left the list while they were repaired: if they were freed, what repair wrote must go, too.
+  std::map<ExtentId, Removed> removed_;
+  std::atomic<bool> repairing_{false};
+  std::atomic<std::uint64_t> repaired_{0}, failed_{0}, dropped_{0};
+  std::set<ExtentId> failed_in_step_;  ///< At most `kReportsMax`.
+  std::atomic<std::uint64_t> failing_{0}, pending_{0};
+  RateMeter repaired_bytes_;
+  BackgroundLoop loop_;
+};
+
+}  // namespace firn::objects

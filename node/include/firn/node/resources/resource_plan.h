@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "firn/config/config.h"
+#include "firn/node/resources/resource_limits.h"
+
+namespace firn::server {
+
+/// Memory budgets and thread counts that fit the process's limits, for the parts that have no setting.
+struct ResourcePlan {
+  std::uint64_t read_memory_bytes = 256ULL << 20;  ///< Read-ahead of all downloads.
+  std::uint64_t memtable_bytes = 64ULL << 20;      ///< Of each metadata group.
+  std::uint64_t peer_request_bytes = 32ULL << 20;  ///< Requests of other nodes, for each drive.
+  std::uint64_t peer_response_bytes = 128ULL << 20;
+  unsigned drive_threads_max = 16;                     ///< See volume::DiskOptions.
+  std::uint64_t thread_stack_bytes = 0;                ///< 0: the system's default.
+  std::vector<std::string> notes = {}, warnings = {};  ///< For the log.
+};
+
+/// Lowers the defaults in `config` to fit `limits`, and resolves `io_threads`. Memory sizes that the operator set are
+/// kept, with a warning if they do not fit. Errc::invalid_argument if the limits are too low to run at all.
+Result<ResourcePlan> fit_to_limits(config::Config& config, const ResourceLimits& limits);
+
+}  // namespace firn::server

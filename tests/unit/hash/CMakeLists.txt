@@ -1,0 +1,7 @@
+firn_test(hash_test
+  SOURCES
+    checksum_test.cpp
+    crc_test.cpp
+    md5_test.cpp
+  PRIVATE_OF hash
+  LINKS xxHash::xxhash)

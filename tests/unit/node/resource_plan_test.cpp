@@ -1,0 +1,75 @@
+#include "firn/node/resources/resource_plan.h"
+
+#include <gtest/gtest.h>
+
+namespace firn::server {
+namespace {
+
+using config::Config;
+
+constexpr std::uint64_t kMiB = 1 << 20;
+
+Config defaults() {
+  Config config;
+  config.drives.resize(6);
+  config.write_memory_bytes = 512 * kMiB;
+  config.metadata_cache_bytes = config.body_cache_bytes = 256 * kMiB;
+  config.connections_max = 16'384;
+  return config;
+}
+
+TEST(ResourcePlan, KeepsTheDefaultsFromFourGiBOn) {
+  Config config = defaults();
+  const auto plan = fit_to_limits(config, {.memory_bytes = 4096 * kMiB, .cpus = 16});
+  ASSERT_TRUE(plan);
+  EXPECT_EQ(config.write_memory_bytes, 512 * kMiB);
+  EXPECT_EQ(config.connections_max, 16'384U);
+  EXPECT_EQ(config.io_threads, 16U);
+  EXPECT_EQ(config.io_backend, Config::IoBackend::automatic);
+  EXPECT_EQ(plan->thread_stack_bytes, 0U);
+  EXPECT_TRUE(plan->notes.empty() && plan->warnings.empty());
+}
+
+TEST(ResourcePlan, BudgetsLessThanHalfOfASmallLimit) {
+  for (const ResourceLimits limits : {ResourceLimits{.memory_bytes = 512 * kMiB, .cpus = 96},
+                                      ResourceLimits{.mappable_bytes = 512 * kMiB, .cpus = 96}}) {
+    Config config = defaults();
+    const auto plan = fit_to_limits(config, limits);
+    ASSERT_TRUE(plan);
+    EXPECT_LT(config.write_memory_bytes + config.metadata_cache_bytes + config.body_cache_bytes +
+                  plan->read_memory_bytes + plan->memtable_bytes,
+              256 * kMiB);
+    EXPECT_LE(config.io_threads, 8U);
+    EXPECT_LE(config.connections_max, 2048U);
+    EXPECT_EQ(plan->thread_stack_bytes != 0, limits.mappable_bytes != kUnlimited);
+  }
+}
+
+TEST(ResourcePlan, KeepsAnExplicitSizeAndWarnsIfItDoesNotFit) {
+  Config config = defaults();
+  config.given.write_memory = true;
+  const auto plan = fit_to_limits(config, {.memory_bytes = 512 * kMiB});
+  ASSERT_TRUE(plan);
+  EXPECT_EQ(config.write_memory_bytes, 512 * kMiB);
+  EXPECT_EQ(config.body_cache_bytes, 32 * kMiB);
+  EXPECT_EQ(plan->warnings.size(), 1U);
+}
+
+TEST(ResourcePlan, LowersEvenAnExplicitThreadCountToTheTaskLimit) {
+  Config config = defaults();
+  config.io_threads = 96;
+  const auto plan = fit_to_limits(config, {.free_tasks = 128});
+  ASSERT_TRUE(plan);
+  EXPECT_LT(config.io_threads + 6 * 2 * plan->drive_threads_max, 64U);
+  EXPECT_EQ(config.io_backend, Config::IoBackend::threads);
+  EXPECT_EQ(plan->warnings.size(), 1U);
+}
+
+TEST(ResourcePlan, RejectsLimitsThatAreTooLowAndNamesThem) {
+  Config config = defaults();
+  EXPECT_NE(fit_to_limits(config, {.free_tasks = 20}).error().message.find("pids.max"), std::string::npos);
+  EXPECT_NE(fit_to_limits(config, {.mappable_bytes = 100 * kMiB}).error().message.find("ulimit -d"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace firn::server

@@ -1,1 +1,0 @@
-// Nothing: what is precompiled needs a source to belong to.
