@@ -85,6 +85,21 @@ constexpr auto kNames = std::to_array<Name>({
     FIRN_NAME(access_control_list_not_supported),
     FIRN_NAME(invalid_bucket_acl),
     FIRN_NAME(drive_unreachable),
+    FIRN_NAME(feature_level_required),
+    FIRN_NAME(revision_mismatch),
+    FIRN_NAME(stale_attempt),
+    FIRN_NAME(cors_forbidden),
+    FIRN_NAME(unauthenticated),
+    FIRN_NAME(object_pinned),
+    FIRN_NAME(table_unsettled),
+    FIRN_NAME(no_such_namespace),
+    FIRN_NAME(no_such_table),
+    FIRN_NAME(no_such_view),
+    FIRN_NAME(namespace_not_empty),
+    FIRN_NAME(commit_conflict),
+    FIRN_NAME(location_conflict),
+    FIRN_NAME(missing_table_file),
+    FIRN_NAME(unprocessable),
 });
 
 #undef FIRN_NAME

@@ -123,6 +123,23 @@ inline constexpr auto kS3Errors = std::to_array<S3ErrorRow>({
     {Errc::invalid_bucket_acl, 400, "InvalidBucketAclWithObjectOwnership",
      "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting"},
     {Errc::drive_unreachable, 503, "ServiceUnavailable", "Service is unable to handle request."},
+    {Errc::feature_level_required, 501, "NotImplemented",
+     "This feature needs a higher feature level. Run `firn raise-level`."},
+    {Errc::revision_mismatch, 409, "OperationAborted",
+     "A conflicting conditional operation is currently in progress against this resource. Try again."},
+    {Errc::stale_attempt, 409, "OperationAborted", "A later attempt has taken over this job."},
+    {Errc::cors_forbidden, 403, "AccessForbidden", "CORSResponse: This CORS request is not allowed."},
+    {Errc::unauthenticated, 401, "Unauthorized", "The request has no valid credentials."},
+    {Errc::object_pinned, 403, "AccessDenied", "The object is a live file of an Iceberg table."},
+    {Errc::table_unsettled, 503, "ServiceUnavailable", "The object's table is releasing expired files. Try again."},
+    {Errc::no_such_namespace, 404, "NoSuchNamespace", "The specified namespace does not exist."},
+    {Errc::no_such_table, 404, "NoSuchTable", "The specified table does not exist."},
+    {Errc::no_such_view, 404, "NoSuchView", "The specified view does not exist."},
+    {Errc::namespace_not_empty, 409, "NamespaceNotEmpty", "The namespace is not empty."},
+    {Errc::commit_conflict, 409, "CommitFailed", "A requirement of the commit does not hold."},
+    {Errc::location_conflict, 409, "LocationConflict", "The location overlaps another table's."},
+    {Errc::missing_table_file, 400, "InvalidRequest", "The commit names a file that does not exist."},
+    {Errc::unprocessable, 422, "UnprocessableEntity", "The request contradicts itself."},
 });
 
 /// Whether every Errc has its row, at its own number.

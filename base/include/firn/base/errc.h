@@ -93,6 +93,25 @@ enum class Errc : std::uint16_t {
   drive_unreachable,  ///< The node that has the drive can't be reached, or fell silent: what was asked may have
                       ///< happened.
 
+  // Feature level 2.
+  feature_level_required,  ///< The request needs `firn raise-level` first.
+  revision_mismatch,       ///< A compare-and-swap found another revision.
+  stale_attempt,           ///< A later attempt of the job has started.
+  cors_forbidden,
+  unauthenticated,  ///< No valid credentials, on a route that returns 401.
+
+  // Tables.
+  object_pinned,    ///< The object is a live file of a catalog table.
+  table_unsettled,  ///< Pinned by a table whose expired files are not released yet.
+  no_such_namespace,
+  no_such_table,
+  no_such_view,
+  namespace_not_empty,
+  commit_conflict,     ///< A requirement of a table commit does not hold.
+  location_conflict,   ///< A table location overlaps that of another table.
+  missing_table_file,  ///< A commit names a file that does not exist.
+  unprocessable,       ///< A well-formed request that contradicts itself.
+
   kCount,
 };
 
