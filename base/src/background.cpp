@@ -5,7 +5,7 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/redirect_error.hpp>
 
-namespace firn::objects {
+namespace firn {
 
 namespace asio = boost::asio;
 
@@ -58,4 +58,4 @@ asio::awaitable<void> BackgroundLoop::run([[maybe_unused]] Gate::Pass pass) {
   }
 }
 
-}  // namespace firn::objects
+}  // namespace firn

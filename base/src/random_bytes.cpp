@@ -7,7 +7,7 @@
 #include "firn/base/assert.h"
 #include "firn/base/digest.h"
 
-namespace firn::server {
+namespace firn {
 
 Uuid random_uuid() {
   Uuid id;
@@ -28,4 +28,4 @@ std::string random_text(std::string_view alphabet, std::size_t count) {
   return text;
 }
 
-}  // namespace firn::server
+}  // namespace firn

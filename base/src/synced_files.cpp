@@ -8,7 +8,7 @@
 #include <string>
 #include <system_error>
 
-namespace firn::server {
+namespace firn {
 
 namespace fs = std::filesystem;
 
@@ -44,4 +44,4 @@ Result<> remove_path(const fs::path& path) {
   return sync_folder(path.parent_path());
 }
 
-}  // namespace firn::server
+}  // namespace firn

@@ -9,7 +9,7 @@
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
 
-namespace firn::objects {
+namespace firn {
 
 /// A loop on one io thread that runs a step, then sleeps until it is poked or its pause is over. With nothing to do the
 /// pause doubles up to `pause_max`, so an idle server stays idle.
@@ -44,4 +44,4 @@ class BackgroundLoop {
   bool stopping_ = false;
 };
 
-}  // namespace firn::objects
+}  // namespace firn

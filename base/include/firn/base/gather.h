@@ -11,7 +11,7 @@
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
 
-namespace firn::server {
+namespace firn {
 
 /// Runs `tasks` at once, task i on io thread i modulo their number, and waits for all. Results in the order of the
 /// tasks.
@@ -35,4 +35,4 @@ boost::asio::awaitable<std::vector<Result<T>>> gather(Runtime& runtime, std::vec
   co_return results;
 }
 
-}  // namespace firn::server
+}  // namespace firn

@@ -2,7 +2,7 @@
 
 #include "firn/base/runtime.h"
 
-namespace firn::server {
+namespace firn {
 
 /// The runtime runs while one of these lives.
 class Running {
@@ -16,4 +16,4 @@ class Running {
   Runtime& runtime_;
 };
 
-}  // namespace firn::server
+}  // namespace firn

@@ -4,7 +4,7 @@
 
 #include "firn/base/result.h"
 
-namespace firn::server {
+namespace firn {
 
 // Files that say something by being there. What is made or removed is so on the drive when the call returns. All block;
 // failures are Errc::io_error and name the path.
@@ -19,4 +19,4 @@ Result<> sync_folder(const std::filesystem::path& path);
 
 Error failed_file(const char* doing, const std::filesystem::path& path, int code);
 
-}  // namespace firn::server
+}  // namespace firn
