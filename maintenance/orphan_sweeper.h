@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "firn/base/background.h"
+#include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
 

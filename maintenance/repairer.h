@@ -9,6 +9,7 @@
 
 #include "firn/base/background.h"
 #include "firn/base/rate_meter.h"
+#include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
 

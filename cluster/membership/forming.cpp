@@ -179,4 +179,13 @@ std::vector<DriveIndex> drives_of(NodeId node, const std::vector<std::uint16_t>&
   return drives;
 }
 
+std::vector<DriveIndex> drives_after_recovery(std::vector<DriveIndex> formatted, std::size_t directories,
+                                              const std::vector<DriveIndex>& in_map) {
+  if (formatted.size() == directories) return formatted;
+  for (const auto drive : in_map) {
+    if (std::ranges::count(formatted, drive) == 0) formatted.push_back(drive);
+  }
+  return formatted;
+}
+
 }  // namespace firn::server

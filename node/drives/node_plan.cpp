@@ -72,15 +72,6 @@ Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const Node
   return plan;
 }
 
-std::vector<DriveIndex> drives_after_recovery(std::vector<DriveIndex> formatted, std::size_t directories,
-                                              const std::vector<DriveIndex>& in_map) {
-  if (formatted.size() == directories) return formatted;
-  for (const auto drive : in_map) {
-    if (std::ranges::count(formatted, drive) == 0) formatted.push_back(drive);
-  }
-  return formatted;
-}
-
 Result<std::vector<DriveIndex>> own_drives(const std::vector<FoundDirectory>& found) {
   std::vector<DriveIndex> own;
   for (const auto& directory : found) {

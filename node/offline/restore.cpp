@@ -9,6 +9,7 @@
 #include "firn/base/running.h"
 #include "firn/base/runtime.h"
 #include "firn/base/wait_on.h"
+#include "firn/cluster/membership/forming.h"
 #include "firn/config/config.h"
 #include "firn/metadata/node.h"
 #include "firn/node/drives/drive_plan.h"

@@ -58,4 +58,9 @@ Result<FormingStep> next_step(const Newcomer& self, const std::map<NodeId, Resul
 /// The drives of `node` when nodes have so many each: node 1's come first.
 std::vector<DriveIndex> drives_of(NodeId node, const std::vector<std::uint16_t>& drive_counts);
 
+/// The drives of a node after a recovery, when the map may know more or fewer than it has: the `formatted` ones and, if
+/// it names further `directories`, the rest of those that the map knows.
+std::vector<DriveIndex> drives_after_recovery(std::vector<DriveIndex> formatted, std::size_t directories,
+                                              const std::vector<DriveIndex>& in_map);
+
 }  // namespace firn::server

@@ -30,11 +30,6 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
 Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const NodeSurvey& survey,
                             const std::vector<DriveIndex>& own);
 
-/// The drives of a node after a recovery, when the map may know more or fewer than it has: the `formatted` ones and, if
-/// it names further `directories`, the rest of those that the map knows.
-std::vector<DriveIndex> drives_after_recovery(std::vector<DriveIndex> formatted, std::size_t directories,
-                                              const std::vector<DriveIndex>& in_map);
-
 /// This node's drives as far as its directories say. An Error where none does.
 Result<std::vector<DriveIndex>> own_drives(const std::vector<FoundDirectory>& found);
 
