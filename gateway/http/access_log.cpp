@@ -80,7 +80,8 @@ void append_json_line(std::string& out, const AccessLog::Line& line) {
 Result<std::unique_ptr<AccessLog>> AccessLog::open(const std::string& path, MetricRegistry& registry) {
   const int descriptor = path == "-" ? STDOUT_FILENO : open_file(path);
   if (descriptor < 0) return error(Errc::io_error, "access log " + path + ": " + std::strerror(errno));
-  Counter& dropped = registry.counter("firn_access_log_dropped_total", "Access log lines that came too fast to write");
+  Counter& dropped =
+      registry.counter("firn_access_log_dropped_total", "Access log lines dropped because the writer fell behind");
   return std::unique_ptr<AccessLog>(new AccessLog(path, descriptor, dropped));
 }
 
@@ -126,7 +127,7 @@ void AccessLog::reopen() {
 void AccessLog::replace_file() {
   const int opened = open_file(path_);
   if (opened < 0) {
-    log::error("access log {}: {}; it goes on in the file so far", path_, std::strerror(errno));
+    log::error("cannot reopen the access log {}: {}; still writing to the old file", path_, std::strerror(errno));
     return;
   }
   ::close(descriptor_);
@@ -150,7 +151,7 @@ void AccessLog::run() {
     lock.unlock();
     if (reopening) replace_file();
     const bool written = write_all(descriptor_, taken);
-    if (!written && !failed) log::error("access log: {}", std::strerror(errno));
+    if (!written && !failed) log::error("cannot write the access log: {}", std::strerror(errno));
     failed = !written;
     taken.clear();
     lock.lock();

@@ -106,7 +106,7 @@ Task<std::size_t> BodyReader::read(MutableBytes into) {
   if (failure_) co_return *failure_;
   if (finished_) co_return std::size_t{0};
   if (continue_wanted_ && !co_await send_continue()) {
-    co_return fail(error(Errc::cancelled, "the client went away"));
+    co_return fail(error(Errc::cancelled, "the client disconnected"));
   }
   auto filled = co_await fill(into);
   if (!filled) co_return fail(std::move(filled).error());

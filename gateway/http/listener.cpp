@@ -111,7 +111,7 @@ asio::awaitable<void> Listener::accept_connections() {
     auto [failure, socket] = co_await acceptor_.async_accept(io_, asio::as_tuple(asio::use_awaitable));
     if (stopping_) co_return;
     if (failure) {
-      log::warn("accept: {}", failure.message());
+      log::warn("accept failed: {}", failure.message());
       pause_timer_.expires_after(kAcceptPause);
       co_await pause_timer_.async_wait(asio::as_tuple(asio::use_awaitable));
       continue;
@@ -120,7 +120,7 @@ asio::awaitable<void> Listener::accept_connections() {
     FIRN_ASSERT(gate_.enter());  // Only `stop` closes it.
     asio::co_spawn(io_, serve(std::move(socket)), [this, pass = Gate::Pass(gate_)](const std::exception_ptr& thrown) {
       context_.connections.fetch_sub(1, std::memory_order_relaxed);
-      logs_thrown("a connection")(thrown);
+      logs_thrown("client connection")(thrown);
     });
   }
 }

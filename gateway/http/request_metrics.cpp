@@ -20,11 +20,12 @@ std::uint64_t next_id() {
 
 struct RequestMetrics::Row {
   Row(MetricRegistry& registry, std::string_view operation)
-      : duration(registry.histogram("firn_s3_request_seconds", "Time from the end of a request's head to its last byte",
+      : duration(registry.histogram("firn_s3_request_seconds",
+                                    "Time from the end of the request headers to the last byte of the response",
                                     {{"operation", std::string(operation)}}, latency_bounds_seconds())) {
     for (std::size_t i = 0; i < kStatusClasses; ++i) {
       requests[i] =
-          &registry.counter("firn_s3_requests_total", "Requests answered",
+          &registry.counter("firn_s3_requests_total", "Completed requests",
                             {{"operation", std::string(operation)}, {"status", std::to_string(i + 1) + "xx"}});
     }
   }
@@ -35,13 +36,16 @@ struct RequestMetrics::Row {
 RequestMetrics::RequestMetrics(MetricRegistry& registry)
     : id_(next_id()),
       registry_(registry),
-      received_bytes_(registry.counter("firn_s3_received_bytes_total", "Bytes of request bodies as sent")),
-      sent_bytes_(registry.counter("firn_s3_sent_bytes_total", "Bytes of response bodies")),
-      connections_(registry.gauge("firn_http_connections", "Client connections open")),
-      refused_connections_(registry.counter("firn_http_connections_refused_total", "Connections beyond the limit")),
-      displaced_connections_(registry.counter("firn_http_connections_displaced_total",
-                                              "Idle connections closed at the limit to make room for new ones")),
-      malformed_requests_(registry.counter("firn_http_malformed_requests_total", "Requests that were not HTTP")) {}
+      received_bytes_(
+          registry.counter("firn_s3_received_bytes_total", "Request body bytes received, including chunk framing")),
+      sent_bytes_(registry.counter("firn_s3_sent_bytes_total", "Response body bytes sent")),
+      connections_(registry.gauge("firn_http_connections", "Open client connections")),
+      refused_connections_(
+          registry.counter("firn_http_connections_refused_total", "Connections rejected at --connections-max")),
+      displaced_connections_(
+          registry.counter("firn_http_connections_displaced_total", "Idle connections evicted at --connections-max")),
+      malformed_requests_(
+          registry.counter("firn_http_malformed_requests_total", "Requests that could not be parsed as HTTP")) {}
 
 RequestMetrics::Row& RequestMetrics::row(std::string_view operation) {
   // Per thread, so that the look-up takes no lock; the metrics behind the rows are the registry's, the same for all.

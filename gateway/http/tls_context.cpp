@@ -71,9 +71,9 @@ Result<> TlsContext::install(const TlsMaterial& material) {
   context_ = std::move(context);
   expires_ = material.valid_until;
   static Gauge& expiry =
-      metrics().gauge("firn_tls_certificate_expiry_seconds", "When the certificate that clients are shown ends");
+      metrics().gauge("firn_tls_certificate_expiry_seconds", "Expiry of the S3 TLS certificate, in Unix time");
   expiry.set(expires_.time_since_epoch().count());
-  log::info("serving the TLS certificate of {}, valid until {}", certificate_path_, format_utc(expires_));
+  log::info("serving the TLS certificate {}, valid until {}", certificate_path_, format_utc(expires_));
   warned_.reset();
   warn_of_expiry(clock_.steady_now());
   return {};
@@ -83,8 +83,8 @@ void TlsContext::warn_of_expiry(std::chrono::steady_clock::time_point now) {
   const std::chrono::sys_time<std::chrono::milliseconds> today(std::chrono::milliseconds(clock_.now_unix_ms()));
   if (today + kWarnBefore < expires_ || (warned_ && now - *warned_ < kWarnInterval)) return;
   warned_ = now;
-  log::warn("the TLS certificate of {} {} on {}: clients refuse it from then on", certificate_path_,
-            today < expires_ ? "ends" : "ended", format_utc(expires_));
+  log::warn("the TLS certificate {} {} on {}: renew it; clients reject an expired certificate", certificate_path_,
+            today < expires_ ? "expires" : "expired", format_utc(expires_));
 }
 
 std::unique_ptr<Transport> TlsContext::make_transport(Transport::Socket socket) {

@@ -36,7 +36,7 @@ constexpr std::size_t kFirstRoomBytes = 16 * 1024;
 Result<> grow(Document& document, std::size_t length) {
   const std::size_t bytes = document.text.size();
   const std::size_t more = std::min(length - bytes, std::max(bytes, kFirstRoomBytes));
-  if (!document.memory.grow(more)) return error(Errc::slow_down, "documents take all the memory they may");
+  if (!document.memory.grow(more)) return error(Errc::slow_down, "the memory limit for request documents is reached");
   document.text.resize(bytes + more);
   return Unit{};
 }

@@ -38,7 +38,7 @@ Result<Outcome> Applier::apply(std::uint64_t index, const LogEntry& entry, Trans
 
   Outcome outcome;
   // Its proposer was told that it never happened, and may have proposed it again.
-  if (refused) outcome.answer = error(Errc::cancelled, "a proposal that was given up");
+  if (refused) outcome.answer = error(Errc::cancelled, "the proposal was abandoned");
   if (entry.kind == LogEntry::Kind::fence) fences_.raise(entry.origin, changes);
   progress_.applied_index = index;
   store_progress(changes, progress_);

@@ -38,7 +38,7 @@ Answer apply(Context& context, CreateBucket&& create) {
   if (context.progress.buckets >= kBucketsMax) return error(Errc::too_many_buckets);
   if (create.id.value != 0 && create.id.value < context.progress.next_bucket) {
     return error(Errc::conditional_request_conflict,
-                 "bucket " + std::to_string(create.id.value) + " can't be any more");
+                 "bucket " + std::to_string(create.id.value) + " has an ID that is no longer available");
   }
   ++context.progress.buckets;
   Bucket bucket{.id = create.id.value != 0 ? create.id : BucketId{context.progress.next_bucket++},

@@ -45,16 +45,17 @@ Result<> check_set(const MapRecord& before, const MapRecord& after, const SetRec
     return error(Errc::invalid_argument, "set " + std::to_string(set.id.value) + ": " + std::string(why));
   };
   const std::optional<SetHistory> holders = holders_of(after, set);
-  if (!holders) return invalid("a member that is no drive");
-  if (set.members.size() != std::size_t{set.data_shards} + set.parity_shards) return invalid("members are not k + m");
+  if (!holders) return invalid("a member is not a known drive");
+  if (set.members.size() != std::size_t{set.data_shards} + set.parity_shards)
+    return invalid("the number of members is not k + m");
   for (const MoveRecord& move : set.moves) {
-    if (move.shard >= set.members.size()) return invalid("a move of a shard it has not");
+    if (move.shard >= set.members.size()) return invalid("a move refers to a shard slot that does not exist");
     const bool known = std::ranges::find(after.drives, move.from, &DriveRecord::index) != after.drives.end();
-    if (!move.done && !known) return invalid("a move from what is no drive");
+    if (!move.done && !known) return invalid("the source of a move is not a known drive");
   }
   const SetRecord* const old = find(before, set.id);
   if (old == nullptr) return {};
-  if (set.epoch < old->epoch) return invalid("its epoch falls");
+  if (set.epoch < old->epoch) return invalid("its epoch decreases");
   const std::optional<SetHistory> old_holders = holders_of(before, *old);
   const bool moved = !old_holders || old_holders->members != holders->members;
   return moved && set.epoch == old->epoch ? Result<>(invalid("its drives change without a new epoch")) : Result<>();
@@ -145,7 +146,7 @@ Answer apply(Context& context, PutClusterMap&& put) {
   for (const SetRecord& set : put.map.sets) TRY(check_set(before, put.map, set));
   for (const SetRecord& old : before.sets) {
     // Slices name sets for ever.
-    if (find(put.map, old.id) == nullptr) return error(Errc::invalid_argument, "a set is gone from the map");
+    if (find(put.map, old.id) == nullptr) return error(Errc::invalid_argument, "the new map omits an existing set");
   }
   for (const SetRecord& set : put.map.sets) TRY(remember_epoch(context, before, put.map, set));
   store(context.state, Family::config, key, put.map);

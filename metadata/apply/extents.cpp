@@ -38,7 +38,8 @@ Result<> change_sets(Context& context, const std::string& sets, SetsChange chang
   count.objects += static_cast<std::uint64_t>(change.objects);
   count.degraded += static_cast<std::uint64_t>(change.degraded);
   if (count.objects == 0) {
-    if (count.degraded != 0) return corrupt_row(Family::config, key, "degraded objects where there are none");
+    if (count.degraded != 0)
+      return corrupt_row(Family::config, key, "degraded count is nonzero but object count is zero");
     context.state.erase(Family::config, key);
   } else {
     store(context.state, Family::config, key, count);
@@ -212,7 +213,7 @@ Result<> take_missing(Context& context, const GoodShards& good) {
   if (good.epoch.value != 0) {
     const Sets::Now* const now = context.sets.find(row->set);
     if (now == nullptr || now->epoch != good.epoch) {
-      return error(Errc::stale_epoch, "extent " + to_string(good.extent) + " was looked at under epoch " +
+      return error(Errc::stale_epoch, "extent " + to_string(good.extent) + " was checked under stale epoch " +
                                           std::to_string(good.epoch.value) + " of set " +
                                           std::to_string(row->set.value));
     }

@@ -28,7 +28,7 @@ Result<> leap_epochs(KeyValues& state, UnixMs now) {
   for (SetRecord& set : map->sets) {
     set.epoch.value = std::max(set.epoch.value + kEpochLeap, static_cast<std::uint32_t>(now / kMillisecondsPerSecond));
     const auto holders = holders_of(*map, set);
-    if (!holders) return corrupt_row(Family::config, keys::cluster_map(), "a set with a member that is no drive");
+    if (!holders) return corrupt_row(Family::config, keys::cluster_map(), "a set member is not a known drive");
     store(state, Family::config, keys::set_history(set.id, set.epoch), *holders);
   }
   store(state, Family::config, keys::cluster_map(), *map);
@@ -60,9 +60,9 @@ std::string encode_leap(const Leap& leap) {
 Result<Leap> decode_leap(std::string_view payload) {
   ByteReader in(payload);
   Leap leap{.now = in.little<UnixMs>(), .agreement = std::nullopt};
-  if (!in.ok() || leap.now < 0) return error(Errc::corrupt, "a leap without its time");
+  if (!in.ok() || leap.now < 0) return error(Errc::corrupt, "epoch bump entry has no valid timestamp");
   if (!in.done() && !decode(in.rest(), leap.agreement.emplace())) {
-    return error(Errc::corrupt, "a leap without what the groups agreed on");
+    return error(Errc::corrupt, "epoch bump entry has an invalid group agreement");
   }
   return leap;
 }

@@ -124,7 +124,7 @@ Answer apply(Context& context, DeleteObjects&& remove) {
 
 Answer apply(Context& context, RenameObject&& rename) {
   TRY(expect_bucket(context, rename.bucket));
-  if (rename.source_key == rename.key) return error(Errc::invalid_request, "an object renamed to itself");
+  if (rename.source_key == rename.key) return error(Errc::invalid_request, "source and destination keys are the same");
   TRY_LET(const std::optional<Object> source, load_object(context, rename.bucket, rename.source_key));
   if (!source) return error(Errc::no_such_key);
   TRY(check_conditions(rename.source_conditions, &*source));

@@ -241,7 +241,7 @@ Result<Command> decode_command(std::string_view entry, std::uint32_t known_level
                   .request_id = in.request_id(),
                   .time_ms = in.time_ms(),
                   .resets_time = in.resets_time()};
-  if (!take(in, command.operation)) return error(Errc::corrupt, "a command makes no sense");
+  if (!take(in, command.operation)) return error(Errc::corrupt, "invalid command");
   return command;
 }
 

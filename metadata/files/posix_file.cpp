@@ -197,7 +197,7 @@ Result<std::uint64_t> PosixFile::size() const {
 
 Result<> PosixFile::lock() {
   if (::flock(file_->fd, LOCK_EX | LOCK_NB) == 0) return {};
-  if (errno == EWOULDBLOCK) return error(Errc::already_exists, file_->path + " is used by another process");
+  if (errno == EWOULDBLOCK) return error(Errc::already_exists, file_->path + " is locked by another process");
   return file_->failure("lock");
 }
 

@@ -68,7 +68,7 @@ bool Reserve::release(DriveIndex drive) {
   if (found == drives_.end() || !found->second.held) return false;
   found->second.held = found->second.complete = false;
   count();
-  log::warn("metadata: {} is full, its reserve is given up", spelled(drive));
+  log::warn("metadata: {} is full; released its reserved space", spelled(drive));
   Result<PosixFile> file = PosixFile::open(found->second.file, O_RDWR);
   return file && file->truncate(0);
 }
@@ -78,7 +78,7 @@ void Reserve::refill() {
   for (auto& [index, drive] : drives_) {
     if (drive.complete) continue;
     take(drive);
-    if (drive.complete) log::info("metadata: {} has its reserve again", spelled(index));
+    if (drive.complete) log::info("metadata: {} has free space again; restored its reserved space", spelled(index));
   }
   count();
 }

@@ -62,7 +62,8 @@ Result<std::vector<Node::RenamedBucket>> force_groups(Runtime& runtime, const No
     moments.push_back(std::move(moment));
   }
   Agreed agreed = agree(moments);
-  for (const auto& [before, now] : agreed.renamed) log::warn("a deleted bucket {} is there again, as {}", before, now);
+  for (const auto& [before, now] : agreed.renamed)
+    log::warn("deleted bucket {} was recovered under the name {}", before, now);
   Leap leap{.now = clock.now_unix_ms(), .agreement = std::nullopt};
   for (GroupId group; group.value < options.groups; ++group.value) {
     crash_point("forcing: leaps");

@@ -64,7 +64,7 @@ Task<> GroupsNode::backup(std::filesystem::path file) {
     timer.expires_after(kPause);
     co_await timer.async_wait(boost::asio::use_awaitable);
   }
-  co_return client_error(Errc::slow_down, "Buckets or drives come and go all the time: try again later.");
+  co_return client_error(Errc::slow_down, "Buckets or drives kept changing during the backup. Try again later.");
 }
 
 Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const std::filesystem::path& backup,
@@ -75,7 +75,8 @@ Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const st
   if (options.groups > saved) {
     TRY_LET(map, read_backup_map(backup));
   }
-  if (Node::groups_on(options.local.drives) != 0) return error(Errc::already_exists, "the drives hold metadata");
+  if (Node::groups_on(options.local.drives) != 0)
+    return error(Errc::already_exists, "the drives already contain metadata");
   TRY(settle_groups(options.local.drives, options.groups));
   const Clock& clock = options.local.clock != nullptr ? *options.local.clock : system_clock_source();
   const UnixMs now = clock.now_unix_ms();  // All leap alike: what they say of the cluster map stays the same.

@@ -47,16 +47,17 @@ Result<> check_not_forcing(const std::vector<Node::Drive>& drives) {
   }
   if (!newest.forcing) return {};
   return client_error(Errc::invalid_argument,
-                      "forcing the membership was cut short on these drives: repeat `firn metadata force-membership "
-                      "--accept-loss`");
+                      "a forced membership change was interrupted on these drives: repeat `firn metadata "
+                      "force-membership --accept-loss`");
 }
 
 Result<> settle_groups(const std::vector<Node::Drive>& drives, std::uint16_t groups) {
   if (const std::uint16_t found = Node::groups_on(drives); found != 0) {
     if (found == groups) return {};
-    return client_error(Errc::invalid_argument, "the cluster has " + std::to_string(found) +
-                                                    (found == 1 ? " metadata group" : " metadata groups") +
-                                                    " since it began, and can't be given " + std::to_string(groups));
+    return client_error(
+        Errc::invalid_argument,
+        "the cluster has " + std::to_string(found) + (found == 1 ? " metadata group" : " metadata groups") +
+            "; the number is fixed when a cluster is created and cannot be changed to " + std::to_string(groups));
   }
   for (const Node::Drive& drive : drives) {
     for (GroupId group{1}; group.value < kGroupsMax; ++group.value) {

@@ -75,7 +75,7 @@ Task<Bucket> RoutingClient::create_bucket(std::string name, std::string location
     const auto again = co_await first().assign_bucket(name, location, group_of(found->id), found->id);
     if (!again && again.code() != Errc::bucket_already_owned_by_you) co_return again.error();
   }
-  co_return error(Errc::slow_down, "others create and delete bucket " + name + " all the time");
+  co_return error(Errc::slow_down, "too many concurrent creations and deletions of bucket " + name + "; try again");
 }
 
 Task<> RoutingClient::delete_bucket(std::string_view name) {

@@ -47,7 +47,7 @@ Task<> RoutingClient::tell(LocalClient& group, const MapRecord& map) {
     const auto put = co_await group.put_cluster_map(map);
     if (put || put.code() != Errc::conditional_request_conflict) co_return put;
   }
-  co_return error(Errc::durability_unavailable, "a metadata group lacks more than the last cluster map");
+  co_return error(Errc::durability_unavailable, "a metadata group is more than one cluster map version behind");
 }
 
 // --- garbage collection and repair ---

@@ -66,7 +66,7 @@ Result<std::optional<LogFile>> read_file_header(ByteView page, const Uuid& ident
     return std::optional<LogFile>();
   }
   if (header.version != kVersion) {
-    return error(Errc::unsupported_version, "metadata log of version " + std::to_string(header.version));
+    return error(Errc::unsupported_version, "unsupported metadata log version " + std::to_string(header.version));
   }
   return std::optional<LogFile>(LogFile{.file_bytes = header.file_bytes,
                                         .sequence = header.sequence,
@@ -122,7 +122,7 @@ Result<std::optional<Batch>> read_batch(ByteView pages, std::uint64_t nonce) {
     return std::optional<Batch>();
   }
   if (header.version != kVersion) {
-    return error(Errc::unsupported_version, "metadata log batch of version " + std::to_string(header.version));
+    return error(Errc::unsupported_version, "unsupported metadata log batch version " + std::to_string(header.version));
   }
   Batch batch{.place = {.first_index = header.first_index,
                         .set_number = header.set_number,

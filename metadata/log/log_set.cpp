@@ -32,10 +32,10 @@ LogSet::LogSet(const Options& options) : losses_(options.losses) {
 Result<std::unique_ptr<LogSet>> LogSet::open(Options options) {
   if (options.drive_count == 0 || options.losses >= options.drive_count ||
       options.drives.size() > options.drive_count) {
-    return error(Errc::invalid_argument, "metadata log set: drives and losses make no sense");
+    return error(Errc::invalid_argument, "metadata log set: invalid drive count or fault tolerance");
   }
   std::unique_ptr<LogSet> set(new LogSet(options));
-  if (set->living_.size() != options.drives.size()) return refused("a drive is named twice");
+  if (set->living_.size() != options.drives.size()) return refused("a drive is listed twice");
   TRY(set->find(options));
   set->number_ = set->record_.number;
   return set;
@@ -51,12 +51,12 @@ Result<> LogSet::find(const Options& options) {
   const auto highest = std::ranges::max_element(found, {}, number);
   const bool all_present = living_.size() == options.drive_count;
   if (highest == found.end() || (highest->second.number <= 1 && all_present)) {
-    if (!all_present) return refused("no record on any drive, and drives are missing");
+    if (!all_present) return refused("drives are missing, and no present drive has a membership record");
     return format(options);
   }
   record_ = highest->second;
   for (const auto& [drive, record] : found) {
-    if (record.identity != record_.identity) return refused("drives of different metadata stand together");
+    if (record.identity != record_.identity) return refused("the drives belong to different metadata stores");
   }
   std::size_t named = options.drive_count;
   for (const DriveIndex drive : record_.retired) {
@@ -64,8 +64,9 @@ Result<> LogSet::find(const Options& options) {
     named -= living_.erase(drive);
   }
   if (found.size() < living_min()) {
-    return refused(std::to_string(found.size()) + " drives with a record are present, " + std::to_string(living_min()) +
-                   " are needed to be sure of the newest; name those that were retired once more");
+    return refused(std::to_string(found.size()) + " drives with a membership record are present, but " +
+                   std::to_string(living_min()) +
+                   " are needed to identify the latest; if drives were retired, list them again for this start");
   }
   std::vector<DriveIndex> absent = record_.members;
   std::erase_if(absent, [&](DriveIndex member) { return living_.contains(member); });
@@ -74,7 +75,7 @@ Result<> LogSet::find(const Options& options) {
   }
   perhaps_old_ = !absent.empty() && found.size() <= record_.losses;
   if (perhaps_old_) {
-    log::warn("metadata: had the last start been on {} alone, what is acknowledged since would be missing",
+    log::warn("metadata: may be stale: if the node last ran on {} alone, the writes acknowledged then are missing here",
               to_text(absent));
   }
   settle_count(named);
@@ -216,9 +217,9 @@ Result<> LogSet::returned(Drive drive) {
     if (living_.contains(drive.index)) return {};
     if (record_.has_retired(drive.index)) return refused("the drive was retired");
     TRY_LET(const std::optional<LogSetRecord> old, read_log_set(drive.directory));
-    if (old && old->identity != record_.identity) return refused("the drive belongs to other metadata");
+    if (old && old->identity != record_.identity) return refused("the drive belongs to another metadata store");
     if (perhaps_old_) {
-      log::warn("metadata: {} may have the newest: if no node comes to lead, start this one again",
+      log::warn("metadata: {} may have newer metadata; restart this node if no leader is elected",
                 spelled(drive.index));
       late_[drive.index] = drive.directory;
       return {};
@@ -232,7 +233,8 @@ Result<> LogSet::returned(Drive drive) {
 Result<> LogSet::retire(DriveIndex drive) {
   return change([&](Failed& failed) -> Result<> {
     if (record_.has_retired(drive)) return {};
-    if (record_.members.size() == 1 && record_.has(drive)) return refused("no other drive has log and state yet");
+    if (record_.members.size() == 1 && record_.has(drive))
+      return refused("no other drive has a copy of the metadata yet");
     const auto living = living_.extract(drive);
     late_.erase(drive);
     if (living) failed.emplace_back(drive, error(Errc::drive_out, "retired"));

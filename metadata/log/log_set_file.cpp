@@ -77,7 +77,7 @@ Result<std::optional<LogSetRecord>> parse_log_set_page(ByteView bytes) {
     return std::optional<LogSetRecord>();
   }
   if (page.version != kVersion) {
-    return error(Errc::unsupported_version, "log set record of version " + std::to_string(page.version));
+    return error(Errc::unsupported_version, "unsupported log set record version " + std::to_string(page.version));
   }
   if (page.member_count == 0 || page.member_count > kMembersMax || page.retired_count > kMembersMax) {
     return std::optional<LogSetRecord>();

@@ -29,10 +29,10 @@ Result<LogEntry> decode_raft_entry(std::string_view bytes) {
   if (bytes.empty()) return LogEntry{.kind = LogEntry::Kind::nothing};
   ByteReader in(bytes);
   const auto digest = in.little<std::uint64_t>();
-  if (!in.ok() || digest != xxh3(as_bytes(in.rest()))) return error(Errc::corrupt, "an entry of the log is damaged");
+  if (!in.ok() || digest != xxh3(as_bytes(in.rest()))) return error(Errc::corrupt, "log entry checksum mismatch");
   const auto version = in.little<std::uint8_t>();
   if (in.ok() && version != kVersion) {
-    return error(Errc::unsupported_version, "entry of version " + std::to_string(version));
+    return error(Errc::unsupported_version, "unsupported log entry version " + std::to_string(version));
   }
   const auto kind = in.little<std::uint8_t>();
   LogEntry entry{.kind = static_cast<LogEntry::Kind>(kind)};
@@ -41,7 +41,7 @@ Result<LogEntry> decode_raft_entry(std::string_view bytes) {
   entry.origin.sequence = in.little<std::uint64_t>();
   entry.command = in.rest();
   const bool known = entry.kind >= LogEntry::Kind::command && entry.kind <= LogEntry::Kind::leap;
-  if (!in.ok() || !known) return error(Errc::corrupt, "an entry of the log makes no sense");
+  if (!in.ok() || !known) return error(Errc::corrupt, "invalid log entry");
   return entry;
 }
 

@@ -144,7 +144,8 @@ void RaftLog::start(Sink sink) {
 void RaftLog::stop() {
   expect_stop();
   if (raft_ != nullptr) firn_raft_stop(raft_);  // There is none where the log could not be opened.
-  for (Pending& pending : take_all()) pending.proposal->fail(error(Errc::ambiguous, "the metadata tier is stopping"));
+  for (Pending& pending : take_all())
+    pending.proposal->fail(error(Errc::ambiguous, "the metadata service is stopping"));
 }
 
 /// What was not sent fails at once; what was may still be answered.
@@ -157,7 +158,7 @@ void RaftLog::expect_stop() {
     unsent.swap(queue_);
     for (auto& [sequence, pending] : sent_) pending.until = std::min(pending.until, Clock::now() + kStopPatience);
   }
-  const Error why = error(Errc::cancelled, "the metadata tier is stopping");
+  const Error why = error(Errc::cancelled, "the metadata service is stopping");
   barriers_.close(why);
   for (Pending& pending : unsent) pending.proposal->fail(why);
 }

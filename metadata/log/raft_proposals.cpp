@@ -138,7 +138,8 @@ bool RaftLog::on_install(std::uint64_t index) {
     fence_below_ = next_sequence_;  // Given up below, so it must not happen later.
   }
   barriers_.applied(index);
-  for (auto& [sequence, pending] : sent) pending.proposal->fail(error(Errc::ambiguous, "overtaken by a snapshot"));
+  for (auto& [sequence, pending] : sent)
+    pending.proposal->fail(error(Errc::ambiguous, "a snapshot was installed before the proposal's result was known"));
   return true;
 }
 
@@ -177,7 +178,7 @@ void RaftLog::on_tick() {
   }
   for (Pending& pending : late) {
     const bool sent = pending.sent != Clock::time_point{};
-    pending.proposal->fail(sent ? error(Errc::ambiguous, "the metadata leader does not answer")
+    pending.proposal->fail(sent ? error(Errc::ambiguous, "the metadata leader is not responding")
                                 : error(Errc::durability_unavailable, "there is no metadata leader"));
   }
   barriers_.tick(now);

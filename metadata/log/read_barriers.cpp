@@ -77,7 +77,8 @@ void ReadBarriers::tick(Clock::time_point now) {
     if (!asked_.empty() && now - asked_at_ >= ask_again_) ask(now);
     if (asked_.empty() && !next_.empty()) ask(now);
   }
-  for (Waiting& waiting : late) waiting.reached(error(Errc::durability_unavailable, "no metadata leader answers"));
+  for (Waiting& waiting : late)
+    waiting.reached(error(Errc::durability_unavailable, "no response from a metadata leader"));
 }
 
 void ReadBarriers::leader_changed() {

@@ -22,7 +22,7 @@ class Recovery {
     log_.next_index = input_.after_index + 1;
     for (std::size_t i = 0; i < log_.used.size(); ++i) TRY(read_file(i));
     if (!log_.used.empty() && log_.next_index <= input_.after_index) {
-      return damaged("it ends at entry " + std::to_string(log_.next_index - 1) + ", before the state");
+      return damaged("it ends at entry " + std::to_string(log_.next_index - 1) + ", before the last applied entry");
     }
     return std::move(log_);
   }
@@ -89,7 +89,7 @@ class Recovery {
     }
     if (first == headed.end() && !headed.empty()) {
       return damaged("it begins at entry " + std::to_string(headed.front().file.first_index) +
-                     ", the state ends at entry " + std::to_string(input_.after_index));
+                     ", but the last applied entry is " + std::to_string(input_.after_index));
     }
     for (auto slot = headed.begin(); slot != first; ++slot) TRY(keep_free(*slot));
     for (auto slot = first; slot != headed.end(); ++slot) {
@@ -135,8 +135,9 @@ class Recovery {
     slot.last_index = log_.next_index - 1;
     log_.position = reader.position();
     TRY_LET(const bool beyond, reader.batch_beyond(log_.next_index));
-    return beyond ? Result<>(damaged("entry " + std::to_string(log_.next_index) + " is gone and later ones are there"))
-                  : Result<>();
+    return beyond
+               ? Result<>(damaged("entry " + std::to_string(log_.next_index) + " is missing, but later entries exist"))
+               : Result<>();
   }
 
   /// Every member gets the file and its header, and what lies there is made durable before it is believed.
@@ -157,11 +158,11 @@ class Recovery {
   Result<> take_batch(const LogSlot& slot, const LogReader::Found& found, std::uint64_t begin) {
     const Batch& batch = found.batch;
     if (batch.place.first_index != log_.next_index) {
-      return damaged("entry " + std::to_string(batch.place.first_index) + " stands where entry " +
-                     std::to_string(log_.next_index) + " should");
+      return damaged("entry " + std::to_string(batch.place.first_index) + " was found where entry " +
+                     std::to_string(log_.next_index) + " was expected");
     }
     for (const std::size_t member : found.unsound) {
-      log::warn("metadata log: a copy of entry {} is missing or damaged, and rewritten", log_.next_index);
+      log::warn("metadata log: rewriting a missing or damaged copy of entry {}", log_.next_index);
       LogDirectory* const directory = reading_[member];
       Result<> repaired = directory->write(slot.number, begin, found.pages);
       if (repaired) repaired = directory->sync(slot.number);

@@ -232,7 +232,7 @@ Result<> SingleNodeLog::write_pages(std::uint32_t slot, std::uint64_t offset, st
     if (!results[i]) TRY(set_.drop(members_[i].drive, results[i].error()));
   }
   forget_lost_members();
-  if (members_.empty()) return error(Errc::durability_unavailable, "no member is left");
+  if (members_.empty()) return error(Errc::durability_unavailable, "no usable metadata drive is left");
   return check_usable();
 }
 
@@ -289,7 +289,7 @@ Result<LogSlot> SingleNodeLog::take_free(std::uint64_t bytes_min) {
     }
     TRY(add_file(bytes_min));
   }
-  return error(Errc::internal, "a log file vanished");
+  return error(Errc::internal, "a log file is missing");
 }
 
 /// The new file is as large as all in use together. A full drive gets the smallest one, out of its reserve.
@@ -332,7 +332,7 @@ Result<> SingleNodeLog::make_file(std::uint64_t bytes, UseReserve use_reserve) {
       TRY(set_.drop(members[i].drive, result.error()));
     }
   }
-  if (made == 0) return error(Errc::durability_unavailable, "no member is left");
+  if (made == 0) return error(Errc::durability_unavailable, "no usable metadata drive is left");
   const std::lock_guard lock(mutex_);
   free_.push_back({.number = slot, .file = {.file_bytes = bytes}});
   return {};

@@ -64,7 +64,7 @@ class Check {
                ++names;
                TRY_LET(const Bucket bucket, unseal_row<Bucket>(Family::buckets, key, value));
                TRY_LET(const bool by_id, has(Family::buckets, keys::bucket_by_id(bucket.id)));
-               expect(by_id && key == keys::bucket_by_name(bucket.name), "a bucket without its id", key);
+               expect(by_id && key == keys::bucket_by_name(bucket.name), "bucket name and ID rows do not match", key);
                used_[bucket.id];
                return {};
              }));
@@ -76,10 +76,10 @@ class Check {
                ++assigned;
                TRY_LET(const Bucket bucket, unseal_row<Bucket>(Family::buckets, key, value));
                expect(group_of(bucket.id).value != 0 && key == keys::assigned_bucket(bucket.name),
-                      "a name assigned to no other group", key);
+                      "invalid assignment of a bucket to a group", key);
                return {};
              }));
-    expect(names == ids && names + assigned == progress_.buckets, "buckets miscounted", {});
+    expect(names == ids && names + assigned == progress_.buckets, "wrong bucket count", {});
     return {};
   }
 
@@ -99,7 +99,7 @@ class Check {
       TRY_LET(const auto row,
               load<HolderRow>(state_, Family::extents, keys::holder(slice.extent, holder.kind, holder.order)));
       expect(row && row->set == slice.set && row->extent_bytes == slice.extent_bytes && row->sets == encoded_sets,
-             "an extent without this holder", key);
+             "missing or wrong extent reference", key);
       TRY_LET(const bool missing, has(Family::degraded, keys::degraded_extent(slice.extent)));
       degraded += missing ? 1 : 0;
     }
@@ -110,7 +110,7 @@ class Check {
     ++count.degraded;
     ++degraded_objects_expected_;
     TRY_LET(const auto row, load<std::uint64_t>(state_, Family::degraded, keys::degraded_object(holder.order)));
-    expect(row == degraded, "degraded extents of an object miscounted", key);
+    expect(row == degraded, "wrong count of an object's degraded extents", key);
     return {};
   }
 
@@ -121,12 +121,12 @@ class Check {
       uploads.insert(upload.id);
       ByteReader in(key.substr(1));
       const BucketId bucket{in.big<std::uint64_t>()};
-      expect(key == keys::upload(bucket, upload.key, upload.id), "an upload under another key", key);
+      expect(key == keys::upload(bucket, upload.key, upload.id), "upload is stored under the wrong key", key);
       if (const auto used = used_.find(bucket); used != used_.end()) {
         ++used->second.uploads;
       } else {
         TRY_LET(const bool deleted, has(Family::buckets, keys::deleted_bucket(bucket)));
-        expect(deleted, "an upload of no bucket", key);
+        expect(deleted, "upload belongs to no bucket", key);
       }
       return {};
     }));
@@ -136,7 +136,7 @@ class Check {
       Uuid upload;
       if (!keys::parse_part(key, number)) return corrupt_row(Family::uploads, key, "key");
       std::memcpy(upload.bytes.data(), key.data() + 1, upload.bytes.size());
-      expect(uploads.contains(upload), "a part of no upload", key);
+      expect(uploads.contains(upload), "part belongs to no upload", key);
       TRY_LET(const StoredPart stored, decode_part(key, number, value));
       return check_held({keys::HolderKind::part, stored.order}, stored.part.slices, key);
     }));
@@ -150,10 +150,11 @@ class Check {
       ++by_age;
       TRY_LET(const Uuid upload, unseal_row<Uuid>(Family::uploads, key, value));
       TRY_LET(const bool known, has(Family::uploads, keys::completed(upload)));
-      expect(known && key >= keys::completed_by_age(progress_.oldest_completed), "a completed upload lost", key);
+      expect(known && key >= keys::completed_by_age(progress_.oldest_completed), "missing record of a completed upload",
+             key);
       return {};
     }));
-    expect(completed == by_age && by_age == progress_.completed, "completed uploads miscounted", {});
+    expect(completed == by_age && by_age == progress_.completed, "wrong count of completed uploads", {});
     return {};
   }
 
@@ -163,14 +164,14 @@ class Check {
       TRY_LET(const Object object, decode_record(Family::current, key, value));
       ByteReader in(key);
       const auto used = used_.find(BucketId{in.big<std::uint64_t>()});
-      expect(used != used_.end(), "an object of no bucket", key);
+      expect(used != used_.end(), "object belongs to no bucket", key);
       if (used != used_.end()) {
         ++used->second.objects;
         used->second.bytes += object.size_bytes;
       }
       std::uint64_t length = 0;
       for (const Slice& slice : object.slices) length += slice.length;
-      expect(length == object.size_bytes, "slices don't add up", key);
+      expect(length == object.size_bytes, "slice lengths do not add up to the object size", key);
       return check_held({keys::HolderKind::object, object.order}, object.slices, key);
     });
   }
@@ -185,10 +186,10 @@ class Check {
                const auto used = used_.find(BucketId{in.big<std::uint64_t>()});
                expect(used != used_.end() && used->second.objects == counted.objects &&
                           used->second.bytes == counted.bytes && used->second.uploads == counted.uploads,
-                      "usage miscounted", key);
+                      "wrong bucket usage counters", key);
                return {};
              }));
-    expect(usages == used_.size(), "a bucket without usage", {});
+    expect(usages == used_.size(), "bucket has no usage counters", {});
     return {};
   }
 
@@ -209,18 +210,18 @@ class Check {
                inline_held += is_inline ? 1 : 0;
                TRY_LET(const bool there, is_inline ? has(Family::inline_bodies, keys::inline_body(extent.counter))
                                                    : has(Family::extents, keys::extent_of_set(row.set, extent)));
-               expect(there, "a holder of an extent that is not there", key);
+               expect(there, "reference to a missing extent", key);
                TRY_LET(const bool freed, has(Family::extents, keys::freed_extent(extent)));
-               expect(!freed, "a holder of a freed extent", key);
+               expect(!freed, "reference to a freed extent", key);
                return {};
              }));
-    expect(holders == holders_expected_, "holders that hold nothing", {});
+    expect(holders == holders_expected_, "extent references do not match the objects and parts", {});
     TRY(each(Family::extents, keys::all_sets_prefix(), [&](std::string_view key, std::string_view) -> Result<> {
       SetId set;
       ExtentId extent;
       if (!keys::parse_extent_of_set(key, set, extent)) return corrupt_row(Family::extents, key, "key");
       TRY_LET(const auto held, find_held(state_, extent));
-      expect(held && held->set == set, "an extent without a holder", key);
+      expect(held && held->set == set, "unreferenced extent", key);
       return {};
     }));
     TRY(each(Family::inline_bodies, {}, [&](std::string_view key, std::string_view value) -> Result<> {
@@ -228,7 +229,7 @@ class Check {
       const auto body = unseal(Family::inline_bodies, key, value);
       return body ? Result<>() : body.error();
     }));
-    expect(inline_rows == inline_held, "inline bodies without a holder", {});
+    expect(inline_rows == inline_held, "unreferenced inline bodies", {});
     return {};
   }
 
@@ -239,12 +240,12 @@ class Check {
                ExtentId extent;
                if (!keys::parse_degraded_extent(key, extent)) return corrupt_row(Family::degraded, key, "key");
                TRY_LET(const auto held, find_held(state_, extent));
-               expect(held.has_value(), "a degraded extent without a holder", key);
+               expect(held.has_value(), "unreferenced degraded extent", key);
                return {};
              }));
     TRY(each(Family::degraded, keys::degraded_objects_prefix(),
              [&](std::string_view, std::string_view) -> Result<> { return ++objects, Result<>(); }));
-    expect(objects == degraded_objects_expected_, "degraded objects miscounted", {});
+    expect(objects == degraded_objects_expected_, "wrong count of degraded objects", {});
     return {};
   }
 
@@ -254,12 +255,13 @@ class Check {
       ++rows;
       TRY_LET(const FreedExtent freed, unseal_row<FreedExtent>(Family::freed, key, value));
       TRY_LET(const auto marker, load<std::uint64_t>(state_, Family::extents, keys::freed_extent(freed.extent)));
-      expect(marker && keys::freed(*marker) == key && *marker >= progress_.first_freed, "a freed extent unmarked", key);
+      expect(marker && keys::freed(*marker) == key && *marker >= progress_.first_freed,
+             "freed extent has no valid marker", key);
       return {};
     }));
     TRY(each(Family::extents, keys::freed_extents_prefix(),
              [&](std::string_view, std::string_view) -> Result<> { return ++markers, Result<>(); }));
-    expect(rows == markers, "freed extents miscounted", {});
+    expect(rows == markers, "wrong count of freed extents", {});
     return {};
   }
 
@@ -270,10 +272,11 @@ class Check {
       ++rows;
       TRY_LET(const SetsCount counted, unseal_row<SetsCount>(Family::config, key, value));
       const SetsCount& expected = sets_[std::string(key.substr(prefix.size()))];
-      expect(counted.objects == expected.objects && counted.degraded == expected.degraded, "sets miscounted", key);
+      expect(counted.objects == expected.objects && counted.degraded == expected.degraded,
+             "wrong per-set object counts", key);
       return {};
     }));
-    expect(rows == sets_.size(), "sets miscounted", {});
+    expect(rows == sets_.size(), "wrong per-set object counts", {});
     return {};
   }
 

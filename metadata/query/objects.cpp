@@ -21,7 +21,7 @@ Result<std::optional<SharedBytes>> load_inline(const Reader& state, const Slice&
   if (!found) return std::optional<SharedBytes>();
   TRY_LET(const std::string_view body, unseal(Family::inline_bodies, key, value));
   if (body.size() != slice.extent_bytes || slice.offset > body.size() || slice.length > body.size() - slice.offset) {
-    return corrupt_row(Family::inline_bodies, key, "a slice beyond it");
+    return corrupt_row(Family::inline_bodies, key, "a slice exceeds the inline body");
   }
   Buffer buffer(static_cast<std::size_t>(slice.length));
   std::memcpy(buffer.data(), body.data() + slice.offset, buffer.size());

@@ -54,11 +54,11 @@ Result<RecordHeader> read_record_header(std::string_view value) {
   if (value.size() < sizeof header) return error(Errc::corrupt, "a record is too short");
   std::memcpy(&header, value.data(), sizeof header);
   if (header.version != kVersion) {
-    return error(Errc::unsupported_version, "record of version " + std::to_string(header.version));
+    return error(Errc::unsupported_version, "unsupported record version " + std::to_string(header.version));
   }
   if (header.tail_bytes != value.size() - sizeof header || header.storage_class >= std::size(kStorageClasses) ||
       !valid_checksum_kind(header.checksum_algorithm, header.checksum_type)) {
-    return error(Errc::corrupt, "a record's header makes no sense");
+    return error(Errc::corrupt, "invalid record header");
   }
   return header;
 }

@@ -32,7 +32,8 @@ Result<std::string_view> unseal(Family family, std::string_view key, std::string
   if (in.little<std::uint64_t>() != xxh3(as_bytes(sealed), row_seed(family, key))) {
     return corrupt_row(family, key, "checksum");
   }
-  if (sealed[0] != kVersion) return error(Errc::unsupported_version, "row of version " + std::to_string(sealed[0]));
+  if (sealed[0] != kVersion)
+    return error(Errc::unsupported_version, "unsupported row version " + std::to_string(sealed[0]));
   return sealed.substr(1);
 }
 

@@ -121,10 +121,10 @@ Result<> each_row(std::string_view payload, std::uint32_t count, const RowTaker&
     const auto value_bytes = in.little<std::uint32_t>();
     const std::string_view key = in.take(key_bytes);
     const std::string_view value = in.take(value_bytes);
-    if (!in.ok() || family >= kFamilies) return corrupt("a row is cut short");
+    if (!in.ok() || family >= kFamilies) return corrupt("truncated row");
     TRY(take(static_cast<Family>(family), key, value));
   }
-  return in.done() ? Result<>() : Result<>(corrupt("bytes behind the last row of a block"));
+  return in.done() ? Result<>() : Result<>(corrupt("trailing bytes after the last row of a block"));
 }
 
 Result<std::string> read(const PosixFile& file, std::uint64_t offset, std::size_t bytes) {
@@ -138,7 +138,7 @@ Result<std::uint16_t> read_header(const PosixFile& file) {
   for (std::uint16_t groups = 1; groups <= kGroupsMax; ++groups) {
     if (page == header_page(groups)) return groups;
   }
-  return corrupt("no backup, or of another version");
+  return corrupt("not a backup file, or an unsupported version");
 }
 
 /// Reads a backup's blocks one after another.
@@ -155,12 +155,12 @@ class BlockReader {
       const auto payload_bytes = in.little<std::uint32_t>();
       const auto rows = in.little<std::uint32_t>();
       const auto digest = in.little<std::uint64_t>();
-      if (payload_bytes > kBlockBytesMax) return corrupt("a block's length");
+      if (payload_bytes > kBlockBytesMax) return corrupt("invalid block length");
       const std::uint64_t begin = offset_ + kBlockHeadBytes;
       offset_ = begin + payload_bytes;
       if (take) {
         TRY_LET(const std::string payload, read(file_, begin, payload_bytes));
-        if (xxh3(as_bytes(payload), block_) != digest) return corrupt("a block's checksum");
+        if (xxh3(as_bytes(payload), block_) != digest) return corrupt("block checksum mismatch");
         if (rows == 0 && payload != encoded(all_rows)) return corrupt("rows are missing");
         if (rows != 0) TRY(take(payload, rows));
       }
@@ -184,7 +184,7 @@ class BlockReader {
 /// All but the configuration row `left_out`.
 Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, const std::string& left_out) {
   TRY_LET(const std::uint16_t groups, read_header(file));
-  if (group.value >= groups) return corrupt("it has not so many groups");
+  if (group.value >= groups) return corrupt("the backup has too few metadata groups");
   const RocksReader reader(store, Wait::allowed);
   BlockReader blocks(file);
   for (GroupId before; before < group; ++before.value) TRY(blocks.read_group({}));
@@ -270,9 +270,9 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
   std::filesystem::rename(path, kept, code);
   TRY(sync_directory(directory));
   const ObjectCensus::Mismatch& first = mismatches->front();
-  return corrupt(fmt::format("found {} objects in bucket {}, whose usage counter says {}; what was found is in {}",
-                             first.counted.objects, first.bucket.value, first.recorded.objects,
-                             code ? path.string() : kept));
+  return corrupt(
+      fmt::format("found {} objects in bucket {}, whose usage counter says {}; the incomplete backup is in {}",
+                  first.counted.objects, first.bucket.value, first.recorded.objects, code ? path.string() : kept));
 }
 
 Result<std::uint16_t> count_backup_groups(const std::filesystem::path& path) {

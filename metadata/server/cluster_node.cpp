@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kForgottenAfter{5};
 /// How often the others are asked what time it is.
 constexpr std::chrono::seconds kTimePeriod{10};
 
-Error not_leading() { return error(Errc::durability_unavailable, "this node does not lead the metadata"); }
+Error not_leading() { return error(Errc::durability_unavailable, "this node is not the metadata leader"); }
 
 FirnRaftChange kind_of(Node::MemberChange change) {
   switch (change) {
@@ -52,7 +52,7 @@ bool in_force(Node::MemberChange change, const std::optional<FirnRaftMember>& me
 
 Result<std::unique_ptr<Node>> Node::open_cluster(Runtime& runtime, ClusterOptions options, Events events) {
   if (options.node.value == 0 || options.transport == nullptr) {
-    return error(Errc::invalid_argument, "a node of a cluster needs a number and a transport");
+    return error(Errc::invalid_argument, "a cluster node needs a node number and a transport");
   }
   if (options.groups == 0 || options.groups > kGroupsMax) {
     return client_error(Errc::invalid_argument,
@@ -134,7 +134,7 @@ Result<> ClusterNode::begin_log() {
   std::vector<std::uint64_t> voters;
   for (const NodeId voter : cluster_.voters) voters.push_back(voter.value);
   if (std::ranges::find(voters, cluster_.node.value) == voters.end()) {
-    return error(Errc::invalid_argument, "a node that begins a cluster must be one of its voters");
+    return error(Errc::invalid_argument, "a node that bootstraps a cluster must be one of its voters");
   }
   return log().begin(cluster_.node.value, voters, kFirstIndex);
 }
@@ -143,8 +143,8 @@ Result<> ClusterNode::begin_log() {
 /// the log has is good for another one, which asks to be let in and is sent the rest.
 Result<> ClusterNode::begin_anew() {
   log::warn(
-      "metadata: what this node has may be older than what it has acknowledged: it votes again once the others "
-      "have brought it up to date. Where none of them leads, it needs the drive that is missing");
+      "metadata: this node may have lost acknowledged writes. It does not vote until it has caught up with the leader. "
+      "If no leader is elected, bring back its missing drive");
   rejoins_ = true;
   const std::uint64_t next = (log().member() >> 32) + 1;
   return log().renumber(std::max(new_number(), next << 32 | cluster_.node.value));
@@ -153,9 +153,9 @@ Result<> ClusterNode::begin_anew() {
 Result<> ClusterNode::open_log(const std::vector<LogSet::Drive>&) {
   if (set_->fresh()) TRY(begin_log());
   const FirnRaftRecovered& found = log().recovered();
-  if (found.member == 0) return error(Errc::corrupt, "the metadata log is gone");
+  if (found.member == 0) return error(Errc::corrupt, "the metadata log is missing");
   if (node_of(found.member) != cluster_.node) {
-    return error(Errc::invalid_argument, "the drives are those of node " + std::to_string(node_of(found.member).value));
+    return error(Errc::invalid_argument, "the drives belong to node " + std::to_string(node_of(found.member).value));
   }
   std::vector<std::uint64_t> voters;
   TRY_LET(const FirnRaftStandpoint standpoint, log().standpoint(voters));
@@ -168,7 +168,7 @@ Result<> ClusterNode::open_log(const std::vector<LogSet::Drive>&) {
   }
   const std::uint64_t applied = replica_->applied_index();
   if (applied + 1 < found.first || applied < found.pending || applied > std::max(found.last, found.pending)) {
-    return error(Errc::corrupt, "the state has entry " + std::to_string(applied) + ", the log entries " +
+    return error(Errc::corrupt, "the last applied entry is " + std::to_string(applied) + ", but the log has entries " +
                                     std::to_string(found.first) + " to " + std::to_string(found.last));
   }
   return {};
@@ -278,7 +278,7 @@ Task<std::uint64_t> ClusterNode::await_closest_voter() {
     CO_TRY(co_await pause(kLookPeriod));
     closest = closest_voter();
   }
-  if (closest == 0) co_return error(Errc::durability_unavailable, "no other voter is there");
+  if (closest == 0) co_return error(Errc::durability_unavailable, "no other voter is available");
   co_return closest;
 }
 
@@ -290,11 +290,11 @@ Task<> ClusterNode::pause(std::chrono::milliseconds time) {
 
 Task<> ClusterNode::change_members(MemberChange change, NodeId node) {
   const Gatekeeper::Pass pass(gatekeeper_);
-  if (!pass) co_return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!pass) co_return error(Errc::cancelled, "the metadata service is stopping");
   const auto end = std::chrono::steady_clock::now() + cluster_.patience;
   for (int look = 0; !in_force(change, find_member(node)); ++look) {
     const std::optional<FirnRaftMember> member = find_member(node);
-    if (!member) co_return error(Errc::not_found, "node " + std::to_string(node.value) + " is no member");
+    if (!member) co_return error(Errc::not_found, "node " + std::to_string(node.value) + " is not a member");
     if (!is_leader() || std::chrono::steady_clock::now() > end) co_return not_leading();
     if (look % kLooksPerRequest == 0) firn_raft_change(log().raft(), kind_of(change), member->id);
     CO_TRY(co_await pause(kLookPeriod));
@@ -304,10 +304,11 @@ Task<> ClusterNode::change_members(MemberChange change, NodeId node) {
 
 Task<> ClusterNode::transfer_leadership(NodeId to) {
   const Gatekeeper::Pass pass(gatekeeper_);
-  if (!pass) co_return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!pass) co_return error(Errc::cancelled, "the metadata service is stopping");
   if (!is_leader() || to == cluster_.node) co_return Unit{};
   const std::optional<FirnRaftMember> member = find_member(to);
-  if (to.value != 0 && (!member || !member->voter)) co_return error(Errc::invalid_argument, "that node is no voter");
+  if (to.value != 0 && (!member || !member->voter))
+    co_return error(Errc::invalid_argument, "the target node is not a voter");
   std::uint64_t chosen = member ? member->id : 0;
   if (chosen == 0) {
     CO_TRY_LET(chosen, co_await await_closest_voter());
@@ -315,7 +316,7 @@ Task<> ClusterNode::transfer_leadership(NodeId to) {
   firn_raft_transfer(log().raft(), chosen);
   const auto end = std::chrono::steady_clock::now() + kHandOverPatience;
   while (is_leader()) {
-    if (std::chrono::steady_clock::now() > end) co_return error(Errc::request_timeout, "that node does not take over");
+    if (std::chrono::steady_clock::now() > end) co_return error(Errc::request_timeout, "leadership transfer timed out");
     CO_TRY(co_await pause(kLookPeriod));
   }
   co_return Unit{};
@@ -369,7 +370,7 @@ void ClusterNode::unreachable(NodeId to) { firn_raft_unreachable(log().raft(), t
 void ClusterNode::leader_became(NodeId leader) {
   const std::string group = options_.group.value == 0 ? "" : " group " + std::to_string(options_.group.value);
   log::info("metadata{}: {}", group,
-            leader.value == 0 ? "no node leads" : "node " + std::to_string(leader.value) + " leads");
+            leader.value == 0 ? "no leader" : "node " + std::to_string(leader.value) + " is the leader");
   // A snapshot that was offered to an earlier start of this process is forgotten: the leader would wait for it.
   if (leader.value != 0 && leader != cluster_.node) refuse_snapshot(leader);
   // The first command waits for it.
@@ -441,10 +442,10 @@ void ClusterNode::heard_term(NodeId from, std::uint64_t term) {
   if (standing.last == 0 || standing.failed) return;
   if (history_of(term) < history_of(standing.term)) return tell_term(from);
   if (history_of(term) == history_of(standing.term)) return;
-  const std::string why = "node " + std::to_string(from.value) +
-                          " goes on from a forced membership or a restored backup, and the metadata here is of before. "
-                          "It is not served and has no vote: stop this node, move `meta` away on each of its drives, "
-                          "and start it again";
+  const std::string why =
+      "node " + std::to_string(from.value) +
+      " has been through a forced membership change or a restore, so this node's metadata is stale. This node serves "
+      "no metadata and does not vote. Stop it, move `meta` away on each of its drives, and start it again";
   firn_raft_give_up(log().raft(), {reinterpret_cast<const std::uint8_t*>(why.data()), why.size()});
 }
 

@@ -40,7 +40,7 @@ void ClusterNode::make_snapshot() {
   const Result<std::shared_ptr<StateSnapshot>> made = StateSnapshot::make(*store_, *mirror_);
   std::shared_ptr<StateSnapshot> old;
   if (!made) {
-    log::warn("metadata snapshot: {}", made.error().detail);
+    log::warn("metadata: cannot create a snapshot: {}", made.error().detail);
     firn_raft_withdraw_snapshot(log().raft());
     return;
   }
@@ -56,7 +56,7 @@ void ClusterNode::make_snapshot() {
 
 Result<std::shared_ptr<SnapshotSource>> ClusterNode::open_snapshot(std::string_view name) {
   const std::lock_guard lock(mutex_);
-  if (!snapshot_ || snapshot_->name() != name) return error(Errc::not_found, "no such snapshot of the metadata");
+  if (!snapshot_ || snapshot_->name() != name) return error(Errc::not_found, "no such metadata snapshot");
   snapshot_used_ = std::chrono::steady_clock::now();
   return std::shared_ptr<SnapshotSource>(snapshot_);
 }
@@ -102,10 +102,10 @@ Result<> ClusterNode::fetch_files(NodeId from, const std::string& name) {
 void ClusterNode::fetch_snapshot(std::uint64_t from, const std::string& name) {
   const Result<> fetched = fetch_files(node_of(from), name);
   if (fetched) {
-    log::info("metadata: a snapshot of node {} was fetched", node_of(from).value);
+    log::info("metadata: fetched a snapshot from node {}", node_of(from).value);
     return firn_raft_snapshot_fetched(log().raft(), true);
   }
-  log::warn("metadata: snapshot of node {}: {}", node_of(from).value, fetched.error().detail);
+  log::warn("metadata: cannot fetch a snapshot from node {}: {}", node_of(from).value, fetched.error().detail);
   {
     std::unique_lock lock(mutex_);
     if (wake_.wait_for(lock, kFetchPause, [this] { return worker_stops_; })) return;
@@ -118,7 +118,7 @@ bool ClusterNode::install(std::uint64_t index) {
   replica_->drain();
   const Result<> replaced = replace_state(index);
   if (replaced) return true;
-  log::error("metadata: the snapshot of entry {}: {}", index, replaced.error().detail);
+  log::error("metadata: cannot install the snapshot at entry {}: {}", index, replaced.error().detail);
   return false;
 }
 
@@ -137,7 +137,7 @@ Result<> ClusterNode::replace_state(std::uint64_t index) {
       const bool has_it = drive != living.end() && std::ranges::find(fetched, member.drive) != fetched.end();
       // A drive that joined while the files came has none of them: it is filled anew.
       Result<> put = has_it ? IncomingState::put_in_place(drive->directory)
-                            : Result<>(error(Errc::drive_out, "it lacks the snapshot"));
+                            : Result<>(error(Errc::drive_out, "the drive does not have the snapshot"));
       if (put) continue;
       mirror_->drop(member.drive);
       failed.emplace_back(member.drive, put.error());
@@ -149,7 +149,8 @@ Result<> ClusterNode::replace_state(std::uint64_t index) {
   for (const auto& [drive, why] : failed) TRY(set_->drop(drive, why));
   guard_->forget();
   TRY(replica_->reload());
-  if (replica_->applied_index() != index) return error(Errc::corrupt, "the snapshot is that of another entry");
+  if (replica_->applied_index() != index)
+    return error(Errc::corrupt, "the snapshot is at a different log index than expected");
   return {};
 }
 

@@ -29,9 +29,10 @@ Result<std::vector<PosixFile>> lock(const std::vector<Node::Drive>& drives) {
 Result<Node::ForcedMembership::Group> look(const RaftLog& log) {
   std::vector<std::uint64_t> voters;
   TRY_LET(const auto standpoint, log.standpoint(voters));
-  if (log.recovered().last == 0) return error(Errc::invalid_argument, "the log has never held anything");
+  if (log.recovered().last == 0) return error(Errc::invalid_argument, "the metadata log is empty");
   if (log.recovered().pending != 0) {
-    return error(Errc::invalid_argument, "a snapshot was being put in place when the node ended: start it once more");
+    return error(Errc::invalid_argument,
+                 "the node stopped while installing a snapshot: start it once to finish the installation");
   }
   Node::ForcedMembership::Group group{.voters = {}, .committed = standpoint.committed, .last = standpoint.last};
   for (const auto voter : voters) group.voters.push_back(node_of(voter));
@@ -48,7 +49,7 @@ Result<StoppedLog> open_stopped(const Node::Options& options) {
   if (stopped.set->fresh()) return error(Errc::not_found, "the drives hold no metadata");
   TRY_LET(stopped.log,
           RaftLog::open(*stopped.set, stopped.set->present_members(), {.file_bytes = options.log_file_bytes}, {}));
-  if (stopped.log->recovered().member == 0) return error(Errc::not_found, "the drives hold no log of a cluster");
+  if (stopped.log->recovered().member == 0) return error(Errc::not_found, "the drives hold no cluster metadata log");
   return stopped;
 }
 

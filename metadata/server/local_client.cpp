@@ -22,7 +22,7 @@ constexpr std::uint32_t kSweepRows = 100;
 constexpr std::chrono::seconds kTimePatience{2};
 constexpr std::chrono::milliseconds kTimeLook{5};
 
-Error stopping() { return error(Errc::cancelled, "the metadata tier is stopping"); }
+Error stopping() { return error(Errc::cancelled, "the metadata service is stopping"); }
 Error closed() { return error(Errc::durability_unavailable, "the metadata state is closed"); }
 
 }  // namespace

@@ -35,7 +35,7 @@ Result<> Node::restore(Runtime& runtime, Options options, const std::filesystem:
 Result<MapRecord> Node::inspect_backup(const std::filesystem::path& backup) { return read_backup_map(backup); }
 
 Task<> Node::change_members(MemberChange, NodeId) {
-  co_return error(Errc::invalid_request, "the node is no member of a cluster");
+  co_return error(Errc::invalid_request, "this server is not a cluster member");
 }
 
 Task<> Node::transfer_leadership(NodeId) { co_return Unit{}; }
@@ -105,7 +105,7 @@ Result<> LocalNode::open_from_any() {
     opened = open_from(authority, members);
     if (opened) opened = gather_members();
     if (opened) return {};
-    log::error("metadata: {} can't be started from: {}", spelled(authority.index), opened.error().detail);
+    log::error("metadata: cannot start from {}: {}", spelled(authority.index), opened.error().detail);
     close();
   }
   return opened;
@@ -213,7 +213,7 @@ Result<> LocalNode::gather_members() {
     const bool reported = std::ranges::find(failed, drive, &std::pair<DriveIndex, Error>::first) != failed.end();
     const bool lives = std::ranges::any_of(set_->living(), [&](const auto& living) { return living.index == drive; });
     if (lives && !reported && std::ranges::find(members, drive) == members.end()) {
-      TRY(set_->drop(drive, error(Errc::io_error, "its log can't be used")));
+      TRY(set_->drop(drive, error(Errc::io_error, "its metadata log is unusable")));
     }
   }
   return guard_->trust_marks(copied);
@@ -291,7 +291,7 @@ Node::Status LocalNode::status() const {
 
 Task<> LocalNode::backup(std::filesystem::path file) {
   const Gatekeeper::Pass pass(gatekeeper_);
-  if (!pass) co_return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!pass) co_return error(Errc::cancelled, "the metadata service is stopping");
   if (log_->reads_need_barrier()) CO_TRY(co_await await_read_barrier(*log_));
   co_return co_await run_blocking<Unit>(runtime_, [&]() -> Result<> {
     const auto use = store_->use();
@@ -303,13 +303,13 @@ Task<> LocalNode::backup(std::filesystem::path file) {
 
 Result<std::unique_ptr<LocalNode::HeldState>> LocalNode::hold_state() {
   const Gatekeeper::Pass pass(gatekeeper_);
-  if (!pass) return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!pass) return error(Errc::cancelled, "the metadata service is stopping");
   if (log_->reads_need_barrier()) TRY(wait_on(runtime_.io(0), await_read_barrier(*log_)));
   auto use = store_->use();
   if (!store_->is_open()) return error(Errc::durability_unavailable, "the metadata state is closed");
   std::unique_ptr<HeldState> held(
       new HeldState{Gatekeeper::Pass(gatekeeper_), std::move(use), RocksReader::snapshot(*store_)});
-  if (!held->pass) return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!held->pass) return error(Errc::cancelled, "the metadata service is stopping");
   return held;
 }
 
@@ -320,7 +320,7 @@ Task<> LocalNode::raise_level() {
 
 Task<Node::VerifyReport> LocalNode::verify() {
   const Gatekeeper::Pass pass(gatekeeper_);
-  if (!pass) co_return error(Errc::cancelled, "the metadata tier is stopping");
+  if (!pass) co_return error(Errc::cancelled, "the metadata service is stopping");
   co_return co_await run_blocking<VerifyReport>(runtime_, [this] { return verify_now(); });
 }
 
@@ -349,7 +349,7 @@ Result<> LocalNode::restore(const std::function<Result<>(RocksStore&)>& fill) {
   TRY(lock_drives());
   TRY_LET(set_,
           LogSet::open({.drives = options_.drives, .drive_count = options_.drive_count, .losses = options_.losses}));
-  if (!set_->fresh()) return error(Errc::already_exists, "the drives hold metadata");
+  if (!set_->fresh()) return error(Errc::already_exists, "the drives already contain metadata");
   TRY(clear_drives());
   const std::vector<LogSet::Drive> members = set_->present_members();
   TRY(prepare_log(members));
@@ -374,7 +374,7 @@ void LocalNode::stop() {
   if (maintenance_) maintenance_->stop();
   if (store_ && store_->is_open() && options_.flush_at_stop) {
     const Result<> flushed = store_->flush();
-    if (!flushed) log::warn("metadata: flush at stop: {}", flushed.error().detail);
+    if (!flushed) log::warn("metadata: flush at shutdown failed: {}", flushed.error().detail);
   }
   close();
 }

@@ -130,7 +130,8 @@ void Maintenance::serve_drives() {
     returned.swap(returned_);
   }
   for (const DriveIndex drive : failed) {
-    warn("drive left", parts_.set.drop(drive, error(Errc::drive_out, "reported as failed")));
+    warn("cannot remove a drive from the log set",
+         parts_.set.drop(drive, error(Errc::drive_out, "reported as failed")));
   }
   for (const LogSet::Drive& drive : returned) {
     unfit_.erase(drive.index);
@@ -139,7 +140,7 @@ void Maintenance::serve_drives() {
       back = parts_.set.returned(drive);
       if (!back) parts_.unlock_drive(drive.index);
     }
-    warn("drive returned", back);
+    warn("cannot readmit a drive", back);
   }
 }
 
@@ -152,7 +153,7 @@ void Maintenance::let_drives_go() {
   }
   std::erase_if(retiring, [this](DriveIndex drive) {
     const Result<> gone = parts_.set.retire(drive);
-    warn(spelled(drive) + " is retired and has to stay", gone);
+    warn(spelled(drive) + " is retired but cannot leave the log set", gone);
     return !gone;
   });
   parts_.mirror.let_go();  // Of those that failed, too.
@@ -172,18 +173,18 @@ void Maintenance::keep_log() {
     warn("flush", parts_.store.flush());
     drop_log();
   }
-  warn("log file", parts_.log.prepare());
+  warn("cannot prepare a log file", parts_.log.prepare());
 }
 
 /// Drops what the flushed and read back state covers.
 void Maintenance::drop_log() {
   const Result<std::uint64_t> persisted = parts_.store.persisted_index();
-  if (!persisted) return warn("persisted index", persisted.error());
+  if (!persisted) return warn("cannot read the persisted index", persisted.error());
   // Files that are listed must not go while they are read.
-  if (const Result<> held = parts_.store.hold_deletions(); !held) return warn("read back", held);
+  if (const Result<> held = parts_.store.hold_deletions(); !held) return warn("cannot verify the state files", held);
   const Result<> read_back = parts_.guard.read_back();
-  warn("read back", parts_.store.resume_deletions());
-  if (!read_back) return warn("read back", read_back);
+  warn("cannot verify the state files", parts_.store.resume_deletions());
+  if (!read_back) return warn("cannot verify the state files", read_back);
   crash_point("state read back");
   parts_.log.drop_below(*persisted);
   crash_point("log dropped");
@@ -193,7 +194,7 @@ void Maintenance::drop_log() {
 /// Deleted rows free their space only when a compaction has rewritten the files that hold them.
 void Maintenance::reserve_for_compaction() {
   const auto files = parts_.store.live_files();
-  if (!files) return warn("live files", files.error());
+  if (!files) return warn("cannot list the state files", files.error());
   std::uint64_t bytes = 0;
   for (const RocksStore::LiveFile& file : *files) bytes += file.bytes;
   parts_.reserve.grow_to(bytes / 2);
@@ -219,9 +220,10 @@ void Maintenance::fill_members() {
     parts_.mirror.drop(candidate->index);
     parts_.reserve.forget(candidate->index);
     if (joined.code() == Errc::drive_out) continue;  // Not this drive's fault, and one fewer to fill it from.
-    log::error("metadata: {} can't take log and state: {}", spelled(candidate->index), joined.error().detail);
+    log::error("metadata: cannot copy the log and state to {}: {}", spelled(candidate->index), joined.error().detail);
     unfit_.insert(candidate->index);
-    if (joined.code() == Errc::io_error) warn("drive left", parts_.set.drop(candidate->index, joined.error()));
+    if (joined.code() == Errc::io_error)
+      warn("cannot remove a drive from the log set", parts_.set.drop(candidate->index, joined.error()));
   }
 }
 

@@ -51,7 +51,7 @@ Result<std::shared_ptr<StateSnapshot>> StateSnapshot::make(RocksStore& store, St
     TRY_LET(const std::uint64_t after, store.persisted_index());
     if (after == snapshot->index_) return snapshot;
   }
-  return error(Errc::slow_down, "the metadata state does not stand still");
+  return error(Errc::slow_down, "the metadata state kept changing during the snapshot");
 }
 
 StateSnapshot::~StateSnapshot() {
@@ -98,7 +98,7 @@ Result<std::uint64_t> StateSnapshot::sum(std::size_t file) {
 
 Result<> StateSnapshot::read(std::size_t file, std::uint64_t offset_bytes, MutableBytes bytes) {
   if (file >= files_.size() || offset_bytes + bytes.size() > files_[file].bytes) {
-    return error(Errc::invalid_argument, "a range beyond a snapshot's file");
+    return error(Errc::invalid_argument, "range exceeds the snapshot file");
   }
   // Before its first byte goes out: what has to be read twice is in the page cache the second time.
   if (offset_bytes == 0) TRY(check(file));
@@ -108,7 +108,7 @@ Result<> StateSnapshot::read(std::size_t file, std::uint64_t offset_bytes, Mutab
 Result<> StateSnapshot::check(std::size_t file) {
   const auto use = store_.use();
   if (!store_.is_open() || store_.generation() != generation_) {
-    return error(Errc::not_found, "the metadata state is another one now");
+    return error(Errc::not_found, "the metadata state has been replaced");
   }
   const SnapshotFile& listed = files_[file];
   for (const bool healed : {false, true}) {
@@ -119,7 +119,7 @@ Result<> StateSnapshot::check(std::size_t file) {
     if (healed || !heal || !heal(listed.name)) break;
   }
   damaged_ = true;
-  return error(Errc::corrupt, "metadata state: " + listed.name + " is not what was written");
+  return error(Errc::corrupt, "metadata state: " + listed.name + " has a checksum mismatch");
 }
 
 Result<> StateSnapshot::read_copy(std::size_t file, std::uint64_t offset_bytes, MutableBytes bytes) {
@@ -129,7 +129,7 @@ Result<> StateSnapshot::read_copy(std::size_t file, std::uint64_t offset_bytes, 
   }
   while (!bytes.empty()) {
     TRY_LET(const std::size_t count, readers_[file]->read(offset_bytes, bytes));
-    if (count == 0) return error(Errc::corrupt, "metadata state: " + files_[file].name + " is shorter than it was");
+    if (count == 0) return error(Errc::corrupt, "metadata state: " + files_[file].name + " is truncated");
     offset_bytes += count;
     bytes = bytes.subspan(count);
   }
@@ -148,7 +148,7 @@ Result<std::unique_ptr<IncomingState>> IncomingState::begin(const std::vector<Pl
 
 Result<> IncomingState::begin_file(const SnapshotFile& file) {
   TRY(end_file());
-  if (!is_plain(file.name)) return error(Errc::corrupt, "a snapshot's file has a name it can't have");
+  if (!is_plain(file.name)) return error(Errc::corrupt, "invalid snapshot file name");
   for (const auto& directory : directories_) {
     TRY_LET(std::unique_ptr<StateFile> opened, directory->create(file.name));
     open_.push_back(std::move(opened));
@@ -162,7 +162,7 @@ Result<> IncomingState::begin_file(const SnapshotFile& file) {
 
 Result<> IncomingState::write(ByteView bytes) {
   if (sum_ == nullptr || written_ + bytes.size() > current_.bytes) {
-    return error(Errc::corrupt, "a snapshot's file is longer than was said");
+    return error(Errc::corrupt, "a snapshot file is longer than declared");
   }
   for (const auto& file : open_) TRY(file->write(written_, bytes));
   sum_->update(bytes);
@@ -173,7 +173,7 @@ Result<> IncomingState::write(ByteView bytes) {
 Result<> IncomingState::end_file() {
   if (sum_ == nullptr) return {};
   if (written_ != current_.bytes || sum_->digest() != current_.xxh3) {
-    return error(Errc::corrupt, "the snapshot's file " + current_.name + " was damaged on its way");
+    return error(Errc::corrupt, "snapshot file " + current_.name + " was corrupted in transit");
   }
   for (const auto& file : open_) TRY(file->sync());
   open_.clear();
@@ -183,7 +183,7 @@ Result<> IncomingState::end_file() {
 
 Result<> IncomingState::finish() {
   TRY(end_file());
-  if (!has_current_) return error(Errc::corrupt, "a snapshot without CURRENT");
+  if (!has_current_) return error(Errc::corrupt, "the snapshot has no CURRENT file");
   for (const auto& directory : directories_) TRY(directory->sync_names());
   return {};
 }

@@ -55,7 +55,7 @@ Result<> MirrorWriter::on_parts(Work work, Done done) {
   if (full_) return *full_;
   // Not what `parts_` has by now: a drive that joined since has nothing of it.
   if (on_some) return {};
-  return failed.empty() ? error(Errc::durability_unavailable, "the metadata state has no member left")
+  return failed.empty() ? error(Errc::durability_unavailable, "no drive with the metadata state is left")
                         : failed.front().second;
 }
 
@@ -91,7 +91,7 @@ Result<> MirrorWriter::sync() {
 }
 
 Result<> MirrorWriter::truncate(std::uint64_t bytes) {
-  if (sum_) return error(Errc::not_implemented, "the state's " + name_ + " only grows");
+  if (sum_) return error(Errc::not_implemented, "the state's " + name_ + " is append-only");
   return on_parts([bytes](StateFile& file) { return file.truncate(bytes); }, [&] { size_ = std::min(size_, bytes); });
 }
 
@@ -132,7 +132,7 @@ Result<std::shared_ptr<const MirrorReader::Source>> MirrorReader::source() {
     source_ = fresh;
     return source_;
   }
-  Error why = error(Errc::durability_unavailable, "the metadata state has no member left");
+  Error why = error(Errc::durability_unavailable, "no drive with the metadata state is left");
   for (const StateMirror::Member& member : members) {
     Result<std::unique_ptr<StateFile>> file = member.directory->open(name_);
     if (!file) {
@@ -178,7 +178,7 @@ Result<std::size_t> MirrorReader::read_from_any(std::uint64_t offset_bytes, Muta
   const std::vector<Result<>> results = on_copies(reads);
   // What fails everywhere says something of the read, not of the drives.
   const bool on_some = std::ranges::any_of(results, &Result<>::has_value);
-  Result<std::size_t> count = error(Errc::durability_unavailable, "the metadata state has no member left");
+  Result<std::size_t> count = error(Errc::durability_unavailable, "no drive with the metadata state is left");
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (results[i]) {
       count = copies[i]->count;

@@ -20,7 +20,7 @@ Result<Buffer> read_end(const MirrorSource& source, const std::string& name, std
   Buffer end(length);
   TRY_LET(const auto file, source.open(name));
   TRY_LET(const std::size_t count, source.read(*file, bytes - length, end.span()));
-  if (count != length) return error(Errc::corrupt, "metadata state: " + name + " is shorter than it was");
+  if (count != length) return error(Errc::corrupt, "metadata state: " + name + " is truncated");
   return end;
 }
 
@@ -79,9 +79,10 @@ Result<std::size_t> MirrorSource::read(const StateFile& file, std::uint64_t offs
 Error StateMirror::source_failed(const Member& source, const Error& why) {
   const std::vector<Member> all = members();
   const bool is_last = all.size() == 1 && all.front() == source;
-  if (all.empty() || is_last) return error(Errc::durability_unavailable, "nothing to fill a drive from: " + why.detail);
+  if (all.empty() || is_last)
+    return error(Errc::durability_unavailable, "no drive is left to copy the metadata from: " + why.detail);
   const Result<> left = lost(source, why);
-  return left ? error(Errc::drive_out, "the drive that was copied from failed: " + why.detail) : left.error();
+  return left ? error(Errc::drive_out, "the source drive of the copy failed: " + why.detail) : left.error();
 }
 
 /// Under another name first: a copy that is cut short must not look like the file.
@@ -110,7 +111,8 @@ Result<> StateMirror::attach_writers(const Member& member) {
 
 /// From a member whose copy is as it was written: the others need not have been found out yet.
 Result<std::unique_ptr<StateFile>> StateMirror::copy_written(const MirrorWriter& writer, StateDirectory& to) {
-  Result<std::unique_ptr<StateFile>> copied = error(Errc::durability_unavailable, "no member has " + writer.name_);
+  Result<std::unique_ptr<StateFile>> copied =
+      error(Errc::durability_unavailable, "no metadata drive has " + writer.name_);
   for (const auto& part : writer.parts_) {
     // A member that left stays among the parts until the next write.
     const std::vector<Member> sources = members();
@@ -144,7 +146,7 @@ Result<std::vector<std::string>> StateMirror::differing_tables(const Member& mem
                                                                const std::vector<std::string>& names,
                                                                const Sums& sums) {
   const std::vector<Member> sources = members();
-  if (sources.empty()) return error(Errc::durability_unavailable, "the metadata state has no member left");
+  if (sources.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
   const MirrorSource source{*this, sources.front()};
   const auto is_same = [&](const std::string& name) -> Result<bool> {
     const auto sum = sums.find(name);
@@ -183,7 +185,7 @@ Result<std::vector<std::string>> StateMirror::differing_tables(const Member& mem
 /// Whether the file had to be copied. `sum` is null for one that is no part of the state yet: it is copied as it is.
 Result<bool> StateMirror::copy_table(const Member& member, const std::string& name, const Sum* sum) {
   const std::vector<Member> sources = members();
-  if (sources.empty()) return error(Errc::durability_unavailable, "the metadata state has no member left");
+  if (sources.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
   const auto sound = [&](const Member& at) {
     return sum == nullptr || at.directory->xxh3_on_drive(name, sum->bytes).value_or(~sum->xxh3) == sum->xxh3;
   };
@@ -194,7 +196,7 @@ Result<bool> StateMirror::copy_table(const Member& member, const std::string& na
     TRY(copy_file(source, *member.directory, name));
     return true;
   }
-  return error(Errc::corrupt, "metadata state: no copy of " + name + " is sound");
+  return error(Errc::corrupt, "metadata state: no copy of " + name + " is valid");
 }
 
 Result<> StateMirror::copy_tables(const Member& member, const Sums& sums, std::vector<std::string>& copied) {
@@ -221,7 +223,7 @@ Result<> StateMirror::copy_small_files(const Member& member) {
   constexpr char kCurrent[] = "CURRENT";
   TRY_LET(const std::vector<std::string> names, settled_files());
   const std::vector<Member> sources = members();
-  if (sources.empty()) return error(Errc::durability_unavailable, "the metadata state has no member left");
+  if (sources.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
   const Member& from = sources.front();
   for (const std::string& name : names) {
     if (!is_table(name) && name != kCurrent) TRY(copy_file(from, *member.directory, name));

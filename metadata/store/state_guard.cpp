@@ -113,13 +113,13 @@ Result<> StateGuard::check_table(const LiveFile& file) {
     return member.directory->xxh3_on_drive(file.name, file.bytes).value_or(~expected) == expected;
   };
   for (const StateMirror::Member& member : mirror_.members()) (is_good(member) ? good : bad).push_back(member);
-  if (good.empty()) return error(Errc::corrupt, "metadata state: no copy of " + file.name + " is sound");
+  if (good.empty()) return error(Errc::corrupt, "metadata state: no copy of " + file.name + " is valid");
   for (const StateMirror::Member& member : bad) {
-    log::warn("metadata state: {}: the copy of {} is damaged, and rewritten", spelled(member.drive), file.name);
+    log::warn("metadata state: {}: rewriting the damaged copy of {}", spelled(member.drive), file.name);
     const Result<> rewritten = mirror_.rewrite(file.name, good.front().drive, member.drive);
     if (rewritten.code() == Errc::drive_out) return rewritten;  // The good copy's drive failed: no fault of this one.
     if (!rewritten || !is_good(member)) {
-      TRY(mirror_.lose(member.drive, error(Errc::corrupt, file.name + " can't be kept")));
+      TRY(mirror_.lose(member.drive, error(Errc::corrupt, file.name + " cannot be repaired")));
       continue;
     }
     const std::lock_guard lock(mutex_);
@@ -147,7 +147,7 @@ Result<> StateGuard::check_small_file(const LiveFile& file) {
     }
   }
   if (bad.size() == members.size())
-    return error(Errc::corrupt, "metadata state: no copy of " + file.name + " is sound");
+    return error(Errc::corrupt, "metadata state: no copy of " + file.name + " is valid");
   for (const auto& [drive, why] : bad) TRY(mirror_.lose(drive, why));
   return {};
 }

@@ -81,7 +81,7 @@ Result<> StateMirror::on_all(Work work) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (!results[i]) failed.emplace_back(members[i], results[i].error());
   }
-  if (members.empty()) return error(Errc::durability_unavailable, "the metadata state has no member left");
+  if (members.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
   // What fails everywhere says something of the call, not of the drives.
   if (failed.size() == members.size()) return failed.front().second;
   const bool stopping = waiting_stopped_.load(std::memory_order_acquire);
@@ -123,7 +123,7 @@ auto StateMirror::on_first(Work work) -> decltype(work(std::declval<StateDirecto
     for (const auto& [bad, why] : failed) TRY(lost(bad, why));
     return result;
   }
-  if (failed.empty()) return error(Errc::durability_unavailable, "the metadata state has no member left");
+  if (failed.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
   return failed.front().second;
 }
 
@@ -256,7 +256,7 @@ Result<> StateMirror::rewrite(const std::string& name, DriveIndex from, DriveInd
   const std::vector<Member> all = members();
   const auto source = std::ranges::find(all, from, &Member::drive);
   const auto member = std::ranges::find(all, to, &Member::drive);
-  if (source == all.end() || member == all.end()) return error(Errc::drive_out, "a member left");
+  if (source == all.end() || member == all.end()) return error(Errc::drive_out, "a drive left the log set");
   const std::shared_ptr<StateDirectory> target = member->directory;
   TRY(copy_file(*source, *target, name));
   TRY(target->sync_names());

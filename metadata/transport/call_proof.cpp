@@ -86,20 +86,20 @@ CallJudge::CallJudge(std::string key, NodeId own) : key_(std::move(key)), own_(o
 Result<> CallJudge::check(const CallHeader& header, const CallSubject& subject) {
   const std::string own = "node " + std::to_string(own_.value);
   if (header.version_min > kProtocolVersion || header.version < kProtocolVersionMin) {
-    return error(Errc::unsupported_version, own + " speaks versions " + std::to_string(kProtocolVersionMin) + " to " +
+    return error(Errc::unsupported_version, own + " supports versions " + std::to_string(kProtocolVersionMin) + " to " +
                                                 std::to_string(kProtocolVersion) + " of the metadata protocol, node " +
-                                                std::to_string(header.from) + " speaks " +
+                                                std::to_string(header.from) + " supports " +
                                                 std::to_string(header.version_min) + " to " +
                                                 std::to_string(header.version));
   }
   if (header.to != own_.value) {
     return error(Errc::invalid_argument, "this is " + own + ", not node " + std::to_string(header.to));
   }
-  if (header.server != nonce_) return error(Errc::request_expired, "another nonce is due");
+  if (header.server != nonce_) return error(Errc::request_expired, "stale nonce");
   if (!equal_in_constant_time(text(mac_of(key_, header, subject)), text(header.mac))) {
     return error(Errc::access_denied, "the nodes have different cluster keys");
   }
-  if (!is_new(header.caller, header.sequence)) return error(Errc::access_denied, "the call was made before");
+  if (!is_new(header.caller, header.sequence)) return error(Errc::access_denied, "replayed request");
   return {};
 }
 

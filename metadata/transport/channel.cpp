@@ -35,11 +35,11 @@ struct Hint {
 };
 constexpr auto kHints = std::to_array<Hint>({
     {"is looking at its drives", "is looking at its drives"},
-    {"certificate verify failed", "shows a certificate that is not trusted here"},
-    {"wrong version number", "does not speak TLS, and this one does"},
+    {"certificate verify failed", "presents a certificate that this node does not trust"},
+    {"wrong version number", "does not use TLS, but this node does"},
     {"Socket closed",
-     "ends the connection at once: it speaks TLS and this one does not, it does not trust this one's certificate, "
-     "or it is stopping"},
+     "closes the connection immediately: it uses TLS and this node does not, it does not trust this node's "
+     "certificate, or it is stopping"},
 });
 
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;

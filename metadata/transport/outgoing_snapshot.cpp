@@ -29,7 +29,8 @@ void OutgoingSnapshot::drop_source() {
 }
 
 void OutgoingSnapshot::open() {
-  Result<std::shared_ptr<SnapshotSource>> opened = error(Errc::drive_unreachable, "no metadata runs here yet");
+  Result<std::shared_ptr<SnapshotSource>> opened =
+      error(Errc::drive_unreachable, "the metadata service has not started yet");
   service_.core().endpoint.with([&](RaftEndpoint& endpoint) {
     opened = endpoint.open_snapshot(name_);
     const std::lock_guard lock(mutex_);
@@ -48,7 +49,7 @@ void OutgoingSnapshot::send_next() {
 
 Result<OutgoingSnapshot::Step> OutgoingSnapshot::fill_part() {
   const std::lock_guard lock(mutex_);
-  if (!source_) return error(Errc::drive_unreachable, "the node stops");
+  if (!source_) return error(Errc::drive_unreachable, "the node is stopping");
   part_.Clear();
   const auto& files = source_->files();
   if (file_ == files.size()) return Step::end;
@@ -71,7 +72,7 @@ Result<OutgoingSnapshot::Step> OutgoingSnapshot::fill_part() {
 }
 
 void OutgoingSnapshot::OnWriteDone(bool ok) {
-  if (!ok) return Finish({grpc::StatusCode::CANCELLED, "the peer is gone"});
+  if (!ok) return Finish({grpc::StatusCode::CANCELLED, "the peer disconnected"});
   if (ending_) return Finish(grpc::Status::OK);
   boost::asio::post(service_.core().runtime.blocking(), [this] { send_next(); });
 }

@@ -117,7 +117,7 @@ Task<std::string> PeerChannel::hello(std::string request, std::chrono::milliseco
     if (call->status.ok()) {
       const std::string proof = answer_proof(core_->key, header, call->answer.message());
       if (!equal_in_constant_time(proof, call->answer.proof())) {
-        co_return error(Errc::access_denied, "node " + std::to_string(peer_.value) + " has not proven itself");
+        co_return error(Errc::access_denied, "node " + std::to_string(peer_.value) + " failed authentication");
       }
       co_return std::move(*call->answer.mutable_message());
     }
@@ -180,7 +180,7 @@ void PeerChannel::stream_ended(const grpc::Status& status, const grpc::ClientCon
   if (next) {
     next->start();
   } else {
-    if (other_reason) log::info("messages to node {} are dropped: {}", peer_.value, status.error_message());
+    if (other_reason) log::info("dropping Raft messages to node {}: {}", peer_.value, status.error_message());
     core_->endpoint.with([this](RaftEndpoint& endpoint) { endpoint.unreachable(peer_); });
   }
   leave();

@@ -117,8 +117,8 @@ Result<> PeerListener::open(const std::string& host, std::uint16_t port) {
   if (!failure) acceptor_.listen(asio::socket_base::max_listen_connections, failure);
   if (!failure) port_ = acceptor_.local_endpoint(failure).port();
   if (!failure) return {};
-  return error(Errc::io_error, "metadata between nodes: can't listen on " + host + ":" + std::to_string(port) + ": " +
-                                   failure.message());
+  return error(Errc::io_error,
+               "metadata port: cannot listen on " + host + ":" + std::to_string(port) + ": " + failure.message());
 }
 
 void PeerListener::start(std::unique_ptr<Server> server) {
@@ -164,7 +164,7 @@ asio::awaitable<void> PeerListener::accept_connections() {
       remote.resize(size);
       hand_over(taken, plain(remote));
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
-      log::warn("metadata between nodes: accept: {}", std::generic_category().message(errno));
+      log::warn("metadata port: accept failed: {}", std::generic_category().message(errno));
       co_await pause(kAcceptPause);
     }
   }

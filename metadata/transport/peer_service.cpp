@@ -56,7 +56,7 @@ boost::asio::awaitable<void> answer_hello(Core& core, HelloCall call) {
   try {
     answered = co_await core.hello(NodeId{call.header.from}, std::move(call.request));
   } catch (const std::exception& failure) {
-    log::error("a hello of node {} was thrown out of: {}", call.header.from, failure.what());
+    log::error("exception handling a heartbeat from node {}: {}", call.header.from, failure.what());
   }
   if (!answered) {
     call.reactor->Finish(to_status(answered.error()));
@@ -72,9 +72,9 @@ boost::asio::awaitable<void> answer_hello(Core& core, HelloCall call) {
 Result<CallHeader> PeerService::admit(grpc::CallbackServerContext& context, const CallSubject& subject) {
   const auto& entries = context.client_metadata();
   const auto entry = entries.find(kCallEntry);
-  if (entry == entries.end()) return error(Errc::access_denied, "a call without proof");
+  if (entry == entries.end()) return error(Errc::access_denied, "unauthenticated request");
   const auto header = parse_call({entry->second.data(), entry->second.size()});
-  if (!header) return error(Errc::access_denied, "a call whose proof is of another form");
+  if (!header) return error(Errc::access_denied, "malformed authentication header");
   const Result<> sound = core_.judge.check(*header, subject);
   if (sound) {
     listener_.proven(context.peer());
@@ -84,7 +84,7 @@ Result<CallHeader> PeerService::admit(grpc::CallbackServerContext& context, cons
     const Nonce& nonce = core_.judge.nonce();
     context.AddTrailingMetadata(kNonceEntry, {reinterpret_cast<const char*>(nonce.data()), nonce.size()});
   } else if (refusals_.is_due(NodeId{header->from}, sound.error().detail, std::chrono::steady_clock::now())) {
-    log::warn("a call of node {} was refused: {}", header->from, sound.error().detail);
+    log::warn("rejected a request from node {}: {}", header->from, sound.error().detail);
   }
   return sound.error();
 }
@@ -94,10 +94,10 @@ Result<CallHeader> PeerService::admit_member(grpc::CallbackServerContext& contex
   if (!header) return header;
   const Uuid cluster = core_.cluster();
   const std::string own = "node " + std::to_string(core_.own.value);
-  if (cluster == Uuid{}) return error(Errc::invalid_argument, own + " knows of no cluster yet");
+  if (cluster == Uuid{}) return error(Errc::invalid_argument, own + " has not joined a cluster yet");
   if (header->cluster != cluster.bytes) {
     return error(Errc::invalid_argument,
-                 own + " is of cluster " + to_string(cluster) + ", not of " + to_string(Uuid{header->cluster}));
+                 own + " belongs to cluster " + to_string(cluster) + ", not to " + to_string(Uuid{header->cluster}));
   }
   context.AddInitialMetadata(kProofEntry, answer_proof(core_.key, *header, {}));
   return header;

@@ -107,7 +107,7 @@ Result<> Transport::listen(const std::string& host, std::uint16_t port) {
   auto acceptor = builder.experimental().AddExternalConnectionAcceptor(Connections::FROM_FD, credentials_.server);
   builder.RegisterService(service_.get());
   server_ = builder.BuildAndStart();
-  if (!server_) return error(Errc::io_error, "metadata between nodes: gRPC serves nobody");
+  if (!server_) return error(Errc::io_error, "metadata port: the gRPC server failed to start");
   listener_.start(std::move(acceptor));
   return {};
 }
@@ -149,7 +149,7 @@ std::vector<std::shared_ptr<PeerChannel>> Transport::channels() const {
 
 Task<std::string> Transport::hello(NodeId to, std::string request, std::chrono::milliseconds timeout) {
   const auto channel = find(to);
-  if (!channel) co_return error(Errc::drive_unreachable, "node " + std::to_string(to.value) + " is no peer");
+  if (!channel) co_return error(Errc::drive_unreachable, "node " + std::to_string(to.value) + " is not a known peer");
   co_return co_await channel->hello(std::move(request), timeout);
 }
 
@@ -159,7 +159,7 @@ void Transport::send(NodeId to, std::string message) {
 
 Result<> Transport::fetch_snapshot(NodeId from, const std::string& name, SnapshotSink& sink) {
   const auto channel = find(from);
-  if (!channel) return error(Errc::drive_unreachable, "node " + std::to_string(from.value) + " is no peer");
+  if (!channel) return error(Errc::drive_unreachable, "node " + std::to_string(from.value) + " is not a known peer");
   return channel->fetch_snapshot(name, sink);
 }
 

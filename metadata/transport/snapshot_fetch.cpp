@@ -56,7 +56,7 @@ Result<> PeerChannel::fetch_snapshot(const std::string& name, SnapshotSink& sink
     if (again) continue;
     if (fetched.sink_failure) return *fetched.sink_failure;
     if (!fetched.status.ok()) return to_error(fetched.status, peer_);
-    if (!fetched.whole) return error(Errc::drive_unreachable, "a snapshot that ended early");
+    if (!fetched.whole) return error(Errc::drive_unreachable, "the snapshot transfer was interrupted");
     return {};
   }
 }
@@ -78,7 +78,7 @@ PeerChannel::Fetched PeerChannel::fetch_once(const std::string& name, SnapshotSi
     if (!came) break;
     if (!proven && !is_proven(*context, core_->key, header)) {
       fetched.sink_failure =
-          error(Errc::access_denied, "node " + std::to_string(peer_.value) + " has not proven itself");
+          error(Errc::access_denied, "node " + std::to_string(peer_.value) + " failed authentication");
       break;
     }
     proven = true;

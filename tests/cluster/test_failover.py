@@ -62,7 +62,7 @@ def test_a_node_that_starts_while_nobody_leads_waits_for_the_others(make_cluster
     cluster.kill()
     alone = cluster.nodes[3]
     alone.launch()
-    cluster.wait_until(lambda: "waiting: no metadata leader answers" in alone.log_text(), 60)
+    cluster.wait_until(lambda: "waiting: no response from a metadata leader" in alone.log_text(), 60)
     for node in cluster.nodes[:3]:
         node.launch()
     for node in cluster.nodes:

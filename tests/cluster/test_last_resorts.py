@@ -139,9 +139,9 @@ def test_lost_nodes_that_start_again_change_nothing(make_cluster, rng):
 
     for node in lost:  # Two of three that voted: as systemd does when their machines are there again.
         node.launch()
-    cluster.wait_until(lambda: all("the metadata here is of before" in node.log_text() for node in lost), 60)
+    cluster.wait_until(lambda: all("this node's metadata is stale" in node.log_text() for node in lost), 60)
     assert all(node.health("/firn/health/ready") == 503 for node in lost)
-    cluster.wait_until(lambda: all("the metadata here is of before" in refused_status(node) for node in lost), 10)
+    cluster.wait_until(lambda: all("this node's metadata is stale" in refused_status(node) for node in lost), 10)
     for node in (survivor, follower):
         assert names(node) == sorted(bodies)
     survivor.restart()
@@ -173,7 +173,7 @@ def test_a_node_that_is_forced_by_mistake_removes_nothing_of_the_others(make_clu
     forced = firn(mistaken, "force-membership", "--accept-loss")
     assert forced.returncode == 0, forced.stderr
     mistaken.launch()
-    cluster.wait_until(lambda: all("the metadata here is of before" in node.log_text() for node in others), 60)
+    cluster.wait_until(lambda: all("this node's metadata is stale" in node.log_text() for node in others), 60)
     time.sleep(10)  # Its sweep of drives that it takes for its own would begin within three seconds.
     assert "extents without a holder" not in mistaken.log_text()
 

@@ -67,10 +67,10 @@ def test_an_outsiders_certificate_is_refused(make_cluster, authority, tmp_path):
         assert not answers(metadata, authority, theirs)
         assert not answers(metadata, authority, None)
         for identity, why in [(theirs, "TLS: certificate verify failed"), (None, "TLS: peer did not return a certificate"),
-                              (ours, "not a frame of the shard protocol")]:
-            assert f"shard port was refused: {why}" not in node.log_text()
+                              (ours, "not a shard protocol frame")]:
+            assert f"shard port: {why}" not in node.log_text()
             answers(shards, authority, identity)
-            cluster.wait_until(lambda: f"shard port was refused: {why}" in node.log_text(), 60)
+            cluster.wait_until(lambda: f"shard port: {why}" in node.log_text(), 60)
 
 
 @pytest.mark.parametrize("stranger", ["plain", "of another authority"])
@@ -78,12 +78,12 @@ def test_a_node_that_does_not_fit_is_refused_and_both_say_why(make_cluster, auth
     cluster = make_cluster(authority=authority)
     odd = cluster.nodes[3]
     odd.flags = odd.flags[:odd.flags.index("--tls-cert")]
-    expected = {"its side": "node 1 ends the connection at once: it speaks TLS and this one does not",
-                "the others'": "node 4 does not speak TLS, and this one does"}
+    expected = {"its side": "node 1 closes the connection immediately: it uses TLS and this node does not",
+                "the others'": "node 4 does not use TLS, but this node does"}
     if stranger != "plain":
         odd.flags += tls_flags(Authority(tmp_path / "other", "other-authority"), "node-4")
-        expected = {"its side": "node 1 shows a certificate that is not trusted here",
-                    "the others'": "node 4 shows a certificate that is not trusted here"}
+        expected = {"its side": "node 1 presents a certificate that this node does not trust",
+                    "the others'": "node 4 presents a certificate that this node does not trust"}
     for node in cluster.nodes:
         node.launch()
     cluster.wait_until(lambda: expected["its side"] in odd.log_text(), 60)

@@ -74,7 +74,7 @@ Task<Admission::Reservation> Admission::take(std::uint64_t bytes, std::chrono::m
     boost::system::error_code woken;
     co_await waiter.timer.async_wait(boost::asio::redirect_error(boost::asio::use_awaitable, woken));
   }
-  if (!waiter.granted) co_return error(Errc::slow_down, "no upload memory became free in time");
+  if (!waiter.granted) co_return error(Errc::slow_down, "timed out waiting for upload memory");
   waiter.granted = false;
   co_return Reservation(*this, bytes);
 }

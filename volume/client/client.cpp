@@ -26,7 +26,7 @@ class CoreClient final : public Client {
     FIRN_ASSERT(length_bytes > 0);
     const std::shared_ptr<const View> view = core_->view();
     const StripeSet* set = core_->choose_set(*view);
-    if (!set) return error(Errc::durability_unavailable, "no open set has enough drives in");
+    if (!set) return error(Errc::durability_unavailable, "no writable set has enough drives for write quorum");
     std::unique_ptr<ExtentWriter> writer =
         std::make_unique<StripeWriter>(core_, view, Extent(id, set->id, set->shape, length_bytes), owner);
     return writer;

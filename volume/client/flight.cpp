@@ -36,7 +36,7 @@ Flight::Flight(std::shared_ptr<Core> core, std::shared_ptr<const View> start, co
 void Flight::spawn(boost::asio::awaitable<void> child) {
   ++under_way_;
   boost::asio::co_spawn(core_->executor(), std::move(child), [self = shared_from_this()](std::exception_ptr thrown) {
-    if (thrown && !self->failure_) self->failure_ = error(Errc::internal, "an append or sync was thrown out of");
+    if (thrown && !self->failure_) self->failure_ = error(Errc::internal, "exception during an append or sync");
     --self->under_way_;
     self->changed_.signal();
   });
@@ -102,7 +102,7 @@ Result<Flight::Target> Flight::target(std::uint8_t shard) {
   }
   if (!place_is_in(view, shard)) {
     fenced_ |= shard_bit(shard);
-    return error(Errc::stale_epoch, "fenced, or its place has moved");  // No fault of the drive.
+    return error(Errc::stale_epoch, "the drive is fenced, or the shard slot has moved");  // No fault of the drive.
   }
   DriveService* service = start_->service(drives_[shard]);
   if (!service) return error(Errc::drive_out, "absent");
@@ -226,7 +226,8 @@ std::optional<Error> Flight::hopeless() const {
   const int alive = std::popcount(all_shards(extent_.shape) & ~lost_);
   // One domain holds at least one shard: no map can ask for less than k + 1.
   if (alive > extent_.shape.data) return std::nullopt;
-  return error(Errc::durability_unavailable, std::to_string(alive) + " shards of the stripe are left");
+  return error(Errc::durability_unavailable,
+               std::to_string(alive) + " shards of the stripe are writable, below the write quorum");
 }
 
 Flight::Verdict Flight::judge(const View& view) {
@@ -265,7 +266,7 @@ Task<WrittenExtent> Flight::settle() {
     co_return error(Errc::durability_unavailable, "a failed drive was not fenced in time");
   }
   if (verdict == Verdict::too_few) {
-    co_return error(Errc::durability_unavailable, "fewer shards are safe than the set's write quorum");
+    co_return error(Errc::durability_unavailable, "too few shards were synced for write quorum");
   }
   co_return WrittenExtent{
       .id = extent_.id, .set = extent_.set, .epoch = *epoch_, .length_bytes = extent_.length_bytes(), .missing = lost_};

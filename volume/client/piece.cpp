@@ -279,9 +279,9 @@ Error Piece::failure() const {
   if (gone && unreachable <= extent_.shape.parity) return error(Errc::not_found, "no drive has extent " + extent);
   const std::string stripe = extent + " stripe " + std::to_string(key_.stripe);
   if (good + silent + unreachable >= extent_.shape.data) {
-    return error(Errc::durability_unavailable, "fewer than k shards can be reached of extent " + stripe);
+    return error(Errc::durability_unavailable, "fewer than k shards are reachable for extent " + stripe);
   }
-  return error(Errc::corrupt, "fewer than k good shards are left of extent " + stripe);
+  return error(Errc::corrupt, "fewer than k valid shards are left of extent " + stripe);
 }
 
 }  // namespace firn::volume

@@ -79,7 +79,7 @@ boost::asio::awaitable<Untold> remove_extents(std::shared_ptr<Core> core, Extent
   for (const auto& [drive, order] : round->orders) {
     ++round->under_way;
     boost::asio::co_spawn(core->executor(), tell(round, drive), [round, drive = drive](std::exception_ptr thrown) {
-      if (thrown) round->failed(drive, "thrown out of");
+      if (thrown) round->failed(drive, "unexpected exception");
       --round->under_way;
       round->ended.signal();
     });

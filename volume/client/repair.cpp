@@ -25,7 +25,7 @@ std::uint64_t content_of(const RecordHeader& header) { return xxh3(std::as_bytes
 Result<Extent> find_extent(const View& view, const ExtentPart& part) {
   const StripeSet* set = view.find_set(part.set);
   if (!set) return error(Errc::internal, "the cluster map has no set " + std::to_string(part.set.value));
-  if (part.length_bytes == 0) return error(Errc::internal, "an extent without bytes");
+  if (part.length_bytes == 0) return error(Errc::internal, "empty extent");
   return Extent(part.id, part.set, set->shape, part.length_bytes);
 }
 

@@ -29,7 +29,7 @@ std::shared_ptr<ShardRead> ShardRead::start(std::shared_ptr<Core> core, std::sha
   const std::shared_ptr<ShardRead> read(new ShardRead(std::move(core), std::move(view), request, std::move(done)));
   read->core_->health().started();
   boost::asio::co_spawn(read->core_->executor(), run(read), [read](std::exception_ptr thrown) {
-    if (thrown) read->answer_ = error(Errc::internal, "a read was thrown out of");
+    if (thrown) read->answer_ = error(Errc::internal, "exception during a read");
     read->state_ = State::unchecked;
     if (read->overdue_) read->core_->health().settled(read->drive_);
     read->done_->signal();
@@ -63,7 +63,7 @@ ShardRead::State ShardRead::check() {
 }
 
 Result<> ShardRead::verify() const {
-  if (answer_->memory.size() < kPageBytes) return error(Errc::corrupt, "no whole header page");
+  if (answer_->memory.size() < kPageBytes) return error(Errc::corrupt, "truncated record header");
   const Extent& extent = request_.extent;
   const RecordKey& key = request_.key;
   const ByteRange blocks = request_.blocks;
@@ -73,12 +73,12 @@ Result<> ShardRead::verify() const {
   if (shape != extent.shape || h.extent_bytes != extent.length_bytes() ||
       h.chunk_bytes != extent.geometry.chunk_bytes(key.stripe) ||
       h.stored_bytes != extent.geometry.stored_bytes(key.stripe, key.shard)) {
-    return error(Errc::corrupt, "the record's geometry is not its extent's");
+    return error(Errc::corrupt, "the record's geometry does not match its extent");
   }
   const std::uint64_t first = std::uint64_t{answer_->first_block} * kBlockBytes;
   const std::uint64_t end = first + answer_->blocks().size();
   if (blocks.length > 0 && (first > blocks.offset || end < blocks.end())) {
-    return error(Errc::corrupt, "the drive answered with other blocks");
+    return error(Errc::corrupt, "the drive returned the wrong blocks");
   }
   if (end > h.stored_bytes) return error(Errc::corrupt, "blocks past the record's end");
   return verify_blocks(h, answer_->first_block, std::as_const(*answer_).blocks());

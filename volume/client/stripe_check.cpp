@@ -112,7 +112,7 @@ Result<> StripeCheck::rebuild(erasure::ShardMask wanted) {
     }
   }
   if (std::popcount(sources) < extent_.shape.data) {
-    return error(Errc::corrupt, "fewer than k good shards are left of extent " + to_string(extent_.id) + " stripe " +
+    return error(Errc::corrupt, "fewer than k valid shards are left of extent " + to_string(extent_.id) + " stripe " +
                                     std::to_string(stripe_));
   }
   return core_->view()->codec(extent_.shape).rebuild(sources, computed, std::span(shards).first(extent_.shape.total()));

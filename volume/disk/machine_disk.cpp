@@ -51,7 +51,7 @@ Task<std::shared_ptr<DiskFile>> MachineDisk::open(std::string path, Open how) {
   CO_TRY_LET(posix::OpenedFile opened, co_await calls_->run(std::move(work)));
   static std::atomic<bool> was_said{false};
   if (!opened.direct && !was_said.exchange(true)) {
-    log::warn("{}: the file system refuses O_DIRECT: writing through the page cache, with the same syncs", path);
+    log::warn("{}: the file system does not support O_DIRECT: using buffered writes, which are equally durable", path);
   }
   co_return std::shared_ptr<DiskFile>(std::make_shared<UringFile>(loops_, calls_, std::move(path), std::move(opened)));
 }

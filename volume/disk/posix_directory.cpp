@@ -182,7 +182,7 @@ Result<std::shared_ptr<FileDescriptor>> lock(const std::string& path) {
   auto file = std::make_shared<FileDescriptor>(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
   if (file->value() < 0) return failure(errno, "open " + path);
   if (::flock(file->value(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno == EWOULDBLOCK) return error(Errc::already_exists, path + " is held by another process");
+    if (errno == EWOULDBLOCK) return error(Errc::already_exists, path + " is locked by another process");
     return failure(errno, "lock " + path);
   }
   return file;

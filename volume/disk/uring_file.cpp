@@ -17,7 +17,7 @@ Task<> UringFile::read(std::uint64_t offset_bytes, MutableBytes into) {
     });
     if (is_passing(count)) break;
     if (count < 0) co_return posix::failure(-count, "read " + path_);
-    if (count == 0) co_return error(Errc::io_error, "read " + path_ + ": past its end");
+    if (count == 0) co_return error(Errc::io_error, "read " + path_ + ": unexpected end of file");
     offset_bytes += static_cast<std::uint32_t>(count);
     into = into.subspan(static_cast<std::size_t>(count));
   }

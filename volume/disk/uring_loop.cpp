@@ -116,7 +116,8 @@ bool UringLoop::pin(std::size_t region) {
   const int answer = io_uring_register_buffers_update_tag(&ring_, static_cast<unsigned>(region), &pages, nullptr, 1);
   if (answer == 1) return true;
   // Mostly ENOMEM, the limit of locked memory: nothing is wrong but some CPU time.
-  log::info("{}: reads and writes will look for their pages each time", describe("io_uring_register_buffers", answer));
+  log::info("{}: using unregistered buffers, which costs slightly more CPU",
+            describe("io_uring_register_buffers", answer));
   return false;
 }
 

@@ -34,15 +34,16 @@ bool lengths_make_sense(const RecordHeader& header) {
 }  // namespace
 
 Result<> verify_header(const RecordHeader& header) {
-  if (header.magic != kRecordMagic) return error(Errc::corrupt, "record header: no magic");
-  if (header.header_xxh3 != header_checksum(header)) return error(Errc::corrupt, "record header: checksum");
+  if (header.magic != kRecordMagic) return error(Errc::corrupt, "record header: bad magic number");
+  if (header.header_xxh3 != header_checksum(header)) return error(Errc::corrupt, "record header: checksum mismatch");
   if (header.version != kRecordVersion) {
-    return error(Errc::unsupported_version, "record version " + std::to_string(header.version));
+    return error(Errc::unsupported_version, "unsupported record version " + std::to_string(header.version));
   }
   if (!reserved_is_zero(header)) return error(Errc::corrupt, "record header: reserved bytes are set");
-  if (!lengths_make_sense(header)) return error(Errc::corrupt, "record header: lengths");
+  if (!lengths_make_sense(header)) return error(Errc::corrupt, "record header: invalid lengths");
   const erasure::Shape shape{header.data_shards, header.parity_shards};
-  if (!erasure::valid(shape) || header.shard >= shape.total()) return error(Errc::corrupt, "record header: shape");
+  if (!erasure::valid(shape) || header.shard >= shape.total())
+    return error(Errc::corrupt, "record header: invalid erasure coding");
   return {};
 }
 
@@ -53,13 +54,13 @@ Result<> verify_identity(const RecordHeader& header, const RecordKey& key) {
     return error(Errc::corrupt, "record of extent " + to_string(found.extent) + " stripe " +
                                     std::to_string(found.stripe) + " shard " + std::to_string(found.shard) +
                                     " where extent " + to_string(key.extent) + " stripe " + std::to_string(key.stripe) +
-                                    " shard " + std::to_string(key.shard) + " should be");
+                                    " shard " + std::to_string(key.shard) + " was expected");
   }
   return {};
 }
 
 Result<> verify_blocks(const RecordHeader& header, std::uint32_t first_block, ByteView blocks) {
-  if (blocks.size() % kBlockBytes != 0) return error(Errc::corrupt, "record: part of a block");
+  if (blocks.size() % kBlockBytes != 0) return error(Errc::corrupt, "record: partial block");
   const std::size_t count = blocks.size() / kBlockBytes;
   if (first_block > kBlocksMax || count > kBlocksMax - first_block)
     return error(Errc::corrupt, "record: too many blocks");
@@ -67,7 +68,8 @@ Result<> verify_blocks(const RecordHeader& header, std::uint32_t first_block, By
     if (xxh3(blocks.subspan(i * kBlockBytes, kBlockBytes)) != header.block_xxh3[first_block + i]) {
       return error(Errc::corrupt, "record of extent " + to_string(ExtentId{LeaseId{header.lease}, header.counter}) +
                                       " stripe " + std::to_string(header.stripe) + " shard " +
-                                      std::to_string(header.shard) + ": block " + std::to_string(first_block + i));
+                                      std::to_string(header.shard) + ": checksum mismatch in block " +
+                                      std::to_string(first_block + i));
     }
   }
   return {};

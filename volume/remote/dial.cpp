@@ -94,7 +94,7 @@ void DialAttempt::cancel() { shared_->end(); }
 
 Error DialAttempt::failure(const std::string& what) const {
   const PeerAddress peer = dial_.address();
-  const char* const late = looking_up_ ? "its name was not looked up in time" : "no answer";
+  const char* const late = looking_up_ ? "DNS lookup timed out" : "connection timed out";
   return error(Errc::drive_unreachable, "node " + std::to_string(peer.node.value) + " at " + peer.host + ":" +
                                             std::to_string(peer.port) + ": " + (shared_->late ? late : what));
 }
@@ -109,7 +109,7 @@ Task<Dialled> DialAttempt::run(bool watch) {
   auto socket = co_await connect(dial_.address());
   if (!socket) co_return std::move(socket).error();
   wire::tune(*socket);
-  if (shared_->ended) co_return failure("given up");
+  if (shared_->ended) co_return failure("connection attempt cancelled");
   Dialled dialled;
   dialled.channel = wire::make_channel(std::move(*socket), dial_.tls(), wire::TlsFiles::Role::client);
   dialled.reader = std::make_unique<wire::FrameReader>(*dialled.channel);
@@ -119,7 +119,7 @@ Task<Dialled> DialAttempt::run(bool watch) {
   shared_->channel = nullptr;
   shared_->timer.cancel();
   if (!open) co_return failure(open.error().detail);
-  if (shared_->ended) co_return failure("given up");
+  if (shared_->ended) co_return failure("connection attempt cancelled");
   dialled.reader->set_bounds({});
   co_return dialled;
 }
@@ -141,12 +141,12 @@ Task<std::vector<asio::ip::address>> DialAttempt::look_up(const std::string& hos
     co_await pause.async_wait(asio::as_tuple(asio::use_awaitable));
   }
   give_up_on_call();
-  co_return failure("given up");
+  co_return failure("connection attempt cancelled");
 }
 
 Task<tcp::socket> DialAttempt::connect(const PeerAddress& peer) {
   CO_TRY_LET(const auto addresses, co_await look_up(peer.host));
-  std::string why = "the name has no address";
+  std::string why = "the host name has no address";
   refused_ = !addresses.empty();
   for (const auto& address : addresses) {
     if (shared_->ended) break;

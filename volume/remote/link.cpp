@@ -15,7 +15,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-constexpr const char* kLate = "no answer in time";
+constexpr const char* kLate = "request timed out";
 
 Error unreachable(NodeId node, const std::string& why) {
   return error(Errc::drive_unreachable, "node " + std::to_string(node.value) + ": " + why);
@@ -81,7 +81,7 @@ Link::Link(asio::io_context& io, std::shared_ptr<const Dial> dial, std::optional
       dial_(std::move(dial)),
       watch_(std::move(watch)),
       gate_(io.get_executor()),
-      why_down_(unreachable(dial_->node(), "not tried yet")),
+      why_down_(unreachable(dial_->node(), "not connected yet")),
       retry_after_(dial_->options().retry_min),
       retry_timer_(io),
       tick_timer_(io) {}
@@ -89,7 +89,7 @@ Link::Link(asio::io_context& io, std::shared_ptr<const Dial> dial, std::optional
 void Link::wake() {
   if (keeping_ || stopped_ || !gate_.enter()) return;
   keeping_ = true;
-  asio::co_spawn(io_, keep(shared_from_this(), Gate::Pass(gate_)), logs_thrown("a connection to a peer"));
+  asio::co_spawn(io_, keep(shared_from_this(), Gate::Pass(gate_)), logs_thrown("outgoing peer connection"));
 }
 
 asio::awaitable<void> Link::ask(Call& call) {
@@ -150,8 +150,8 @@ asio::awaitable<void> Link::serve() {
   writer_ = std::make_unique<wire::FrameWriter>(*channel_);
   state_ = State::up;
   why_ended_.reset();
-  asio::co_spawn(io_, send(shared_from_this()), logs_thrown("a connection to a peer"));
-  asio::co_spawn(io_, tick(shared_from_this()), logs_thrown("a connection to a peer"));
+  asio::co_spawn(io_, send(shared_from_this()), logs_thrown("outgoing peer connection"));
+  asio::co_spawn(io_, tick(shared_from_this()), logs_thrown("outgoing peer connection"));
   for (Call* const call : std::exchange(waiting_, {})) begin(*call);
 
   const Result<> received = co_await receive();
@@ -194,7 +194,7 @@ void Link::check_silence(Time now) {
   const Time since = watch_ ? reader_->heard() : std::max(reader_->heard(), asked_);
   if (now - since <= dial_->options().silence_max) return;
   loss_ = Loss::silent;
-  disconnect(unreachable(dial_->node(), "it fell silent"));
+  disconnect(unreachable(dial_->node(), "it stopped responding"));
 }
 
 void Link::check_deadlines(Time now) {
@@ -224,7 +224,7 @@ Task<> Link::receive() {
 
 Result<> Link::take_alive(const wire::Frame& frame) {
   const auto drives = wire::decode_served(frame.body);
-  if (!drives || frame.header.payload_bytes > 0) return error(Errc::corrupt, "it broke the protocol");
+  if (!drives || frame.header.payload_bytes > 0) return error(Errc::corrupt, "protocol violation");
   if (watch_) watch_->seen(*drives);
   return {};
 }
@@ -236,7 +236,7 @@ Task<> Link::take_answer(const wire::Frame& frame) {
   const std::size_t payload = reader_->payload_left();
   const bool may_have_payload = call->kind() == wire::FrameKind::read && frame.header.status == 0;
   if (frame.kind() != call->kind() || (payload > 0 && (!may_have_payload || payload < kPageBytes))) {
-    co_return error(Errc::corrupt, "it broke the protocol");
+    co_return error(Errc::corrupt, "protocol violation");
   }
   if (auto failure = wire::failure_of(frame)) {
     failure->detail = "node " + std::to_string(dial_->node().value) + ": " + failure->detail;
@@ -280,7 +280,7 @@ asio::awaitable<void> Link::stop() {
   stopped_ = true;
   if (attempt_) attempt_->cancel();
   retry_timer_.cancel();
-  disconnect(unreachable(dial_->node(), "connections are being ended"));
+  disconnect(unreachable(dial_->node(), "connections are closing"));
   co_await gate_.close();
 }
 

@@ -21,7 +21,7 @@ constexpr std::size_t kReasonsMax = 16;
 Peer::Peer(Runtime& runtime, std::shared_ptr<Dial> dial, std::shared_ptr<const RemoteDrives::Events> events)
     : runtime_(runtime), dial_(std::move(dial)), events_(std::move(events)), links_(runtime.io_threads()) {
   status_.node = dial_->node();
-  status_.why_not = "not tried yet";
+  status_.why_not = "not connected yet";
 }
 
 void Peer::start() {
@@ -84,7 +84,7 @@ void Peer::seen(const std::vector<wire::ServedDrive>& drives) {
     changed = status_;
   }
   if (came) {
-    log::info("node {} is reached, with {} drives", node().value, drives_.size());
+    log::info("node {} is reachable, with {} drives", node().value, drives_.size());
     if (events_->peer_changed) events_->peer_changed(changed);
   }
   for (const auto& [index, drive] : drives_) {

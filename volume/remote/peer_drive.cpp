@@ -38,8 +38,7 @@ Task<> PeerDrive::ask(Call& call, std::uint64_t record_bytes) {
 }
 
 Error PeerDrive::broken() const {
-  return error(Errc::drive_unreachable,
-               "node " + std::to_string(peer_->node().value) + ": its answer breaks the protocol");
+  return error(Errc::drive_unreachable, "node " + std::to_string(peer_->node().value) + ": invalid response");
 }
 
 Task<> PeerDrive::ask_plainly(FrameKind kind) {
@@ -62,7 +61,7 @@ Task<> PeerDrive::append_synced(Append request) {
 
 Task<> PeerDrive::send_record(FrameKind kind, Append request) {
   if (request.record.size() < kPageBytes || request.record.size() > wire::kPayloadBytesMax) {
-    co_return error(Errc::invalid_argument, "append: lengths");
+    co_return error(Errc::invalid_argument, "append: invalid lengths");
   }
   Call call(kind);
   call.frame.begin(kind, 0);
@@ -77,7 +76,7 @@ Task<> PeerDrive::sync_index() { return ask_plainly(FrameKind::sync_index); }
 
 Task<RecordBytes> PeerDrive::read(RecordKey key, ByteRange range) {
   if (range.offset > kChunkBytesMax || range.length > kChunkBytesMax - range.offset) {
-    co_return error(Errc::invalid_argument, "read: past what a record may store");
+    co_return error(Errc::invalid_argument, "read: range exceeds the maximum record size");
   }
   Call call(FrameKind::read);
   call.frame.begin(FrameKind::read, 0);

@@ -30,9 +30,9 @@ Result<> LocalDrive::check_append(const Append& request) const {
   const bool lengths = bytes >= kPageBytes && bytes % kPageBytes == 0 && bytes - kPageBytes <= request.chunk_bytes &&
                        request.chunk_bytes <= kChunkBytesMax && request.chunk_bytes % kBlockBytes == 0;
   const bool aligned = reinterpret_cast<std::uintptr_t>(request.record.data()) % kPageBytes == 0;
-  if (!lengths || !aligned) return error(Errc::invalid_argument, "append: lengths or alignment");
+  if (!lengths || !aligned) return error(Errc::invalid_argument, "append: invalid lengths or alignment");
   if (!erasure::valid(request.shape) || request.key.shard >= request.shape.total()) {
-    return error(Errc::invalid_argument, "append: shape or shard");
+    return error(Errc::invalid_argument, "append: invalid erasure coding or shard number");
   }
   return {};
 }
@@ -41,7 +41,7 @@ Result<> LocalDrive::admits(SetId set, SetEpoch epoch) const {
   const auto known = epochs_.find(set);
   if (known == epochs_.end() || epoch >= known->second) return {};
   return error(Errc::stale_epoch, spelled(identity_.index) + ": append to set " + std::to_string(set.value) +
-                                      " under epoch " + std::to_string(epoch.value) + ", the drive has " +
+                                      " with stale epoch " + std::to_string(epoch.value) + ", the drive has " +
                                       std::to_string(known->second.value));
 }
 

@@ -62,12 +62,12 @@ Task<> Drive::format(Disk& machine, std::string directory, DriveIdentity identit
   Disk& disk = *own;
   CO_TRY_LET(const DriveInspection before, co_await inspect(disk, directory));
   if (before.state == DriveInspection::State::drive)
-    co_return error(Errc::already_exists, directory + " is a drive already");
+    co_return error(Errc::already_exists, directory + " is already a Firn drive");
   if (before.state == DriveInspection::State::foreign) {
     co_return error(Errc::invalid_argument,
-                    directory + " is not empty and is not a Firn drive: give an empty or absent directory");
+                    directory + " is not empty and is not a Firn drive: use an empty or new directory");
   }
-  if (!erasure::valid(identity.shape)) co_return error(Errc::invalid_argument, "format: shape");
+  if (!erasure::valid(identity.shape)) co_return error(Errc::invalid_argument, "format: invalid erasure coding");
   CO_TRY(co_await disk.make_directories(directory));
   CO_TRY_LET(const auto lock, co_await disk.lock(directory + "/" + kLockFile));
   if (identity.segment_bytes == 0) {
@@ -76,7 +76,7 @@ Task<> Drive::format(Disk& machine, std::string directory, DriveIdentity identit
   }
   if (identity.segment_bytes < kSegmentBytesMin || identity.segment_bytes > kSegmentBytesMax ||
       identity.segment_bytes % kPageBytes != 0) {
-    co_return error(Errc::invalid_argument, "format: segment size");
+    co_return error(Errc::invalid_argument, "format: invalid segment size");
   }
   if (identity.drive == Uuid{}) fill_random(std::as_writable_bytes(std::span(identity.drive.bytes)));
   if (identity.created_unix_ms == 0) identity.created_unix_ms = system_clock_source().now_unix_ms();

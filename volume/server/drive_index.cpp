@@ -119,7 +119,7 @@ Task<> LocalDrive::write_owed() {
 void LocalDrive::found_no_space() {
   room_.notify_all();  // Appends are refused from now on.
   if (std::exchange(awaiting_space_, true)) return;
-  log::warn("{}: {} is full: it takes no writes until there is space", directory_, spelled(identity_.index));
+  log::warn("{}: {} is full: it rejects writes until space is freed", directory_, spelled(identity_.index));
   run_in_background(&LocalDrive::await_space);
 }
 

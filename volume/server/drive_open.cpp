@@ -215,7 +215,7 @@ Task<> Opening::recover_segments(DriveEnd end) {
     if (segment.row.state == SegmentState::active || end == DriveEnd::unknown) CO_TRY(co_await recover(SegmentId{i}));
   }
   if (parts_.stats.records_recovered + parts_.stats.records_torn > 0) {
-    log::info("{}: not stopped cleanly: {} records found beyond the index, {} torn ones dropped", parts_.directory,
+    log::info("{}: not stopped cleanly: recovered {} unindexed records, dropped {} torn records", parts_.directory,
               parts_.stats.records_recovered, parts_.stats.records_torn);
   }
   co_return Unit{};
@@ -232,7 +232,7 @@ Task<std::optional<SegmentIdentity>> Opening::latest_life(SegmentId id, std::sha
   const bool lost = header.code() == Errc::not_found || header.code() == Errc::io_error;
   if (!header && !lost && !(header.code() == Errc::corrupt && active)) co_return std::move(header).error();
   if (!active) co_return std::optional<SegmentIdentity>{};
-  log::warn("{}: no sound header: going by the index", segment_path(parts_.directory, id));
+  log::warn("{}: no valid segment header: using the index instead", segment_path(parts_.directory, id));
   co_return std::optional(segment_identity(parts_.identity, id, row));
 }
 

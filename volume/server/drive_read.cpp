@@ -56,7 +56,7 @@ void LocalDrive::note_unreadable(const RecordKey& key, const Error& why) {
 
 Task<RecordBytes> LocalDrive::read_at(const RecordKey& key, const RecordRow& row, ByteRange range) {
   if (range.offset > row.stored_bytes || range.length > row.stored_bytes - range.offset) {
-    co_return error(Errc::invalid_argument, "read: past what the record stores");
+    co_return error(Errc::invalid_argument, "read: range exceeds the record");
   }
   auto opened = co_await segment_file(row.segment);
   if (!opened) {
@@ -77,7 +77,7 @@ Task<RecordBytes> LocalDrive::read_at(const RecordKey& key, const RecordRow& row
   read_bytes_.fetch_add(bytes.memory.size(), std::memory_order_relaxed);
   if (!is_the_record(bytes.header(), key, row)) {
     co_return error(Errc::corrupt, segment_path(row.segment) + " at " + std::to_string(row.offset_bytes()) +
-                                       ": not the record that the index names");
+                                       ": the record does not match the index");
   }
   co_return bytes;
 }

@@ -59,7 +59,7 @@ Task<> LocalDrive::rewrite() {
       co_return Unit{};
     }
     if (!emptied) {
-      log::info("{}: segment {} is not rewritten: {}", directory_, id.value, emptied.error().detail);
+      log::info("{}: cannot compact segment {}: {}", directory_, id.value, emptied.error().detail);
       if (!damage) break;  // Fenced or stopping: not this segment's fault.
       continue;
     }
@@ -89,7 +89,7 @@ Task<> LocalDrive::empty_segment(SegmentId id) {
   if (!entries) {
     CO_TRY_LET(ScannedSegment scanned, co_await scan_segment(file, identity, kFirstRecordOffset, ScanDepth::headers));
     entries = std::move(scanned.entries);
-    if (scanned.unreadable) complete = error(Errc::io_error, "some of it can't be read");
+    if (scanned.unreadable) complete = error(Errc::io_error, "part of the segment is unreadable");
   }
   Pace pace(options_.rewrite_bytes_per_second, stopping_);
   std::vector<Move> moves;

@@ -106,7 +106,8 @@ Task<> LocalDrive::load_scrub_round() {
   auto content = co_await disk_->read_small(directory_ + "/" + kScrubFile);
   if (content) {
     round = parse_scrub_file(as_bytes(*content), identity_.drive);
-    if (!round) log::warn("{}: a new scrub round begins: {}", directory_, round.error().detail);
+    if (!round)
+      log::warn("{}: cannot load the scrub progress, starting a new scrub: {}", directory_, round.error().detail);
   }
   const UnixMs now = now_unix_ms();
   // Without a file, the first round of a new drive began when it was made: nothing need be written then.
@@ -128,7 +129,7 @@ boost::asio::awaitable<void> LocalDrive::save_scrub_round() {
     content = make_scrub_file(identity_.drive, stats_.scrub);
   }
   const auto saved = co_await disk_->replace_small(directory_ + "/" + kScrubFile, std::move(content));
-  if (!saved) log::warn("{}: how far the scrub is was not saved: {}", directory_, saved.error().detail);
+  if (!saved) log::warn("{}: cannot save the scrub progress: {}", directory_, saved.error().detail);
 }
 
 /// The step that ends at a share of what the drive holds is due when that share of the period has passed.

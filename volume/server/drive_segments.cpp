@@ -275,7 +275,7 @@ Task<> LocalDrive::seal(std::shared_ptr<OpenSegment> segment) {
 Task<> LocalDrive::write_summary(const OpenSegment& segment, const std::vector<SummaryEntry>& entries) {
   if (segment.tail_bytes() + summary_and_footer_bytes(entries.size()) > identity_.segment_bytes) {
     // More records than were counted: the segment does without.
-    log::warn("{}: no room for its summary", segment_path(segment.id()));
+    log::warn("{}: no space for the segment summary; sealing without one", segment_path(segment.id()));
     co_return Unit{};
   }
   const Buffer summary = make_summary(segment.identity(), entries);

@@ -167,7 +167,7 @@ Task<> IndexRebuild::run() {
 
 Result<> IndexRebuild::expect_time() const {
   const auto& stopping = parts_.options.stopping;
-  return stopping && stopping() ? error(Errc::cancelled, "stopping while the index is rebuilt") : Result<>();
+  return stopping && stopping() ? error(Errc::cancelled, "index rebuild interrupted by shutdown") : Result<>();
 }
 
 Task<> IndexRebuild::read_headers() {
@@ -179,7 +179,8 @@ Task<> IndexRebuild::read_headers() {
     auto header = co_await read_segment_header(file, segment_identity(parts_.identity, id));
     if (!header && header.code() == Errc::not_found) continue;  // Never taken: free.
     if (header.code() == Errc::io_error && ++unreadable <= kUnreadableHeadersMax) {
-      log::warn("{}: segment {} is taken for free: {}", parts_.directory, id.value, header.error().detail);
+      log::warn("{}: segment {} has an unreadable header and is treated as free: {}", parts_.directory, id.value,
+                header.error().detail);
       continue;
     }
     if (!header) co_return std::move(header).error();

@@ -46,7 +46,7 @@ Task<std::uint64_t> SegmentAllocator::usable_bytes() const {
 Task<AsyncTurn::Pass> SegmentAllocator::claim(std::uint64_t bytes) {
   AsyncTurn::Pass turn = co_await turn_->enter();
   CO_TRY_LET(const std::uint64_t usable, co_await usable_bytes());
-  if (usable < bytes) co_return error(Errc::drive_full, options_.directory + " is full but for its reserve");
+  if (usable < bytes) co_return error(Errc::drive_full, options_.directory + " is full (only reserved space is left)");
   co_return std::move(turn);
 }
 

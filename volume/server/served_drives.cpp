@@ -36,7 +36,7 @@ Result<std::shared_ptr<DriveService>> ServedDrives::use(DriveIndex drive, std::u
   const std::lock_guard lock(mutex_);
   const auto found = drives_.find(drive);
   if (found != drives_.end()) return use(found->second, record_bytes, refusable);
-  return error(Errc::drive_out, spelled(drive) + " is not served here");
+  return error(Errc::drive_out, spelled(drive) + " is not served by this node");
 }
 
 Result<std::shared_ptr<DriveService>> ServedDrives::use(const wire::DriveRequest& target, std::uint64_t record_bytes,
@@ -45,14 +45,14 @@ Result<std::shared_ptr<DriveService>> ServedDrives::use(const wire::DriveRequest
   const auto found = drives_.find(target.drive);
   if (found != drives_.end() && found->second.drive.opening == target.opening)
     return use(found->second, record_bytes, refusable);
-  return error(Errc::drive_out, spelled(target.drive) + " has been opened again, or is gone");
+  return error(Errc::drive_out, spelled(target.drive) + " was reopened or removed");
 }
 
 Result<std::shared_ptr<DriveService>> ServedDrives::use(const Entry& entry, std::uint64_t record_bytes,
                                                         bool refusable) const {
   const std::uint64_t weight = wire::weight(record_bytes);
   if (refusable && entry.load->load() + weight > drive_bytes_max_) {
-    return error(Errc::slow_down, spelled(entry.drive.index) + " has too much to do");
+    return error(Errc::slow_down, spelled(entry.drive.index) + " is overloaded");
   }
   entry.load->fetch_add(weight);
   return std::shared_ptr<DriveService>(entry.service.get(), [service = entry.service, load = entry.load,

@@ -42,7 +42,7 @@ asio::awaitable<void> ShardConnection::run() {
   if (open && !finishing_) {
     co_await serve();
   } else if (open.code() == Errc::io_error) {
-    log::debug("a connection to the shard port ended early: {}",
+    log::debug("a connection to the shard port closed during the handshake: {}",
                open.error().detail);  // A probe, or a peer that stops.
   } else if (!open && !finishing_) {
     log_refusal(open.error());
@@ -53,8 +53,8 @@ asio::awaitable<void> ShardConnection::run() {
 
 void ShardConnection::log_refusal(const Error& why) const {
   if (!shared_->refusals.is_due(NodeId{peer_node_}, why.detail, std::chrono::steady_clock::now())) return;
-  const std::string whose = peer_node_ == 0 ? "" : " of node " + std::to_string(peer_node_);
-  log::warn("a connection{} to the shard port was refused: {}", whose, why.detail);
+  const std::string whose = peer_node_ == 0 ? "" : " from node " + std::to_string(peer_node_);
+  log::warn("rejected a connection{} to the shard port: {}", whose, why.detail);
 }
 
 void ShardConnection::limit_handshake() {
@@ -106,12 +106,12 @@ Task<> ShardConnection::shake_hands() {
 
 asio::awaitable<void> ShardConnection::serve() {
   const Self self = shared_from_this();
-  asio::co_spawn(io_, send(self), logs_thrown("a connection of a peer"));
-  asio::co_spawn(io_, tick(self), logs_thrown("a connection of a peer"));
+  asio::co_spawn(io_, send(self), logs_thrown("incoming peer connection"));
+  asio::co_spawn(io_, tick(self), logs_thrown("incoming peer connection"));
   if (watching_) say_alive();
   const Result<> received = co_await receive();
   if (received.code() == Errc::corrupt) {
-    log::warn("node {} is cut off: {}", peer_node_, received.error().detail);
+    log::warn("disconnecting node {}: {}", peer_node_, received.error().detail);
   }
   // Nobody is left to hear the answers, unless this side wanted the end.
   if (!finishing_) channel_->cut();
@@ -149,7 +149,7 @@ asio::awaitable<void> ShardConnection::tick(Self self) {
     const Time now = std::chrono::steady_clock::now();
     const auto writing_since = self->writer_.writing_since();
     if (writing_since && now - *writing_since > kWriteTimeout) {
-      log::warn("node {} is cut off: it does not take its answers", self->peer_node_);
+      log::warn("disconnecting node {}: it is not reading responses", self->peer_node_);
       self->channel_->cut();
     } else if (self->watching_ || (self->under_way_ > 0 && now - self->writer_.last_sent() > kAliveInterval / 2)) {
       self->say_alive();

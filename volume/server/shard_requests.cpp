@@ -24,7 +24,7 @@ class ShardConnection::Answer final : public wire::Outgoing {
 
 namespace {
 
-Error broken() { return error(Errc::corrupt, "a request that breaks the protocol"); }
+Error broken() { return error(Errc::corrupt, "malformed request"); }
 
 /// The drives, as one peer may use them.
 struct PeersDrives {
@@ -170,7 +170,7 @@ void ShardConnection::start(asio::awaitable<void> request) {
   ++under_way_;
   asio::co_spawn(io_, std::move(request), [self = shared_from_this()](const std::exception_ptr& thrown) {
     if (thrown) {
-      log::error("a request of node {} was thrown out of", self->peer_node_);
+      log::error("exception handling a request from node {}", self->peer_node_);
       self->channel_->cut();
     }
     --self->under_way_;

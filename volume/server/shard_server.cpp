@@ -109,7 +109,7 @@ asio::awaitable<void> Server::accept_connections() {
       if (!room) continue;
     }
     shared_->connections.fetch_add(1);
-    asio::co_spawn(lane.io, run_connection(lane, std::move(socket)), logs_thrown("a connection of a peer"));
+    asio::co_spawn(lane.io, run_connection(lane, std::move(socket)), logs_thrown("incoming peer connection"));
   }
 }
 

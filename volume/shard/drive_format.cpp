@@ -84,14 +84,14 @@ std::string page_text(const Page& page) {
 Result<DriveIdentity> parse_identity_page(ByteView bytes) {
   IdentityPage page;
   std::memcpy(&page, bytes.data(), sizeof page);
-  if (!is_sealed(page, kIdentityMagic)) return error(Errc::corrupt, "drive identity: checksum");
+  if (!is_sealed(page, kIdentityMagic)) return error(Errc::corrupt, "drive identity: checksum mismatch");
   if (page.version != kDriveVersion) {
-    return error(Errc::unsupported_version, "drive identity: version " + std::to_string(page.version));
+    return error(Errc::unsupported_version, "drive identity: unsupported version " + std::to_string(page.version));
   }
   const erasure::Shape shape{page.data_shards, page.parity_shards};
   if (!all_zero(page.reserved) || !erasure::valid(shape) || page.segment_bytes % kPageBytes != 0 ||
       page.segment_bytes < kSegmentBytesMin || page.segment_bytes > kSegmentBytesMax) {
-    return error(Errc::corrupt, "drive identity: fields");
+    return error(Errc::corrupt, "drive identity: invalid fields");
   }
   DriveIdentity identity;
   identity.index = DriveIndex{page.drive_index};
@@ -115,14 +115,14 @@ Result<SetEpochs> parse_epochs_copy(ByteView copy, const Uuid& drive) {
   if (copy.size() < sizeof head) return error(Errc::corrupt, "set epochs: too short");
   std::memcpy(&head, copy.data(), sizeof head);
   if (head.magic != kEpochsMagic || head.xxh3 != epochs_checksum(std::string(as_text(copy)))) {
-    return error(Errc::corrupt, "set epochs: checksum");
+    return error(Errc::corrupt, "set epochs: checksum mismatch");
   }
   if (head.version != kDriveVersion) {
-    return error(Errc::unsupported_version, "set epochs: version " + std::to_string(head.version));
+    return error(Errc::unsupported_version, "set epochs: unsupported version " + std::to_string(head.version));
   }
   if (head.reserved != 0 || std::memcmp(head.drive, drive.bytes.data(), sizeof head.drive) != 0 ||
       head.count > (copy.size() - sizeof head) / sizeof(EpochEntry)) {
-    return error(Errc::corrupt, "set epochs: fields");
+    return error(Errc::corrupt, "set epochs: invalid fields");
   }
   SetEpochs epochs;
   for (std::uint32_t i = 0; i < head.count; ++i) {
@@ -152,7 +152,7 @@ std::string make_identity_file(const DriveIdentity& identity) {
 }
 
 Result<DriveIdentity> parse_identity_file(ByteView content) {
-  Result<DriveIdentity> found = error(Errc::corrupt, "drive identity: no sound copy");
+  Result<DriveIdentity> found = error(Errc::corrupt, "drive identity: no valid copy");
   for (std::size_t at = 0; at + kPageBytes <= content.size() && at < 2 * kPageBytes; at += kPageBytes) {
     found = parse_identity_page(content.subspan(at, kPageBytes));
     if (found || found.code() == Errc::unsupported_version) return found;
@@ -175,7 +175,8 @@ std::string make_epochs_file(const Uuid& drive, const SetEpochs& epochs) {
 }
 
 Result<SetEpochs> parse_epochs_file(ByteView content, const Uuid& drive) {
-  if (content.size() % (2 * kPageBytes) != 0 || content.empty()) return error(Errc::corrupt, "set epochs: length");
+  if (content.size() % (2 * kPageBytes) != 0 || content.empty())
+    return error(Errc::corrupt, "set epochs: invalid length");
   const std::size_t half = content.size() / 2;
   auto first = parse_epochs_copy(content.first(half), drive);
   if (first || first.code() == Errc::unsupported_version) return first;
@@ -221,15 +222,15 @@ std::string make_scrub_file(const Uuid& drive, const ScrubRound& round) {
 
 Result<ScrubRound> parse_scrub_file(ByteView content, const Uuid& drive) {
   ScrubPage page;
-  if (content.size() != sizeof page) return error(Errc::corrupt, "scrub round: length");
+  if (content.size() != sizeof page) return error(Errc::corrupt, "scrub progress: invalid length");
   std::memcpy(&page, content.data(), sizeof page);
-  if (!is_sealed(page, kScrubMagic)) return error(Errc::corrupt, "scrub round: checksum");
+  if (!is_sealed(page, kScrubMagic)) return error(Errc::corrupt, "scrub progress: checksum mismatch");
   if (page.version != kDriveVersion) {
-    return error(Errc::unsupported_version, "scrub round: version " + std::to_string(page.version));
+    return error(Errc::unsupported_version, "scrub progress: unsupported version " + std::to_string(page.version));
   }
   if (!all_zero(page.reserved0) || !all_zero(page.reserved1) ||
       std::memcmp(page.drive, drive.bytes.data(), sizeof page.drive) != 0) {
-    return error(Errc::corrupt, "scrub round: fields");
+    return error(Errc::corrupt, "scrub progress: invalid fields");
   }
   return ScrubRound{.begun_unix_ms = static_cast<UnixMs>(page.begun_unix_ms),
                     .ended_unix_ms = static_cast<UnixMs>(page.ended_unix_ms),

@@ -266,9 +266,9 @@ Result<std::unique_ptr<Index>> Index::open(const Options& options) {
   const auto flushes = std::make_shared<FlushWatch>();
   made.listeners.push_back(flushes);
   rocksdb::Status status = made.env->CreateDirIfMissing(options.directory);
-  if (!status.ok()) return failure(status, "make its directory");
+  if (!status.ok()) return failure(status, "create directory");
   if (made.env->FileExists(options.directory + kDamagedFile).ok()) {
-    return error(Errc::corrupt, "drive index: damage was found in it");
+    return error(Errc::corrupt, "drive index: marked as damaged");
   }
   rocksdb::DB* opened = nullptr;
   status = rocksdb::DB::Open(made, options.directory, &opened);
@@ -296,7 +296,8 @@ Result<> Index::destroy(const Options& options) {
 template <class T>
 Result<T> Index::noted(Result<T> answer) {
   if (answer.code() != Errc::corrupt || damaged_.exchange(true)) return answer;
-  log::error("{}: damaged, to be rebuilt when it is opened next: {}", options_.directory, answer.error().detail);
+  log::error("{}: the index is damaged and will be rebuilt when the drive is next opened: {}", options_.directory,
+             answer.error().detail);
   rocksdb::Env& env = options_.env != nullptr ? *options_.env : *patient_environment();
   const rocksdb::Status marked = write_damaged_file(env, options_.directory);
   if (!marked.ok()) log::error("{}: can't be marked as damaged: {}", options_.directory, marked.ToString());
@@ -396,14 +397,14 @@ Result<IndexRow> Index::head() {
 Result<RecoveredRow> Index::recovered() {
   std::string row;
   const rocksdb::Status status = db_->Get({}, recovered_key(), &row);
-  return noted(status.ok() ? parse_recovered_row(row) : failure(status, "what came back"));
+  return noted(status.ok() ? parse_recovered_row(row) : failure(status, "read the recovery record"));
 }
 
 Result<bool> Index::rebuilt() {
   std::string row;
   const rocksdb::Status status = db_->Get({}, rebuilt_key(), &row);
   if (status.IsNotFound()) return false;
-  return noted(status.ok() ? Result<bool>(true) : failure(status, "whether it was rebuilt"));
+  return noted(status.ok() ? Result<bool>(true) : failure(status, "read the rebuild marker"));
 }
 
 }  // namespace firn::volume

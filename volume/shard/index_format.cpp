@@ -83,12 +83,12 @@ Result<Bytes> read_row(std::string_view row, const char* what) {
   Bytes bytes;
   if (row.empty()) return error(Errc::corrupt, std::string(what) + ": empty");
   if (static_cast<std::uint8_t>(row[0]) != kRowVersion) {
-    return error(Errc::unsupported_version, std::string(what) + ": version " + std::to_string(row[0]));
+    return error(Errc::unsupported_version, std::string(what) + ": unsupported version " + std::to_string(row[0]));
   }
-  if (row.size() != sizeof bytes) return error(Errc::corrupt, std::string(what) + ": length");
+  if (row.size() != sizeof bytes) return error(Errc::corrupt, std::string(what) + ": invalid length");
   std::memcpy(&bytes, row.data(), sizeof bytes);
   for (const std::uint8_t byte : bytes.reserved) {
-    if (byte != 0) return error(Errc::corrupt, std::string(what) + ": reserved bytes");
+    if (byte != 0) return error(Errc::corrupt, std::string(what) + ": reserved bytes are set");
   }
   return bytes;
 }
@@ -183,7 +183,7 @@ Result<RecordRow> parse_record_row(std::string_view row) {
   if (!bytes) return std::move(bytes).error();
   if (bytes->chunk_bytes > kChunkBytesMax || bytes->stored_bytes > bytes->chunk_bytes ||
       bytes->stored_bytes % kBlockBytes != 0) {
-    return error(Errc::corrupt, "index record row: lengths");
+    return error(Errc::corrupt, "index record row: invalid lengths");
   }
   return RecordRow{.segment = SegmentId{bytes->segment},
                    .incarnation = bytes->incarnation,
@@ -199,7 +199,7 @@ Result<SegmentRow> parse_segment_row(std::string_view row) {
   auto bytes = read_row<SegmentRowBytes>(row, "index segment row");
   if (!bytes) return std::move(bytes).error();
   if (bytes->state > static_cast<std::uint8_t>(SegmentState::sealed) || bytes->mark_bytes % kPageBytes != 0) {
-    return error(Errc::corrupt, "index segment row: fields");
+    return error(Errc::corrupt, "index segment row: invalid fields");
   }
   return SegmentRow{.state = static_cast<SegmentState>(bytes->state),
                     .incarnation = bytes->incarnation,
@@ -220,7 +220,7 @@ Result<IndexRow> parse_index_row(std::string_view row) {
 }
 
 Result<RecoveredRow> parse_recovered_row(std::string_view row) {
-  auto bytes = read_row<RecoveredRowBytes>(row, "index row of what came back");
+  auto bytes = read_row<RecoveredRowBytes>(row, "index recovery row");
   if (!bytes) return std::move(bytes).error();
   return RecoveredRow{.from = LeaseId{bytes->from}};
 }

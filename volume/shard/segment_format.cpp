@@ -36,18 +36,18 @@ Buffer make_segment_header(const SegmentIdentity& identity, std::uint64_t create
 }
 
 Result<SegmentIdentity> parse_segment_header(ByteView both, const SegmentIdentity& expected) {
-  Result<SegmentIdentity> best = error(Errc::not_found, "no sound segment header");
+  Result<SegmentIdentity> best = error(Errc::not_found, "no valid segment header");
   for (std::size_t copy = 0; copy < 2 && (copy + 1) * kPageBytes <= both.size(); ++copy) {
     SegmentHeader header;
     std::memcpy(&header, both.data() + copy * kPageBytes, sizeof header);
     if (!is_sealed(header, kSegmentMagic)) continue;
     const std::string name = "segment " + std::to_string(expected.segment.value);
     if (header.version != kSegmentVersion) {
-      return error(Errc::unsupported_version, name + ": version " + std::to_string(header.version));
+      return error(Errc::unsupported_version, name + ": unsupported version " + std::to_string(header.version));
     }
     if (!is_of(header.cluster, header.drive, expected) || header.segment != expected.segment.value ||
         header.segment_bytes != expected.segment_bytes) {
-      return error(Errc::corrupt, name + ": its header is of another drive, segment or size");
+      return error(Errc::corrupt, name + ": the header does not match the drive, segment number or size");
     }
     if (!all_zero(header.reserved0) || !all_zero(header.reserved1) || header.incarnation == 0) continue;
     if (best && best->incarnation >= header.incarnation) continue;
@@ -86,20 +86,21 @@ Buffer make_summary(const SegmentIdentity& identity, const std::vector<SummaryEn
 }
 
 Result<SummaryPlace> parse_footer(ByteView page, const SegmentIdentity& identity) {
-  if (page.size() != kPageBytes) return error(Errc::corrupt, "footer: length");
+  if (page.size() != kPageBytes) return error(Errc::corrupt, "footer: invalid length");
   SegmentFooter footer;
   std::memcpy(&footer, page.data(), sizeof footer);
   if (!is_sealed(footer, kFooterMagic)) return error(Errc::not_found, "no footer");
-  if (footer.version != kSegmentVersion) return error(Errc::unsupported_version, "footer version");
-  if (!all_zero(footer.reserved0) || !all_zero(footer.reserved1)) return error(Errc::corrupt, "footer: reserved bytes");
+  if (footer.version != kSegmentVersion) return error(Errc::unsupported_version, "footer: unsupported version");
+  if (!all_zero(footer.reserved0) || !all_zero(footer.reserved1))
+    return error(Errc::corrupt, "footer: reserved bytes are set");
   if (!is_of(footer.cluster, footer.drive, identity) || footer.segment != identity.segment.value ||
       footer.incarnation != identity.incarnation || footer.nonce != identity.nonce) {
-    return error(Errc::not_found, "footer of another incarnation");
+    return error(Errc::not_found, "stale footer from an earlier use of the segment");
   }
   const std::uint64_t pages = (identity.segment_bytes - kFirstRecordOffset) / kPageBytes;
   if (footer.entries > pages || footer.tail_bytes < kFirstRecordOffset || footer.tail_bytes > identity.segment_bytes ||
       summary_and_footer_bytes(footer.entries) > identity.segment_bytes - footer.tail_bytes) {
-    return error(Errc::corrupt, "footer: lengths");
+    return error(Errc::corrupt, "footer: invalid lengths");
   }
   return SummaryPlace{.entries = footer.entries,
                       .entries_offset_bytes = identity.segment_bytes - summary_and_footer_bytes(footer.entries),
@@ -110,7 +111,7 @@ Result<SummaryPlace> parse_footer(ByteView page, const SegmentIdentity& identity
 Result<std::vector<SummaryEntry>> parse_summary(ByteView pages, const SummaryPlace& place) {
   const std::uint64_t bytes = place.entries * sizeof(SummaryEntry);
   if (pages.size() < bytes) return error(Errc::corrupt, "summary: too short");
-  if (xxh3(pages.first(bytes)) != place.summary_xxh3) return error(Errc::corrupt, "summary: checksum");
+  if (xxh3(pages.first(bytes)) != place.summary_xxh3) return error(Errc::corrupt, "summary: checksum mismatch");
   std::vector<SummaryEntry> entries(place.entries);
   if (!entries.empty()) std::memcpy(entries.data(), pages.data(), bytes);
   std::uint64_t end = kFirstRecordOffset;
@@ -118,7 +119,7 @@ Result<std::vector<SummaryEntry>> parse_summary(ByteView pages, const SummaryPla
     const bool sound = entry.offset_bytes() >= end && entry.end_bytes() <= place.tail_bytes &&
                        all_zero(entry.reserved) && entry.stored_blocks <= entry.chunk_blocks &&
                        entry.chunk_blocks <= kBlocksMax;
-    if (!sound) return error(Errc::corrupt, "summary: entries overlap or lie outside");
+    if (!sound) return error(Errc::corrupt, "summary: entries overlap or are out of bounds");
     end = entry.end_bytes();
   }
   return entries;

@@ -153,7 +153,7 @@ Task<Buffer> read_record(std::shared_ptr<DiskFile> file, SegmentIdentity segment
   const RecordHeader& header = *reinterpret_cast<const RecordHeader*>(record.data());
   CO_TRY(verify_identity(header, key));
   if (!is_record_at(header, segment, row.offset_bytes()) || header.stored_bytes != row.stored_bytes) {
-    co_return error(Errc::corrupt, "not the record that the index names");
+    co_return error(Errc::corrupt, "the record does not match the index");
   }
   CO_TRY(verify_blocks(header, 0, record.view().subspan(kPageBytes)));
   co_return record;

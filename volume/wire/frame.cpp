@@ -26,18 +26,18 @@ Result<std::optional<Frame>> parse_frame(ByteView received, const FrameBounds& b
   Frame frame;
   std::memcpy(&frame.header, received.data(), sizeof frame.header);
   const FrameHeader& header = frame.header;
-  if (header.magic != kFrameMagic) return error(Errc::corrupt, "not a frame of the shard protocol");
+  if (header.magic != kFrameMagic) return error(Errc::corrupt, "not a shard protocol frame");
   if (header.version != kFrameVersion) {
-    return error(Errc::unsupported_version, "frame version " + std::to_string(header.version));
+    return error(Errc::unsupported_version, "unsupported frame version " + std::to_string(header.version));
   }
   // Before the checksum can be looked at: a length from elsewhere must not be waited for.
   if (header.body_bytes > bounds.body_bytes_max || header.payload_bytes > bounds.payload_bytes_max) {
-    return error(Errc::corrupt, "a frame that is too long");
+    return error(Errc::corrupt, "frame is too long");
   }
   if (received.size() - sizeof(FrameHeader) < header.body_bytes) return std::optional<Frame>();
   const ByteView head = received.first(sizeof(FrameHeader) + header.body_bytes);
-  if (header.xxh3 != checksum(head)) return error(Errc::corrupt, "a frame with a wrong checksum");
-  if (header.reserved != 0) return error(Errc::corrupt, "a frame whose reserved field is not zero");
+  if (header.xxh3 != checksum(head)) return error(Errc::corrupt, "frame checksum mismatch");
+  if (header.reserved != 0) return error(Errc::corrupt, "reserved field of the frame is not zero");
   frame.body = head.subspan(sizeof(FrameHeader));
   return std::optional<Frame>(frame);
 }

@@ -40,14 +40,14 @@ Result<ChallengeBody> answer_hello(const ClusterIdentity& own, const HelloBody& 
   const std::uint16_t version = std::min(hello.version_max, kProtocolVersion);
   if (version < hello.version_min || version < kProtocolVersionMin) {
     return error(Errc::unsupported_version,
-                 "node " + std::to_string(own.node.value) + " speaks versions " + std::to_string(kProtocolVersionMin) +
-                     " to " + std::to_string(kProtocolVersion) + " of the shard protocol, node " +
-                     std::to_string(hello.from) + " speaks " + std::to_string(hello.version_min) + " to " +
-                     std::to_string(hello.version_max));
+                 "node " + std::to_string(own.node.value) + " supports versions " +
+                     std::to_string(kProtocolVersionMin) + " to " + std::to_string(kProtocolVersion) +
+                     " of the shard protocol, node " + std::to_string(hello.from) + " supports " +
+                     std::to_string(hello.version_min) + " to " + std::to_string(hello.version_max));
   }
   if (hello.cluster != own.cluster.bytes) {
-    return error(Errc::invalid_argument, "node " + std::to_string(own.node.value) + " is of cluster " +
-                                             to_string(own.cluster) + ", not of " + cluster_text(hello.cluster));
+    return error(Errc::invalid_argument, "node " + std::to_string(own.node.value) + " belongs to cluster " +
+                                             to_string(own.cluster) + ", not to " + cluster_text(hello.cluster));
   }
   if (hello.to != own.node.value) {
     return error(Errc::invalid_argument,
@@ -59,7 +59,7 @@ Result<ChallengeBody> answer_hello(const ClusterIdentity& own, const HelloBody& 
 
 Result<> check_challenge(const HelloBody& hello, const ChallengeBody& challenge) {
   if (challenge.version < hello.version_min || challenge.version > hello.version_max || challenge.zero != 0) {
-    return error(Errc::unsupported_version, "the peer chose version " + std::to_string(challenge.version));
+    return error(Errc::unsupported_version, "the peer chose unsupported version " + std::to_string(challenge.version));
   }
   if (challenge.cluster != hello.cluster || challenge.node != hello.to) {
     return error(Errc::invalid_argument, "the peer is node " + std::to_string(challenge.node) + " of cluster " +
@@ -83,7 +83,7 @@ Proof prove(Side side, std::string_view key, const HelloBody& hello, const Chall
 
 Result<> check_proof(const Proof& expected, const Proof& found) {
   if (equal_in_constant_time(text_of(expected), text_of(found))) return {};
-  return error(Errc::access_denied, "the nodes have different cluster keys, or TLS ends somewhere between them");
+  return error(Errc::access_denied, "the nodes have different cluster keys, or a proxy terminates TLS between them");
 }
 
 Result<std::shared_ptr<TlsFiles>> load_identity(const ClusterIdentity& own) {

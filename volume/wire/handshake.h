@@ -69,11 +69,11 @@ Result<std::shared_ptr<TlsFiles>> load_identity(const ClusterIdentity& own);
 /// The one structure a handshake frame holds, or the failure it tells. Errc::corrupt when it is something else.
 template <class Body>
 Result<Body> handshake_body(const Frame& frame, FrameKind kind) {
-  if (frame.kind() != kind) return error(Errc::corrupt, "another step of the handshake than was due");
+  if (frame.kind() != kind) return error(Errc::corrupt, "unexpected handshake message");
   if (auto failure = failure_of(frame)) return std::move(*failure);
   Body body;
   if (frame.body.size() != sizeof body || frame.header.payload_bytes != 0) {
-    return error(Errc::corrupt, "a step of the handshake of the wrong length");
+    return error(Errc::corrupt, "handshake message has the wrong length");
   }
   std::memcpy(&body, frame.body.data(), sizeof body);
   return body;

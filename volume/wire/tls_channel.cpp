@@ -31,7 +31,7 @@ class TlsChannel final : public Channel {
     if (failure) co_return error(Errc::access_denied, "TLS: " + failure.message());
     if (SSL_export_keying_material(stream_.native_handle(), binding_.data(), binding_.size(), kBindingLabel.data(),
                                    kBindingLabel.size(), nullptr, 0, 0) != 1) {
-      co_return error(Errc::access_denied, "TLS: nothing to bind proofs to");
+      co_return error(Errc::access_denied, "TLS: cannot export the channel binding");
     }
     co_return Unit{};
   }

@@ -84,7 +84,7 @@ Task<> fill_inline(BodySource& source, Digests& digests, std::string& bytes) {
                                                     : MutableBytes(&past_the_end, 1);
     CO_TRY_LET(const std::size_t count, co_await source.read(rest));
     if (count == 0) break;
-    if (filled == bytes.size()) co_return error(Errc::incomplete_body, "body is longer than it said");
+    if (filled == bytes.size()) co_return error(Errc::incomplete_body, "body is longer than declared");
     filled += count;
   }
   if (filled != bytes.size()) co_return error(Errc::incomplete_body, "body ended early");
@@ -121,7 +121,7 @@ Task<> fill_extent(BodySource& source, Digests& digests, volume::ExtentWriter& w
   }
   std::byte past_the_end{};
   CO_TRY_LET(const std::size_t count, co_await source.read(MutableBytes(&past_the_end, 1)));
-  if (count != 0) co_return error(Errc::incomplete_body, "body is longer than it said");
+  if (count != 0) co_return error(Errc::incomplete_body, "body is longer than declared");
   co_return Unit{};
 }
 

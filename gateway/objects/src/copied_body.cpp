@@ -13,7 +13,7 @@ class ReaderSource final : public BodySource {
 
   std::uint64_t length_bytes() const override { return reader_.length_bytes(); }
   Task<std::size_t> read(MutableBytes into) override {
-    if (store_.copies_cancelled()) co_return error(Errc::cancelled, "the server stops");
+    if (store_.copies_cancelled()) co_return error(Errc::cancelled, "the server is stopping");
     if (at_hand_.empty()) {
       CO_TRY_LET(at_hand_, co_await reader_.next());
     }
@@ -33,12 +33,13 @@ class ReaderSource final : public BodySource {
 
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept) {
   CO_TRY_LET(const auto found, co_await store.find_with_bodies(from.source.bucket, from.source.key));
-  if (found.object.order != from.found.order) co_return error(Errc::source_changed, "replaced before it was read");
+  if (found.object.order != from.found.order)
+    co_return error(Errc::source_changed, "the source was overwritten before it was read");
   CO_TRY_LET(const auto reader, store.read(found, from.range));
   ReaderSource body(store, *reader);
   const Integrity integrity{.kept = kept, .stated = kept, .md5 = {}, .checksum = {}};
   auto stored = co_await store_body(place, integrity, body);
-  if (stored.code() == Errc::not_found) co_return error(Errc::source_changed, "its extents are gone");
+  if (stored.code() == Errc::not_found) co_return error(Errc::source_changed, "the source's extents were deleted");
   co_return stored;
 }
 

@@ -43,7 +43,7 @@ Result<> check_key(std::string_view key) {
   if (key.size() > kKeyBytesMax) return Errc::key_too_long;
   if (key.empty()) return client_error(Errc::invalid_argument, "Object key must not be empty.");
   if (!is_utf8(key)) return error(Errc::invalid_uri, "key is not UTF-8");
-  if (key.find('\0') != std::string_view::npos) return error(Errc::invalid_uri, "key holds NUL");
+  if (key.find('\0') != std::string_view::npos) return error(Errc::invalid_uri, "key contains NUL");
   return Unit{};
 }
 

@@ -72,7 +72,7 @@ class SliceReader final : public ObjectReader {
     MutableBytes room = body->span();
     while (!room.empty()) {
       CO_TRY_LET(const ByteView bytes, co_await reader->next());
-      if (bytes.empty() || bytes.size() > room.size()) co_return error(Errc::internal, "an extent has another length");
+      if (bytes.empty() || bytes.size() > room.size()) co_return error(Errc::internal, "extent length mismatch");
       std::ranges::copy(bytes, room.begin());
       room = room.subspan(bytes.size());
     }

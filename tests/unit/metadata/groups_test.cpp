@@ -391,7 +391,7 @@ TEST(OneGroup, CantBecomeSeveral) {
   cluster.options.groups = 2;
   const Result<> started = cluster.start(2);
   ASSERT_FALSE(started);
-  EXPECT_NE(started.error().message.find("has 1 metadata group since"), std::string::npos) << started.error().message;
+  EXPECT_NE(started.error().message.find("has 1 metadata group;"), std::string::npos) << started.error().message;
   EXPECT_FALSE(std::filesystem::exists(cluster.drive(2, 0) / "meta" / "group-1"));
 }
 

@@ -204,13 +204,13 @@ TEST_F(TlsTest, WarnsOnceADayOfACertificateThatEndsSoon) {
   EXPECT_NEAR(static_cast<double>(told), static_cast<double>(expires.count()), 60);
   EXPECT_EQ(logged_at_connection(server_->port()), "");
   clock_.advance(expires - std::chrono::milliseconds(clock_.now_unix_ms()) - days(13));
-  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt ends on "));
+  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt expires on "));
   clock_.advance(std::chrono::hours(23));
   EXPECT_EQ(logged_at_connection(server_->port()), "");
   clock_.advance(std::chrono::hours(1));
-  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt ends on "));
+  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt expires on "));
   clock_.advance(days(14));
-  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt ended on "));
+  EXPECT_THAT(logged_at_connection(server_->port()), testing::HasSubstr("public.crt expired on "));
 }
 
 TEST_F(TlsTest, RefusesToStartWithFilesOfNoUse) {

@@ -48,8 +48,8 @@ TEST(Hello, RefusedAgainAndAgainIsLoggedOnce) {
   testing::internal::CaptureStderr();
   for (int tries = 0; tries < 3; ++tries) EXPECT_EQ(one.hello(kTwo, "who are you").code(), Errc::access_denied);
   const std::string logged = testing::internal::GetCapturedStderr();
-  ASSERT_NE(logged.find("node 1 was refused"), std::string::npos) << logged;
-  EXPECT_EQ(logged.find("node 1 was refused"), logged.rfind("node 1 was refused")) << logged;
+  ASSERT_NE(logged.find("rejected a request from node 1"), std::string::npos) << logged;
+  EXPECT_EQ(logged.find("rejected a request from node 1"), logged.rfind("rejected a request from node 1")) << logged;
 }
 
 TEST(Hello, ToAnotherNodeThanMeantIsRefused) {
@@ -102,7 +102,8 @@ TEST(Hello, SpeaksTlsWhenThereAreCertificates) {
   options.identity.tls = other.issue("node-3");
   TransportNode stranger(options);
   stranger.know(two, kTwo);
-  EXPECT_EQ(stranger.hello(kTwo, "who are you").error().message, "shows a certificate that is not trusted here");
+  EXPECT_EQ(stranger.hello(kTwo, "who are you").error().message,
+            "presents a certificate that this node does not trust");
 }
 
 TEST(Hello, BetweenTlsAndPlainSaysWhyThereIsNoAnswer) {
@@ -115,10 +116,10 @@ TEST(Hello, BetweenTlsAndPlainSaysWhyThereIsNoAnswer) {
   plain.know(secure, kOne);
   const auto of_plain = secure.hello(kTwo, "who are you");
   EXPECT_EQ(of_plain.code(), Errc::drive_unreachable);
-  EXPECT_EQ(of_plain.error().message, "does not speak TLS, and this one does");
+  EXPECT_EQ(of_plain.error().message, "does not use TLS, but this node does");
   const auto of_secure = plain.hello(kOne, "who are you");
   EXPECT_EQ(of_secure.code(), Errc::drive_unreachable);
-  EXPECT_NE(of_secure.error().message.find("speaks TLS and this one does not"), std::string::npos);
+  EXPECT_NE(of_secure.error().message.find("uses TLS and this node does not"), std::string::npos);
 }
 
 TEST(PeerTransport, MayNotHaveAShortKeyOrATakenPort) {

@@ -86,7 +86,7 @@ TEST(RemotePeer, IsNotReachedThroughAnotherWithACertificateOfTheSameAuthority) {
   ManInTheMiddle middle(authority.issue("another"), rig.server().port());
   rig.client().add({.node = NodeId{2}, .host = "127.0.0.1", .port = middle.port()});
   EXPECT_TRUE(rig.eventually([&] {
-    return rig.client().status().at(0).why_not.find("TLS ends somewhere between them") != std::string::npos;
+    return rig.client().status().at(0).why_not.find("a proxy terminates TLS between them") != std::string::npos;
   }));
   EXPECT_FALSE(rig.is_reachable());
 }

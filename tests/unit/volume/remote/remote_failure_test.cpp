@@ -36,7 +36,7 @@ TEST(RemotePeer, OfAnotherClusterIsRefusedAndToldWhy) {
   auto options = RemoteRig::defaults();
   options.client.identity.cluster.bytes.fill(0xEE);
   RemoteRig rig(options);
-  EXPECT_TRUE(is_refused_for(rig, "not of eeeeeeee"));
+  EXPECT_TRUE(is_refused_for(rig, "not to eeeeeeee"));
 }
 
 TEST(RemotePeer, ThatIsAnotherNodeThanMeantIsNotUsed) {
@@ -258,7 +258,7 @@ TEST(RemotePeer, WhoseNameIsLookedUpForEverFailsItsCallsInTime) {
     ASSERT_EQ(call.wait_for(kBound), std::future_status::ready);
     EXPECT_EQ(call.get().code(), Errc::drive_unreachable);
   }
-  EXPECT_TRUE(is_refused_for(rig, "at a-name:" + std::to_string(rig.relay().port()) + ": its name was not looked up"));
+  EXPECT_TRUE(is_refused_for(rig, "at a-name:" + std::to_string(rig.relay().port()) + ": DNS lookup timed out"));
   auto stopped = rig.begin(rig.client().stop());
   EXPECT_EQ(stopped.wait_for(kBound), std::future_status::ready);
   end.set_value();
@@ -311,7 +311,7 @@ TEST(ShardServer, RefusesAVersionItDoesNotSpeakAndSaysSo) {
   const auto failure = wire::failure_of(**answer);
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->code, Errc::unsupported_version);
-  EXPECT_NE(failure->detail.find("node 2 speaks versions"), std::string::npos);
+  EXPECT_NE(failure->detail.find("node 2 supports versions"), std::string::npos);
 }
 
 TEST(ShardServer, LogsWhatItRefusesAgainAndAgainOnce) {
@@ -322,7 +322,7 @@ TEST(ShardServer, LogsWhatItRefusesAgainAndAgainOnce) {
     EXPECT_NE(answer_to_unknown_version(stranger), "");
   }
   const std::string logged = testing::internal::GetCapturedStderr();
-  const std::string line = "a connection of node 1 to the shard port was refused: node 2 speaks versions";
+  const std::string line = "rejected a connection from node 1 to the shard port: node 2 supports versions";
   ASSERT_NE(logged.find(line), std::string::npos) << logged;
   EXPECT_EQ(logged.find(line), logged.rfind(line)) << logged;
 }
