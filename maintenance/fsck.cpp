@@ -140,7 +140,7 @@ Task<FsckReport> Fsck::run() {
       if (compared) continue;
       walk.failed = true;
       report_.unchecked_drives.push_back(walk.index());
-      tell(spelled(walk.index()) + " can't be walked: " + std::string(to_string(compared.error().code)));
+      tell(spelled(walk.index()) + " cannot be scanned: " + std::string(to_string(compared.error().code)));
     }
     CO_TRY(co_await settle(window));
     more = window.end < kLastExtent;
@@ -202,7 +202,7 @@ Task<> Fsck::record_missing(const DriveWalk& walk, Window& window, const metadat
   if (!expected) co_return Unit{};
   ++report_.missing_records;
   window.missing[extent.extent] |= shard;
-  tell("extent " + to_string(extent.extent) + " lacks shard " + std::to_string(key.shard) + " of stripe " +
+  tell("extent " + to_string(extent.extent) + " is missing shard " + std::to_string(key.shard) + " of stripe " +
        std::to_string(key.stripe) + " on " + spelled(walk.index()));
   co_return Unit{};
 }
@@ -243,7 +243,7 @@ Task<> Fsck::extra_records(DriveWalk& walk, const Window& window) {
     if (walk.last_orphan == record.key.extent) continue;
     walk.last_orphan = record.key.extent;
     ++report_.orphaned_extents;
-    tell("extent " + to_string(record.key.extent) + " on " + spelled(walk.index()) + " is nobody's");
+    tell("extent " + to_string(record.key.extent) + " on " + spelled(walk.index()) + " is an orphan");
   }
   co_return Unit{};
 }

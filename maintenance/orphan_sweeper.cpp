@@ -31,7 +31,7 @@ Task<LeaseId> swept_below(metadata::Client& metadata, const std::string& name) {
   CO_TRY_LET(const std::string text, std::move(recorded));
   LeaseId lease;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), lease.value);
-  if (parsed.ec != std::errc{}) co_return error(Errc::corrupt, name + " holds no number");
+  if (parsed.ec != std::errc{}) co_return error(Errc::corrupt, name + " is not a number");
   co_return lease;
 }
 
@@ -73,7 +73,8 @@ Task<> OrphanSweeper::sweep_again(DriveIndex drive) {
 boost::asio::awaitable<BackgroundLoop::Outcome> OrphanSweeper::step() {
   if (context_.renew_leases) {
     const auto renewed = co_await context_.renew_leases();
-    if (!renewed) log::warn("write leases: {} {}", to_string(renewed.error().code), renewed.error().detail);
+    if (!renewed)
+      log::warn("cannot renew the write leases: {} {}", to_string(renewed.error().code), renewed.error().detail);
   }
   const auto map = context_.volumes.map();
   if (!map) co_return BackgroundLoop::Outcome::idle;
@@ -160,7 +161,7 @@ Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<
     if (!needed[i]) orphans.push_back(extents[i]);
   }
   if (orphans.empty()) co_return Unit{};
-  log::info("orphan sweep of {}: {} extents without a holder", spelled(service.index()), orphans.size());
+  log::info("orphan sweep of {}: {} orphaned extents", spelled(service.index()), orphans.size());
   CO_TRY(co_await service.remove(std::move(orphans)));
   co_return co_await service.sync_index();
 }

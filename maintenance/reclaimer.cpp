@@ -20,7 +20,7 @@ boost::asio::awaitable<BackgroundLoop::Outcome> Reclaimer::step() {
   for (metadata::GroupId group; group.value < context_.metadata.groups(); ++group.value) {
     Walk walk{.group = group};
     const auto reclaimed = co_await reclaim(context_.metadata.group(group), queues_[group], walk);
-    if (!reclaimed) log::warn("reclaim: {} {}", to_string(reclaimed.error().code), reclaimed.error().detail);
+    if (!reclaimed) log::warn("garbage collection: {} {}", to_string(reclaimed.error().code), reclaimed.error().detail);
     progressed |= walk.progressed;
   }
   co_return progressed ? BackgroundLoop::Outcome::progressed : BackgroundLoop::Outcome::idle;
@@ -120,7 +120,7 @@ Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& fre
 Task<std::vector<std::uint64_t>> Reclaimer::remove(Due due, Walk& walk) {
   const auto untold = co_await context_.volumes.remove(std::move(due.extents));
   if (!untold.sets.empty() && !std::exchange(walk.warned, true)) {  // Those that follow would say the same.
-    log::warn("reclaim: extents could not be removed:{}", untold.why);
+    log::warn("garbage collection: extents could not be removed:{}", untold.why);
   }
   walk.blocked.insert(untold.sets.begin(), untold.sets.end());
   std::vector<std::uint64_t> removed;

@@ -147,7 +147,7 @@ Task<Hello> Cluster::ask(NodeId node) {
   CO_TRY_LET(const std::string text, co_await transport_->hello(node, encode(hello(node)), kHelloDeadline));
   CO_TRY_LET(auto hello, decode_hello(text));
   if (hello.node != node) {
-    co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " answers in its place");
+    co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " responds at its address");
   }
   roots_.heard(node, hello.root_digest);
   clocks_.heard(node, hello.unix_ms);
@@ -235,7 +235,7 @@ std::string Cluster::waits_for() const {
   }
   const auto* const drives = reaching_.load();
   if (drives == nullptr) return {};
-  std::string why = "the cluster's metadata needs most of the nodes that vote on it";
+  std::string why = "no metadata quorum: a majority of the voters must be reachable";
   for (const auto& peer : drives->status()) {
     if (!peer.reachable) why += "; " + peer.why_not;
   }
@@ -284,7 +284,7 @@ void Cluster::map_is(metadata::MapRecord map) {
 void Cluster::follow(const metadata::MapRecord& map) {
   const auto change = roster_.learn(map);
   for (const NodeId id : change.joined) {
-    log::info("node {} is of the cluster now", id.value);
+    log::info("node {} joined the cluster", id.value);
     reach(id);
   }
   for (const NodeId id : change.retired) {
@@ -354,11 +354,13 @@ Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function
       auto first = first_map_of(answers);
       if (first && voters_are_there(node)) {
         const auto recorded = co_await node.client().put_cluster_map(*first);
-        if (recorded) log::info("the cluster has begun: {} nodes, {} drives", listed(), first->drives.size());
-        if (!recorded) log::warn("the first map: {} {}", to_string(recorded.error().code), recorded.error().detail);
+        if (recorded) log::info("the cluster has formed: {} nodes, {} drives", listed(), first->drives.size());
+        if (!recorded)
+          log::warn("cannot store the first cluster map: {} {}", to_string(recorded.error().code),
+                    recorded.error().detail);
       }
     }
-    if (!std::exchange(said, true)) log::info("waiting for the cluster's map");
+    if (!std::exchange(said, true)) log::info("waiting for the cluster map");
     co_await pause(runtime_);
   }
   co_return error(Errc::cancelled, "stopping");

@@ -98,7 +98,7 @@ bool RootComparison::heard(NodeId node, std::uint16_t digest) {
     return false;
   }
   if (!others_.insert(node).second) return false;
-  log::warn("node {} was given another root credential than this one: each takes its own alone", node.value);
+  log::warn("node {} has a different root credential: each node accepts only its own", node.value);
   return true;
 }
 

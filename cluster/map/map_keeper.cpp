@@ -84,7 +84,7 @@ boost::asio::awaitable<void> MapKeeper::run() {
 boost::asio::awaitable<void> MapKeeper::carry_out(std::deque<Request> requests) {
   for (const auto& request : requests) {
     if (!request.out || !is_in(current_, request.drive)) continue;  // Reported by every writer that meets it.
-    log::error("{} is put out: {}", spelled(request.drive), request.why);
+    log::error("{} is marked out: {}", spelled(request.drive), request.why);
     co_await parts_.drive_lost(request.drive);
   }
   const auto changes = [&requests](MapChange& change) {

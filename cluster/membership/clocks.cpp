@@ -22,9 +22,10 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
   const bool was_too_far = before != nodes_.end() && too_far(before->second.ahead);
   nodes_.insert_or_assign(node, Said{ahead, clock_.steady_now()});
   if (!too_far(ahead) || was_too_far) return false;
-  log::warn("the clock of node {} is {} seconds {} this node's: the one that is wrong will refuse its clients",
-            node.value, duration_cast<seconds>(std::chrono::abs(ahead)).count(),
-            ahead.count() > 0 ? "ahead of" : "behind");
+  log::warn(
+      "the clock of node {} is {} seconds {} this node's: synchronise the clocks; a node that is 15 minutes off "
+      "rejects signed requests",
+      node.value, duration_cast<seconds>(std::chrono::abs(ahead)).count(), ahead.count() > 0 ? "ahead of" : "behind");
   return true;
 }
 

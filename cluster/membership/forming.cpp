@@ -38,11 +38,11 @@ Result<Uuid> only_cluster(const Newcomer& self, const Answers& answers) {
 std::string why_silent(NodeId node, const Error& failure) {
   switch (failure.code) {
     case Errc::access_denied:
-      return spelled(node) + " has another cluster key";
+      return spelled(node) + " has a different cluster key";
     case Errc::unsupported_version:
-      return spelled(node) + " runs a version that is too far from this one (" + failure.detail + ")";
+      return spelled(node) + " runs an incompatible version (" + failure.detail + ")";
     default:
-      return spelled(node) + " " + (failure.message.empty() ? "does not answer" : failure.message);
+      return spelled(node) + " " + (failure.message.empty() ? "is not responding" : failure.message);
   }
 }
 
@@ -54,18 +54,18 @@ std::string not_ready(const Newcomer& self, const Answers& answers) {
     if (node == self.node) continue;
     const auto found = answers.find(node);
     if (found == answers.end()) {
-      add(spelled(node) + " was not reached yet");
+      add(spelled(node) + " has not been contacted yet");
     } else if (!found->second) {
       add(why_silent(node, found->second.error()));
     } else if (found->second->list_hash != self.list_hash) {
-      add(spelled(node) + " was given another list of nodes");
+      add(spelled(node) + " has a different --nodes list");
     } else if (found->second->metadata_groups != self.metadata_groups) {
       add(spelled(node) +
-          " was given another number of metadata groups: " + std::to_string(found->second->metadata_groups));
+          " has a different number of metadata groups: " + std::to_string(found->second->metadata_groups));
     } else if (found->second->begun) {
-      add(spelled(node) + " is part of the cluster already, and does not know this node's drives yet");
+      add(spelled(node) + " is already a cluster member and has not registered this node's drives yet");
     } else if (found->second->shape && self.shape && *found->second->shape != *self.shape) {
-      add(spelled(node) + " was given erasure coding " + config::to_string(*found->second->shape));
+      add(spelled(node) + " is configured with erasure coding " + config::to_string(*found->second->shape));
     }
   }
   return why;
@@ -75,16 +75,16 @@ Result<> check_shape(erasure::Shape shape, std::size_t nodes) {
   if (domains_suffice(nodes, shape)) return {};
   const auto most = (shape.total() + nodes - 1) / nodes;
   return refusal("erasure coding " + config::to_string(shape) + " over " + std::to_string(nodes) + " nodes puts " +
-                 std::to_string(most) + " shards on one, and bears the loss of " + std::to_string(shape.parity) +
-                 ": name more nodes, or another coding with --erasure");
+                 std::to_string(most) + " shards on one node but tolerates the loss of only " +
+                 std::to_string(shape.parity) + ": add nodes, or choose another coding with --erasure");
 }
 
 Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
   if (auto why = not_ready(self, answers); !why.empty()) return wait_for(std::move(why));
   if (self.has_records) {
     return refusal(
-        "these drives hold records of objects, but no node has metadata any more: bring it back with "
-        "`firn metadata restore`, or name empty directories");
+        "these drives contain object data, but no node has metadata: run `firn metadata restore`, or use empty "
+        "directories");
   }
   FormingStep step{.kind = FormingStep::Kind::begin, .cluster = self.cluster};
   step.shape = self.shape.value_or(self.initial_shape.value_or(kDefaultShape));
@@ -98,8 +98,8 @@ Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
   if (total > UINT16_MAX) return refusal("a cluster has at most 65535 drives");
   step.drives_total = static_cast<std::uint16_t>(total);
   if (self.drives_total != 0 && self.drives_total != step.drives_total) {
-    return refusal("an unfinished start counted " + std::to_string(self.drives_total) + " drives, and now there are " +
-                   std::to_string(step.drives_total));
+    return refusal("an interrupted first start counted " + std::to_string(self.drives_total) +
+                   " drives, and now there are " + std::to_string(step.drives_total));
   }
   step.own = drives_of(self.node, step.drive_counts);
   return step;
@@ -124,8 +124,8 @@ Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
     own = drives_after_recovery(self.formatted, self.drive_count, peer.yours);
   }
   if (own.size() != self.drive_count) {
-    return refusal("the cluster knows this node with " + std::to_string(peer.yours.size()) + " drives, and " +
-                   std::to_string(self.drive_count) + " are named");
+    return refusal("this node is registered with " + std::to_string(peer.yours.size()) + " drives, and " +
+                   std::to_string(self.drive_count) + " are configured");
   }
   return FormingStep{.kind = FormingStep::Kind::join,
                      .cluster = peer.cluster,
@@ -146,8 +146,9 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
   if (!cluster) return cluster.error();
   for (const auto& [node, answer] : answers) {
     if (answer && answer->cluster != Uuid{} && answer->retired) {
-      return refusal("this node, " + std::to_string(self.node.value) + ", was retired: its number is not used again. " +
-                     "Give the machine a place at the end of --nodes");
+      return refusal("this node, " + std::to_string(self.node.value) +
+                     ", was retired, and node numbers are not reused. " +
+                     "Add the machine as a new entry at the end of --nodes");
     }
     if (answer && !answer->conflicts.empty()) {
       return refusal("one of these directories is " + firn::spelled(answer->conflicts.front()) +
@@ -167,8 +168,8 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
     const bool speaks = !answer && (answer.error().code != Errc::drive_unreachable || !answer.error().message.empty());
     if (speaks) refused += "; " + why_silent(node, answer.error());
   }
-  return wait_for("no node names a cluster for this one yet; " + spelled(kFirstNode) +
-                  " begins it when all have answered" + refused);
+  return wait_for("the cluster has not formed yet; " + spelled(kFirstNode) +
+                  " bootstraps it once all nodes have responded" + refused);
 }
 
 std::vector<DriveIndex> drives_of(NodeId node, const std::vector<std::uint16_t>& drive_counts) {

@@ -23,7 +23,7 @@ constexpr const char* kReads = "reads_since";
 constexpr const char* kRepairing = "repairing_bytes_per_second";
 constexpr const char* kRepairsFailing = "repairs_failing";
 
-Error malformed(std::string_view field) { return error(Errc::corrupt, "hello: " + std::string(field)); }
+Error malformed(std::string_view field) { return error(Errc::corrupt, "invalid heartbeat: " + std::string(field)); }
 
 /// Reads fields of one object; the first that is not as it must be is kept as the failure.
 class Fields {
@@ -222,9 +222,8 @@ Result<Hello> decode_hello(std::string_view text) {
   Hello hello;
   hello.release = static_cast<std::uint32_t>(fields.number("release", UINT32_MAX));
   if (!fields.failure() && (hello.release > kClusterRelease + 1 || hello.release + 1 < kClusterRelease)) {
-    return error(Errc::unsupported_version, "release " + std::to_string(hello.release) +
-                                                " of the cluster's protocol; " + "this node has " +
-                                                std::to_string(kClusterRelease));
+    return error(Errc::unsupported_version, "release " + std::to_string(hello.release) + " of the cluster protocol; " +
+                                                "this node has " + std::to_string(kClusterRelease));
   }
   hello.node.value = static_cast<std::uint32_t>(fields.number("node", UINT32_MAX));
   hello.list_hash = fields.number("list_hash", UINT64_MAX);

@@ -33,11 +33,11 @@ boost::asio::awaitable<void> Leadership::follow_leader() {
   const bool leads = parts_.leads();
   if (leads == (liveness_ != nullptr)) co_return;
   if (leads) {
-    log::info("this node leads");
+    log::info("this node is now the leader");
     liveness_ = std::make_unique<Liveness>(parts_.roster(), std::chrono::steady_clock::now());
     maintenance_ = parts_.begin_maintenance();
   } else {
-    log::info("this node leads no longer");
+    log::info("this node is no longer the leader");
     maintenance_ = nullptr;
     some_are_cut_off_ = false;
     co_await parts_.end_maintenance();
@@ -60,13 +60,12 @@ boost::asio::awaitable<void> Leadership::watch_nodes(Liveness& liveness) {
   const auto changes = liveness.changes(parts_.keeper.current(), now);
   const bool cut_off = !changes.cut_off.empty();
   if (std::exchange(some_are_cut_off_, cut_off) != cut_off) {
-    log::warn("{}", cut_off ? "some nodes don't reach each other: no shards begin to move until they do"
+    log::warn("{}", cut_off ? "partial network partition: no new shard moves start until all nodes can reach each other"
                             : "all nodes reach each other again");
   }
   for (const auto drive : liveness.new_strangers(parts_.keeper.current(), now)) {
     log::warn(
-        "{} stays out: in its place is another drive than the cluster expects; firn replace-drive {}, asked of its "
-        "node, takes that one",
+        "{} stays out: an unknown drive is in its directory; to use it, run firn replace-drive {} against its node",
         spelled(drive), drive.value + 1);
   }
   if (changes.empty()) co_return;
@@ -77,10 +76,11 @@ boost::asio::awaitable<void> Leadership::watch_nodes(Liveness& liveness) {
 }
 
 Task<> Leadership::carry_out(const Liveness::Changes& changes) {
-  for (const auto drive : changes.out) log::warn("{} is put out: its node is silent or without it", spelled(drive));
-  for (const auto& [node, zone] : changes.zones) log::info("node {} stands in zone {}", node.value, zone);
-  for (const auto drive : changes.closing) log::info("{} takes no new extents: its node stops", spelled(drive));
-  for (const auto drive : changes.in) log::info("{} is there again", spelled(drive));
+  for (const auto drive : changes.out)
+    log::warn("{} is marked out: its node is unreachable or no longer serves it", spelled(drive));
+  for (const auto& [node, zone] : changes.zones) log::info("node {} is in zone {}", node.value, zone);
+  for (const auto drive : changes.closing) log::info("{} accepts no new extents: its node is stopping", spelled(drive));
+  for (const auto drive : changes.in) log::info("{} is marked in", spelled(drive));
   CO_TRY(co_await parts_.keeper.change([&changes](MapChange& change) {
     for (const auto& [drive, bytes] : changes.capacities) change.set_capacity(drive, bytes);
     for (const auto& [node, zone] : changes.zones) change.set_zone(node, zone);

@@ -206,8 +206,8 @@ Result<> check_leaving(const metadata::MapRecord& map, const std::vector<DriveIn
   const std::size_t nodes = nodes_that_stay(map, leaving);
   if (domains_suffice(nodes, shape_of(map))) return {};
   return client_error(Errc::invalid_request,
-                      "Only " + std::to_string(nodes) + " nodes with drives that are in would be left, too " +
-                          "few to bear the loss of one. Add a node first, or wait for those that are away.");
+                      "Only " + std::to_string(nodes) + " nodes with online drives would be left, too " +
+                          "few to tolerate a node failure. Add a node first, or wait for the nodes that are down.");
 }
 
 }  // namespace firn::server

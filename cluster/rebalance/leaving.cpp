@@ -16,7 +16,7 @@ Result<> check_drained(const metadata::MapRecord& map, const std::vector<DriveIn
   for (const auto drive : drives) {
     const auto* found = find_drive(map, drive);
     if (found == nullptr) return no_such_drive(drive);
-    if (!found->leaving) return denial("Drain it first: it still takes new data.");
+    if (!found->leaving) return denial("Drain it first: it still receives new data.");
   }
   return {};
 }
@@ -31,11 +31,10 @@ Result<> check_retiring(const metadata::MapRecord& map, const std::vector<DriveI
   };
   if (std::ranges::any_of(unreadable_sets(map), is_needed)) {
     return denial(
-        "Objects can't be read without it, as too many of their shards are away. If it is lost for ever, and they with "
-        "it, start its node on empty drives.");
+        "Some objects are unreadable without it, because too many of their shards are offline. If it is permanently "
+        "lost, start its node on empty drives; those objects are then lost.");
   }
-  return denial("Shards of " + std::to_string(left) + " sets are still to move away; firn status shows how far " +
-                "it is.");
+  return denial("Shards of " + std::to_string(left) + " sets have not moved yet; firn status shows the " + "progress.");
 }
 
 Result<> check_draining(const metadata::MapRecord& map, const Leaving& leaving, bool undo) {
@@ -52,8 +51,8 @@ Task<> check_repaired(metadata::Client& metadata) {
   CO_TRY_LET(const auto degraded, co_await metadata.list_degraded({}, 1));
   if (degraded.empty()) co_return Unit{};
   co_return denial(
-      "Some objects lack shards, which may be nowhere else: wait until repair has caught up; firn status shows how far "
-      "it is. --accept-loss gives up what only this one has.");
+      "Some objects are degraded, and it may have the only copy of their shards. Wait for repair to finish; firn "
+      "status shows the progress. With --accept-loss, shards that have no other copy are lost.");
 }
 
 /// What the node's gateway may still write is never committed: its orphans can be swept.
@@ -62,7 +61,7 @@ Task<> close_leases(metadata::Client& metadata, NodeId node) {
   if (entry.code() == Errc::not_found) co_return Unit{};
   CO_TRY_LET(const std::string text, entry);
   Uuid gateway;
-  if (!parse(text, gateway)) co_return error(Errc::corrupt, "the gateway's id in the configuration");
+  if (!parse(text, gateway)) co_return error(Errc::corrupt, "invalid gateway ID in the stored configuration");
   for (metadata::GroupId group; group.value < metadata.groups(); ++group.value) {
     CO_TRY_LET([[maybe_unused]] const LeaseId none, co_await metadata.group(group).register_gateway(gateway));
   }
@@ -93,7 +92,7 @@ Result<> check_metadata_stays(const std::vector<Hello>& nodes, const std::vector
     std::erase_if(keepers, [](const auto& drive) { return !drive.keeps_metadata; });
     if (keepers.empty() || !std::ranges::all_of(keepers, goes)) continue;
     return denial("No other drive of node " + std::to_string(node.node.value) +
-                  " keeps its metadata: those that were added later don't. Retire the node instead.");
+                  " stores its metadata: drives that were added later do not. Retire the node instead.");
   }
   return {};
 }

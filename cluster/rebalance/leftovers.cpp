@@ -179,7 +179,7 @@ boost::asio::awaitable<void> Mover::remove_leftovers() {
       const auto ended = Clock::now();
       leaving_[record.index].due = ended + std::max<Clock::duration>(kKeptPause, kKeptPauseShare * (ended - begun));
     } else if (removed.code() != Errc::cancelled) {
-      log::warn("{}: what has moved away could not be removed: {}", spelled(record.index), removed.error().detail);
+      log::warn("{}: cannot delete the old copies of moved shards: {}", spelled(record.index), removed.error().detail);
     }
   }
 }

@@ -103,7 +103,7 @@ boost::asio::awaitable<void> Losses::study(std::set<DriveIndex> lost) {
   const std::vector<DriveIndex> leaving(lost.begin(), lost.end());
   if (!check_leaving(parts_.keeper.current(), leaving)) lost.clear();  // Too few nodes are left.
   if (!lost.empty() && !co_await others_have_room(lost)) {
-    log::warn("drives are out and not expected back, and the others have no room for what they hold: add some");
+    log::warn("cannot rebuild the drives that are out: the other drives have too little free space; add drives");
     lost.clear();
     pause = kRoomPause;
   }

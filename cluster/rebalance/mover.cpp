@@ -46,7 +46,7 @@ Task<volume::RecordBytes> Mover::read_whole(std::shared_ptr<volume::DriveService
   if (answer.code() == Errc::io_error) co_return error(Errc::corrupt, answer.error().detail);
   CO_TRY_LET(auto read, std::move(answer));
   if (read.memory.size() != kPageBytes + record.stored_bytes || read.first_block != 0) {
-    co_return error(Errc::corrupt, "a record of another length");
+    co_return error(Errc::corrupt, "record length mismatch");
   }
   CO_TRY(volume::verify_identity(read.header(), record.key));
   CO_TRY(volume::verify_blocks(read.header(), 0, read.blocks()));
@@ -100,8 +100,8 @@ boost::asio::awaitable<void> Mover::run() {
       if (stopping_) break;
       const auto done = co_await pull(source);
       if (done || done.code() == Errc::cancelled) continue;
-      log::info("what moves from {} is not all here yet: {} {}", spelled(source.drive), to_string(done.error().code),
-                done.error().detail);
+      log::info("moving shards from {} is incomplete and will be retried: {} {}", spelled(source.drive),
+                to_string(done.error().code), done.error().detail);
       co_await sleep(kPause);
     }
     co_await remove_leftovers();
@@ -205,7 +205,7 @@ Task<> Mover::copy_all(const Source& source, const std::vector<Copy>& copies) {
   for (std::size_t first = 0; first < copies.size(); first += kCopiesAtOnce) {
     if (stopping_) co_return error(Errc::cancelled, "stopping");
     // A drive that fails reads each record in vain, and is put out soon.
-    if (!is_in(parts_.keeper.current(), source.drive)) co_return error(Errc::drive_out, "put out");
+    if (!is_in(parts_.keeper.current(), source.drive)) co_return error(Errc::drive_out, "marked out");
     const std::size_t end = std::min(copies.size(), first + kCopiesAtOnce);
     std::vector<Task<std::uint64_t>> tasks;
     for (std::size_t i = first; i < end; ++i) tasks.push_back(copy(source.service, copies[i]));

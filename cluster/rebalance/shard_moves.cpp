@@ -40,7 +40,7 @@ boost::asio::awaitable<void> ShardMoves::look(bool may_begin) {
   if (done) done = co_await move_shards(may_begin);
   if (!done) log::warn("moving shards: {} {}", to_string(done.error().code), done.error().detail);
   done = co_await sweep_receivers();
-  if (!done) log::warn("after moving shards: {} {}", to_string(done.error().code), done.error().detail);
+  if (!done) log::warn("cleanup after moving shards: {} {}", to_string(done.error().code), done.error().detail);
 }
 
 /// What the leader before has noted.
@@ -63,8 +63,8 @@ const std::set<DriveIndex>& ShardMoves::lost_drives(Absences::Time now) {
   for (const auto drive : lost) {
     if (lost_.contains(drive)) continue;
     const auto others = check_leaving(map, {lost.begin(), lost.end()});
-    log::warn("{} is not expected back: {}", spelled(drive),
-              others ? "others get what it holds" : others.error().detail);
+    log::warn("{} is declared lost: {}", spelled(drive),
+              others ? "rebuilding its shards on other drives" : others.error().detail);
   }
   return lost_ = std::move(lost);
 }
@@ -114,7 +114,7 @@ boost::asio::awaitable<void> ShardMoves::give_up(std::vector<PlannedMove> moves)
     if (!ends()) done = co_await give_up(move);
     if (done) continue;
     if (done.code() != Errc::cancelled) {
-      log::warn("a shard of a drive that is gone could not be given another: {}", done.error().detail);
+      log::warn("cannot reassign a shard slot of a lost drive: {}", done.error().detail);
     }
     break;
   }
@@ -152,7 +152,7 @@ Task<> ShardMoves::sweep_receivers() {
 
 Task<> ShardMoves::sweep_receiver(DriveIndex drive) {
   auto* maintenance = parts_.maintenance();
-  if (maintenance == nullptr) co_return error(Errc::cancelled, "this node leads no longer");
+  if (maintenance == nullptr) co_return error(Errc::cancelled, "this node is no longer the leader");
   CO_TRY(co_await maintenance->sweep_again(drive));  // Recorded when it returns.
   CO_TRY(co_await parts_.metadata.put_config(receiving_entry(drive), {}));
   receiving_.erase(drive);

@@ -75,7 +75,7 @@ void declare(CLI::App& app, Slots& slots) {
     option->allow_extra_args(row.kind == Kind::words);  // Or it would swallow the directories that follow.
     slots.options[at] = option;
   }
-  app.add_option("--config", slots.config_path, "Read settings that are given nowhere else from this YAML file.")
+  app.add_option("--config", slots.config_path, "Read settings from this YAML file. Flags and variables override it.")
       ->type_name("FILE");
   app.add_flag("--help-markdown", slots.markdown)->group("");  // Hidden: writes docs/operations/configuration.md.
   app.set_version_flag("--version", "firnd " FIRN_VERSION);
@@ -83,8 +83,8 @@ void declare(CLI::App& app, Slots& slots) {
 
 void declare_minio(CLI::App& app, Slots& slots) {
   app.add_option("server", slots.positionals,
-                 "MinIO's way to start: `firnd server DIR...`. One directory means --data, several mean --drives. "
-                 "Listens on port 9000 of all addresses by default.")
+                 "MinIO-style start: `firnd server DIR...`. One directory means --data, several mean --drives. Listens "
+                 "on port 9000 of all addresses by default.")
       ->type_name("DIR");
   app.add_option("--address", slots.address, "MinIO's name for --listen. [MINIO_ADDRESS]")
       ->type_name("HOST:PORT")
@@ -144,8 +144,8 @@ std::string variables_footer() {
     if (row.flag.empty()) text += "  " + std::string(row.variable) + "\n      " + std::string(row.help) + "\n";
   }
   return text +
-         "\nA flag prevails over its FIRN_ variable, that over MinIO's, that over the file.\n"
-         "docs/operations/configuration.md has the whole table.";
+         "\nPrecedence, highest first: flag, FIRN_ variable, MINIO_ variable, YAML "
+         "file.\ndocs/operations/configuration.md has the full table.";
 }
 
 Values taken(const Slots& slots) {

@@ -65,16 +65,16 @@ Result<std::vector<fs::path>> expand_drives(const Values& values) {
     const auto expanded = expand_ellipses(word);
     if (!expanded) return bad_value(values, Key::drives, expanded.error().message);
     for (const auto& text : *expanded) {
-      if (!names_a_path(text)) return bad_value(values, Key::drives, "\"" + text + "\" is no directory's name");
+      if (!names_a_path(text)) return bad_value(values, Key::drives, "\"" + text + "\" is not a valid directory name");
       const fs::path path = absolute_directory(text);
-      if (!seen.insert(path).second) return bad_value(values, Key::drives, path.string() + " is named twice");
+      if (!seen.insert(path).second) return bad_value(values, Key::drives, path.string() + " is listed twice");
       drives.push_back(path);
     }
   }
   const auto& words = words_of(values, Key::drives);
   const bool urls = std::any_of(words.begin(), words.end(), [](const auto& word) { return names_a_node(word); });
-  if (urls && !drives.empty()) return bad_value(values, Key::drives, "names directories both with and without a node");
-  if (drives.empty() && !urls) return bad_value(values, Key::drives, "names no directory");
+  if (urls && !drives.empty()) return bad_value(values, Key::drives, "mixes node URLs and plain directories");
+  if (drives.empty() && !urls) return bad_value(values, Key::drives, "lists no directory");
   return drives;
 }
 
@@ -102,7 +102,7 @@ Result<> take_drives(const Values& values, Config& config) {
     return {};
   }
   const std::string text = text_of(values, Key::data);
-  if (!names_a_path(text)) return bad_value(values, Key::data, "\"" + text + "\" is no directory's name");
+  if (!names_a_path(text)) return bad_value(values, Key::data, "\"" + text + "\" is not a valid directory name");
   use_data_directory(absolute_directory(text), config);
   return {};
 }
@@ -177,11 +177,13 @@ Result<> take_log_level(const Values& values, Config& config) {
 
 Result<> take_names(const Values& values, Config& config) {
   config.region = text_of(values, Key::region);
-  if (config.region.empty() || !printable(config.region)) return bad_value(values, Key::region, "is no region name");
+  if (config.region.empty() || !printable(config.region))
+    return bad_value(values, Key::region, "is not a valid region name");
   config.domains = words_of(values, Key::domains);
   config.zone = text_of(values, Key::zone);
   if (config.zone.size() > kZoneCharsMax || !printable(config.zone)) {
-    return bad_value(values, Key::zone, "is up to " + std::to_string(kZoneCharsMax) + " characters without spaces");
+    return bad_value(values, Key::zone,
+                     "must be up to " + std::to_string(kZoneCharsMax) + " characters without spaces");
   }
   config.access_log_path = text_of(values, Key::access_log);
   config.metrics_token = trim(text_of(values, Key::metrics_token));
@@ -270,11 +272,11 @@ Result<> check_root_credential(const Config::Credential& root) {
     return refuse("the root password needs at least " + std::to_string(kRootPasswordCharsMin) + " characters");
   }
   if (root.user.size() > kRootCharsMax || root.password.size() > kRootCharsMax) {
-    return refuse("root user and password have at most " + std::to_string(kRootCharsMax) + " characters");
+    return refuse("root user and password may have at most " + std::to_string(kRootCharsMax) + " characters");
   }
   // A slash in an access key breaks the credential scope of every signature; '=' and ',' break its header.
   if (!printable(root.user) || !printable(root.password) || root.user.find_first_of("/=,") != std::string::npos) {
-    return refuse("root user and password are printable ASCII without spaces, the user without / = ,");
+    return refuse("root user and password must be printable ASCII without spaces, and the user must not contain / = ,");
   }
   return {};
 }

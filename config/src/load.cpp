@@ -96,8 +96,8 @@ Result<> check_data_directory(Config& config, bool first_start) {
   }
   const auto entry = first_start ? foreign_entry(config) : std::string();
   if (entry.empty()) return {};
-  return client_error(Errc::invalid_argument, directory + " holds something else than Firn's data (" + entry +
-                                                  "). Name an empty directory, or one that does not exist yet.");
+  return client_error(Errc::invalid_argument, directory + " is not empty and is not a Firn data directory (" + entry +
+                                                  "). Use an empty or new directory.");
 }
 
 }  // namespace

@@ -7,31 +7,30 @@ namespace {
 
 constexpr std::string_view kHead = R"(# Configuration
 
-Every setting of `firnd`, wherever it is given. A flag prevails over the `FIRN_` variable, that over MinIO's variable, that over the
-YAML file named by `--config`, that over the default. An empty variable counts as not given. A `FIRN_` variable that is not in this
-table may be misspelt: a warning at the start names it. This page is written by `firnd --help-markdown`; a test compares it with the
-table in `config`.
+This table lists every setting of `firnd`. Precedence, highest first: flag, `FIRN_` variable, MinIO's variable, the YAML file named by
+`--config`, default. An empty variable counts as unset. An unknown `FIRN_` variable causes a warning at startup.
+`firnd --help-markdown` generates this page.
 
 | flag | variable | MinIO's | in the file | default | |
 |---|---|---|---|---|---|
 )";
 
 constexpr std::string_view kTail = R"(
-- `data` and `drives` exclude each other. If they come from different places, the stronger place decides: `--drives` over `FIRN_DATA`.
+- `data` and `drives` exclude each other. If they come from different sources, precedence decides: `--drives` overrides `FIRN_DATA`.
 - `firnd server DIR...` and MinIO's other flags and variables are described in [from-minio.md](from-minio.md).
-- Missing directories are created. A directory that has other contents, or a drive of another cluster, is rejected by name.
-- `{1...4}` stands for 1, 2, 3, 4, also several times in one pattern; `{01...12}` keeps its width. Quote it: some shells expand braces.
+- Missing directories are created. A directory that has other contents, or a drive of another cluster, is rejected.
+- `{1...4}` expands to 1, 2, 3, 4, and a pattern may have several ranges. `{01...12}` keeps its width. Quote it: some shells expand braces.
 - The defaults of `write_memory`, `metadata_cache`, `body_cache`, `connections_max` and `io_threads` are lowered to fit the limits of the
   cgroup and the process ([deploying.md](deploying.md#resource-limits)).
-- An upload takes of `write_memory` once its first bytes have come. While others wait for some, clients that send less than 4 KiB a second are
-  cut after 3 seconds, and SDKs try again; otherwise 1 KiB a second is enough. XML documents that clients send share another 64 MiB.
-- Root user and password have no flag: a process list would show them. Without them the first start makes a pair, shows
-  it once on a terminal, or else writes it to the file `root-credentials` (mode 0600) on the first drive, which the banner names.
-- The process may have as many files open as its hard limit says (`LimitNOFILE=`, `ulimit -Hn`). What drives and metadata need is set
-  aside; `connections_max` is lower where the rest does not suffice, which the log says. A limit that is too low for the drives is refused.
-- `nodes` makes a cluster, and then the cluster key, root user and password must be given, the same on every node. A node knows itself
-  by `node-id`, by the address of `listen`, by the machine's name (`firn-0` is `firn-0.firn`), or by where the names lead. Without `listen`
-  it serves on all addresses, IPv4 and IPv6, on its own port of the list. `drives` (or MINIO_VOLUMES) may name nodes and directories at once:
+- An upload starts to use `write_memory` when its first bytes arrive. While other uploads wait for memory, a client that sends less than
+  4 KiB/s is disconnected after 3 seconds, and SDKs retry. Otherwise 1 KiB/s is enough. XML request bodies share a separate 64 MiB.
+- The root user and password have no flag, because the process list would show them. If they are not set, the first start generates them. It
+  prints them once on a terminal, or else writes them to `root-credentials` (mode 0600) on the first drive. The banner shows the path.
+- `firnd` raises its open file limit to the hard limit (`LimitNOFILE=`, `ulimit -Hn`) and reserves descriptors for the drives and the metadata.
+  If too few are left, it lowers `connections_max` and logs that. If the limit is too low for the drives, it does not start.
+- `nodes` enables cluster mode. The cluster key, root user and password must then be set, and be the same on every node. A node finds its own
+  entry by `node-id`, the `listen` address, the host name (`firn-0` matches `firn-0.firn`) or DNS resolution. Without `listen` it serves on all
+  IPv4 and IPv6 addresses, on the port of its entry. `drives` (or `MINIO_VOLUMES`) can list nodes and directories together:
   `http://firn-{0...3}.firn:9000/data{1...4}`.
 
 ```yaml

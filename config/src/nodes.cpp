@@ -90,10 +90,10 @@ Result<std::vector<Config::Node>> nodes_of_list(const Values& values) {
   std::vector<Config::Node> nodes;
   for (const auto& endpoint : *endpoints) {
     if (!endpoint.path.empty() && endpoint.path != "/") {
-      return bad_value(values, Key::nodes, "\"" + endpoint.path + "\": directories are named by drives");
+      return bad_value(values, Key::nodes, "\"" + endpoint.path + "\": set directories with drives, not with nodes");
     }
     if (find(nodes, endpoint) != nullptr) {
-      return bad_value(values, Key::nodes, endpoint.host + ":" + std::to_string(endpoint.port) + " is named twice");
+      return bad_value(values, Key::nodes, endpoint.host + ":" + std::to_string(endpoint.port) + " is listed twice");
     }
     nodes.push_back({endpoint.host, endpoint.port, {}});
   }
@@ -113,7 +113,7 @@ Result<std::vector<Config::Node>> nodes_of_drives(const Values& values, std::uin
       return bad_value(values, Key::drives, "a URL without a directory");
     }
     if (std::find(node->drives.begin(), node->drives.end(), path) != node->drives.end()) {
-      return bad_value(values, Key::drives, path.string() + " is named twice for " + endpoint.host);
+      return bad_value(values, Key::drives, path.string() + " is listed twice for " + endpoint.host);
     }
     node->drives.push_back(path);
   }
@@ -159,7 +159,7 @@ Result<> take_groups(const Values& values, Config& config) {
   if (config.cluster) {
     config.cluster->metadata_groups = static_cast<std::uint16_t>(*groups);
   } else if (*groups != 1) {
-    return bad_value(values, Key::metadata_groups, "needs nodes: one machine by itself has one group");
+    return bad_value(values, Key::metadata_groups, "requires nodes: a standalone server has one group");
   }
   return {};
 }
@@ -174,7 +174,7 @@ Result<> take_ports(const Values& values, Config::Cluster& cluster) {
     for (const auto each : {port, port + cluster.metadata_port_offset, port + cluster.shard_port_offset}) {
       if (each > kPortMax) {
         return client_error(Errc::invalid_argument, node.host + ":" + std::to_string(node.port) +
-                                                        ": with the offsets its ports end past 65535");
+                                                        ": its port plus a port offset exceeds 65535");
       }
       if (ports.emplace(node.host, each).second) continue;
       return client_error(Errc::invalid_argument, node.host + ": port " + std::to_string(each) +
@@ -195,17 +195,20 @@ Result<> take_peer_tls(const Values& values, Config& config) {
   const bool own = !tls.certificate_path.empty();
   if (tls.authority_path.empty()) {
     if (own)
-      return client_error(Errc::invalid_argument, "peer-tls-cert needs peer-tls-ca: who signs nodes' certificates");
+      return client_error(Errc::invalid_argument,
+                          "peer-tls-cert needs peer-tls-ca, the CA that signs the nodes' certificates");
     if (config.tls_certificate_path.empty()) return {};
-    return client_error(Errc::invalid_argument,
-                        "tls-cert in a cluster needs peer-tls-ca: with HTTPS, nodes speak TLS to each other too");
+    return client_error(
+        Errc::invalid_argument,
+        "tls-cert in a cluster needs peer-tls-ca: with HTTPS, the nodes also use TLS between each other");
   }
   if (!own) {
     tls.certificate_path = config.tls_certificate_path;
     tls.key_path = config.tls_key_path;
   }
   if (tls.certificate_path.empty()) {
-    return bad_value(values, Key::peer_tls_ca, "needs a certificate: peer-tls-cert and peer-tls-key, or tls-cert's");
+    return bad_value(values, Key::peer_tls_ca,
+                     "needs a certificate: set peer-tls-cert and peer-tls-key, or tls-cert and tls-key");
   }
   config.cluster->tls = std::move(tls);
   return {};
@@ -235,9 +238,9 @@ Result<std::uint32_t> only(const Config::Cluster& cluster, Fits fits) {
     if (!mine) unknown = mine.error();
     if (!mine || !*mine) continue;
     if (own != 0) {
-      return client_error(Errc::invalid_argument, "both node " + std::to_string(own) + " and node " +
-                                                      std::to_string(i + 1) +
-                                                      " of the list are here: say which by --node-id or --listen");
+      return client_error(Errc::invalid_argument,
+                          "both node " + std::to_string(own) + " and node " + std::to_string(i + 1) +
+                              " of the list match this machine: choose one with --node-id or --listen");
     }
     own = i + 1;
   }
@@ -289,14 +292,17 @@ Result<> take_cluster(const Values& values, Config& config) {
   const auto words = words_of(values, Key::drives);
   // No directory was taken from them: `data` did not prevail, and they are URLs.
   const bool urls = config.drives.empty() && std::any_of(words.begin(), words.end(), names_a_node);
-  if (listed && urls) return bad_value(values, Key::drives, "names nodes, and so does nodes: give them once");
+  if (listed && urls)
+    return bad_value(values, Key::drives,
+                     "contains node URLs, and nodes is set too: list the nodes in only one of them");
   if (!listed && !urls) return take_groups(values, config);
   // On MinIO, a URL without a port has that of --address.
   const auto default_port = has_minio_syntax(values, Key::listen) ? config.listen_port : kDefaultPort;
   auto nodes = listed ? nodes_of_list(values) : nodes_of_drives(values, default_port);
   if (!nodes) return std::move(nodes).error();
   const Key key = listed ? Key::nodes : Key::drives;
-  if (nodes->size() < 2) return bad_value(values, key, "one node is no cluster: name directories alone");
+  if (nodes->size() < 2)
+    return bad_value(values, key, "a cluster needs at least two nodes: for a standalone server, list only directories");
   config.cluster = Config::Cluster{};  // Clang 16 can't emplace a nested class with defaults.
   config.cluster->nodes = *std::move(nodes);
   config.cluster->listen_given = values[static_cast<std::size_t>(Key::listen)].has_value();
@@ -307,7 +313,7 @@ Result<> take_cluster(const Values& values, Config& config) {
   const auto& urls_given = words_of(values, key);
   const bool https = std::any_of(urls_given.begin(), urls_given.end(),
                                  [](const std::string& url) { return url.starts_with("https://"); });
-  if (https && config.tls_certificate_path.empty()) return bad_value(values, key, "says https: tls-cert is needed");
+  if (https && config.tls_certificate_path.empty()) return bad_value(values, key, "uses https, so tls-cert is needed");
   return take_node_id(values, *config.cluster);
 }
 
@@ -317,7 +323,7 @@ Result<> settle_own_node(Config& config, const LocalMachine& machine) {
     const auto own = find_own(config, machine);
     if (!own) return own.error();
     if (*own == 0) {
-      return client_error(Errc::invalid_argument, "no node of the list is this machine: say which by --node-id");
+      return client_error(Errc::invalid_argument, "no node of the list matches this machine: set --node-id");
     }
     cluster.own = *own;
   }

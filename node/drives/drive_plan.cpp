@@ -21,7 +21,7 @@ std::string why_without(const FoundDirectory& directory) {
 }
 
 Error disagreement(const FoundDirectory& directory, const FoundDirectory& first) {
-  return refusal(directory.path.string() + " and " + first.path.string() + " disagree about their cluster");
+  return refusal(directory.path.string() + " and " + first.path.string() + " have conflicting cluster parameters");
 }
 
 /// The map says otherwise than the drives of a machine that has become a node: it must not start as it began.
@@ -37,11 +37,11 @@ Result<DrivePlan> plan_first_start(const std::vector<FoundDirectory>& found, std
   for (const auto& directory : found) {
     if (directory.failure) return refusal(directory.path.string() + ": " + directory.failure->detail);
   }
-  if (found.size() < 2) return refusal("one drive cannot be erasure coded: name at least two, or use --data DIR");
+  if (found.size() < 2) return refusal("erasure coding needs at least two drives: list more, or use --data DIR");
   if (!asked && found.size() < kDefaultShapeDrivesMin) {
     // With one parity shard, writes stop when a drive is out.
     return refusal("the default erasure coding needs four drives and " + std::to_string(found.size()) +
-                   " are named: choose one with --erasure, for example --erasure " +
+                   " are configured: choose one with --erasure, for example --erasure " +
                    (found.size() > 2 ? "1+2" : "1+1"));
   }
   auto fitting = kDefaultShape;
@@ -49,7 +49,7 @@ Result<DrivePlan> plan_first_start(const std::vector<FoundDirectory>& found, std
   DrivePlan plan{.first_start = true, .shape = asked.value_or(fitting)};
   if (plan.shape.total() > found.size()) {
     return refusal("erasure coding " + config::to_string(plan.shape) + " needs " + std::to_string(plan.shape.total()) +
-                   " drives and " + std::to_string(found.size()) + " are named");
+                   " drives and " + std::to_string(found.size()) + " are configured");
   }
   plan.drives = static_cast<std::uint16_t>(found.size());
   for (std::uint16_t i = 0; i < plan.drives; ++i) {
@@ -71,13 +71,13 @@ Result<> check_identities(const std::vector<FoundDirectory>& found, const FoundD
     }
     const auto [there, added] = by_index.emplace(identity.index, &directory);
     if (!added) {
-      return refusal(directory.path.string() + " and " + there->second->path.string() + " both stand for " +
+      return refusal(directory.path.string() + " and " + there->second->path.string() + " both identify as " +
                      spelled(identity.index) + ": one was replaced by the other, or is a copy of it");
     }
   }
   if (found.size() > expected.drives) {
     return refusal("the cluster has " + std::to_string(expected.drives) + " drives and " +
-                   std::to_string(found.size()) + " directories are named");
+                   std::to_string(found.size()) + " directories are configured");
   }
   return {};
 }
@@ -167,8 +167,7 @@ DrivePlan::Place place_of(DriveIndex index, const FoundDirectory& directory, boo
 
 Result<> check_contents(const FoundDirectory& directory) {
   if (directory.failure || directory.inspection.state != State::foreign) return {};
-  return refusal(directory.path.string() +
-                 " holds something else than Firn's data. Name an empty directory, or one that does not exist yet.");
+  return refusal(directory.path.string() + " is not empty and is not a Firn drive. Use an empty or new directory.");
 }
 
 Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirectory& first) {
@@ -184,7 +183,7 @@ Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirector
 
 Result<> check_coding(std::optional<erasure::Shape> asked, erasure::Shape made_with) {
   if (!asked || *asked == made_with) return {};
-  return refusal("--erasure " + config::to_string(*asked) + ": these drives were made with " +
+  return refusal("--erasure " + config::to_string(*asked) + ": these drives were formatted with " +
                  config::to_string(made_with) + ", which is fixed");
 }
 

@@ -114,7 +114,7 @@ Task<std::vector<DriveIndex>> format_drives(Runtime& runtime, volume::Disk& disk
 }
 
 void warn_of_missing(DriveIndex drive, std::string_view why) {
-  log::warn("{} is missing: {}; once it is there, or an empty one in its place: firn replace-drive {}", spelled(drive),
+  log::warn("{} is missing: {}; once it or an empty replacement is mounted, run firn replace-drive {}", spelled(drive),
             why, drive.value + 1);
 }
 

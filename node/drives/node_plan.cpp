@@ -17,9 +17,10 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
     survey.begun |= directory.has_metadata;
     survey.has_records |= directory.inspection.has_records;
     if (directory.metadata == MetadataKind::single) {
-      return refusal(directory.path.string() +
-                     " holds the metadata of a single machine, which becomes a node of a cluster by `firn metadata " +
-                     "become-cluster`");
+      return refusal(
+          directory.path.string() +
+          " holds the metadata of a standalone server; to convert it to a cluster node, run `firn metadata " +
+          "become-cluster`");
     }
     if (auto ours = check_contents(directory); !ours) return std::move(ours).error();
     if (!is_drive(directory)) continue;
@@ -28,7 +29,7 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
     const auto index = directory.inspection.identity->index;
     if (const auto total = directory.inspection.identity->drives; total != 0) survey.drives_total = total;
     if (!indexes.insert(index).second) {
-      return refusal(directory.path.string() + " and another directory both stand for " + spelled(index) +
+      return refusal(directory.path.string() + " and another directory both identify as " + spelled(index) +
                      ": one was replaced by the other, or is a copy of it");
     }
   }
@@ -47,15 +48,16 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
 Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const NodeSurvey& survey,
                             const std::vector<DriveIndex>& own) {
   if (survey.begun ? found.size() < own.size() : found.size() != own.size()) {
-    return refusal("the cluster knows this node with " + std::to_string(own.size()) + " drives, and " +
-                   std::to_string(found.size()) + " are named");
+    return refusal("this node is registered with " + std::to_string(own.size()) + " drives, and " +
+                   std::to_string(found.size()) + " are configured");
   }
   std::set<DriveIndex> free(own.begin(), own.end());
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
     const auto index = directory.inspection.identity->index;
     if (free.erase(index) > 0) continue;
-    return refusal(directory.path.string() + " is " + spelled(index) + " of the cluster, which is another node's");
+    return refusal(directory.path.string() + " is " + spelled(index) +
+                   " of the cluster, which belongs to another node");
   }
   DrivePlan plan{
       .first_start = !survey.begun, .cluster = survey.cluster, .shape = *survey.shape, .drives = survey.drives_total};
@@ -77,7 +79,7 @@ Result<std::vector<DriveIndex>> own_drives(const std::vector<FoundDirectory>& fo
   for (const auto& directory : found) {
     if (is_drive(directory)) own.push_back(directory.inspection.identity->index);
   }
-  if (own.empty()) return refusal("no directory is a drive");
+  if (own.empty()) return refusal("none of the directories is a Firn drive");
   return own;
 }
 

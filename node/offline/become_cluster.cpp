@@ -29,18 +29,18 @@ using metadata::MapRecord;
 Result<> check_nodes(erasure::Shape shape, std::size_t nodes) {
   if (domains_suffice(nodes, shape)) return {};
   return refusal("erasure coding " + config::to_string(shape) + " over " + std::to_string(nodes) +
-                 " nodes would not bear the loss of one: name more nodes");
+                 " nodes would not tolerate a node failure: add more nodes");
 }
 
 /// Everything is there: what is missing now could come back as what it was.
 Result<DrivePlan> plan_machine(const std::vector<FoundDirectory>& found, const config::Config& config) {
   auto plan = plan_drives(found, config.erasure);
   if (!plan) return plan;
-  if (plan->first_start) return refusal("these drives hold no metadata: there is no machine that could become a node");
+  if (plan->first_start) return refusal("these drives hold no metadata: there is no standalone server to convert");
   for (const auto& place : plan->places) {
     if (place.action == DrivePlan::Action::open) continue;
-    return refusal(spelled(place.index) + " is not there: name all drives, and bring back or replace those that are " +
-                   "gone while the machine is still one by itself");
+    return refusal(spelled(place.index) + " is missing: list all drives, and bring back or replace the missing ones " +
+                   "before converting the server");
   }
   if (auto enough = check_nodes(plan->shape, config.cluster->nodes.size()); !enough) return std::move(enough).error();
   return plan;
@@ -51,17 +51,17 @@ Result<> check_map(const MapRecord& map, const DrivePlan& plan) {
     const auto place = std::ranges::find(plan.places, drive.index, &DrivePlan::Place::index);
     if (place != plan.places.end() && place->drive == drive.uuid && !drive.out) continue;
     return refusal(spelled(drive.index) +
-                   " is out, or was replaced and not taken yet: start firnd as before, and wait " +
+                   " is out, or its replacement is not in use yet: start firnd as before, and wait " +
                    "until `firn status` shows all drives as in");
   }
-  return map.drives.empty() ? Result<>(refusal("the machine has never begun")) : Result<>();
+  return map.drives.empty() ? Result<>(refusal("the server never completed its first start")) : Result<>();
 }
 
 /// The single machine's metadata, open and so locked against others.
 Result<std::unique_ptr<metadata::Node>> open_single(Runtime& runtime, const DrivePlan& plan) {
   auto node = metadata::Node::open(runtime, machine_metadata(plan), {});
   if (node) return node;
-  if (node.code() == Errc::already_exists) return refusal("firnd runs on these drives: stop it first");
+  if (node.code() == Errc::already_exists) return refusal("firnd is running on these drives: stop it first");
   return refusal("the metadata can't be opened: " + node.error().detail);
 }
 
@@ -73,7 +73,7 @@ Result<> prepare(Runtime& runtime, const DrivePlan& plan, metadata::Node& single
   for (const auto& place : plan.places) {
     if (!code) std::filesystem::create_directory(Changeover::folder(place.path), code);
   }
-  if (code) return client_error(Errc::io_error, "make a folder on the drives: " + code.message());
+  if (code) return client_error(Errc::io_error, "cannot create a directory on the drives: " + code.message());
   if (auto written = wait_on(runtime.io(0), single.backup(backup)); !written) return written;
   const NodeId own{cluster.own};
   metadata::Node::ClusterOptions options{.local = node_metadata(plan), .node = own, .cluster = plan.cluster};
@@ -103,7 +103,7 @@ Result<> begin(Runtime& runtime, const DrivePlan& plan, Changeover& changeover,
 }  // namespace
 
 Result<BecameNode> become_cluster(config::Config config) {
-  if (!config.cluster) return refusal("name the nodes of the cluster: --nodes, as firnd will be started with");
+  if (!config.cluster) return refusal("--nodes is required: use the list that firnd will be started with");
   if (auto settled = config::settle_own_node(config, local_machine()); !settled) return std::move(settled).error();
   Changeover changeover(config.drives);
   if (auto locked = changeover.lock(); !locked) return std::move(locked).error();

@@ -86,7 +86,7 @@ Result<> Changeover::finish() {
   for (const auto& drive : drives_) {
     // Once one was exchanged all had been prepared: a drive that has nothing now was lost, or replaced, since.
     if (begun || is_present(prepared_of(drive))) continue;
-    return refusal(drive.string() + " was not prepared with the others for becoming a cluster's");
+    return refusal(drive.string() + " was not prepared for the conversion together with the other drives");
   }
   for (const auto& drive : drives_) {
     if (!is_present(prepared_of(drive)) || is_present(ready_of(drive))) continue;
@@ -105,8 +105,9 @@ Result<> Changeover::finish() {
 
 Result<> Changeover::take_back() {
   const auto now = state();
-  if (now == State::ended) return refusal("the cluster's node has started on these drives: there is no way back");
-  if (now == State::none) return refusal("there is nothing to take back: these drives were not made a cluster's");
+  if (now == State::ended)
+    return refusal("a cluster node has started on these drives: the conversion can no longer be undone");
+  if (now == State::none) return refusal("nothing to undo: these drives were not converted to a cluster node");
   for (const auto& drive : drives_) {
     if (!is_present(single_of(drive))) continue;
     if (is_present(meta_of(drive))) {

@@ -40,7 +40,7 @@ Result<metadata::Node::ForcedMembership> force_membership(const std::vector<std:
                                                           bool force) {
   Runtime runtime(1);
   Changeover changeover(drives);  // Nobody is to start in between.
-  if (auto locked = changeover.lock(); !locked) return refusal("firnd runs on these drives: stop it first");
+  if (auto locked = changeover.lock(); !locked) return refusal("firnd is running on these drives: stop it first");
   if (auto whole = RestoreMark(drives).refuse(); !whole) return std::move(whole).error();
   const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
   if (!disk) return disk.error();
@@ -49,7 +49,7 @@ Result<metadata::Node::ForcedMembership> force_membership(const std::vector<std:
   if (!options) return options.error();
   auto outcome = metadata::Node::force_membership(runtime, *options, force);
   if (outcome) return outcome;
-  if (outcome.code() == Errc::already_exists) return refusal("firnd runs on these drives: stop it first");
+  if (outcome.code() == Errc::already_exists) return refusal("firnd is running on these drives: stop it first");
   return refusal("the membership can't be forced here: " + outcome.error().detail);
 }
 

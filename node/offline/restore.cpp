@@ -26,8 +26,8 @@ namespace {
 
 Result<metadata::MapRecord> read_map(const std::filesystem::path& backup) {
   auto map = metadata::Node::inspect_backup(backup);
-  if (!map) return refusal(backup.string() + " is no sound backup: " + map.error().detail);
-  if (map->sets.empty()) return refusal(backup.string() + " is the backup of a cluster that never began");
+  if (!map) return refusal(backup.string() + " is not a valid backup: " + map.error().detail);
+  if (map->sets.empty()) return refusal(backup.string() + " is the backup of a cluster that never formed");
   return map;
 }
 
@@ -36,11 +36,12 @@ Result<> check_directory(const FoundDirectory& found, const metadata::MapRecord&
   if (found.failure) return refusal(path + ": " + found.failure->detail);
   if (found.unmounted) return refusal(path + " is empty and not mounted as the other drives are");
   if (found.has_metadata) {
-    return refusal(path + " holds metadata. A restore never replaces any: move " + path + "/meta away on every drive");
+    return refusal(path + " holds metadata, which a restore never overwrites: move " + path +
+                   "/meta away on every drive");
   }
   if (is_drive(found) && found.inspection.identity->cluster != map.cluster) {
     return refusal(path + " is a drive of cluster " + to_string(found.inspection.identity->cluster) +
-                   ", and the backup is one of cluster " + to_string(map.cluster));
+                   ", but the backup is from cluster " + to_string(map.cluster));
   }
   return {};
 }
@@ -48,7 +49,7 @@ Result<> check_directory(const FoundDirectory& found, const metadata::MapRecord&
 Result<DrivePlan> plan_restore(const std::vector<FoundDirectory>& found, const metadata::MapRecord& map) {
   if (found.size() != map.drives.size()) {
     return refusal("the cluster has " + std::to_string(map.drives.size()) + " drives and " +
-                   std::to_string(found.size()) + " directories are named: a restore needs all of them");
+                   std::to_string(found.size()) + " directories are configured: a restore needs all of them");
   }
   for (const auto& directory : found) {
     if (auto fits = check_directory(directory, map); !fits) return std::move(fits).error();
@@ -71,7 +72,7 @@ Result<NodeId> find_node(const std::vector<FoundDirectory>& found, const metadat
     said = owner;
   }
   if (said.value != 0) return said;
-  return refusal("the backup is a cluster's: --node says which node's drives these are");
+  return refusal("this is a cluster backup: use --node to specify which node these drives belong to");
 }
 
 Result<DrivePlan> plan_node_restore(const std::vector<FoundDirectory>& found, const metadata::MapRecord& map,
@@ -113,7 +114,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   const auto map = read_map(backup);
   if (!map) return map.error();
   Changeover changeover(drives);  // Nobody is to start in between.
-  if (auto locked = changeover.lock(); !locked) return refusal("firnd runs on these drives: stop it first");
+  if (auto locked = changeover.lock(); !locked) return refusal("firnd is running on these drives: stop it first");
   const RestoreMark mark(drives);
   Runtime runtime(1);
   const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
@@ -126,7 +127,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
     if (!settled) return settled.error();
     node = said.node = *settled;
   } else if (said.metadata_groups != 1) {
-    return refusal("the backup is that of one machine by itself, which has one metadata group");
+    return refusal("the backup is from a standalone server, which has one metadata group");
   }
   auto plan = node.value == 0 ? plan_restore(found, *map) : plan_node_restore(found, *map, node);
   if (!plan) return std::move(plan).error();

@@ -21,8 +21,9 @@ bool RestoreMark::stands() const {
 
 Result<> RestoreMark::refuse() const {
   if (!stands()) return {};
-  return client_error(Errc::invalid_argument,
-                      "`firn metadata restore` was cut short on these drives: move `meta` away on each and repeat it");
+  return client_error(
+      Errc::invalid_argument,
+      "`firn metadata restore` was interrupted on these drives: move `meta` away on each and repeat it");
 }
 
 Result<> RestoreMark::set() const {

@@ -63,7 +63,7 @@ def test_a_node_that_waits_tells_administrators_for_what(make_cluster):
     odd.environment["FIRN_CLUSTER_KEY"] = "another-cluster-key-of-this-test"
     first.launch()
     odd.launch()
-    cluster.wait_until(lambda: "node 2 has another cluster key" in Firn(first).run("status").stderr, 30)
-    assert "node 3 does not answer" in Firn(first).refused("status")
+    cluster.wait_until(lambda: "node 2 has a different cluster key" in Firn(first).run("status").stderr, 30)
+    assert "node 3 is not responding" in Firn(first).refused("status")
     stranger = Firn(first, {"FIRN_ROOT_USER": first.access_key, "FIRN_ROOT_PASSWORD": "not-the-password"})
     assert "node" not in stranger.refused("status"), "it is for nobody else"

@@ -166,7 +166,7 @@ def test_a_cluster_begins_when_all_its_nodes_are_there(make_cluster):
     cluster = make_cluster()
     for node in cluster.nodes[:3]:
         node.launch()
-    cluster.wait_until(lambda: "node 4 does not answer" in cluster.nodes[0].log_text(), 20)
+    cluster.wait_until(lambda: "node 4 is not responding" in cluster.nodes[0].log_text(), 20)
     cluster.wait_until(lambda: all(node.health("/firn/health/live") == 200 for node in cluster.nodes[:3]), 20)
     assert all(node.health("/firn/health/ready") == 503 for node in cluster.nodes[:3])
     assert not any((drive / "firn.drive").exists() for node in cluster.nodes for drive in node.drives)
@@ -183,7 +183,7 @@ def test_a_node_with_another_key_or_without_one_stays_outside(make_cluster):
     cluster.nodes[3].environment["FIRN_CLUSTER_KEY"] = "another-cluster-key"
     for node in cluster.nodes:
         node.launch()
-    cluster.wait_until(lambda: "node 4 has another cluster key" in cluster.nodes[0].log_text(), 20)
+    cluster.wait_until(lambda: "node 4 has a different cluster key" in cluster.nodes[0].log_text(), 20)
     cluster.nodes[3].kill()
     cluster.nodes[3].environment["FIRN_CLUSTER_KEY"] = ""
     with pytest.raises(DidNotStart, match="FIRN_CLUSTER_KEY"):

@@ -95,7 +95,7 @@ def test_a_single_machine_becomes_a_cluster_with_its_data_and_may_then_be_lost(m
     before = machine.single.status()
     cluster = make_cluster(drives=[machine.drives, 2, 2, 2])
     node = cluster.nodes[0]
-    assert "firnd runs on these drives" in machine.refused(node)
+    assert "firnd is running on these drives" in machine.refused(node)
     assert machine.single.stop() == 0
     with pytest.raises(DidNotStart, match="become-cluster"):
         node.start()
@@ -106,7 +106,7 @@ def test_a_single_machine_becomes_a_cluster_with_its_data_and_may_then_be_lost(m
     node.start()  # It answers before there is any other.
     check_all(node, {key: body for key, body in bodies.items() if key != "upload"})
     assert [drive["uuid"] for drive in node.status()["drives"]] == [drive["uuid"] for drive in before["drives"]]
-    assert "there is nothing to take back" in machine.refused(node, "--undo")
+    assert "nothing to undo" in machine.refused(node, "--undo")
     client_with_retries(node).create_bucket(Bucket="load")
     assert node.status()["growth"]["sets_on_a_node"] == len(node.status()["sets"])
     node.client().put_object(Bucket="load", Key="small", Body=b"with the metadata")
@@ -194,9 +194,9 @@ def test_what_can_not_become_a_cluster_is_refused_in_words(machine, make_cluster
     assert machine.single.stop() == 0
     node = make_cluster(drives=[machine.drives, 2, 2, 2]).nodes[0]
     two = make_cluster("two", nodes=2, drives=[machine.drives, 2]).nodes[0]
-    assert "over 2 nodes would not bear the loss of one" in machine.refused(two)
+    assert "over 2 nodes would not tolerate a node failure" in machine.refused(two)
     away = machine.drives[2].rename(machine.drives[2].parent / "away")
-    assert "drive 3 is not there" in machine.refused(node)
+    assert "drive 3 is missing" in machine.refused(node)
     away.rename(machine.drives[2])
     machine.drives = [path.parent / f"other-{path.name}" for path in machine.drives]
     assert "hold no metadata" in machine.refused(node)

@@ -81,7 +81,7 @@ def test_the_last_voter_goes_on_with_all_that_it_had(make_cluster, rng, groups):
     assert len(voters) == 3
     survivor = rng.choice(voters)
     refused = firn(survivor, "force-membership")
-    assert refused.returncode == 2 and "firnd runs on these drives" in refused.stderr
+    assert refused.returncode == 2 and "firnd is running on these drives" in refused.stderr
     lost = [node for node in voters if node is not survivor]
     # What was acknowledged is on two of three: a read through this one waits until it has all of it too.
     assert names(survivor) == sorted(bodies)
@@ -175,7 +175,7 @@ def test_a_node_that_is_forced_by_mistake_removes_nothing_of_the_others(make_clu
     mistaken.launch()
     cluster.wait_until(lambda: all("this node's metadata is stale" in node.log_text() for node in others), 60)
     time.sleep(10)  # Its sweep of drives that it takes for its own would begin within three seconds.
-    assert "extents without a holder" not in mistaken.log_text()
+    assert "orphaned extents" not in mistaken.log_text()
 
     cluster.kill()  # As disaster-recovery.md has it: that one joins anew, and the others start again.
     forget_metadata(mistaken)
@@ -232,7 +232,7 @@ def test_a_backup_brings_a_cluster_back_whose_metadata_is_gone(make_cluster, rng
     first = cluster.nodes[2]
     if drives == "empty":
         unknown = firn(first, "restore", backup)
-        assert unknown.returncode == 2 and "--node says which" in unknown.stderr
+        assert unknown.returncode == 2 and "use --node to specify which" in unknown.stderr
     else:
         wrong = firn(first, "restore", backup, "--node", "1")
         assert wrong.returncode == 2 and "is a drive of node 3" in wrong.stderr

@@ -21,7 +21,7 @@ def test_what_a_node_held_that_stays_away_is_rebuilt_on_the_others(make_cluster,
         cluster.wait_until(lambda: are_empty(asked.status(), [9, 10]), 90)
         cluster.wait_until(lambda: asked.below_full_redundancy() == 0, 90)
         # Whoever led then has said so.
-        assert any("is not expected back: others get what it holds" in node.log_text() for node in cluster.nodes)
+        assert any("is declared lost: rebuilding its shards on other drives" in node.log_text() for node in cluster.nodes)
         other.kill()  # Two nodes are gone: without the rebuilt shards three of some sets would be.
         writers.wait_for_more(10)
     finally:

@@ -84,7 +84,7 @@ def test_nodes_are_found_again_where_their_names_lead(make_pods, rng):
     pods.forget(cluster.nodes[2:])
     for node in cluster.nodes:
         node.launch()
-    cluster.wait_until(lambda: "waiting: node 3 does not answer" in cluster.nodes[0].log_text(), 30)
+    cluster.wait_until(lambda: "waiting: node 3 is not responding" in cluster.nodes[0].log_text(), 30)
     pods.tell(cluster.nodes)
     for node in cluster.nodes:
         node.await_ready(30)

@@ -24,6 +24,6 @@ def test_a_node_that_was_given_another_one_is_named(make_cluster):
     cluster.start()
     for node in cluster.nodes:
         assert node.wire().get("/").status == 200, "each takes its own"
-    cluster.wait_until(lambda: "node 4 was given another root credential" in cluster.nodes[0].log_text(), 20)
-    cluster.wait_until(lambda: "node 1 was given another root credential" in odd.log_text(), 20)
-    assert "node 2 was given another root credential" not in cluster.nodes[0].log_text()
+    cluster.wait_until(lambda: "node 4 has a different root credential" in cluster.nodes[0].log_text(), 20)
+    cluster.wait_until(lambda: "node 1 has a different root credential" in odd.log_text(), 20)
+    assert "node 2 has a different root credential" not in cluster.nodes[0].log_text()

@@ -55,8 +55,8 @@ def test_drives_may_fail_one_after_another_under_load(make_rig, seed):
     finally:
         load.stop()
     assert_nothing_lost(server, load)
-    assert "drive 3 is put out" in server.log_text()
-    assert "drive 6 is put out" in server.log_text()
+    assert "drive 3 is marked out" in server.log_text()
+    assert "drive 6 is marked out" in server.log_text()
     server.kill()
     for place in (2, 5):
         drives[place].detach()
@@ -160,8 +160,8 @@ def test_writes_that_fail_put_a_drive_out_and_lose_nothing(make_rig, seed):
         drives[place].fail("pwrite")
         load.wait_until_answered(60)
     load.stop()
-    assert "drive 1 is put out" in server.log_text()
-    assert "drive 4 is put out" in server.log_text()
+    assert "drive 1 is marked out" in server.log_text()
+    assert "drive 4 is marked out" in server.log_text()
     assert_nothing_lost(server, load)
     server.kill()
     for place in (0, 3):

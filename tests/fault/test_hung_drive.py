@@ -77,7 +77,7 @@ def test_a_drive_that_hangs_holds_up_writes_only_for_a_while_and_reads_not_at_al
             readers.abandon()
         readers.join()
         assert readers.answered > 100 and readers.slowest < 5
-        assert f"drive {name} is put out" in server.log_text()
+        assert f"drive {name} is marked out" in server.log_text()
         # It may still write what it was told: nobody else may have it.
         assert "in use by another process" in firn.run("replace-drive", name).stderr
         if place == 5:  # Another can take its place meanwhile, but for moments when the server tries to take it back.

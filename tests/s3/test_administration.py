@@ -319,7 +319,7 @@ def test_fsck_finds_a_record_that_a_drive_has_lost_and_it_is_rebuilt(own, firn, 
     lose_records(own, [1])
     checked = firn.json("fsck", code=3)
     assert (checked["missing"], checked["unreadable"]["extents"]) == ({"extents": 1, "records": 1}, 0)
-    assert "lacks shard 1" in checked["details"][0]
+    assert "is missing shard 1" in checked["details"][0]
     firn.status_when(lambda s: s["repair"]["extents_repaired"] == 1 and below(s) == 0)
     assert firn.json("fsck")["problems"] == 0
     check_reads(own, bodies)
@@ -440,7 +440,7 @@ def test_a_restored_cluster_reads_all_and_takes_writes(backed_up, firn, rng):
     remove_metadata(own)
     assert restore(own, file, "--json").returncode == 0
     cut_the_restore_short(own)
-    with pytest.raises(DidNotStart, match="was cut short on these drives"):
+    with pytest.raises(DidNotStart, match="was interrupted on these drives"):
         own.start()
     remove_metadata(own)
     assert restore(own, file, "--json").returncode == 0
@@ -481,11 +481,11 @@ def test_a_restore_replaces_nothing(backed_up, make_server, tmp_path):
     other = make_server("other").start()
     other.stop()
     remove_metadata(other)
-    assert "is one of cluster" in restore(other, file).stderr
+    assert "is from cluster" in restore(other, file).stderr
     short = tmp_path / "short.firn"
     short.write_bytes(file.read_bytes()[:-5_000])
-    assert "no sound backup" in restore(own, short).stderr
-    assert "no sound backup" in restore(own, tmp_path / "nowhere").stderr
+    assert "not a valid backup" in restore(own, short).stderr
+    assert "not a valid backup" in restore(own, tmp_path / "nowhere").stderr
     spare = own.drives.pop()
     assert "a restore needs all of them" in restore(own, file).stderr
     own.drives.append(spare)

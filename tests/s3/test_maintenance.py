@@ -173,7 +173,7 @@ def test_a_crash_leaves_no_orphans_and_takes_no_part_of_an_upload_under_way(serv
         tag = s3.upload_part(Bucket="kept", Key="parts", UploadId=upload, PartNumber=number, Body=part)["ETag"]
         tags.append({"PartNumber": number, "ETag": tag})
     wait_for_live_bytes(server, (1 + 10) * STRIPE)
-    assert "extents without a holder" in server.log_text(), "the cut was to leave some"
+    assert "orphaned extents" in server.log_text(), "the cut was to leave some"
     server.restart()
     s3 = server.client()
     s3.complete_multipart_upload(Bucket="kept", Key="parts", UploadId=upload, MultipartUpload={"Parts": tags})

@@ -120,7 +120,7 @@ def test_a_foreign_directory_is_refused_and_not_touched(make_server):
     server = make_server()
     server.drives[2].mkdir()
     (server.drives[2] / "holiday.jpg").write_bytes(b"precious")
-    assert "holds something else" in refusal(server)
+    assert "is not empty and is not a Firn" in refusal(server)
     assert [p.name for p in server.drives[2].iterdir()] == ["holiday.jpg"]
     assert not server.drives[0].exists()
 
@@ -139,7 +139,7 @@ def test_a_copied_drive_is_refused(make_server):
     server.stop()
     shutil.rmtree(server.drives[3])
     shutil.copytree(server.drives[2], server.drives[3])
-    assert "both stand for drive 3" in refusal(server)
+    assert "both identify as drive 3" in refusal(server)
 
 
 def test_one_process_has_the_drives(make_server):

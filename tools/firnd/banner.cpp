@@ -35,7 +35,7 @@ std::string json_banner(const config::Config& config, const Started& started, co
 
 std::string root_announcement(const config::Config::Credential& pair) {
   return fmt::format(
-      "\n  The root credential, shown this once:\n\n    AWS_ACCESS_KEY_ID={}\n    AWS_SECRET_ACCESS_KEY={}\n\n",
+      "\n  The root credential, shown only once:\n\n    AWS_ACCESS_KEY_ID={}\n    AWS_SECRET_ACCESS_KEY={}\n\n",
       pair.user, pair.password);
 }
 
@@ -51,7 +51,7 @@ std::string banner(const config::Config& config, const Started& started) {
   const std::string access_key = config.anonymous ? "..." : started.access_key;
   std::string text = fmt::format("Firn {}{}\n", FIRN_VERSION, started.first_start ? ", first start" : "");
   text += fmt::format("  S3        {}   region {}\n", url, config.region);
-  text += fmt::format("  drives    {} of {} in, erasure coding {}, beside {}\n", started.drives_in, started.drives,
+  text += fmt::format("  drives    {} of {} in, erasure coding {}, first drive {}\n", started.drives_in, started.drives,
                       config::to_string(started.shape), config.drives.front().string());
   if (const auto note = one_directory_note(config); !note.empty()) text += fmt::format("  note      {}\n", note);
   text += fmt::format("  user      {}\n", access_key);

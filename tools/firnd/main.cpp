@@ -36,7 +36,7 @@ void raise_descriptor_limit() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
-  if (setrlimit(RLIMIT_NOFILE, &limit) != 0) firn::log::warn("open files stay limited to {}", limit.rlim_cur);
+  if (setrlimit(RLIMIT_NOFILE, &limit) != 0) firn::log::warn("cannot raise the open file limit to {}", limit.rlim_cur);
 }
 
 /// A misspelt setting must not be silence; a flag or a line of the file is refused for it.

@@ -105,17 +105,17 @@ TEST(Forming, SaysThatAKeyOrVersionIsAnother) {
   auto answers = all_fresh(1);
   answers.insert_or_assign(NodeId{3}, Errc::access_denied);
   answers.insert_or_assign(NodeId{4}, Errc::unsupported_version);
-  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("node 3 has another cluster key"));
-  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("node 4 runs a version"));
+  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("node 3 has a different cluster key"));
+  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("node 4 runs an incompatible version"));
   answers = all_fresh(2);
   answers.insert_or_assign(NodeId{1}, Errc::access_denied);
-  EXPECT_THAT(next_step(newcomer(2), answers)->why, HasSubstr("node 1 has another cluster key"));
+  EXPECT_THAT(next_step(newcomer(2), answers)->why, HasSubstr("node 1 has a different cluster key"));
 }
 
 TEST(Forming, DoesNotBeginWithANodeThatHasAnotherList) {
   auto answers = all_fresh(1);
   answers.at(NodeId{2})->list_hash = 8;
-  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("another list"));
+  EXPECT_THAT(next_step(newcomer(1), answers)->why, HasSubstr("different --nodes list"));
 }
 
 TEST(Forming, NeverBeginsAgainWhenAnyNodeHasBegun) {
@@ -167,7 +167,7 @@ TEST(Forming, GoesOnWithAStartThatWasCutShort) {
 TEST(Forming, RefusesRecordsWithoutMetadata) {
   auto self = newcomer(1);
   self.has_records = true;
-  EXPECT_THAT(refusal(next_step(self, all_fresh(1))), HasSubstr("bring it back with `firn metadata restore`, or"));
+  EXPECT_THAT(refusal(next_step(self, all_fresh(1))), HasSubstr("run `firn metadata restore`, or"));
 }
 
 TEST(Forming, RefusesACodingThatANodesLossWouldBreak) {
@@ -183,7 +183,7 @@ TEST(Forming, RefusesAnotherNumberOfDrivesThanTheClusterKnows) {
   self.drive_count = 5;
   Answers answers;
   answers.emplace(NodeId{2}, member(2));
-  EXPECT_THAT(refusal(next_step(self, answers)), HasSubstr("with 4 drives, and 5 are named"));
+  EXPECT_THAT(refusal(next_step(self, answers)), HasSubstr("with 4 drives, and 5 are configured"));
 }
 
 TEST(Forming, WaitsForNodesThatWereGivenAnotherNumberOfMetadataGroups) {
@@ -192,7 +192,7 @@ TEST(Forming, WaitsForNodesThatWereGivenAnotherNumberOfMetadataGroups) {
   const auto step = next_step(newcomer(1), answers);
   ASSERT_TRUE(step) << refusal(step);
   EXPECT_EQ(step->kind, Kind::wait);
-  EXPECT_THAT(step->why, HasSubstr("node 3 was given another number of metadata groups: 2"));
+  EXPECT_THAT(step->why, HasSubstr("node 3 has a different number of metadata groups: 2"));
 }
 
 TEST(Forming, JoinsWithAsManyMetadataGroupsAsTheClusterHas) {

@@ -103,13 +103,13 @@ TEST(Config, LetsTheStrongerOfDataAndDrivesDecide) {
 }
 
 TEST(Config, RefusesTheSameDriveTwiceHoweverItIsSpelled) {
-  EXPECT_THAT(Start({"--drives", "/a/b", "/a/./c/../b"}).refusal(), HasSubstr("/a/b is named twice"));
+  EXPECT_THAT(Start({"--drives", "/a/b", "/a/./c/../b"}).refusal(), HasSubstr("/a/b is listed twice"));
 }
 
 TEST(Config, RefusesDirectoriesWithoutAName) {
-  EXPECT_THAT(Start({}, {}, "data: \"\"\n").refusal(), HasSubstr("no directory's name"));
-  EXPECT_THAT(Start({}, {}, "drives: [/a, \"\"]\n").refusal(), HasSubstr("no directory's name"));
-  EXPECT_THAT(Start({}, {}, "drives: [\"/a\\0b\"]\n").refusal(), HasSubstr("no directory's name"));
+  EXPECT_THAT(Start({}, {}, "data: \"\"\n").refusal(), HasSubstr("not a valid directory name"));
+  EXPECT_THAT(Start({}, {}, "drives: [/a, \"\"]\n").refusal(), HasSubstr("not a valid directory name"));
+  EXPECT_THAT(Start({}, {}, "drives: [\"/a\\0b\"]\n").refusal(), HasSubstr("not a valid directory name"));
 }
 
 TEST(Config, ReadsShapes) {
@@ -155,7 +155,7 @@ TEST(Config, RefusesWeakAndWellKnownCredentials) {
   EXPECT_THAT(refusal("ab", "12345678"), HasSubstr("at least 3"));
   EXPECT_THAT(refusal("abc", "1234567"), HasSubstr("at least 8"));
   EXPECT_THAT(refusal("minioadmin", "minioadmin"), HasSubstr("everybody knows"));
-  EXPECT_THAT(refusal("a/b", "12345678"), HasSubstr("without / = ,"));
+  EXPECT_THAT(refusal("a/b", "12345678"), HasSubstr("must not contain / = ,"));
 }
 
 TEST(Config, NamesTheLineOfAMistakeInTheFile) {

@@ -69,7 +69,7 @@ TEST(Nodes, MayHaveSeveralMetadataGroupsTogether) {
   EXPECT_EQ(config->cluster->metadata_groups, 4);
   EXPECT_THAT(refusal(with("0")), HasSubstr("must be between 1 and 16"));
   EXPECT_THAT(refusal(with("17")), HasSubstr("must be between 1 and 16"));
-  EXPECT_THAT(refusal(start({"--metadata-groups", "2"})), HasSubstr("one machine by itself has one group"));
+  EXPECT_THAT(refusal(start({"--metadata-groups", "2"})), HasSubstr("a standalone server has one group"));
 }
 
 /// A cluster of four with these flags too.
@@ -98,7 +98,7 @@ TEST(Nodes, MayNotSpeakHttpsToClientsAndPlainToEachOther) {
   EXPECT_THAT(refusal(start_four({"--peer-tls-ca", "/ca"})), HasSubstr("needs a certificate"));
   EXPECT_THAT(refusal(start_four({"--peer-tls-ca", "/ca", "--peer-tls-cert", "/c"})), HasSubstr("together"));
   EXPECT_THAT(refusal(start_four({"--peer-tls-key", "/k", "--peer-tls-cert", "/c"})), HasSubstr("needs peer-tls-ca"));
-  EXPECT_THAT(refusal(start({"--nodes", "https://n{1...4}:9000"})), HasSubstr("says https"));
+  EXPECT_THAT(refusal(start({"--nodes", "https://n{1...4}:9000"})), HasSubstr("uses https"));
 }
 
 TEST(Nodes, MayBeNamedTogetherWithTheirDrivesAsMinIODoes) {
@@ -141,18 +141,20 @@ TEST(Nodes, KeepTheirSecretsTheSameOrDoNotStart) {
 }
 
 TEST(Nodes, AreRefusedWhenTheListMakesNoSense) {
-  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000"})), HasSubstr("one node is no cluster"));
-  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000", "http://a:9000"})), HasSubstr("named twice"));
+  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000"})), HasSubstr("a cluster needs at least two nodes"));
+  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000", "http://a:9000"})), HasSubstr("listed twice"));
   EXPECT_THAT(refusal(start({"--nodes", "a:9000", "b:9000"})), HasSubstr("is not http://HOST:PORT"));
   EXPECT_THAT(refusal(start({"--nodes", "ftp://a:9000", "http://b:9000"})), HasSubstr("is not http://HOST:PORT"));
   EXPECT_THAT(refusal(start({"--nodes", "http://a:0", "http://b:9000"})), HasSubstr("no port"));
   EXPECT_THAT(refusal(start({"--nodes", "http://:9000", "http://b:9000"})), HasSubstr("no host name"));
-  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000/data", "http://b:9000"})), HasSubstr("named by drives"));
-  EXPECT_THAT(refusal(start({"--drives", "http://a/d{1...2}", "/d3"})), HasSubstr("both with and without"));
-  EXPECT_THAT(refusal(start({"--drives", "http://a/d1", "http://a/d1"})), HasSubstr("named twice"));
+  EXPECT_THAT(refusal(start({"--nodes", "http://a:9000/data", "http://b:9000"})),
+              HasSubstr("set directories with drives"));
+  EXPECT_THAT(refusal(start({"--drives", "http://a/d{1...2}", "/d3"})),
+              HasSubstr("mixes node URLs and plain directories"));
+  EXPECT_THAT(refusal(start({"--drives", "http://a/d1", "http://a/d1"})), HasSubstr("listed twice"));
   EXPECT_THAT(refusal(start({"--drives", "http://{a,b}"})), HasSubstr("without a directory"));
   EXPECT_THAT(refusal(start({"--nodes", "http://n{1...2}:9000", "--drives", "http://n{1...2}:9000/d"})),
-              HasSubstr("give them once"));
+              HasSubstr("in only one of them"));
   EXPECT_THAT(refusal(start({"--nodes", "http://n{1...2}:9000", "--node-id", "3"})), HasSubstr("between 1 and 2"));
 }
 
@@ -164,7 +166,7 @@ TEST(Nodes, StandInTheZoneThatTheyAreTold) {
 }
 
 TEST(Nodes, NeedThreePortsEach) {
-  EXPECT_THAT(refusal(start({"--nodes", "http://a:65500", "http://b:9000"})), HasSubstr("end past 65535"));
+  EXPECT_THAT(refusal(start({"--nodes", "http://a:65500", "http://b:9000"})), HasSubstr("exceeds 65535"));
   EXPECT_THAT(refusal(start({"--nodes", "http://a:9000", "http://a:9100"})), HasSubstr("needed twice"));
   EXPECT_EQ(refusal(start({"--nodes", "http://a:9000", "http://a:9100", "--metadata-port-offset", "1"})), "accepted");
 }

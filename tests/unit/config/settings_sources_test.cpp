@@ -235,7 +235,7 @@ TEST_F(SettingsSources, PathsAreNormalisedFromEverySource) {
   for (const char* text : {"d{1..4}", "d{1,2}", "d*"}) {
     EXPECT_THAT(rejection({}, {{"MINIO_VOLUMES", text}}), HasSubstr("looks like a pattern")) << text;
   }
-  EXPECT_THAT(rejection({"--drives", "a", "a/"}), HasSubstr("named twice"));
+  EXPECT_THAT(rejection({"--drives", "a", "a/"}), HasSubstr("listed twice"));
 }
 
 TEST_F(SettingsSources, YamlIsReadAsPeopleWriteIt) {

@@ -76,10 +76,10 @@ TEST(DrivePlan, RefusesAShapeWiderThanTheDrives) {
 TEST(DrivePlan, NeverTouchesWhatIsForeign) {
   auto found = six_drives();
   found[2] = in_state(2, State::foreign);
-  EXPECT_THAT(refusal(found), HasSubstr("/d3 holds something else"));
+  EXPECT_THAT(refusal(found), HasSubstr("/d3 is not empty and is not a Firn drive"));
   auto fresh = all_in(State::empty, 6);
   fresh[0] = in_state(0, State::foreign);
-  EXPECT_THAT(refusal(fresh), HasSubstr("/d1 holds something else"));
+  EXPECT_THAT(refusal(fresh), HasSubstr("/d1 is not empty and is not a Firn drive"));
 }
 
 TEST(DrivePlan, OpensDrivesWhereverTheyAreNamed) {
@@ -101,7 +101,7 @@ TEST(DrivePlan, RefusesDrivesOfTwoClusters) {
 TEST(DrivePlan, RefusesADriveTwice) {
   auto found = six_drives();
   found[3] = drive(3, 2);
-  EXPECT_THAT(refusal(found), HasSubstr("both stand for drive 3"));
+  EXPECT_THAT(refusal(found), HasSubstr("both identify as drive 3"));
 }
 
 TEST(DrivePlan, RefusesMoreDirectoriesThanDrives) {

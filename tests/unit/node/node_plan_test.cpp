@@ -57,7 +57,7 @@ TEST(NodeSurvey, RefusesWhatDoesNotBelongTogether) {
   EXPECT_THAT(refusal(survey_drives({drive("/a", 8)}, erasure::Shape{2, 1})), HasSubstr("which is fixed"));
   auto foreign = empty("/a");
   foreign.inspection.state = State::foreign;
-  EXPECT_THAT(refusal(survey_drives({foreign}, std::nullopt)), HasSubstr("something else"));
+  EXPECT_THAT(refusal(survey_drives({foreign}, std::nullopt)), HasSubstr("is not a Firn drive"));
 }
 
 TEST(NodeSurvey, RefusesANodeNoneOfWhoseDisksIsMounted) {
@@ -113,8 +113,8 @@ TEST(NodePlan, GoesWithoutWhatCantBeRead) {
 
 TEST(NodePlan, RefusesAnotherNodesDrive) {
   EXPECT_THAT(refusal(plan_node({drive("/a", 8), drive("/b", 3), empty("/c")}, survey(), kOwn)),
-              HasSubstr("/b is drive 4 of the cluster, which is another node's"));
-  EXPECT_THAT(refusal(plan_node({drive("/a", 8)}, survey(), kOwn)), HasSubstr("with 3 drives, and 1 are named"));
+              HasSubstr("/b is drive 4 of the cluster, which belongs to another node"));
+  EXPECT_THAT(refusal(plan_node({drive("/a", 8)}, survey(), kOwn)), HasSubstr("with 3 drives, and 1 are configured"));
 }
 
 TEST(OwnDrives, AreThoseThatSaySo) {

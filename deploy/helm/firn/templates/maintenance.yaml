@@ -1,7 +1,7 @@
 {{- /* The nodes' pods, with sleep in the place of firnd. */}}
 {{- if .Values.maintenance }}
 {{- if not .Values.persistence.enabled }}
-{{- fail "maintenance=true: without persistence the drives end with their pods" }}
+{{- fail "maintenance=true needs persistence: without it the drives are deleted with their pods" }}
 {{- end }}
 {{- $name := include "firn.fullname" . }}
 {{- $stateful := include (print $.Template.BasePath "/statefulset.yaml") . | fromYaml }}

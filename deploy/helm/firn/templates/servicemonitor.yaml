@@ -1,6 +1,6 @@
 {{- if .Values.metrics.serviceMonitor.enabled }}
 {{- if not .Values.metrics.public }}
-{{- fail "metrics.serviceMonitor needs metrics.public=true: every scrape is refused otherwise" }}
+{{- fail "metrics.serviceMonitor needs metrics.public=true: every scrape is rejected otherwise" }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

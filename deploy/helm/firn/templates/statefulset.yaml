@@ -1,12 +1,12 @@
 {{- $name := include "firn.fullname" . }}
 {{- if and (lt (int .Values.replicas) 2) (not (.Values.joins | default dict).nodes) }}
-{{- fail "replicas: one node is no cluster" }}
+{{- fail "replicas: a cluster needs at least two nodes" }}
 {{- end }}
 {{- if ne (empty (.Values.joins | default dict).nodes) (empty (.Values.joins | default dict).releases) }}
 {{- fail "joins: releases and nodes are needed together" }}
 {{- end }}
 {{- if and .Values.tls.enabled (not .Values.tls.certSecret) }}
-{{- fail "tls.certSecret names the secret with the certificate" }}
+{{- fail "tls.certSecret is required: the name of the secret with the certificate" }}
 {{- end }}
 {{- /* Drives in an emptyDir count as ephemeral storage: with a limit the pods would be evicted. */}}
 {{- $resources := deepCopy (.Values.resources | default dict) }}
