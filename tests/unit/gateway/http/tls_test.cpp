@@ -160,10 +160,22 @@ TEST_F(TlsTest, LeavesTheThreadToOthersWhenTheNextRequestIsThere) {
 
 TEST_F(TlsTest, CutsAClientThatNeverShakesHands) {
   Client silent(server_->port());
-  while (!silent.ended()) {
-    server_->clock().advance(std::chrono::seconds(1));
-    server_->sweep();
-  }
+  // The listener accepts in order, so the silent client's handshake has begun once a later client has a response.
+  TlsClient later(server_->port());
+  ASSERT_TRUE(later.send(get("/b/3")));
+  ASSERT_EQ(later.receive()->status, 200);
+
+  server_->clock().advance(kHandshakeDeadline - std::chrono::seconds(1));
+  server_->sweep();
+  ASSERT_TRUE(later.send(get("/b/3")));
+  ASSERT_EQ(later.receive()->status, 200);
+  EXPECT_FALSE(silent.ended());
+
+  server_->clock().advance(std::chrono::seconds(2));
+  server_->sweep();
+  ASSERT_TRUE(later.send(get("/b/3")));
+  ASSERT_EQ(later.receive()->status, 200);
+  EXPECT_TRUE(silent.ended());
 }
 
 TEST_F(TlsTest, ServesANewCertificateWithoutDroppingAnybody) {

@@ -185,26 +185,61 @@ TEST(SummaryFormat, IsNotBelievedWithAFlippedBit) {
   EXPECT_EQ(parse_summary(pages.view(), *place).code(), Errc::corrupt);
 }
 
-TEST(Parsers, SurviveRandomBytes) {
-  std::printf("seed %llu\n", static_cast<unsigned long long>(test_seed()));
-  std::mt19937_64 random(test_seed());
-  for (int round = 0; round < 2000; ++round) {
-    // Sound bytes with a few changes get further than noise.
-    Buffer bytes =
-        round % 2 == 0 ? make_segment_header(segment_identity(), 1) : make_summary(segment_identity(), entries(50));
-    for (std::uint64_t i = random() % 8; i > 0; --i)
-      bytes.data()[random() % bytes.size()] = static_cast<std::byte>(random());
-    const ByteView some = bytes.view().first(random() % (bytes.size() + 1));
-    (void)parse_segment_header(some, segment_identity());
-    (void)parse_footer(some.first(std::min(some.size(), kPageBytes)), segment_identity());
-    (void)parse_summary(some, SummaryPlace{.entries = random() % 100, .tail_bytes = random() % kSegmentBytes});
-    (void)parse_identity_file(some);
-    (void)parse_epochs_file(some, Uuid{});
-    (void)parse_clean_file(some, Uuid{});
-    (void)parse_record_row(as_text(some.first(std::min<std::size_t>(some.size(), random() % 64))));
-    (void)parse_segment_row(as_text(some.first(std::min<std::size_t>(some.size(), random() % 64))));
-    (void)parse_index_row(as_text(some.first(std::min<std::size_t>(some.size(), random() % 64))));
+/// Changes up to seven bytes: valid input with a few changes gets further into a parser than noise.
+Buffer damaged(Buffer bytes, std::mt19937_64& random) {
+  for (std::uint64_t i = random() % 8; i > 0; --i) {
+    bytes.data()[random() % bytes.size()] = static_cast<std::byte>(random());
   }
+  return bytes;
+}
+
+TEST(Parsers, ReturnTheOriginalHeaderOrAnError) {
+  SCOPED_TRACE(test_seed());
+  std::mt19937_64 random(test_seed());
+  int rejected = 0;
+  for (int round = 0; round < 1000; ++round) {
+    const Buffer bytes = damaged(make_segment_header(segment_identity(), 1), random);
+    const auto header = parse_segment_header(bytes.view(), segment_identity());
+    if (header) {
+      EXPECT_EQ(header->incarnation, segment_identity().incarnation);
+      EXPECT_EQ(header->nonce, segment_identity().nonce);
+      EXPECT_EQ(header->created_unix_ms, 1U);
+    } else {
+      ++rejected;
+    }
+    // A file of another kind, whole or cut short, is never accepted.
+    const ByteView some = bytes.view().first(random() % (bytes.size() + 1));
+    EXPECT_FALSE(parse_footer(some.first(std::min(some.size(), kPageBytes)), segment_identity()));
+    EXPECT_FALSE(parse_identity_file(some));
+    EXPECT_FALSE(parse_epochs_file(some, Uuid{}));
+    EXPECT_FALSE(parse_clean_file(some, Uuid{}));
+    const auto row = as_text(some.first(std::min<std::size_t>(some.size(), random() % 64)));
+    EXPECT_FALSE(parse_record_row(row));
+    EXPECT_FALSE(parse_segment_row(row));
+    EXPECT_FALSE(parse_index_row(row));
+  }
+  EXPECT_GT(rejected, 0);
+}
+
+TEST(Parsers, ReturnTheOriginalSummaryOrAnError) {
+  SCOPED_TRACE(test_seed());
+  std::mt19937_64 random(test_seed());
+  const auto written = entries(50);
+  int rejected = 0;
+  for (int round = 0; round < 1000; ++round) {
+    const Buffer bytes = damaged(make_summary(segment_identity(), written), random);
+    const auto place = parse_footer(bytes.view().last(kPageBytes), segment_identity());
+    if (!place) continue;
+    const auto read = parse_summary(bytes.view().first(bytes.size() - kPageBytes), *place);
+    if (read) {
+      EXPECT_TRUE(std::ranges::equal(std::as_bytes(std::span(*read)), std::as_bytes(std::span(written))));
+    } else {
+      ++rejected;
+    }
+    const SummaryPlace wrong{.entries = 1 + random() % 100, .tail_bytes = random() % kSegmentBytes};
+    EXPECT_FALSE(parse_summary(bytes.view().first(random() % (bytes.size() + 1)), wrong));
+  }
+  EXPECT_GT(rejected, 0);
 }
 
 TEST(IndexFormat, SortsKeysAsNumbers) {
