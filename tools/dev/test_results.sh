@@ -1,0 +1,52 @@
+# shellcheck shell=bash
+# Counts the results and times the phases of one test run. Sourced by tests.sh.
+# Results go to files, so that phases can run side by side in subshells.
+
+begin_results() {
+  mkdir -p build
+  results=$(mktemp -d "$PWD/build/results.XXXXXX")
+  touch "$results"/{counts,failures,phases}
+}
+
+# count_junit REPORT [FOLDER]: see count_tests.py.
+count_junit() {
+  /usr/bin/python3 tools/dev/count_tests.py "$@" |
+    awk -v folder="$results" 'NR == 1 {print >>(folder "/counts"); next} NF {print >>(folder "/failures")}'
+}
+
+count_failure() {
+  echo "0 1 0" >>"$results/counts"
+  echo "failed: $*" >>"$results/failures"
+}
+
+# check COMMAND...: a command without tests of its own, such as a linter, counts as one test.
+check() {
+  if "$@"; then echo "1 0 0" >>"$results/counts"; else count_failure "$*"; fi
+}
+
+# phase NAME COMMAND...: runs the command, records when it began and how long it took, and returns its status.
+phase() {
+  local name=$1 began=$SECONDS status=0
+  shift
+  "$@" || status=$?
+  local took=$((SECONDS - began))
+  printf '%4d:%02d %4d:%02d  %s\n' $((began / 60)) $((began % 60)) $((took / 60)) $((took % 60)) "$name" |
+    tee -a "$results/phases" >&2
+  return $status
+}
+
+# Prints the phases, the failures and the counts. Fails if a test failed or none ran.
+finish_results() {
+  local passed failed skipped
+  if [ -s "$results/phases" ]; then
+    echo "  began    took  phase (minutes:seconds)"
+    sort -s -n -t: -k1,1 -k2,2 "$results/phases"
+    printf '%12d:%02d  total\n' $((SECONDS / 60)) $((SECONDS % 60))
+  fi
+  cat "$results/failures"
+  read -r passed failed skipped < <(awk '{p += $1; f += $2; s += $3} END {print p + 0, f + 0, s + 0}' "$results/counts")
+  rm -rf "$results"
+  [ $((passed + failed + skipped)) -gt 0 ] || echo "no test has that name" >&2
+  echo "$passed passed, $failed failed, $skipped skipped"
+  [ $((passed + failed + skipped)) -gt 0 ] && [ "$failed" = 0 ]
+}
