@@ -6,13 +6,19 @@ firn_library(gateway
     auth/authenticator.h
     auth/aws_chunked.cpp
     auth/aws_chunked.h
+    auth/bearer_token.cpp
+    auth/bearer_token.h
+    auth/catalog_signature.cpp
+    auth/catalog_signature.h
     auth/claim.cpp
     auth/claim.h
     auth/credentials.cpp
     auth/credentials.h
     auth/hoisted_headers.cpp
     auth/hoisted_headers.h
+    auth/remote_signing.cpp
     auth/request_signer.cpp
+    auth/root_authorizer.cpp
     auth/signature_v2.cpp
     auth/signature_v2.h
     auth/signature_v4.cpp
@@ -21,6 +27,7 @@ firn_library(gateway
     auth/signed_variants.h
     auth/signing_time.cpp
     auth/signing_time.h
+    auth/token_endpoint.cpp
     auth/uri_encoding.cpp
     auth/uri_encoding.h
     http/access_log.cpp
@@ -44,6 +51,10 @@ firn_library(gateway
     http/logged_text.h
     http/message_head.cpp
     http/message_head.h
+    http/mount_table.cpp
+    http/mount_table.h
+    http/mounted_call.cpp
+    http/mounted_call.h
     http/plain_transport.cpp
     http/request_metrics.cpp
     http/request_metrics.h
@@ -51,6 +62,7 @@ firn_library(gateway
     http/response_head.h
     http/server.cpp
     http/server_context.h
+    http/service.cpp
     http/service_endpoints.cpp
     http/service_endpoints.h
     http/session.cpp
@@ -61,8 +73,11 @@ firn_library(gateway
     http/tls_context.h
     http/tls_transport.cpp
     http/transport.h
+    s3/authorization.cpp
+    s3/authorization.h
     s3/bucket_region.h
     s3/bucket_settings.cpp
+    s3/bucket_settings.h
     s3/buckets.cpp
     s3/checksum_headers.cpp
     s3/checksum_headers.h
@@ -72,6 +87,7 @@ firn_library(gateway
     s3/copy_object.cpp
     s3/copy_source.cpp
     s3/copy_source.h
+    s3/cors.h
     s3/create_upload.cpp
     s3/delete_objects.cpp
     s3/document_memory.h
@@ -107,6 +123,8 @@ firn_library(gateway
     s3/request.h
     s3/request_body.cpp
     s3/request_body.h
+    s3/request_checks.cpp
+    s3/request_checks.h
     s3/route.cpp
     s3/s3_errors.h
     s3/tagging.cpp
@@ -125,8 +143,11 @@ firn_library(gateway
     s3/xml_writer.h
   HEADERS
     include/firn/gateway/admin.h
+    include/firn/gateway/authorizer.h
+    include/firn/gateway/client_auth.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
+    include/firn/gateway/service.h
   DEPS base hash tls objects metadata_client
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml
   PCH

@@ -17,6 +17,7 @@ using boost::beast::iequals;
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
 constexpr std::string_view kService = "s3";
+constexpr std::string_view kNoSignature = "no signature";
 constexpr std::string_view kAmzPrefix = "x-amz-";
 
 /// "KEY/20130524/us-east-1/s3/aws4_request". The key itself may hold slashes, the four parts after it don't.
@@ -66,7 +67,8 @@ Result<> read_authorization_fields(std::string_view rest, SignatureClaim& claim)
   return {};
 }
 
-Result<SignatureClaim> read_header_claim(const RequestToSign& request, std::string_view authorization, UnixMs now) {
+Result<SignatureClaim> read_header_claim(const RequestToSign& request, std::string_view authorization, UnixMs now,
+                                         std::span<const std::string_view> services) {
   if (!authorization.starts_with(kAlgorithm) || authorization.size() == kAlgorithm.size() ||
       authorization[kAlgorithm.size()] != ' ') {
     return client_error(Errc::invalid_argument, "Unsupported Authorization Type");
@@ -75,7 +77,9 @@ Result<SignatureClaim> read_header_claim(const RequestToSign& request, std::stri
   if (auto read = read_authorization_fields(authorization.substr(kAlgorithm.size()), claim); !read) {
     return std::move(read).error();
   }
-  if (claim.scope.service != kService) return header_malformed("incorrect service. This endpoint belongs to \"s3\".");
+  if (claim.scope.service != kService && std::ranges::find(services, claim.scope.service) == services.end()) {
+    return header_malformed("incorrect service. This endpoint belongs to \"s3\".");
+  }
   const std::string_view amz_date = trimmed(header(request.headers, "x-amz-date"));
   const auto time = amz_date.empty() ? SigningTime::from_date_header(trimmed(header(request.headers, "Date")))
                                      : SigningTime::from_amz_date(amz_date);
@@ -256,13 +260,16 @@ Result<Mechanism> read_mechanism(const RequestToSign& request) {
   if (in_header) return authorization.starts_with("AWS ") ? Mechanism::header_version_2 : Mechanism::header;
   if (in_query) return Mechanism::presigned;
   if (by_version_2) return Mechanism::presigned_version_2;
-  return error(Errc::access_denied, "no signature");
+  return error(Errc::access_denied, std::string(kNoSignature));
 }
 
-Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechanism, UnixMs now) {
+bool is_unsigned(const Error& failure) { return failure.code == Errc::access_denied && failure.detail == kNoSignature; }
+
+Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechanism, UnixMs now,
+                                  std::span<const std::string_view> services) {
   auto claim = mechanism == Mechanism::presigned
                    ? read_presigned_claim(request, now)
-                   : read_header_claim(request, trimmed(header(request.headers, "Authorization")), now);
+                   : read_header_claim(request, trimmed(header(request.headers, "Authorization")), now, services);
   if (!claim) return claim;
   if (auto token = check_token(request, mechanism); !token) return std::move(token).error();
   if (auto covered = check_signed_headers(request, claim->signed_headers); !covered) return std::move(covered).error();

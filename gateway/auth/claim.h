@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "auth/authenticator.h"
@@ -26,10 +27,13 @@ inline constexpr std::chrono::seconds kPresignedMax = std::chrono::days{7};
 
 /// How the request is signed. Errc::access_denied when it is not, invalid_argument when it is in two ways.
 Result<Mechanism> read_mechanism(const RequestToSign& request);
+/// Whether a failure of `read_mechanism` means that the request has no signature at all.
+bool is_unsigned(const Error& failure);
 
 /// Reads a Signature V4 and checks its form, its age and what it covers: the host header and every x-amz-* header sent.
-/// Not whether it is right.
-Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechanism, UnixMs now);
+/// Not whether it is right. A signature in the header may name one of `services` instead of "s3".
+Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechanism, UnixMs now,
+                                  std::span<const std::string_view> services = {});
 
 /// Errc::request_time_too_skewed for a request signed too long ago, or in the future.
 Result<> check_skew(const SigningTime& time, UnixMs now);

@@ -15,15 +15,13 @@ std::uint64_t next_credential_id() {
   return next.fetch_add(1, std::memory_order_relaxed);
 }
 
-/// The owner id that S3 shows: 64 hexadecimal digits. It stays the same when the root's keys change, since buckets
-/// belong to the account, not to a key.
-std::string root_canonical_id() { return to_hex(sha256(as_bytes("firn root account"))); }
-
 CredentialPtr make_root(std::string access_key, std::string secret_key) {
   return std::make_shared<const Credential>(std::move(access_key), std::move(secret_key), root_canonical_id(), "root");
 }
 
 }  // namespace
+
+std::string root_canonical_id() { return to_hex(sha256(as_bytes("firn root account"))); }
 
 Credential::Credential(std::string access, std::string secret, std::string canonical_id, std::string display_name)
     : id(next_credential_id()),

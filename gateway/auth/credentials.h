@@ -35,6 +35,10 @@ class CredentialSource {
   virtual CredentialPtr find(std::string_view access_key) const = 0;
 };
 
+/// The owner id that S3 shows: 64 hexadecimal digits. It stays the same when the root's keys change, since buckets
+/// belong to the account, not to a key.
+std::string root_canonical_id();
+
 /// The one root credential.
 class RootCredentialSource final : public CredentialSource {
  public:

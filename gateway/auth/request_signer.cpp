@@ -1,7 +1,5 @@
 #include "firn/gateway/request_signer.h"
 
-#include <fmt/format.h>
-
 #include "auth/signature_v4.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/assert.h"
@@ -13,7 +11,7 @@ namespace {
 
 constexpr std::string_view kSignedHeaders = "host;x-amz-content-sha256;x-amz-date";
 /// Any region is accepted; this is the one that clients send when nobody names one.
-constexpr std::string_view kScopeEnd = "/us-east-1/s3/aws4_request";
+constexpr std::string_view kRegion = "us-east-1";
 
 std::string query_of(const OutgoingRequest& request) {
   std::string query;
@@ -46,13 +44,8 @@ SignedRequest sign_request(const OutgoingRequest& request, const RootCredential&
       {.method = request.method, .raw_path = request.path, .raw_query = raw_query, .query = query, .headers = fields},
       kSignedHeaders, payload_hash, PathSpelling::reencoded);
   FIRN_ASSERT(bounded);
-  const std::string scope = std::string(time->day()).append(kScopeEnd);
-  std::string to_sign;
-  append_string_to_sign(to_sign, *time, scope, canonical);
-  const SigningKey key = derive_signing_key(credential.secret_key, *parse_scope(scope));
-  result.headers.emplace_back("Authorization",
-                              fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-                                          credential.access_key, scope, kSignedHeaders, sign(key, to_sign)));
+  result.headers.emplace_back("Authorization", authorization_header({credential.access_key, credential.secret_key},
+                                                                    *time, kRegion, kSignedHeaders, canonical));
   return result;
 }
 

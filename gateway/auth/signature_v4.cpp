@@ -1,5 +1,7 @@
 #include "auth/signature_v4.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstring>
 #include <vector>
@@ -149,6 +151,16 @@ void append_string_to_sign(std::string& out, const SigningTime& time, std::strin
   out.append(time.text()).push_back('\n');
   out.append(scope).push_back('\n');
   out.append(to_hex(sha256(as_bytes(canonical_request))));
+}
+
+std::string authorization_header(KeyPair keys, const SigningTime& time, std::string_view region,
+                                 std::string_view signed_headers, std::string_view canonical_request) {
+  const std::string scope = fmt::format("{}/{}/s3/{}", time.day(), region, kTerminator);
+  std::string to_sign;
+  append_string_to_sign(to_sign, time, scope, canonical_request);
+  const SigningKey key = derive_signing_key(keys.secret_key, {scope, time.day(), region, "s3"});
+  return fmt::format("{} Credential={}/{}, SignedHeaders={}, Signature={}", kAlgorithm, keys.access_key, scope,
+                     signed_headers, sign(key, to_sign));
 }
 
 SigningKeyCache& SigningKeyCache::for_this_thread() {

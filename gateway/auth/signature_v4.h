@@ -60,6 +60,13 @@ std::string sign(const SigningKey& key, std::string_view string_to_sign);
 void append_string_to_sign(std::string& out, const SigningTime& time, std::string_view scope,
                            std::string_view canonical_request);
 
+struct KeyPair {
+  std::string_view access_key, secret_key;
+};
+/// The Authorization header for a canonical request to the service "s3". `region` must not contain '/'.
+std::string authorization_header(KeyPair keys, const SigningTime& time, std::string_view region,
+                                 std::string_view signed_headers, std::string_view canonical_request);
+
 /// Signing keys in use, by credential, day and region: a key costs four HMACs, half the price of checking a signature.
 ///
 /// Threads: one each (`for_this_thread`). Memory: kEntries keys, oldest out.

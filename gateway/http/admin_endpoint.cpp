@@ -3,22 +3,11 @@
 #include <string>
 #include <utility>
 
-#include "firn/gateway/admin.h"
-
 namespace firn::gateway {
 namespace {
 
 constexpr std::string_view kPrefix = "/firn/admin/v1/";
 constexpr std::string_view kOwnName = "firn";  // No bucket's: objects::check_bucket_name.
-
-Task<Reply> unreachable([[maybe_unused]] Request& request) { co_return error(Errc::internal, "admin row was handled"); }
-
-constexpr Operation kAdmin{.name = "Admin",
-                           .method = Verb::unknown,
-                           .scope = Scope::service,
-                           .action = "firn:Admin",
-                           .body = Body::none,
-                           .handle = unreachable};
 
 }  // namespace
 
@@ -27,24 +16,30 @@ bool names_administration(const Request& request) {
   return request.raw_path.starts_with(kPrefix) && request.bucket == kOwnName;
 }
 
-bool is_admin_request(const ServerContext& context, const Request& request) {
-  return context.admin != nullptr && names_administration(request);
+Mount AdminService::mount() {
+  return {.prefix = std::string(kPrefix.substr(0, kPrefix.size() - 1)),
+          .authentication = Authentication::s3_header,
+          .service = this};
 }
 
-const Operation& admin_operation() { return kAdmin; }
+Result<ServiceRoute> AdminService::route(const ServiceRequest& request) const {
+  const std::string path = request.raw_path.substr(1);
+  return ServiceRoute{.operation = "Admin",
+                      .action = handler_.action(request.method, path),
+                      .name = path,
+                      .body_bytes_max = kAdminBodyBytesMax};
+}
 
-Task<Reply> admin_reply(const ServerContext& context, const Request& request) {
-  AdminRequest asked;
-  asked.method = std::string(boost::beast::http::to_string(request.method));
-  asked.path = std::string(request.raw_path.substr(kPrefix.size()));
-  for (const auto& parameter : request.query.parameters())
-    asked.parameters.emplace_back(parameter.name, parameter.value);
-  CO_TRY_LET(AdminReply answer, co_await context.admin->handle(std::move(asked)));
-  Reply reply;
-  reply.status = answer.status;
-  reply.add("Content-Type", "application/json");
-  reply.content = std::move(answer.json);
-  co_return reply;
+Task<ServiceResponse> AdminService::handle(const ServiceRequest& request, const ServiceRoute& route) {
+  AdminRequest asked{.method = request.method,
+                     .path = route.name,
+                     .parameters = request.parameters,
+                     .body = request.body,
+                     .identity = request.identity};
+  CO_TRY_LET(AdminReply reply, co_await handler_.handle(std::move(asked)));
+  ServiceResponse response{.status = reply.status, .headers = {}, .body = std::move(reply.json)};
+  response.headers.emplace_back("Content-Type", "application/json");
+  co_return response;
 }
 
 }  // namespace firn::gateway

@@ -1,6 +1,7 @@
 #pragma once
 
-#include "http/server_context.h"
+#include "firn/gateway/admin.h"
+#include "firn/gateway/service.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
@@ -8,14 +9,18 @@ namespace firn::gateway {
 /// Whether it is below /firn/admin/v1/, whatever the server has there.
 bool names_administration(const Request& request);
 
-/// Whether the request is for administration: below /firn/admin/v1/, which takes precedence over keys of a bucket named
-/// "firn". Never when the server has no AdminHandler.
-bool is_admin_request(const ServerContext& context, const Request& request);
+/// Serves an AdminHandler at /firn/admin/v1/.
+class AdminService final : public Service {
+ public:
+  explicit AdminService(AdminHandler& handler) : handler_(handler) {}
+  /// To be added to the mount table with the filter `names_administration`.
+  Mount mount();
 
-/// Its row: the name in metrics and log. The handler is not in it, since it needs the server's context.
-const Operation& admin_operation();
+  Result<ServiceRoute> route(const ServiceRequest& request) const override;
+  Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& route) override;
 
-/// The answer to an authenticated request. The root credential is the only one, so whoever signed may ask.
-Task<Reply> admin_reply(const ServerContext& context, const Request& request);
+ private:
+  AdminHandler& handler_;
+};
 
 }  // namespace firn::gateway

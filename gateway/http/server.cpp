@@ -6,6 +6,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/wait_on.h"
 #include "http/access_log.h"
+#include "http/admin_endpoint.h"
 #include "http/listener.h"
 #include "http/request_metrics.h"
 #include "http/server_context.h"
@@ -42,6 +44,8 @@ class HttpServer final : public Server {
         context_{.options = std::move(options),
                  .protocol = {route, error_reply},
                  .authenticator = authenticator_,
+                 .credentials = credentials_,
+                 .authorizer = parts.authorizer != nullptr ? parts.authorizer : &root_only_authorizer(),
                  .clock = parts.clock,
                  .health = parts.health,
                  .metrics = request_metrics_,
@@ -74,10 +78,15 @@ class HttpServer final : public Server {
 
   std::uint16_t port() const override { return port_; }
 
+  void mount(Mount mount) override {
+    FIRN_ASSERT(!context_.serving.load());
+    context_.mounts.add(std::move(mount));
+  }
+
   void serve(objects::Store& store, RootCredential root, AdminHandler* admin) override {
     credentials_.replace(std::move(root.access_key), std::move(root.secret_key));
     context_.store = &store;
-    context_.admin = admin;
+    if (admin != nullptr) context_.mounts.add(admin_.emplace(*admin).mount(), names_administration);
     context_.serving = true;
   }
 
@@ -118,6 +127,7 @@ class HttpServer final : public Server {
   RequestMetrics request_metrics_;
   std::unique_ptr<TlsContext> tls_;
   std::unique_ptr<AccessLog> access_log_;
+  std::optional<AdminService> admin_;
   ServerContext context_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::uint16_t port_ = 0;

@@ -7,9 +7,10 @@
 
 #include "auth/authenticator.h"
 #include "firn/base/refusal_log.h"
-#include "firn/gateway/admin.h"
+#include "firn/gateway/authorizer.h"
 #include "firn/gateway/server.h"
 #include "http/access_log.h"
+#include "http/mount_table.h"
 #include "http/request_metrics.h"
 #include "s3/document_memory.h"
 #include "s3/operation.h"
@@ -23,25 +24,29 @@ struct S3Protocol {
 };
 
 /// What all threads and sessions of one server share. Outlives them. Constant but for what is atomic or counts, and for
-/// `store` and `admin` until `serving` is set.
+/// `store` and `mounts` until `serving` is set.
 struct ServerContext {
   Server::Options options;
   S3Protocol protocol;
   const Authenticator& authenticator;
+  const CredentialSource& credentials;
+  const Authorizer* authorizer = &root_only_authorizer();
   const Clock& clock;
   Health& health;
   objects::Store* store = nullptr;
   RequestMetrics& metrics;
-  AdminHandler* admin = nullptr;    ///< Null when nobody administrates.
   AccessLog* access_log = nullptr;  ///< Null when off.
   std::string host_id;              ///< x-amz-id-2: the same for every answer of this process.
   std::atomic<std::size_t> connections{0};
   DocumentMemory documents = {};
+  /// For bodies that are read before their sender is authenticated, so that they cannot starve the others.
+  DocumentMemory unverified_documents = {};
   RefusalLog refusals = {};
   /// When a thread's sweep last saw an upload that waits for memory.
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
   std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.
   bool root_known = true;           ///< Before `serving`, too: whoever administrates is told what is waited for.
+  MountTable mounts = MountTable(*this);
 };
 
 }  // namespace firn::gateway

@@ -1,17 +1,23 @@
 #include "http/service_endpoints.h"
 
+#include <algorithm>
+#include <array>
 #include <boost/beast/core/string.hpp>
 #include <string>
 
 #include "firn/base/digest.h"
+#include "http/server_context.h"
 
 namespace firn::gateway {
 namespace {
 
 constexpr unsigned kPreconditionFailed = 412;
 constexpr unsigned kUnavailable = 503;
-constexpr std::string_view kHealthOperation = "Health";
 constexpr const char* kServerStatus = "X-Minio-Server-Status";
+constexpr std::string_view kBearer = "Bearer ";
+constexpr auto kProbePaths =
+    std::to_array<std::string_view>({"/firn/health/live", "/firn/health/ready", "/minio/health/live",
+                                     "/minio/health/ready", "/minio/health/cluster", "/minio/health/cluster/read"});
 
 bool is_get_or_head(const Request& request) { return request.method == Verb::get || request.method == Verb::head; }
 
@@ -23,89 +29,97 @@ bool is_signed(const Request& request) {
          request.query.has("Signature");
 }
 
-/// The rest of the path of a health probe, such as "live". Empty for any other request.
-std::string_view probe_name(const Request& request, std::string_view prefix) {
-  const std::string_view path = request.raw_path;
-  if (!path.starts_with(prefix) || !is_get_or_head(request)) return {};
-  if (!names_reserved_bucket(request) && is_signed(request)) return {};
-  return path.substr(prefix.size());
-}
-
-bool is_true(const Query& query, std::string_view name) {
-  const std::string* const value = query.find(name);
+bool is_true(const ServiceRequest& request, std::string_view name) {
+  const std::string* const value = request.parameter(name);
   return value != nullptr && boost::beast::iequals(*value, "true");
 }
 
-constexpr std::string_view kMinioHealth = "/minio/health/";
-constexpr std::string_view kFirnHealth = "/firn/health/";
-constexpr std::string_view kMetricsPath = "/firn/metrics";
-constexpr std::string_view kBearer = "Bearer ";
-
-bool may_read_metrics(const ServerContext& context, const Fields& headers) {
-  if (context.options.metrics_public) return true;
-  if (context.options.metrics_token.empty()) return false;
-  const auto value = headers[boost::beast::http::field::authorization];
-  const std::string_view authorization(value.data(), value.size());
-  if (!authorization.starts_with(kBearer)) return false;
-  // Hashes have one length, so not even the token's length shows in the time.
-  return equal_in_constant_time(sha256(as_bytes(authorization.substr(kBearer.size()))),
-                                sha256(as_bytes(context.options.metrics_token)));
+ServiceResponse offline(unsigned status) {
+  return {.status = status, .headers = {{kServerStatus, std::string(kServerOffline)}}, .body = {}};
 }
 
-ServiceReply metrics_reply(const ServerContext& context, const Request& request) {
-  ServiceReply answer{.operation = "Metrics", .reply = {}};
-  if (!may_read_metrics(context, *request.headers)) {
-    answer.reply = context.protocol.error_reply(client_error(Errc::access_denied, "Access Denied"), request);
-    return answer;
+ServiceResponse cluster_response(const ClusterProbe& probe, const ClusterHealth& health) {
+  ServiceResponse response;
+  TextPairs& headers = response.headers;
+  if (!health.healthy) response.status = probe.maintenance ? kPreconditionFailed : kUnavailable;
+  headers.emplace_back(probe.read ? "X-Minio-Read-Quorum" : "X-Minio-Write-Quorum", std::to_string(health.quorum));
+  // MinIO sends "true" only until it has loaded its parity setting. Firn has read it from the drives by this point.
+  headers.emplace_back("X-Minio-Storage-Class-Defaults", "false");
+  if (health.healing_drives > 0) headers.emplace_back("X-Minio-Healing-Drives", std::to_string(health.healing_drives));
+  if (!health.server_status.empty()) headers.emplace_back(kServerStatus, health.server_status);
+  return response;
+}
+
+class HealthService final : public Service {
+ public:
+  explicit HealthService(const ServerContext& context) : context_(context) {}
+
+  Result<ServiceRoute> route(const ServiceRequest& /*request*/) const override {
+    return ServiceRoute{.operation = "Health", .is_public = true};
   }
-  answer.reply.add("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
-  answer.reply.content = context.metrics.text();
-  return answer;
-}
+
+  Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& /*route*/) override {
+    if (request.path == "/ready") co_return context_.health.ready() ? ServiceResponse{} : offline(kUnavailable);
+    const bool serving = context_.serving.load();
+    if (request.path == "/live") co_return serving ? ServiceResponse{} : offline(200);
+    if (!serving) co_return offline(kUnavailable);
+    const ClusterProbe probe{.read = request.path == "/cluster/read",
+                             .maintenance = is_true(request, "maintenance"),
+                             .distributed = is_true(request, "distributed")};
+    const ClusterHealth health = co_await context_.health.cluster(probe);
+    co_return cluster_response(probe, health);
+  }
+
+ private:
+  const ServerContext& context_;
+};
+
+class MetricsService final : public Service {
+ public:
+  explicit MetricsService(const ServerContext& context) : context_(context) {}
+
+  Result<ServiceRoute> route(const ServiceRequest& /*request*/) const override {
+    return ServiceRoute{.operation = "Metrics", .is_public = true};
+  }
+
+  Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& /*route*/) override {
+    if (!may_read(request)) co_return client_error(Errc::access_denied, "Access Denied");
+    ServiceResponse response;
+    response.headers.emplace_back("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
+    response.body = context_.metrics.text();
+    co_return response;
+  }
+
+ private:
+  bool may_read(const ServiceRequest& request) const {
+    if (context_.options.metrics_public) return true;
+    const std::string* const authorization = request.header("authorization");
+    if (context_.options.metrics_token.empty() || !authorization || !authorization->starts_with(kBearer)) return false;
+    // Hashes have one length, so not even the token's length shows in the time.
+    return equal_in_constant_time(sha256(as_bytes(std::string_view(*authorization).substr(kBearer.size()))),
+                                  sha256(as_bytes(context_.options.metrics_token)));
+  }
+
+  const ServerContext& context_;
+};
 
 }  // namespace
 
-std::optional<ServiceReply> service_reply(const ServerContext& context, const Request& request) {
-  if (request.raw_path == kMetricsPath && is_get_or_head(request) && names_reserved_bucket(request)) {
-    return metrics_reply(context, request);
-  }
-  std::string_view name = probe_name(request, kMinioHealth);
-  if (name.empty()) name = probe_name(request, kFirnHealth);
-  if (name != "live" && name != "ready") return std::nullopt;
-  ServiceReply answer{.operation = kHealthOperation, .reply = {}};
-  if (name == "live") {
-    if (!context.serving.load()) answer.reply.add(kServerStatus, std::string(kServerOffline));
-  } else if (!context.health.ready()) {
-    answer.reply.status = kUnavailable;
-    answer.reply.add(kServerStatus, std::string(kServerOffline));
-  }
-  return answer;
+bool is_health_probe(const Request& request) {
+  return std::ranges::find(kProbePaths, request.raw_path) != kProbePaths.end() && is_get_or_head(request) &&
+         (names_reserved_bucket(request) || !is_signed(request));
 }
 
-std::optional<ClusterProbe> cluster_probe(const Request& request) {
-  const std::string_view name = probe_name(request, kMinioHealth);
-  if (name != "cluster" && name != "cluster/read") return std::nullopt;
-  return ClusterProbe{.read = name == "cluster/read",
-                      .maintenance = is_true(request.query, "maintenance"),
-                      .distributed = is_true(request.query, "distributed")};
+std::unique_ptr<Service> make_health_service(const ServerContext& context) {
+  return std::make_unique<HealthService>(context);
 }
 
-boost::asio::awaitable<ServiceReply> cluster_probe_reply(const ServerContext& context, ClusterProbe probe) {
-  ServiceReply answer{.operation = kHealthOperation, .reply = {}};
-  Reply& reply = answer.reply;
-  if (!context.serving.load()) {
-    reply.status = kUnavailable;
-    reply.add(kServerStatus, std::string(kServerOffline));
-    co_return answer;
-  }
-  const ClusterHealth health = co_await context.health.cluster(probe);
-  if (!health.healthy) reply.status = probe.maintenance ? kPreconditionFailed : kUnavailable;
-  reply.add(probe.read ? "X-Minio-Read-Quorum" : "X-Minio-Write-Quorum", std::to_string(health.quorum));
-  // MinIO sends "true" only until it has loaded its parity setting. Firn has read it from the drives by this point.
-  reply.add("X-Minio-Storage-Class-Defaults", "false");
-  if (health.healing_drives > 0) reply.add("X-Minio-Healing-Drives", std::to_string(health.healing_drives));
-  if (!health.server_status.empty()) reply.add(kServerStatus, std::string(health.server_status));
-  co_return answer;
+bool is_metrics_request(const Request& request) {
+  return request.raw_path == "/firn/metrics" && is_get_or_head(request) && names_reserved_bucket(request);
+}
+
+std::unique_ptr<Service> make_metrics_service(const ServerContext& context) {
+  return std::make_unique<MetricsService>(context);
 }
 
 }  // namespace firn::gateway

@@ -1,28 +1,24 @@
 #pragma once
 
-#include <optional>
+#include <memory>
 
-#include "http/server_context.h"
+#include "firn/gateway/service.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
 
-/// An answer that is not S3's.
-struct ServiceReply {
-  std::string_view operation;  ///< Its name in metrics and log.
-  Reply reply;
-};
+struct ServerContext;
 
-/// Responds to the liveness and readiness probes (GET and HEAD, anonymous, no body) and to /firn/metrics (with the
-/// metrics token, unless public). Returns nothing for any other request.
+/// Whether it is a GET or HEAD of Firn's or MinIO's liveness, readiness or cluster probe.
 ///
 /// These exact paths take precedence over keys of buckets named "firn" and "minio". If the Host header names a bucket,
 /// only an unsigned request is a probe: a signed one reads the object with that key.
-std::optional<ServiceReply> service_reply(const ServerContext& context, const Request& request);
+bool is_health_probe(const Request& request);
+/// Responds to the probes: anonymous, no body.
+std::unique_ptr<Service> make_health_service(const ServerContext& context);
 
-/// Recognises MinIO's cluster probes, by the same rules.
-std::optional<ClusterProbe> cluster_probe(const Request& request);
-/// Separate from `service_reply` because it may wait for peers.
-boost::asio::awaitable<ServiceReply> cluster_probe_reply(const ServerContext& context, ClusterProbe probe);
+bool is_metrics_request(const Request& request);
+/// Responds to /firn/metrics: with the metrics token, unless the metrics are public.
+std::unique_ptr<Service> make_metrics_service(const ServerContext& context);
 
 }  // namespace firn::gateway

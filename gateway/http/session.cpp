@@ -7,15 +7,17 @@
 #include <exception>
 #include <utility>
 
+#include "auth/claim.h"
 #include "auth/hoisted_headers.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "http/admin_endpoint.h"
 #include "http/header_lines.h"
 #include "http/logged_text.h"
+#include "http/mounted_call.h"
 #include "http/response_head.h"
-#include "http/service_endpoints.h"
 #include "http/target.h"
+#include "s3/authorization.h"
 
 namespace firn::gateway {
 namespace {
@@ -40,9 +42,8 @@ std::uint64_t next_request_number() {
   return mixed ^ mixed >> 31;
 }
 
-Scope scope_of(const Request& request) {
-  if (request.bucket.empty()) return Scope::service;
-  return request.key.empty() ? Scope::bucket : Scope::object;
+Error thrown_error(const std::exception& thrown) {
+  return error(Errc::internal, std::string("exception: ") + thrown.what());
 }
 
 }  // namespace
@@ -56,6 +57,7 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
   request_.tls = !context_.options.tls_certificate_path.empty();
   request_.region = context_.options.region;
   request_.documents = &context_.documents;
+  request_.authorizer = context_.authorizer;
 }
 
 Session::~Session() { context_.metrics.connections().add(-1); }
@@ -175,6 +177,8 @@ void Session::name_request() {
   request_.body = nullptr;
   request_.headers = &MessageHead::no_fields();
   hoisted_.reset();
+  mount_ = nullptr;
+  host_bucket_ = {};
   request_.identity.access_key.clear();
   request_.identity.canonical_id.clear();
   request_.identity.display_name.clear();
@@ -200,41 +204,38 @@ Result<> Session::begin_request() {
   if (!target) return target.error();
   request_.raw_path = target->raw_path;
   raw_query_ = target->raw_query;
+  host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
   auto query = parse_query(raw_query_);
   if (!query) return std::move(query).error();
   request_.query = std::move(*query);
-  host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
   return decode_path(request_.raw_path, host_bucket_, request_.bucket, request_.key);
 }
 
 Result<const Operation*> Session::admit() {
-  const bool administrates = is_admin_request(context_, request_);
   const auto routed = [&]() -> const Operation& {
-    if (administrates) return admin_operation();
     return context_.protocol.route(request_.method, scope_of(request_), request_.query, *request_.headers);
   };
   const Operation* operation = &routed();
   operation_ = operation->name;  // What is refused below is counted as what it would have been.
   if (operation->unauthenticated) return operation;
-  if (auto known = authenticate(administrates); !known) return std::move(known).error();
+  if (auto known = authenticate(); !known) return std::move(known).error();
   if (hoisted_) operation = &routed();  // A header from the query may have made it another.
   operation_ = operation->name;
   return operation;
 }
 
-Result<> Session::authenticate(bool administrates) {
-  const RequestToSign to_sign{.method = head_.method_text(),
-                              .raw_path = request_.raw_path,
-                              .raw_query = raw_query_,
-                              .query = request_.query,
-                              .headers = *request_.headers,
-                              .host_bucket = host_bucket_.empty() ? host_bucket_ : request_.bucket};
-  const auto authenticated = context_.authenticator.authenticate(to_sign, request_.received_ms);
-  if (!authenticated) return authenticated.error();
-  // Version 2 leaves parameters unsigned, and administration's are all of its own. A presigned URL is made to be given
-  // away.
-  const bool binding = !is_version_2(authenticated->mechanism) && !is_presigned(authenticated->mechanism);
-  if (administrates && !binding) return Errc::access_denied;
+RequestToSign Session::signed_parts() const {
+  return {.method = head_.method_text(),
+          .raw_path = request_.raw_path,
+          .raw_query = raw_query_,
+          .query = request_.query,
+          .headers = *request_.headers,
+          .host_bucket = host_bucket_.empty() ? host_bucket_ : request_.bucket};
+}
+
+Result<> Session::authenticate() {
+  const auto authenticated = context_.authenticator.authenticate(signed_parts(), request_.received_ms);
+  if (!authenticated) return is_unsigned(authenticated.error()) ? Result<>() : authenticated.error();
   const Identity& identity = authenticated->credential->identity;
   request_.identity.access_key.assign(identity.access_key);
   request_.identity.canonical_id.assign(identity.canonical_id);
@@ -250,39 +251,57 @@ Result<> Session::authenticate(bool administrates) {
 }
 
 boost::asio::awaitable<Reply> Session::reply_to_request() {
-  if (auto begun = begin_request(); !begun) co_return failure_reply(begun.error());
-  auto service = service_reply(context_, request_);
-  if (const auto probe = cluster_probe(request_)) service = co_await cluster_probe_reply(context_, *probe);
-  if (service) {
-    operation_ = service->operation;
-    co_return std::move(service->reply);
-  }
+  const auto begun = begin_request();
+  const bool serving = context_.serving.load();
+  mount_ = context_.mounts.find(request_, !host_bucket_.empty(), serving);
+  if (!begun) co_return failure_reply(begun.error());
+  if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Everybody is told so until the start is done: that is not worth a line of the log each time.
-  if (!context_.serving.load()) co_return context_.protocol.error_reply(not_serving_yet(), request_);
+  if (!serving) co_return context_.protocol.error_reply(not_serving_yet(), request_);
   request_.store = context_.store;
   const auto operation = admit();
   if (!operation) co_return failure_reply(operation.error());
-  if (!(*operation)->unauthenticated) move_to_end_of(sessions_.busy);
+  if (!request_.identity.anonymous()) move_to_end_of(sessions_.busy);
   try {
-    auto answer = *operation == &admin_operation() ? admin_reply(context_, request_) : (*operation)->handle(request_);
-    auto reply = co_await std::move(answer);
+    auto reply = co_await run_operation(**operation, request_);
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
   } catch (const std::exception& thrown) {
-    co_return failure_reply(error(Errc::internal, std::string("exception: ") + thrown.what()));
+    co_return failure_reply(thrown_error(thrown));
+  }
+}
+
+boost::asio::awaitable<Reply> Session::reply_from_mount() {
+  try {
+    const RequestToSign to_sign = signed_parts();
+    MountedCall call({context_, *mount_, request_, to_sign, *body_}, connection_.transport().peer());
+    if (!call.operation().empty()) operation_ = call.operation();
+    const auto known = co_await call.authenticate();
+    if (!known) co_return failure_reply(known.error(), is_credential_failure(known.error().code));
+    if (!request_.identity.anonymous()) move_to_end_of(sessions_.busy);
+    auto reply = co_await call.respond();
+    co_return reply ? std::move(*reply) : failure_reply(reply.error());
+  } catch (const std::exception& thrown) {
+    co_return failure_reply(thrown_error(thrown));
   }
 }
 
 /// Said plainly, so that a client asks again: there may be no credentials yet to hold its signature against.
 Error Session::not_serving_yet() {
   Error refusal = error(Errc::cancelled, "not serving yet");
-  if (!context_.root_known || !names_administration(request_) || !authenticate(true)) return refusal;
+  if (!context_.root_known || !names_administration(request_)) return refusal;
+  const auto caller = authenticate_by_header(context_, signed_parts(), request_.received_ms);
+  if (!caller) return refusal;
+  request_.identity = caller->credential->identity;
+  if (!authorize(request_, "firn:Admin", {})) return refusal;
   const std::string why = context_.health.waits_for();
   refusal.message = "The server is starting" + (why.empty() ? "." : ", and waits: " + why + ".");
   return refusal;
 }
 
-Reply Session::failure_reply(const Error& failure) {
-  Reply reply = context_.protocol.error_reply(failure, request_);
+Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
+  const bool own_format = mount_ != nullptr && mount_->error_format != nullptr;
+  Reply reply = own_format ? mount_error_reply(*mount_, failure, unauthenticated)
+                           : context_.protocol.error_reply(failure, request_);
   if (reply.status >= kFirstServerError && reply.status != kNotImplemented) log_refusal(failure);
   return reply;
 }

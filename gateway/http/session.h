@@ -62,12 +62,15 @@ class Session : public SessionHook {
   boost::asio::awaitable<bool> answer(HeadOutcome head);
   /// What the request comes to; never fails.
   boost::asio::awaitable<Reply> reply_to_request();
+  boost::asio::awaitable<Reply> reply_from_mount();
   Result<> begin_request();
+  RequestToSign signed_parts() const;
   Result<const Operation*> admit();
-  /// Who asks, and by which headers. The request's own until the signature was found right.
-  Result<> authenticate(bool administrates);
+  /// Who asks, and by which headers. The request's own until the signature was found right. A request without a
+  /// signature stays anonymous.
+  Result<> authenticate();
   Error not_serving_yet();
-  Reply failure_reply(const Error& failure);
+  Reply failure_reply(const Error& failure, bool unauthenticated = false);
   void log_refusal(const Error& failure);
   /// Whether another request may follow the one under way.
   bool reusable() const;
@@ -94,6 +97,7 @@ class Session : public SessionHook {
   std::string_view raw_query_;
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
   std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.
+  const Mount* mount_ = nullptr;   // Null for an S3 request.
   std::string_view operation_;
   SteadyTime begun_;
   unsigned status_ = 0;

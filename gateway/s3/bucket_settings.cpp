@@ -1,8 +1,11 @@
+#include "s3/bucket_settings.h"
+
 #include <algorithm>
 #include <array>
 
 #include "firn/base/assert.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
@@ -43,8 +46,7 @@ constexpr auto kSettings = std::to_array<Setting>({
 // GetBucketPolicy, GetBucketLifecycleConfiguration and others: no bucket has such a setting yet, and clients go on when
 // they are told so.
 Task<Reply> get_unset_setting(Request& request) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY(co_await request.store->find_bucket(request.bucket));
+  CO_TRY(bucket_id(request));
   const auto asked = std::ranges::find_if(
       kSettings, [&request](const Setting& setting) { return request.query.has(setting.subresource); });
   FIRN_ASSERT(asked != kSettings.end());
@@ -54,9 +56,7 @@ Task<Reply> get_unset_setting(Request& request) {
 
 // DeleteBucketPolicy and others: what is not there can be deleted.
 Task<Reply> delete_unset_setting(Request& request) {
-  CO_TRY(reject_conditions(request));
-  CO_TRY(check_expected_owner(request));
-  CO_TRY(co_await request.store->find_bucket(request.bucket));
+  CO_TRY(bucket_id(request));
   co_return Reply{.status = 204};
 }
 

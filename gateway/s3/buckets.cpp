@@ -2,6 +2,7 @@
 
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/bucket_region.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
@@ -9,6 +10,7 @@
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_body.h"
+#include "s3/request_checks.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -103,7 +105,6 @@ Result<bool> grants_owner_only(std::string_view document, const Identity& owner)
 /// as on AWS buckets whose owner is enforced.
 Task<Reply> put_acl(Request& request) {
   constexpr std::size_t kPolicyBytesMax = 64 * 1024;  // A hundred grants, S3's limit.
-  CO_TRY(reject_unsupported_write_headers(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kPolicyBytesMax));
   if (!document.text.empty()) {
     CO_TRY_LET(const bool owner_only, grants_owner_only(document.text, request.identity));
@@ -116,11 +117,20 @@ Task<Reply> put_acl(Request& request) {
 
 }  // namespace
 
+Result<> validate_create_bucket(const Request& request) {
+  if (auto name = objects::check_bucket_name(request.bucket); !name) return name;
+  return check_create_headers(request);
+}
+
+Result<> validate_put_bucket_acl(const Request& request) {
+  if (auto unconditional = reject_conditions(request); !unconditional) return unconditional;
+  if (auto bucket = bucket_id(request); !bucket) return std::move(bucket).error();
+  return reject_unsupported_write_headers(request);
+}
+
 // CreateBucket. Made again by its owner: in us-east-1 AWS answers 200 and elsewhere 409, and so do we by the region the
 // gateway goes by. Scripts written for the default region rely on the first, and clients know the second.
 Task<Reply> create_bucket(Request& request) {
-  CO_TRY(objects::check_bucket_name(request.bucket));
-  CO_TRY(check_create_headers(request));
   CO_TRY_LET(const auto conditions, write_conditions(request));
   if (!conditions.if_match.empty()) co_return unsupported_header("If-Match");
   CO_TRY_LET(std::string location, co_await read_location(request));
@@ -138,8 +148,7 @@ Task<Reply> create_bucket(Request& request) {
 
 // HeadBucket.
 Task<Reply> head_bucket(Request& request) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const auto bucket, *request.found_bucket);
   Reply reply;
   reply.add("x-amz-bucket-region", std::string(bucket_region(bucket, request.region)));
   reply.add("x-amz-bucket-arn", bucket_arn(request.bucket));
@@ -151,7 +160,6 @@ Task<Reply> head_bucket(Request& request) {
 
 // DeleteBucket.
 Task<Reply> delete_bucket(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY(reject_conditions(request));
   CO_TRY(co_await request.store->delete_bucket(request.bucket));
   co_return Reply{.status = 204};
@@ -159,8 +167,7 @@ Task<Reply> delete_bucket(Request& request) {
 
 // GetBucketLocation: us-east-1 is an empty element.
 Task<Reply> get_bucket_location(Request& request) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const auto bucket, *request.found_bucket);
   XmlWriter xml("LocationConstraint");
   const std::string_view region = bucket_region(bucket, request.region);
   if (region != kUsEast1) xml.raw(region);
@@ -169,41 +176,34 @@ Task<Reply> get_bucket_location(Request& request) {
 
 // GetBucketVersioning: a bucket that never had versions answers an empty configuration.
 Task<Reply> get_bucket_versioning(Request& request) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY(co_await request.store->find_bucket(request.bucket));
+  CO_TRY(bucket_id(request));
   co_return xml_reply(XmlWriter("VersioningConfiguration"));
 }
 
 // GetBucketAcl.
 Task<Reply> get_bucket_acl(Request& request) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY(co_await request.store->find_bucket(request.bucket));
+  CO_TRY(bucket_id(request));
   co_return acl_reply(request);
 }
 
 // PutBucketAcl.
-Task<Reply> put_bucket_acl(Request& request) {
-  CO_TRY(reject_conditions(request));
-  CO_TRY(co_await request.store->find_bucket(request.bucket));
-  co_return co_await put_acl(request);
-}
+Task<Reply> put_bucket_acl(Request& request) { return put_acl(request); }
 
 // GetObjectAcl.
 Task<Reply> get_object_acl(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY(check_version_id(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY(co_await request.store->find(bucket.id, request.key));
-  CO_TRY(co_await check_current_object(request, bucket.id));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(co_await request.store->find(bucket, request.key));
+  CO_TRY(co_await check_current_object(request, bucket));
   co_return acl_reply(request);
 }
 
 // PutObjectAcl.
 Task<Reply> put_object_acl(Request& request) {
-  CO_TRY(check_version_id(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY(co_await request.store->find(bucket.id, request.key));
-  CO_TRY(co_await check_current_object(request, bucket.id));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(co_await request.store->find(bucket, request.key));
+  CO_TRY(co_await check_current_object(request, bucket));
+  CO_TRY(reject_unsupported_write_headers(request));
   co_return co_await put_acl(request);
 }
 

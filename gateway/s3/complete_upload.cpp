@@ -4,6 +4,7 @@
 #include "firn/metadata/upload_id.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
@@ -155,8 +156,6 @@ std::string location_of(const Request& request) {
 // CompleteMultipartUpload. Tags, sizes and the order of parts are checked in apply, against the parts as they are then.
 // A replay of a complete that succeeded answers the same again.
 Task<Reply> complete_multipart_upload(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(check_expected_owner(request));
   metadata::CompleteUpload complete{.key = request.key};
   CO_TRY_LET(complete.upload, upload_id(request));
   CO_TRY_LET(complete.conditions, write_conditions(request));
@@ -164,9 +163,9 @@ Task<Reply> complete_multipart_upload(Request& request) {
   CO_TRY_LET(auto whole, checksum_header(request));  // Here it is the object's, not the document's.
   CO_TRY_LET(const Document document, co_await read_plain_document(request, kDocumentBytesMax));
   CO_TRY_LET(complete.parts, parse_parts(document.text));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  complete.bucket = bucket.id;
-  const auto upload = co_await request.store->find_upload(bucket.id, request.key, complete.upload);
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  complete.bucket = bucket;
+  const auto upload = co_await request.store->find_upload(bucket, request.key, complete.upload);
   if (!upload && upload.code() != Errc::no_such_upload) co_return upload.error();
   if (upload) {
     CO_TRY(check_upload(request, *upload, complete));
@@ -189,12 +188,11 @@ Task<Reply> complete_multipart_upload(Request& request) {
 
 // AbortMultipartUpload.
 Task<Reply> abort_multipart_upload(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY(reject_conditions(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY(co_await check_initiated_time(request, bucket.id, id));
-  const auto aborted = co_await request.store->abort_upload(bucket.id, request.key, id);
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(co_await check_initiated_time(request, bucket, id));
+  const auto aborted = co_await request.store->abort_upload(bucket, request.key, id);
   const bool is_recent = std::abs(request.received_ms - metadata::began_ms(id)) < kEndedKnownForMs;
   if (aborted.code() != Errc::no_such_upload || !is_recent) CO_TRY(aborted);
   co_return Reply{.status = 204};

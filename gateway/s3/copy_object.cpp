@@ -1,5 +1,5 @@
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
@@ -66,15 +66,12 @@ Result<objects::CopyRequest> parse_copy(const Request& request, const SourceName
 
 // CopyObject: by reference. The source's conditions are decided on the record that is copied.
 Task<Reply> copy_object(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(reject_unsupported_write_headers(request));
-  CO_TRY(check_expected_owner(request, "x-amz-source-expected-bucket-owner"));
-  CO_TRY_LET(auto source, parse_copy_source(request.header("x-amz-copy-source")));
+  CO_TRY_LET(auto source, authorized_copy_source(request));
   CO_TRY_LET(auto copy, parse_copy(request, source));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
-  copy.bucket = bucket.id;
+  copy.bucket = bucket;
   copy.source = {.bucket = source_bucket->id,
                  .key = source.key,
                  .check = [conditions = copy_source_conditions(request)](const metadata::Object& object) {

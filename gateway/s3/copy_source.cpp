@@ -3,6 +3,7 @@
 #include "auth/uri_encoding.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/error_reply.h"
 #include "s3/object_headers.h"
 
@@ -41,6 +42,15 @@ Result<SourceName> parse_copy_source(std::string_view header) {
   SourceName source{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1))};
   if (!objects::is_utf8(source.bucket)) return malformed(header);
   if (auto key = objects::check_key(source.key); !key) return std::move(key).error();
+  return source;
+}
+
+Result<SourceName> authorized_copy_source(const Request& request) {
+  if (auto owner = check_expected_owner(request, "x-amz-source-expected-bucket-owner"); !owner) return owner.error();
+  auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  if (!source) return source;
+  auto allowed = authorize(request, "s3:GetObject", {.bucket = source->bucket, .name = source->key});
+  if (!allowed) return std::move(allowed).error();
   return source;
 }
 

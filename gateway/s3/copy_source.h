@@ -16,6 +16,9 @@ struct SourceName {
 /// Errc::invalid_argument, and what check_version_id answers.
 Result<SourceName> parse_copy_source(std::string_view header);
 
+/// The request's copy source, after checking its expected owner and the right to read it. Errc::access_denied.
+Result<SourceName> authorized_copy_source(const Request& request);
+
 /// What a copy or rename that failed is answered: where it is the source that is missing, NoSuchBucket and NoSuchKey
 /// name that, and not the request's own object.
 Task<Reply> copy_failure(const Request& request, Error failure, SourceName source);

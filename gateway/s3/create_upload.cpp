@@ -1,5 +1,5 @@
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
@@ -51,14 +51,12 @@ Result<> choose_checksum(const Request& request, metadata::Upload& upload) {
 
 // CreateMultipartUpload.
 Task<Reply> create_multipart_upload(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(reject_unsupported_write_headers(request));
   metadata::Upload upload{.key = request.key};
   CO_TRY_LET(upload.attributes, request_attributes(request));
   CO_TRY(choose_checksum(request, upload));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY(co_await check_current_object(request, bucket.id));  // minio-go sends the conditions of a PUT here.
-  CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket.id, std::move(upload)));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(co_await check_current_object(request, bucket));  // minio-go sends the conditions of a PUT here.
+  CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket, std::move(upload)));
 
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.element("Bucket", request.bucket);

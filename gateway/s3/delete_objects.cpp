@@ -2,6 +2,7 @@
 
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
@@ -68,14 +69,16 @@ Result<DeleteDocument> parse_document(std::string_view text) {
 
 /// Deletes what can be deleted, in one command and in the order asked, and notes the failures.
 Task<> delete_items(Request& request, std::vector<Item>& items) {
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
   std::vector<metadata::DeleteObject> deletes;
   deletes.reserve(items.size());
-  for (const Item& item : items) {
+  for (Item& item : items) {
+    auto allowed = authorize(request, request.operation->action, {.bucket = request.bucket, .name = item.key});
+    if (!allowed) item.failure = std::move(allowed).error();
     if (!item.failure) deletes.push_back({.key = item.key, .conditions = {.if_match = item.etag}});
   }
   if (deletes.empty()) co_return Unit{};
-  CO_TRY_LET(const auto results, co_await request.store->remove(bucket.id, std::move(deletes)));
+  CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   auto result = results.begin();
   for (Item& item : items) {
     if (item.failure) continue;
@@ -100,7 +103,6 @@ void write_failure(XmlWriter& xml, const Item& item) {
 
 // DeleteObjects. The document is taken only with a digest: a flipped bit would delete something else.
 Task<Reply> delete_objects(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kDocumentBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
@@ -122,18 +124,16 @@ Task<Reply> delete_objects(Request& request) {
 
 // DeleteObject. Without a condition, removing what is not there succeeds.
 Task<Reply> delete_object(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(check_expected_owner(request));
   for (const std::string_view name : {"x-amz-if-match-last-modified-time", "x-amz-if-match-size"}) {
     if (request.has_header(name)) co_return unsupported_header(name);
   }
   CO_TRY(check_version_id(request));
   CO_TRY_LET(auto conditions, write_conditions(request));
   if (!conditions.if_none_match.empty()) co_return unsupported_header("If-None-Match");
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
   std::vector<metadata::DeleteObject> deletes;
   deletes.push_back({.key = request.key, .conditions = std::move(conditions)});
-  CO_TRY_LET(const auto results, co_await request.store->remove(bucket.id, std::move(deletes)));
+  CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   if (results.size() != 1) co_return error(Errc::internal, "one delete, not one result");
   if (results.front().failure) co_return *results.front().failure;
   co_return Reply{.status = 204};

@@ -1,6 +1,6 @@
 #include "firn/base/digest.h"
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
@@ -88,8 +88,6 @@ Answer answer_for(const Request& request, const metadata::Object& object) {
 }
 
 Result<> check_read_request(const Request& request) {
-  if (auto key = objects::check_key(request.key); !key) return key;
-  if (auto supported = reject_unsupported_read_headers(request); !supported) return supported;
   const std::string_view mode = request.header(kChecksumMode);
   if (!mode.empty() && !iequals(mode, "ENABLED") && !iequals(mode, "DISABLED")) {
     return client_error(Errc::invalid_request, "Value for x-amz-checksum-mode header is invalid.");
@@ -103,9 +101,9 @@ Result<> check_read_request(const Request& request) {
 // them was fetched, the object was replaced meanwhile and everything is decided anew.
 Task<Reply> get_object(Request& request) {
   CO_TRY(check_read_request(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
   for (int attempt = 1;; ++attempt) {
-    CO_TRY_LET(const auto found, co_await request.store->find_with_bodies(bucket.id, request.key));
+    CO_TRY_LET(const auto found, co_await request.store->find_with_bodies(bucket, request.key));
     Answer answer = answer_for(request, found.object);
     if (!answer.range) co_return std::move(answer.reply);
     CO_TRY_LET(auto reader, request.store->read(found, *answer.range));
@@ -120,8 +118,8 @@ Task<Reply> get_object(Request& request) {
 // HeadObject: GetObject without the bytes.
 Task<Reply> head_object(Request& request) {
   CO_TRY(check_read_request(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket.id, request.key));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const auto found, co_await request.store->find(bucket, request.key));
   Answer answer = answer_for(request, found.object);
   if (answer.range) answer.reply.head_length = answer.range->length;
   co_return std::move(answer.reply);

@@ -17,8 +17,6 @@ Task<Reply> get_bucket_location(Request& request);
 Task<Reply> get_bucket_versioning(Request& request);
 Task<Reply> get_bucket_acl(Request& request);
 Task<Reply> put_bucket_acl(Request& request);
-Task<Reply> get_unset_setting(Request& request);
-Task<Reply> delete_unset_setting(Request& request);
 
 Task<Reply> list_objects(Request& request);
 Task<Reply> list_objects_v2(Request& request);
@@ -48,6 +46,5 @@ Task<Reply> list_multipart_uploads(Request& request);
 
 Task<Reply> not_implemented(Request& request);
 Task<Reply> method_not_allowed(Request& request);
-Task<Reply> refuse_preflight(Request& request);
 
 }  // namespace firn::gateway

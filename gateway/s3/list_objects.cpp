@@ -9,6 +9,7 @@
 #include "s3/list_token.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
+#include "s3/request_checks.h"
 #include "s3/timestamps.h"
 #include "s3/xml_writer.h"
 
@@ -31,8 +32,7 @@ struct Listing {
 
 /// One page; nothing is asked when nothing is wanted. The delimiter comes along so that a page of none still names it.
 Task<Listing> find_page(Request& request, const ListParameters& parameters, std::string start_after) {
-  CO_TRY(check_expected_owner(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const auto bucket, *request.found_bucket);
   Listing listing{.page = {}, .region = std::string(bucket_region(bucket, request.region))};
   if (parameters.max_keys == 0) co_return listing;
   metadata::ListQuery query{.bucket = bucket.id,
@@ -88,6 +88,32 @@ void write_common_prefixes(XmlWriter& xml, const metadata::ListPage& page, const
 
 }  // namespace
 
+Result<> validate_list_objects(const Request& request) {
+  if (auto parameters = list_parameters(request, "max-keys"); !parameters) return std::move(parameters).error();
+  return Unit{};
+}
+
+Result<> validate_list_objects_v2(const Request& request) {
+  if (const std::string type = parameter(request, "list-type"); type != "2") {
+    return invalid_argument("Invalid List Type specified in Request", "list-type", type);
+  }
+  if (auto common = validate_list_objects(request); !common) return common;
+  const std::string token = parameter(request, "continuation-token");
+  if (token.empty()) return Unit{};
+  if (auto key = decode_list_token(token); !key) return std::move(key).error();
+  return Unit{};
+}
+
+Result<> validate_list_object_versions(const Request& request) {
+  if (auto common = validate_list_objects(request); !common) return common;
+  const std::string version_marker = parameter(request, "version-id-marker");
+  if (parameter(request, "key-marker").empty() && !version_marker.empty()) {
+    return invalid_argument("A version-id marker cannot be specified without a key marker.", "version-id-marker",
+                            version_marker);
+  }
+  return check_version_id(version_marker);
+}
+
 // ListObjects: pages by key; NextMarker only with a delimiter, as S3 documents it.
 Task<Reply> list_objects(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
@@ -112,9 +138,6 @@ Task<Reply> list_objects(Request& request) {
 
 // ListObjectsV2: pages by an opaque token; owners only when asked for.
 Task<Reply> list_objects_v2(Request& request) {
-  if (parameter(request, "list-type") != "2") {
-    co_return invalid_argument("Invalid List Type specified in Request", "list-type", parameter(request, "list-type"));
-  }
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   const std::string start_after = parameter(request, "start-after");
   const std::string* token = request.query.find("continuation-token");
@@ -149,11 +172,6 @@ Task<Reply> list_object_versions(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   const std::string marker = parameter(request, "key-marker");
   const std::string version_marker = parameter(request, "version-id-marker");
-  if (marker.empty() && !version_marker.empty()) {
-    co_return invalid_argument("A version-id marker cannot be specified without a key marker.", "version-id-marker",
-                               version_marker);
-  }
-  CO_TRY(check_version_id(version_marker));
   CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
   const metadata::ListPage& page = listing.page;
 

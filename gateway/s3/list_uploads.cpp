@@ -1,4 +1,5 @@
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
 #include "s3/error_elements.h"
@@ -67,10 +68,9 @@ metadata::UploadQuery query_of(const Request& request, const ListParameters& par
 
 // ListMultipartUploads.
 Task<Reply> list_multipart_uploads(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-uploads"));
   auto query = query_of(request, parameters);
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
+  CO_TRY_LET(const auto bucket, *request.found_bucket);
   query.bucket = bucket.id;
   const std::string key_marker = query.key_marker;
   const auto id_marker = query.upload_id_marker;
@@ -100,7 +100,6 @@ Task<Reply> list_multipart_uploads(Request& request) {
 
 // ListParts.
 Task<Reply> list_parts(Request& request) {
-  CO_TRY(check_expected_owner(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY_LET(const std::uint32_t max_parts, page_size(request, "max-parts", kPartsPageMax));
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
@@ -113,8 +112,8 @@ Task<Reply> list_parts(Request& request) {
     }
     marker = static_cast<std::uint32_t>(*number);
   }
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY_LET(const auto page, co_await request.store->list_parts(bucket.id, request.key, id, marker, max_parts));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const auto page, co_await request.store->list_parts(bucket, request.key, id, marker, max_parts));
 
   XmlWriter xml("ListPartsResult");
   xml.element("Bucket", request.bucket);

@@ -3,6 +3,7 @@
 
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
@@ -111,13 +112,11 @@ void write_parts(XmlWriter& xml, const metadata::Object& object, const PartsPage
 
 // GetObjectAttributes. ObjectParts exists for objects made of parts alone.
 Task<Reply> get_object_attributes(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(reject_unsupported_read_headers(request));
   CO_TRY(check_version_id(request));
   CO_TRY_LET(const auto wanted, parse_wanted(request));
   CO_TRY_LET(const auto page, parse_page(request));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket.id, request.key));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const auto found, co_await request.store->find(bucket, request.key));
   const metadata::Object& object = found.object;
   const auto held = check_conditions(read_conditions(request), object);
   if (held.code() == Errc::not_modified) co_return not_modified_reply(object, request);

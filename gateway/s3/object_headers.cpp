@@ -208,18 +208,12 @@ Result<> reject_unsupported_write_headers(const Request& request) {
     }
   }
   if (!says_nothing_new(request.header("x-amz-acl"))) return Errc::access_control_list_not_supported;
-  return check_expected_owner(request);
+  return Unit{};
 }
 
 Result<> reject_unsupported_read_headers(const Request& request) {
   constexpr std::string_view kCustomerAlgorithm = "x-amz-server-side-encryption-customer-algorithm";
   if (request.has_header(kCustomerAlgorithm)) return unsupported_header(kCustomerAlgorithm);
-  return check_expected_owner(request);
-}
-
-Result<> check_expected_owner(const Request& request, std::string_view header) {
-  const std::string_view expected = request.header(header);
-  if (!expected.empty() && expected != request.identity.canonical_id) return Errc::access_denied;
   return Unit{};
 }
 

@@ -37,8 +37,6 @@ Result<> apply_response_overrides(Reply& reply, const Request& request);
 Result<> reject_unsupported_write_headers(const Request& request);
 /// The same for reads: SSE-C keys.
 Result<> reject_unsupported_read_headers(const Request& request);
-/// x-amz-expected-bucket-owner (or the source's) is someone else: Errc::access_denied.
-Result<> check_expected_owner(const Request& request, std::string_view header = "x-amz-expected-bucket-owner");
 
 /// versionId: nothing or "null" while buckets have no versions. Errc::invalid_argument or no_such_version otherwise.
 Result<> check_version_id(const Request& request);

@@ -28,8 +28,14 @@ struct Operation {
   std::string_view action;  ///< IAM action checked before the handler runs.
   Body body;
   Task<Reply> (*handle)(Request&);
-  bool unauthenticated = false;  ///< Answered before a signature is looked for: refusals alone.
+  Result<> (*validate)(const Request&) = nullptr;  ///< Optional checks of the head: see run_operation.
+  bool unauthenticated = false;  ///< Needs no signature and no authorisation: CORS preflight and errors only.
 };
+
+inline Scope scope_of(const Request& request) {
+  if (request.bucket.empty()) return Scope::service;
+  return request.key.empty() ? Scope::bucket : Scope::object;
+}
 
 /// The row that answers this request, by method, scope, sub-resource and header. A request no row names, an unknown
 /// valueless parameter on a write included, gets the row NotImplemented or MethodNotAllowed: never the plain verb.

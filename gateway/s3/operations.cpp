@@ -3,7 +3,12 @@
 #include <algorithm>
 #include <array>
 
+#include "s3/bucket_settings.h"
+#include "s3/conditions.h"
+#include "s3/cors.h"
 #include "s3/handlers.h"
+#include "s3/object_headers.h"
+#include "s3/request_checks.h"
 
 namespace firn::gateway {
 
@@ -21,52 +26,58 @@ constexpr auto kAbsent = not_implemented;
 constexpr auto kUnset = get_unset_setting;
 constexpr auto kNothing = delete_unset_setting;
 
-// name, method, scope, sub-resource, selecting header, IAM action, body, handler. A sub-resource "a&b" needs both.
+// name, method, scope, sub-resource, selecting header, IAM action, body, handler, validation. A sub-resource "a&b"
+// needs both.
 constexpr auto kOperations = std::to_array<Operation>({
     {"ListBuckets", kGet, kService, "", "", "s3:ListAllMyBuckets", Body::none, list_buckets},
 
-    {"CreateBucket", kPut, kBucket, "", "", "s3:CreateBucket", Body::document, create_bucket},
+    {"CreateBucket", kPut, kBucket, "", "", "s3:CreateBucket", Body::document, create_bucket, validate_create_bucket},
     {"HeadBucket", kHead, kBucket, "", "", "s3:ListBucket", Body::none, head_bucket},
     {"DeleteBucket", kDelete, kBucket, "", "", "s3:DeleteBucket", Body::none, delete_bucket},
     {"GetBucketLocation", kGet, kBucket, "location", "", "s3:GetBucketLocation", Body::none, get_bucket_location},
     {"GetBucketVersioning", kGet, kBucket, "versioning", "", "s3:GetBucketVersioning", Body::none,
      get_bucket_versioning},
     {"GetBucketAcl", kGet, kBucket, "acl", "", "s3:GetBucketAcl", Body::none, get_bucket_acl},
-    {"PutBucketAcl", kPut, kBucket, "acl", "", "s3:PutBucketAcl", Body::document, put_bucket_acl},
+    {"PutBucketAcl", kPut, kBucket, "acl", "", "s3:PutBucketAcl", Body::document, put_bucket_acl,
+     validate_put_bucket_acl},
     {"GetBucketPolicy", kGet, kBucket, "policy", "", "s3:GetBucketPolicy", Body::none, kUnset},
-    {"ListObjects", kGet, kBucket, "", "", "s3:ListBucket", Body::none, list_objects},
-    {"ListObjectsV2", kGet, kBucket, "list-type", "", "s3:ListBucket", Body::none, list_objects_v2},
-    {"ListObjectVersions", kGet, kBucket, "versions", "", "s3:ListBucketVersions", Body::none, list_object_versions},
+    {"ListObjects", kGet, kBucket, "", "", "s3:ListBucket", Body::none, list_objects, validate_list_objects},
+    {"ListObjectsV2", kGet, kBucket, "list-type", "", "s3:ListBucket", Body::none, list_objects_v2,
+     validate_list_objects_v2},
+    {"ListObjectVersions", kGet, kBucket, "versions", "", "s3:ListBucketVersions", Body::none, list_object_versions,
+     validate_list_object_versions},
     {"ListMultipartUploads", kGet, kBucket, "uploads", "", "s3:ListBucketMultipartUploads", Body::none,
      list_multipart_uploads},
     {"DeleteObjects", kPost, kBucket, "delete", "", "s3:DeleteObject", Body::document, delete_objects},
 
-    {"PutObject", kPut, kObject, "", "", "s3:PutObject", Body::stream, put_object},
-    {"GetObject", kGet, kObject, "", "", "s3:GetObject", Body::none, get_object},
-    {"HeadObject", kHead, kObject, "", "", "s3:GetObject", Body::none, head_object},
-    {"DeleteObject", kDelete, kObject, "", "", "s3:DeleteObject", Body::none, delete_object},
-    {"CopyObject", kPut, kObject, "", "x-amz-copy-source", "s3:PutObject", Body::none, copy_object},
-    {"RenameObject", kPut, kObject, "renameObject", "", "s3:PutObject", Body::none, rename_object},
+    {"PutObject", kPut, kObject, "", "", "s3:PutObject", Body::stream, put_object, validate_put_object},
+    {"GetObject", kGet, kObject, "", "", "s3:GetObject", Body::none, get_object, validate_read},
+    {"HeadObject", kHead, kObject, "", "", "s3:GetObject", Body::none, head_object, validate_read},
+    {"DeleteObject", kDelete, kObject, "", "", "s3:DeleteObject", Body::none, delete_object, validate_key},
+    {"CopyObject", kPut, kObject, "", "x-amz-copy-source", "s3:PutObject", Body::none, copy_object, validate_write},
+    {"RenameObject", kPut, kObject, "renameObject", "", "s3:PutObject", Body::none, rename_object, validate_key},
     {"GetObjectAttributes", kGet, kObject, "attributes", "", "s3:GetObjectAttributes", Body::none,
-     get_object_attributes},
+     get_object_attributes, validate_read},
     {"GetObjectAcl", kGet, kObject, "acl", "", "s3:GetObjectAcl", Body::none, get_object_acl},
-    {"PutObjectAcl", kPut, kObject, "acl", "", "s3:PutObjectAcl", Body::document, put_object_acl},
+    {"PutObjectAcl", kPut, kObject, "acl", "", "s3:PutObjectAcl", Body::document, put_object_acl, check_version_id},
     {"GetObjectTagging", kGet, kObject, "tagging", "", "s3:GetObjectTagging", Body::none, get_object_tagging},
     {"PutObjectTagging", kPut, kObject, "tagging", "", "s3:PutObjectTagging", Body::document, put_object_tagging},
     {"DeleteObjectTagging", kDelete, kObject, "tagging", "", "s3:DeleteObjectTagging", Body::none,
-     delete_object_tagging},
-    {"CreateMultipartUpload", kPost, kObject, "uploads", "", "s3:PutObject", Body::none, create_multipart_upload},
-    {"UploadPart", kPut, kObject, "partNumber", "", "s3:PutObject", Body::stream, upload_part},
-    {"UploadPartCopy", kPut, kObject, "partNumber", "x-amz-copy-source", "s3:PutObject", Body::none, upload_part_copy},
+     delete_object_tagging, reject_conditions},
+    {"CreateMultipartUpload", kPost, kObject, "uploads", "", "s3:PutObject", Body::none, create_multipart_upload,
+     validate_write},
+    {"UploadPart", kPut, kObject, "partNumber", "", "s3:PutObject", Body::stream, upload_part, validate_part},
+    {"UploadPartCopy", kPut, kObject, "partNumber", "x-amz-copy-source", "s3:PutObject", Body::none, upload_part_copy,
+     validate_part},
     {"CompleteMultipartUpload", kPost, kObject, "uploadId", "", "s3:PutObject", Body::document,
-     complete_multipart_upload},
+     complete_multipart_upload, validate_key},
     {"AbortMultipartUpload", kDelete, kObject, "uploadId", "", "s3:AbortMultipartUpload", Body::none,
      abort_multipart_upload},
     {"ListParts", kGet, kObject, "uploadId", "", "s3:ListMultipartUploadParts", Body::none, list_parts},
 
     // What Firn does not offer.
     {"CreateSession", kGet, kBucket, "session", "", "s3express:CreateSession", Body::none, kAbsent},
-    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::none, kAbsent, true},  // Signed in its body.
+    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::none, kAbsent, nullptr, true},  // Signed in its body.
     {"GetBucketAbac", kGet, kBucket, "abac", "", "s3:GetBucketAbac", Body::none, kAbsent},
     {"PutBucketAbac", kPut, kBucket, "abac", "", "s3:PutBucketAbac", Body::none, kAbsent},
     {"GetBucketAccelerateConfiguration", kGet, kBucket, "accelerate", "", "s3:GetAccelerateConfiguration", Body::none,
@@ -83,11 +94,11 @@ constexpr auto kOperations = std::to_array<Operation>({
      Body::none, kAbsent},
     {"GetBucketCors", kGet, kBucket, "cors", "", "s3:GetBucketCORS", Body::none, kUnset},
     {"PutBucketCors", kPut, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kAbsent},
-    {"DeleteBucketCors", kDelete, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kNothing},
+    {"DeleteBucketCors", kDelete, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kNothing, reject_conditions},
     {"GetBucketEncryption", kGet, kBucket, "encryption", "", "s3:GetEncryptionConfiguration", Body::none, kUnset},
     {"PutBucketEncryption", kPut, kBucket, "encryption", "", "s3:PutEncryptionConfiguration", Body::none, kAbsent},
     {"DeleteBucketEncryption", kDelete, kBucket, "encryption", "", "s3:PutEncryptionConfiguration", Body::none,
-     kNothing},
+     kNothing, reject_conditions},
     {"ListBucketIntelligentTieringConfigurations", kGet, kBucket, "intelligent-tiering", "",
      "s3:GetIntelligentTieringConfiguration", Body::none, kAbsent},
     {"GetBucketIntelligentTieringConfiguration", kGet, kBucket, "intelligent-tiering&id", "",
@@ -108,7 +119,8 @@ constexpr auto kOperations = std::to_array<Operation>({
      kUnset},
     {"PutBucketLifecycleConfiguration", kPut, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none,
      kAbsent},
-    {"DeleteBucketLifecycle", kDelete, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none, kNothing},
+    {"DeleteBucketLifecycle", kDelete, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none, kNothing,
+     reject_conditions},
     {"GetBucketLogging", kGet, kBucket, "logging", "", "s3:GetBucketLogging", Body::none, kAbsent},
     {"PutBucketLogging", kPut, kBucket, "logging", "", "s3:PutBucketLogging", Body::none, kAbsent},
     {"CreateBucketMetadataConfiguration", kPost, kBucket, "metadataConfiguration", "",
@@ -151,27 +163,30 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketOwnershipControls", kDelete, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls",
      Body::none, kAbsent},
     {"PutBucketPolicy", kPut, kBucket, "policy", "", "s3:PutBucketPolicy", Body::none, kAbsent},
-    {"DeleteBucketPolicy", kDelete, kBucket, "policy", "", "s3:DeleteBucketPolicy", Body::none, kNothing},
+    {"DeleteBucketPolicy", kDelete, kBucket, "policy", "", "s3:DeleteBucketPolicy", Body::none, kNothing,
+     reject_conditions},
     {"GetBucketPolicyStatus", kGet, kBucket, "policyStatus", "", "s3:GetBucketPolicyStatus", Body::none, kAbsent},
     {"GetPublicAccessBlock", kGet, kBucket, "publicAccessBlock", "", "s3:GetBucketPublicAccessBlock", Body::none,
      kUnset},
     {"PutPublicAccessBlock", kPut, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::none,
      kAbsent},
     {"DeletePublicAccessBlock", kDelete, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::none,
-     kNothing},
+     kNothing, reject_conditions},
     {"GetBucketReplication", kGet, kBucket, "replication", "", "s3:GetReplicationConfiguration", Body::none, kUnset},
     {"PutBucketReplication", kPut, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::none, kAbsent},
     {"DeleteBucketReplication", kDelete, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::none,
-     kNothing},
+     kNothing, reject_conditions},
     {"GetBucketRequestPayment", kGet, kBucket, "requestPayment", "", "s3:GetBucketRequestPayment", Body::none, kAbsent},
     {"PutBucketRequestPayment", kPut, kBucket, "requestPayment", "", "s3:PutBucketRequestPayment", Body::none, kAbsent},
     {"GetBucketTagging", kGet, kBucket, "tagging", "", "s3:GetBucketTagging", Body::none, kUnset},
     {"PutBucketTagging", kPut, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kAbsent},
-    {"DeleteBucketTagging", kDelete, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kNothing},
+    {"DeleteBucketTagging", kDelete, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kNothing,
+     reject_conditions},
     {"PutBucketVersioning", kPut, kBucket, "versioning", "", "s3:PutBucketVersioning", Body::none, kAbsent},
     {"GetBucketWebsite", kGet, kBucket, "website", "", "s3:GetBucketWebsite", Body::none, kUnset},
     {"PutBucketWebsite", kPut, kBucket, "website", "", "s3:PutBucketWebsite", Body::none, kAbsent},
-    {"DeleteBucketWebsite", kDelete, kBucket, "website", "", "s3:DeleteBucketWebsite", Body::none, kNothing},
+    {"DeleteBucketWebsite", kDelete, kBucket, "website", "", "s3:DeleteBucketWebsite", Body::none, kNothing,
+     reject_conditions},
 
     {"ListObjectAnnotations", kGet, kObject, "annotation", "", "s3:ListObjectAnnotations", Body::none, kAbsent},
     {"GetObjectAnnotation", kGet, kObject, "annotation&annotationName", "", "s3:GetObjectAnnotation", Body::none,
@@ -209,13 +224,14 @@ constexpr Operation kNotImplemented = {"NotImplemented", Verb::unknown, Scope::s
                                        "s3:None",        Body::none,    not_implemented};
 constexpr Operation kMethodNotAllowed = {"MethodNotAllowed", Verb::unknown, Scope::service,    "", "",
                                          "s3:None",          Body::none,    method_not_allowed};
-constexpr Operation kPreflight = {"Preflight", Verb::options, Scope::service,   "",  "",
-                                  "s3:None",   Body::none,    refuse_preflight, true};
+constexpr Operation kPreflight = {"Preflight", Verb::options, Scope::service, "",      "",
+                                  "s3:None",   Body::none,    preflight,      nullptr, true};
 
 }  // namespace
 
 std::span<const Operation> operations() { return kOperations; }
 
+bool is_absent(const Operation& operation) { return operation.handle == kAbsent; }
 bool is_of_unset_setting(const Operation& operation) {
   return operation.handle == kUnset || operation.handle == kNothing;
 }

@@ -1,8 +1,7 @@
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
-#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/request_body.h"
@@ -11,19 +10,13 @@ namespace firn::gateway {
 
 // PutObject. Everything that can be refused without the body is refused before it is asked for.
 Task<Reply> put_object(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  if (request.query.has("versionId")) {
-    co_return invalid_argument("This operation does not accept a version-id.", "versionId",
-                               *request.query.find("versionId"));
-  }
-  CO_TRY(reject_unsupported_write_headers(request));
   CO_TRY_LET(const std::uint64_t length, checked_length(request));
   objects::PutRequest put{.key = request.key};
   CO_TRY_LET(put.conditions, write_conditions(request));
   CO_TRY_LET(put.attributes, request_attributes(request));
   CO_TRY_LET(put.integrity, stated_integrity(request, ChecksumAlgorithm::crc64nvme));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  put.bucket = bucket.id;
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  put.bucket = bucket;
 
   HttpBodySource source(*request.body, length, put.integrity.stated);
   CO_TRY_LET(const auto stored, co_await request.store->put(std::move(put), source));

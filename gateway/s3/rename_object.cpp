@@ -1,5 +1,5 @@
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
 #include "s3/error_elements.h"
@@ -31,18 +31,17 @@ bool is_list_or_weak(std::optional<std::string_view> tags) {
 
 /// Decides what can be decided here, and has the metadata do the rest.
 Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  rename.bucket = bucket.id;
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  rename.bucket = bucket;
   const ReadConditions of_source = rename_source_conditions(request);
   const ReadConditions of_target = read_conditions(request);
   rename.source_conditions = {.if_match = condition_tag(of_source.if_match),
                               .if_none_match = condition_tag(of_source.if_none_match)};
   if (has_dates(of_source) || is_list_or_weak(of_source.if_match) || is_list_or_weak(of_source.if_none_match)) {
-    CO_TRY_LET(rename.source_conditions.if_match,
-               co_await check_dates(request, bucket.id, rename.source_key, of_source));
+    CO_TRY_LET(rename.source_conditions.if_match, co_await check_dates(request, bucket, rename.source_key, of_source));
   }
   if (has_dates(of_target)) {
-    CO_TRY_LET(rename.conditions.if_match, co_await check_dates(request, bucket.id, rename.key, of_target));
+    CO_TRY_LET(rename.conditions.if_match, co_await check_dates(request, bucket, rename.key, of_target));
   }
   CO_TRY(co_await request.store->rename(std::move(rename)));
   co_return Unit{};
@@ -52,14 +51,15 @@ Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
 
 // RenameObject: one command moves the record; an object of the new name is replaced unless a condition forbids it.
 Task<Reply> rename_object(Request& request) {
-  CO_TRY(objects::check_key(request.key));
-  CO_TRY(check_expected_owner(request));
   const std::string_view source = request.header("x-amz-rename-source");
   if (source.empty()) co_return missing_header("x-amz-rename-source");
   metadata::RenameObject rename{.key = request.key};
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {
     co_return client_error(Errc::invalid_request, "An object cannot be renamed to its own name.");
+  }
+  for (const std::string_view action : {"s3:GetObject", "s3:DeleteObject"}) {
+    CO_TRY(authorize(request, action, {.bucket = request.bucket, .name = rename.source_key}));
   }
   CO_TRY_LET(rename.conditions, write_tags(request));
   SourceName from{request.bucket, rename.source_key};

@@ -13,6 +13,11 @@
 #include "firn/base/buffer.h"
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
+#include "firn/gateway/authorizer.h"
+
+namespace firn::metadata {
+struct Bucket;
+}
 
 namespace firn::objects {
 class Store;
@@ -21,6 +26,7 @@ class Store;
 namespace firn::gateway {
 
 class DocumentMemory;
+struct Operation;
 
 using Fields = boost::beast::http::fields;
 using Verb = boost::beast::http::verb;
@@ -68,13 +74,6 @@ class RequestBody {
   virtual std::string_view signed_sha256() const = 0;
 };
 
-/// Who asks: filled by auth, read by handlers. IAM will add its principals behind this.
-struct Identity {
-  std::string access_key;
-  std::string canonical_id;  ///< The owner id S3 shows in listings and ACLs.
-  std::string display_name;
-};
-
 /// One S3 request, authenticated and routed.
 struct Request {
   Verb method = Verb::get;
@@ -93,6 +92,10 @@ struct Request {
   UnixMs received_ms = 0;
   objects::Store* store = nullptr;
   DocumentMemory* documents = nullptr;  ///< Outlives the request.
+  const Authorizer* authorizer = nullptr;
+  // Set by run_operation, and valid while the handler runs.
+  const Operation* operation = nullptr;
+  const Result<metadata::Bucket>* found_bucket = nullptr;  ///< Null for CreateBucket and operations on the service.
   /// Set by a handler that has checked the request, reads no more of its body, and may work longer than a client waits
   /// for a first byte. After some seconds the session then answers 200 with white space. The content of the handler's
   /// Reply, or of its failure, follows; its headers can't, so none may depend on the result.

@@ -41,19 +41,21 @@ Result<> grow(Document& document, std::size_t length) {
   return Unit{};
 }
 
-/// Reads the body to its end. Without a stated length it is chunked or empty (RFC 9112, 6.3).
-Task<Document> read_text(Request& request, std::size_t bytes_max) {
-  const auto length = request.body->length_bytes();
+}  // namespace
+
+// Without a stated length the body is chunked or empty (RFC 9112, 6.3).
+Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::size_t bytes_max) {
+  const auto length = body.length_bytes();
   if (length > bytes_max) co_return Errc::max_message_length_exceeded;
   const auto limit = static_cast<std::size_t>(length.value_or(bytes_max));
-  Document document{DocumentMemory::Share(*request.documents), {}};
+  Document document{DocumentMemory::Share(memory), {}};
   std::size_t filled = 0;
   while (true) {
     if (filled == document.text.size() && filled < limit) CO_TRY(grow(document, limit));
     std::byte past_the_end{};  // A read at the end makes the session check what it has promised of the whole body.
     const MutableBytes rest = filled < limit ? std::as_writable_bytes(std::span(document.text)).subspan(filled)
                                              : MutableBytes(&past_the_end, 1);
-    CO_TRY_LET(const std::size_t count, co_await request.body->read(rest));
+    CO_TRY_LET(const std::size_t count, co_await body.read(rest));
     if (count == 0) break;
     filled += count;
     if (filled > limit) co_return length ? Errc::incomplete_body : Errc::max_message_length_exceeded;
@@ -63,11 +65,9 @@ Task<Document> read_text(Request& request, std::size_t bytes_max) {
   co_return document;
 }
 
-}  // namespace
-
 Task<Document> read_plain_document(Request& request, std::size_t bytes_max) {
   CO_TRY_LET(const std::string expected_md5, stated_md5(request));
-  CO_TRY_LET(Document document, co_await read_text(request, bytes_max));
+  CO_TRY_LET(Document document, co_await read_whole_body(*request.body, *request.documents, bytes_max));
   if (!expected_md5.empty()) CO_TRY(check_md5(expected_md5, md5(as_bytes(document.text))));
   co_return document;
 }
@@ -78,7 +78,7 @@ Task<Document> read_document(Request& request, std::size_t bytes_max, bool diges
     co_return client_error(Errc::invalid_request,
                            "Missing required header for this request: Content-MD5 OR x-amz-checksum-*");
   }
-  CO_TRY_LET(Document document, co_await read_text(request, bytes_max));
+  CO_TRY_LET(Document document, co_await read_whole_body(*request.body, *request.documents, bytes_max));
   HttpBodySource source(*request.body, document.text.size(), integrity.stated);
   CO_TRY(check_document(integrity, source, document.text));
   co_return document;

@@ -15,6 +15,9 @@ struct Document {
   std::string text;
 };
 
+/// Reads a body to its end, without checking any digest header. Errc::max_message_length_exceeded, slow_down.
+Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::size_t bytes_max);
+
 /// A small document the handler needs whole, with Content-MD5 and checksums compared. It may be chunked.
 /// Errc::max_message_length_exceeded, bad_digest, and slow_down when others take all the memory that documents may.
 /// `digest_required`: S3 refuses these without one (Errc::invalid_request).

@@ -1,5 +1,6 @@
 #include <string>
 
+#include "s3/cors.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/operation.h"
@@ -21,7 +22,7 @@ Task<Reply> not_implemented([[maybe_unused]] Request& request) {
 
 // A 405 lists the methods that the resource supports (RFC 9110, 15.5.6).
 Task<Reply> method_not_allowed(Request& request) {
-  const Scope scope = request.bucket.empty() ? Scope::service : request.key.empty() ? Scope::bucket : Scope::object;
+  const Scope scope = scope_of(request);
   std::string allowed;
   for (const Verb method : {Verb::get, Verb::head, Verb::put, Verb::post, Verb::delete_}) {
     const auto handler = route(method, scope, request.query, *request.headers).handle;
@@ -35,7 +36,7 @@ Task<Reply> method_not_allowed(Request& request) {
 
 // OPTIONS: a browser asks whether a page from elsewhere may send the request it names. No bucket has rules for that
 // yet.
-Task<Reply> refuse_preflight(Request& request) {
+Task<Reply> preflight(Request& request) {
   const std::string_view asked = request.header("Access-Control-Request-Method");
   const ErrorElement elements[] = {{"Method", std::string(asked.empty() ? "OPTIONS" : asked)},
                                    {"ResourceType", "BUCKET"}};

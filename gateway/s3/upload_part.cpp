@@ -1,8 +1,8 @@
 #include <boost/algorithm/string/case_conv.hpp>
 
 #include "firn/base/digest.h"
-#include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
@@ -41,21 +41,19 @@ void write_part_checksum(XmlWriter& xml, const metadata::Part& part) {
 
 // UploadPart.
 Task<Reply> upload_part(Request& request) {
-  CO_TRY(objects::check_key(request.key));
   CO_TRY_LET(const std::uint32_t number, part_number(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
-  CO_TRY(reject_unsupported_write_headers(request));
   CO_TRY_LET(const std::uint64_t length, checked_length(request));
   CO_TRY_LET(auto integrity, stated_integrity(request, ChecksumAlgorithm::none));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket.id, request.key, id));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
   CO_TRY(check_algorithm(upload, integrity));
-  CO_TRY(co_await check_current_object(request, bucket.id));
+  CO_TRY(co_await check_current_object(request, bucket));
   integrity.kept = upload.checksum_algorithm;
   const bool upload_has_algorithm = upload.checksum_asked;
 
   HttpBodySource source(*request.body, length, integrity.stated);
-  objects::PartRequest put{.bucket = bucket.id, .key = request.key, .upload = std::move(upload), .number = number};
+  objects::PartRequest put{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};
   put.integrity = integrity;
   CO_TRY_LET(const auto part, co_await request.store->put_part(std::move(put), source));
   Reply reply;
@@ -72,20 +70,17 @@ Task<Reply> upload_part(Request& request) {
 
 // UploadPartCopy: a part by reference to another object, or to a range of it.
 Task<Reply> upload_part_copy(Request& request) {
-  CO_TRY(objects::check_key(request.key));
   CO_TRY_LET(const std::uint32_t number, part_number(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
-  CO_TRY(reject_unsupported_write_headers(request));
-  CO_TRY(check_expected_owner(request, "x-amz-source-expected-bucket-owner"));
-  CO_TRY_LET(auto source, parse_copy_source(request.header("x-amz-copy-source")));
-  CO_TRY_LET(const auto bucket, co_await request.store->find_bucket(request.bucket));
-  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket.id, request.key, id));
-  CO_TRY(co_await check_current_object(request, bucket.id));
+  CO_TRY_LET(auto source, authorized_copy_source(request));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
+  CO_TRY(co_await check_current_object(request, bucket));
   const bool upload_has_algorithm = upload.checksum_asked;
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
 
-  objects::PartCopyRequest copy{.bucket = bucket.id, .key = request.key, .upload = std::move(upload), .number = number};
+  objects::PartCopyRequest copy{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};
   copy.source = {.bucket = source_bucket->id,
                  .key = source.key,
                  .check = [conditions = copy_source_conditions(request)](const metadata::Object& object) {

@@ -1,4 +1,5 @@
 firn_fuzzer(fuzz_aws_chunked SOURCES aws_chunked.cpp PRIVATE_OF gateway)
+firn_fuzzer(fuzz_client_auth SOURCES client_auth.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_configuration SOURCES configuration.cpp PRIVATE_OF config)
 firn_fuzzer(fuzz_drive_files SOURCES drive_files.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_http_head SOURCES http_head.cpp PRIVATE_OF gateway)

@@ -1,19 +1,26 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "firn/base/result.h"
+#include "firn/gateway/authorizer.h"
 
 namespace firn::gateway {
 
-/// A request below /firn/admin/v1/, signed with the root credential.
+/// The limit for the body of an admin request.
+inline constexpr std::size_t kAdminBodyBytesMax = std::size_t{1} << 20;
+
+/// An authenticated and authorised request below /firn/admin/v1/.
 struct AdminRequest {
   std::string method;                                           ///< "GET", "POST" …
   std::string path;                                             ///< What follows the prefix: "status", "jobs/scrub".
   std::vector<std::pair<std::string, std::string>> parameters;  ///< Decoded, in the order sent.
+  std::string body = {};
+  Identity identity = {};
 
   /// The first of that name, or `fallback`.
   std::string parameter(std::string_view name, std::string_view fallback = {}) const {
@@ -33,6 +40,12 @@ struct AdminReply {
 class AdminHandler {
  public:
   virtual ~AdminHandler() = default;
+  /// The action that the Authorizer checks for a route, with `path` as the resource. Must have static storage. Called
+  /// before authentication, for unknown routes too.
+  virtual std::string_view action([[maybe_unused]] std::string_view method,
+                                  [[maybe_unused]] std::string_view path) const {
+    return "firn:Admin";
+  }
   /// A failure is answered as S3's errors are.
   virtual Task<AdminReply> handle(AdminRequest request) = 0;
 };

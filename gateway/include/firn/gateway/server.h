@@ -18,6 +18,8 @@ class Store;
 namespace firn::gateway {
 
 class AdminHandler;
+class Authorizer;
+struct Mount;
 
 /// The one root credential, until IAM fills the seam behind it.
 struct RootCredential {
@@ -80,12 +82,15 @@ class Server {
     Clock& clock;
     /// If it is known already: who signs with it is told, before `serve`, what the start waits for.
     RootCredential root = {};
+    const Authorizer* authorizer = nullptr;  ///< Null: root_only_authorizer().
   };
 
   /// Listens, and answers what load balancers ask; all other requests get 503, which clients try again. So a start that
   /// takes long, or waits for other nodes, can be told from one that hangs.
   static Result<std::unique_ptr<Server>> listen(Parts parts, Options options);
   virtual ~Server() = default;
+  /// Adds a service (service.h), which is reachable once `serve` is called. From the main thread, before `serve`.
+  virtual void mount(Mount mount) = 0;
   /// Requests are answered from now on. `admin` answers /firn/admin/v1/…; null: there is no such path. Both must
   /// outlive the server. Once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;

@@ -9,6 +9,7 @@ firn_test(gateway_auth_test
   SOURCES
     authenticator_test.cpp
     aws_chunked_test.cpp
+    client_auth_test.cpp
     credentials_test.cpp
     hoisted_headers_test.cpp
     request_signer_test.cpp

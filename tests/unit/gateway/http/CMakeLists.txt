@@ -5,6 +5,7 @@ firn_test(gateway_http_test
     connections_test.cpp
     early_answer_test.cpp
     message_head_test.cpp
+    mounts_test.cpp
     service_endpoints_test.cpp
     session_test.cpp
     target_test.cpp

@@ -134,10 +134,11 @@ Task<Reply> echo(Request& request) {
   co_return reply;
 }
 
-constexpr Operation kStream{"Stream", Verb::get, Scope::object, "", "", "s3:GetObject", Body::none, stream};
-constexpr Operation kEcho{"Echo", Verb::put, Scope::object, "", "", "s3:PutObject", Body::stream, echo};
-constexpr Operation kIgnore{"Ignore", Verb::put, Scope::object, "ignore", "", "s3:PutObject", Body::none, stream};
-constexpr Operation kOpen{"Open", Verb::options, Scope::object, "", "", "s3:None", Body::none, stream, true};
+// Scope::service: there is no store in which to look up a bucket.
+constexpr Operation kStream{"Stream", Verb::get, Scope::service, "", "", "s3:GetObject", Body::none, stream};
+constexpr Operation kEcho{"Echo", Verb::put, Scope::service, "", "", "s3:PutObject", Body::stream, echo};
+constexpr Operation kIgnore{"Ignore", Verb::put, Scope::service, "ignore", "", "s3:PutObject", Body::none, stream};
+constexpr Operation kOpen{"Open", Verb::options, Scope::service, "", "", "s3:None", Body::none, stream, nullptr, true};
 
 const Operation& route(Verb method, Scope, const Query& query, const Fields&) {
   if (method == Verb::options) return kOpen;
@@ -182,6 +183,7 @@ TestServer::TestServer(Server::Options options, TlsContext* tls, AccessLog* acce
     : context_{.options = std::move(options),
                .protocol = {route, error_reply},
                .authenticator = authenticator_,
+               .credentials = credentials_,
                .clock = clock_,
                .health = health_,
                .store = nullptr,

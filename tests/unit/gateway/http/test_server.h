@@ -65,6 +65,14 @@ class TestServer {
   MetricRegistry& registry() { return registry_; }
   /// Whether requests are answered; true from the beginning.
   void serve(bool serving) { context_.serving = serving; }
+  /// Before the first request.
+  void mount(Mount mount, MountTable::Filter filter = nullptr) {
+    run_there([&] { context_.mounts.add(std::move(mount), filter); });
+  }
+  void authorize_with(const Authorizer& authorizer) {
+    run_there([&] { context_.authorizer = &authorizer; });
+  }
+  RootCredentialSource& credentials() { return credentials_; }
   std::size_t connections() const { return context_.connections.load(); }
   /// Returns when an operation is at work that may take long. One server at a time has such.
   void await_slow();

@@ -7,6 +7,7 @@
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
 #include "run.h"
+#include "s3/authorization.h"
 #include "s3/error_reply.h"
 
 namespace firn::test {
@@ -138,10 +139,10 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   request.received_ms = received_ms;
   request.store = &store;
   request.documents = &documents;
+  request.authorizer = &authorizer;
 
-  const Scope scope = request.bucket.empty() ? Scope::service : request.key.empty() ? Scope::bucket : Scope::object;
-  const Operation& operation = route(request.method, scope, request.query, fields);
-  auto result = run(operation.handle(request));
+  const Operation& operation = route(request.method, scope_of(request), request.query, fields);
+  auto result = run(run_operation(operation, request));
   Reply reply = result ? *std::move(result) : error_reply(result.error(), request);
   Answer answer{.status = reply.status, .headers = std::move(reply.headers), .body = std::move(reply.content)};
   answer.operation = operation.name;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,12 +36,24 @@ struct Answer {
   std::string code() const { return element("Code"); }
 };
 
+/// Records every question as "action bucket/name", and denies those that `denies` selects.
+struct RecordingAuthorizer final : gateway::Authorizer {
+  bool allows(const gateway::Identity&, std::string_view action, const gateway::Resource& resource) const override {
+    asked.push_back(std::string(action) + ' ' + std::string(resource.bucket) + '/' + std::string(resource.name) +
+                    (resource.any_key ? "*" : ""));
+    return !denies || !denies(asked.back());
+  }
+  std::function<bool(const std::string&)> denies;
+  mutable std::vector<std::string> asked;
+};
+
 /// S3 without sockets: requests go through the operation table to the real handlers and store, over fake tiers.
 struct S3Fixture : ::testing::Test {
   FakeMetadata metadata;
   FakeVolumes volumes;
   objects::Store store{metadata, volumes, {.gateway = Uuid{{7}}}};
   gateway::DocumentMemory documents;
+  RecordingAuthorizer authorizer;
   std::string region = "us-east-1";
   UnixMs received_ms = metadata.now_ms + 3'600'000;  ///< Later than the writes of any test.
   Headers trailers;                                  ///< Of the next request: announced and sent.

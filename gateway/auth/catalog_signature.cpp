@@ -1,0 +1,69 @@
+#include "auth/catalog_signature.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "auth/signed_variants.h"
+#include "auth/uri_encoding.h"
+#include "firn/base/digest.h"
+#include "s3/header_value.h"
+
+namespace firn::gateway {
+namespace {
+
+constexpr auto kServices = std::to_array<std::string_view>({"execute-api", "s3tables", "s3", "glue"});
+constexpr std::size_t kSha256Bytes = 32;
+
+Result<std::string> read_stated_sha256(const Fields& headers) {
+  const std::string_view text = trimmed(header(headers, "x-amz-content-sha256"));
+  std::string raw;
+  if (text.empty()) return raw;
+  const bool read = text.size() == 2 * kSha256Bytes ? from_hex(text, raw) : from_base64(text, raw);
+  if (read && raw.size() == kSha256Bytes) return raw;
+  return client_error(Errc::invalid_argument,
+                      "x-amz-content-sha256 must be the SHA-256 of the body, in hexadecimal or base64.");
+}
+
+}  // namespace
+
+Result<CatalogSignature> CatalogSignature::read(const RequestToSign& request, const CredentialSource& credentials,
+                                                UnixMs now) {
+  if (!trimmed(header(request.headers, "Authorization")).starts_with("AWS4-")) {
+    return client_error(Errc::unauthenticated, "The request needs a bearer token or an AWS Signature Version 4.");
+  }
+  auto claim = read_claim(request, Mechanism::header, now, kServices);
+  if (!claim) return std::move(claim).error();
+  auto stated = read_stated_sha256(request.headers);
+  if (!stated) return std::move(stated).error();
+  CatalogSignature signature(request);
+  signature.claim_ = *claim;
+  signature.stated_sha256_ = *std::move(stated);
+  signature.credential_ = credentials.find(claim->access_key);
+  if (!signature.credential_) return Errc::invalid_access_key_id;
+  return signature;
+}
+
+Result<CredentialPtr> CatalogSignature::verify(std::string_view body_sha256) const {
+  const SigningKey key = derive_signing_key(credential_->secret_key, claim_.scope);
+  const auto matches = [this, &key](std::string_view canonical_request) {
+    std::string to_sign;
+    append_string_to_sign(to_sign, claim_.time, claim_.scope.text, canonical_request);
+    return equal_in_constant_time(sign(key, to_sign), claim_.signature);
+  };
+  // The canonical form of the encoded path is the path encoded twice.
+  std::string encoded_again;
+  append_percent_encoded(encoded_again, request_->raw_path, "/");
+  RequestToSign request = *request_;
+  request.raw_path = encoded_again;
+
+  const std::string hash = to_hex(body_sha256);
+  std::string canonical;
+  if (append_canonical_request(canonical, request, claim_.signed_headers, hash, PathSpelling::as_sent) &&
+      (matches(canonical) || any_signed_variant(request, claim_.signed_headers, {.text = hash}, matches))) {
+    return credential_;
+  }
+  return Errc::signature_does_not_match;
+}
+
+}  // namespace firn::gateway

@@ -1,0 +1,51 @@
+#include "s3/authorization.h"
+
+#include <optional>
+
+#include "firn/base/assert.h"
+#include "firn/objects/store.h"
+#include "s3/handlers.h"
+#include "s3/operations.h"
+
+namespace firn::gateway {
+
+Task<Reply> run_operation(const Operation& operation, Request& request) {
+  request.operation = &operation;
+  request.found_bucket = nullptr;
+  if (operation.unauthenticated) co_return co_await operation.handle(request);
+  CO_TRY(authorize_operation(operation, request));
+  std::optional<Result<metadata::Bucket>> bucket;
+  if (operation.scope != Scope::service && !is_absent(operation)) {
+    if (operation.handle != create_bucket) {
+      request.found_bucket = &bucket.emplace(co_await request.store->find_bucket(request.bucket));
+    }
+    if (operation.validate != nullptr) CO_TRY(operation.validate(request));
+    CO_TRY(check_expected_owner(request, "x-amz-expected-bucket-owner"));
+  }
+  co_return co_await operation.handle(request);
+}
+
+Result<> authorize_operation(const Operation& operation, const Request& request) {
+  return authorize(request, operation.action,
+                   {.bucket = request.bucket, .name = request.key, .any_key = operation.handle == delete_objects});
+}
+
+Result<> authorize(const Request& request, std::string_view action, const Resource& resource) {
+  if (!request.authorizer->allows(request.identity, action, resource)) return Errc::access_denied;
+  return Unit{};
+}
+
+Result<> check_expected_owner(const Request& request, std::string_view header) {
+  const std::string_view expected = request.header(header);
+  if (!expected.empty() && expected != request.identity.canonical_id) return Errc::access_denied;
+  return Unit{};
+}
+
+Result<BucketId> bucket_id(const Request& request) {
+  FIRN_ASSERT(request.found_bucket != nullptr);
+  const Result<metadata::Bucket>& found = *request.found_bucket;
+  if (!found) return found.error();
+  return found->id;
+}
+
+}  // namespace firn::gateway

@@ -1,0 +1,100 @@
+#include "s3/operations.h"
+#include "s3_fixture.h"
+
+namespace firn::test {
+namespace {
+
+using gateway::Operation;
+using gateway::Scope;
+using Questions = std::vector<std::string>;
+
+struct Authorization : S3Fixture {
+  Authorization() {
+    for (const char* key : {"key", "source"}) EXPECT_EQ(send(std::string("PUT /bucket/") + key, {}, key).status, 200U);
+    authorizer.asked.clear();
+  }
+  void deny(std::string question) {
+    authorizer.denies = [question](const std::string& asked) { return asked == question; };
+  }
+  /// Sends a request that selects the row.
+  Answer request(const Operation& operation, Headers headers = {}) {
+    std::string line(boost::beast::http::to_string(operation.method));
+    line += operation.scope == Scope::service ? " /" : operation.scope == Scope::bucket ? " /bucket" : " /bucket/key";
+    if (operation.subresource == "list-type") {
+      line += "?list-type=2";
+    } else if (operation.subresource == "partNumber") {
+      line += "?partNumber=1&uploadId=" + upload;
+    } else if (!operation.subresource.empty()) {
+      line += "?" + std::string(operation.subresource);
+    }
+    if (!operation.header.empty()) headers.emplace_back(operation.header, "bucket/source");
+    return send(line, headers);
+  }
+  const std::string upload = start_upload("/bucket/key");
+};
+
+TEST_F(Authorization, PrecedesEveryOperationOfTheTable) {
+  authorizer.denies = [](const std::string&) { return true; };
+  for (const Operation& operation : gateway::operations()) {
+    if (operation.unauthenticated) continue;  // route_test.cpp checks that these only return errors.
+    authorizer.asked.clear();
+    const Answer answer = request(operation);
+    EXPECT_EQ(answer.operation, operation.name);
+    EXPECT_EQ(answer.status, 403U) << operation.name;
+    const std::string resource = operation.scope == Scope::service   ? " /"
+                                 : operation.scope == Scope::object  ? " bucket/key"
+                                 : operation.name == "DeleteObjects" ? " bucket/*"
+                                                                     : " bucket/";
+    EXPECT_EQ(authorizer.asked, Questions{std::string(operation.action) + resource}) << operation.name;
+  }
+  EXPECT_EQ(send("GET /missing/key").code(), "AccessDenied");
+  authorizer.denies = nullptr;
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
+}
+
+TEST_F(Authorization, ChecksTheExpectedOwnerOfEveryBucketOperation) {
+  for (const Operation& operation : gateway::operations()) {
+    if (operation.scope == Scope::service || gateway::is_absent(operation)) continue;
+    EXPECT_EQ(request(operation, {{"x-amz-expected-bucket-owner", "other"}}).status, 403U) << operation.name;
+  }
+  EXPECT_EQ(send("GET /bucket/key", {{"x-amz-expected-bucket-owner", "0123owner"}}).body, "key");
+}
+
+TEST_F(Authorization, KeepsTheOrderOfErrors) {
+  const Headers other{{"x-amz-expected-bucket-owner", "other"}};
+  EXPECT_EQ(send("PUT /missing/" + std::string(1025, 'k'), other).code(), "KeyTooLongError");
+  EXPECT_EQ(send("GET /missing?max-keys=x", other).code(), "InvalidArgument");
+  EXPECT_EQ(send("GET /missing/key?versionId=x", other).code(), "AccessDenied");
+  EXPECT_EQ(send("GET /missing/key?versionId=x").code(), "InvalidArgument");
+  EXPECT_EQ(send("PUT /missing?acl", other).code(), "NoSuchBucket");
+  EXPECT_EQ(send("PUT /missing?website", other).code(), "NotImplemented");
+}
+
+TEST_F(Authorization, CoversTheSourceOfACopy) {
+  deny("s3:GetObject bucket/source");
+  const Headers source{{"x-amz-copy-source", "bucket/source"}};
+  EXPECT_EQ(send("PUT /bucket/key", source).code(), "AccessDenied");
+  EXPECT_EQ(send("PUT /bucket/key?partNumber=1&uploadId=" + upload, source).code(), "AccessDenied");
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
+}
+
+TEST_F(Authorization, CoversReadingAndDeletingTheSourceOfARename) {
+  for (const char* question : {"s3:GetObject bucket/source", "s3:DeleteObject bucket/source"}) {
+    deny(question);
+    EXPECT_EQ(send("PUT /bucket/key?renameObject", {{"x-amz-rename-source", "source"}}).code(), "AccessDenied");
+  }
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
+}
+
+TEST_F(Authorization, CoversEachKeyOfDeleteObjects) {
+  deny("s3:DeleteObject bucket/key");
+  const std::string body = "<Delete><Object><Key>key</Key></Object><Object><Key>source</Key></Object></Delete>";
+  const Answer answer = send("POST /bucket?delete", with_md5(body), body);
+  EXPECT_EQ(answer.status, 200U);
+  EXPECT_EQ(answer.elements("Code"), Questions{"AccessDenied"});
+  EXPECT_EQ(send("GET /bucket/key").status, 200U);
+  EXPECT_EQ(send("GET /bucket/source").status, 404U);
+}
+
+}  // namespace
+}  // namespace firn::test
