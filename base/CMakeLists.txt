@@ -49,6 +49,7 @@ firn_library(base
     include/firn/base/spelled.h
     include/firn/base/synced_files.h
     include/firn/base/thrown_log.h
+    include/firn/base/try.h
     include/firn/base/wait_on.h
   LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core
   PUBLIC_LINKS fmt::fmt

@@ -26,6 +26,9 @@ set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
 set(ALLOW_admin              ${ALLOW_node} node gateway)
 
+# Tables.
+set(ALLOW_iceberg_format     "")
+
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin)  # tools/firnd
 set(ALLOW_cli                config gateway node)   # tools/firn

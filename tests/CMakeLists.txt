@@ -13,6 +13,7 @@ if(FIRN_TESTS)
   foreach(module base hash erasure config volume metadata gateway placement maintenance cluster node admin tools)
     add_subdirectory(unit/${module})
   endforeach()
+  add_subdirectory(unit/iceberg_format)
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()
 if(FIRN_FUZZ)

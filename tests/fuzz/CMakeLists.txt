@@ -1,9 +1,11 @@
+firn_fuzzer(fuzz_avro_container SOURCES avro_container.cpp PRIVATE_OF iceberg_format)
 firn_fuzzer(fuzz_aws_chunked SOURCES aws_chunked.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_client_auth SOURCES client_auth.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_configuration SOURCES configuration.cpp PRIVATE_OF config)
 firn_fuzzer(fuzz_drive_files SOURCES drive_files.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_http_head SOURCES http_head.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_http_target SOURCES http_target.cpp PRIVATE_OF gateway)
+firn_fuzzer(fuzz_iceberg_manifest SOURCES iceberg_manifest.cpp PRIVATE_OF iceberg_format)
 firn_fuzzer(fuzz_list_token SOURCES list_token.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_metadata_command
   SOURCES metadata_command.cpp ../unit/metadata/map_state.cpp ../unit/metadata/map_state.h

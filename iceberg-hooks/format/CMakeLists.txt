@@ -1,0 +1,23 @@
+firn_library(iceberg_format
+  SOURCES
+    avro/binary.cpp
+    avro/binary.h
+    avro/container.cpp
+    avro/container.h
+    avro/schema.cpp
+    avro/schema.h
+    compression.cpp
+    manifest/columns.h
+    manifest/manifest.cpp
+    manifest/manifest_list.cpp
+    manifest/partition.cpp
+    manifest/partition.h
+    manifest/records.h
+  HEADERS
+    include/firn/iceberg/compression.h
+    include/firn/iceberg/manifest.h
+    include/firn/iceberg/manifest_list.h
+  DEPS base
+  LINKS Snappy::snappy ZLIB::ZLIB ZSTD::zstd
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

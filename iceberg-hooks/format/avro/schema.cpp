@@ -1,0 +1,189 @@
+#include "avro/schema.h"
+
+#include <algorithm>
+#include <boost/json/monotonic_resource.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <limits>
+#include <map>
+
+#include "firn/base/try.h"
+
+namespace firn::iceberg::avro {
+namespace {
+
+namespace json = boost::json;
+
+constexpr auto kPrimitives = std::to_array<std::pair<std::string_view, Kind>>({
+    {"null", Kind::null},
+    {"boolean", Kind::boolean},
+    {"int", Kind::int32},
+    {"long", Kind::int64},
+    {"float", Kind::float32},
+    {"double", Kind::float64},
+    {"bytes", Kind::bytes},
+    {"string", Kind::string},
+});
+constexpr std::size_t kNameBytesMax = 1024;  // A namespace is copied into every name below it.
+
+Error invalid(std::string_view why) { return client_error(Errc::corrupt, "invalid Avro schema: " + std::string(why)); }
+
+std::optional<std::string_view> text_of(const json::object& object, std::string_view key) {
+  const json::value* value = object.if_contains(key);
+  if (!value || !value->is_string()) return std::nullopt;
+  return std::string_view(value->get_string());
+}
+
+std::optional<std::int32_t> int_of(const json::object& object, std::string_view key) {
+  const json::value* value = object.if_contains(key);
+  if (!value || !value->is_int64() || !std::in_range<std::int32_t>(value->get_int64())) return std::nullopt;
+  return static_cast<std::int32_t>(value->get_int64());
+}
+
+const json::array* array_of(const json::object& object, std::string_view key) {
+  const json::value* value = object.if_contains(key);
+  return value ? value->if_array() : nullptr;
+}
+
+std::string full_name(std::string_view name, std::string_view space) {
+  if (space.empty() || name.find('.') != std::string_view::npos) return std::string(name);
+  return std::string(space) + '.' + std::string(name);
+}
+
+class Parser {
+ public:
+  Parser(std::deque<Type>& types, Schema::Definitions definitions) : types_(types), definitions_(definitions) {}
+
+  /// The JSON parser's depth limit bounds the recursion.
+  Result<const Type*> parse(const json::value& value, std::string_view space) {
+    if (value.is_string()) return by_name(value.get_string(), space, {});
+    if (value.is_array()) return parse_union(value.get_array(), space);
+    if (!value.is_object()) return invalid("a type must be a string, an array or an object");
+    const json::object& object = value.get_object();
+    const auto name = text_of(object, "type");
+    if (!name) return invalid("a type has no \"type\"");
+    Type type{.logical_type = std::string(text_of(object, "logicalType").value_or(""))};
+    if (*name == "record" || *name == "enum" || *name == "fixed") return parse_named(object, *name, space, type);
+    if (*name != "array" && *name != "map") return by_name(*name, space, std::move(type));
+    type.kind = *name == "array" ? Kind::array : Kind::map;
+    const json::value* items = object.if_contains(type.kind == Kind::array ? "items" : "values");
+    if (!items) return invalid("an array or map has no element type");
+    TRY_LET(type.items, parse(*items, space));
+    type.depth = type.items->depth + 1;
+    return add(std::move(type));
+  }
+
+ private:
+  Result<const Type*> add(Type type) {
+    if (type.depth > Schema::kDepthMax) return invalid("types are nested too deeply");
+    return &types_.emplace_back(std::move(type));
+  }
+
+  Result<const Type*> by_name(std::string_view name, std::string_view space, Type type) {
+    for (const auto& [primitive, kind] : kPrimitives) {
+      if (primitive != name) continue;
+      type.kind = kind;
+      type.zero_width = kind == Kind::null;
+      return add(std::move(type));
+    }
+    auto found = named_.find(full_name(name, space));
+    if (found == named_.end()) found = named_.find(name);
+    if (found == named_.end()) return invalid("a type is undefined or recursive");
+    oldest_used_ = std::min(oldest_used_, found->second);
+    return &types_[found->second];
+  }
+
+  Result<const Type*> parse_union(const json::array& branches, std::string_view space) {
+    Type type{.kind = Kind::union_of};
+    for (const json::value& entry : branches) {
+      TRY_LET(const Type* branch, parse(entry, space));
+      if (branch->kind == Kind::union_of) return invalid("a union contains a union");
+      type.branches.push_back(branch);
+      type.depth = std::max(type.depth, branch->depth + 1);
+    }
+    return add(std::move(type));
+  }
+
+  Result<const Type*> parse_named(const json::object& object, std::string_view kind, std::string_view space,
+                                  Type& type) {
+    const auto short_name = text_of(object, "name");
+    if (!short_name) return invalid("a named type has no name");
+    const std::string name = full_name(*short_name, text_of(object, "namespace").value_or(space));
+    if (name.size() > kNameBytesMax) return invalid("a name is too long");
+    if (kind == "record") {
+      const std::size_t dot = name.rfind('.');
+      TRY(parse_fields(object, std::string_view(name).substr(0, dot == std::string::npos ? 0 : dot), type));
+    } else if (kind == "fixed") {
+      const auto size = int_of(object, "size");
+      if (!size || *size < 0) return invalid("a fixed has no valid size");
+      type.kind = Kind::fixed;
+      type.size = static_cast<std::uint32_t>(*size);
+      type.zero_width = *size == 0;
+    } else {
+      const json::array* symbols = array_of(object, "symbols");
+      if (!symbols) return invalid("an enum has no symbols");
+      type.kind = Kind::enumeration;
+      type.size = static_cast<std::uint32_t>(symbols->size());
+    }
+    // Avro forbids a second definition, but writers repeat one for two partition fields of the same type.
+    named_[name] = types_.size();
+    return add(std::move(type));
+  }
+
+  Result<> parse_fields(const json::object& object, std::string_view space, Type& record) {
+    const json::array* fields = array_of(object, "fields");
+    if (!fields) return invalid("a record has no fields");
+    record.kind = Kind::record;
+    std::size_t zero_width = 0;
+    for (const json::value& entry : *fields) {
+      TRY_LET(Field field, parse_field(entry, space));
+      zero_width += field.type->zero_width;
+      record.depth = std::max(record.depth, field.type->depth + 1);
+      record.fields.push_back(std::move(field));
+    }
+    if (zero_width > Schema::kZeroWidthFieldsMax) return invalid("a record has too many empty fields");
+    record.zero_width = zero_width == record.fields.size();
+    return Unit{};
+  }
+
+  Result<Field> parse_field(const json::value& entry, std::string_view space) {
+    const json::object* object = entry.if_object();
+    if (!object || !text_of(*object, "name") || !object->contains("type")) {
+      return invalid("a field needs a name and a type");
+    }
+    Field field{.name = std::string(*text_of(*object, "name")), .id = int_of(*object, "field-id")};
+    const std::size_t first_own = types_.size();
+    const std::size_t outer_oldest = std::exchange(oldest_used_, kNone);
+    TRY_LET(field.type, parse(object->at("type"), space));
+    if (definitions_ == Schema::Definitions::keep && oldest_used_ >= first_own) {
+      field.definition = std::make_shared<const std::string>(json::serialize(entry));
+    }
+    oldest_used_ = std::min(oldest_used_, outer_oldest);
+    return field;
+  }
+
+  static constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
+
+  std::deque<Type>& types_;
+  Schema::Definitions definitions_;
+  std::map<std::string, std::size_t, std::less<>> named_;  // Indexes into types_.
+  std::size_t oldest_used_ = kNone;                        // The first named type that the current field refers to.
+};
+
+}  // namespace
+
+Result<Schema> Schema::parse(std::string_view text, Definitions definitions) {
+  if (text.size() > kSchemaBytesMax) return invalid("it is too large");
+  json::monotonic_resource memory;
+  json::error_code failure;
+  json::parse_options options;
+  options.max_depth = 4 * kDepthMax;  // A record takes three levels of JSON.
+  const json::value document = json::parse(text, failure, &memory, options);
+  if (failure) return invalid(failure.message());
+  Schema schema;
+  schema.types_ = std::make_unique<std::deque<Type>>();
+  TRY_LET(schema.root_, Parser(*schema.types_, definitions).parse(document, ""));
+  return schema;
+}
+
+}  // namespace firn::iceberg::avro
