@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "firn/cluster/recovery/status.h"
+#include "firn/node/drives/drive_changes.h"
 
 namespace firn::server {
 namespace {
@@ -52,7 +53,7 @@ std::string why(const Error& failure) {
 Task<gateway::AdminReply> Admin::handle(gateway::AdminRequest request) {
   // Jobs and drives belong to io thread 0; administration is rare enough to change threads for.
   auto answered =
-      co_await boost::asio::co_spawn(storage_.runtime().io(0), answer(std::move(request)), boost::asio::use_awaitable);
+      co_await boost::asio::co_spawn(node_.runtime().io(0), answer(std::move(request)), boost::asio::use_awaitable);
   if (answered || answered.error().detail.empty()) co_return answered;
   Error refusal = answered.error();
   refusal.message = why(refusal);
@@ -62,7 +63,7 @@ Task<gateway::AdminReply> Admin::handle(gateway::AdminRequest request) {
 Task<gateway::AdminReply> Admin::answer(gateway::AdminRequest request) {
   if (request.method == "GET" && request.path == "status") {
     CO_TRY_LET(auto content, co_await status());
-    co_await add_reconciliation(content, storage_.metadata(), storage_.map_record());
+    co_await add_reconciliation(content, node_.services().metadata, node_.services().keeper.current());
     co_return reply(content);
   }
   if (request.method == "GET" && request.path == "usage") {
@@ -90,7 +91,7 @@ Task<gateway::AdminReply> Admin::answer(gateway::AdminRequest request) {
     if (!directory.empty() && !directory.is_absolute()) {
       co_return client_error(Errc::invalid_argument, "path must be an absolute path on the server");
     }
-    CO_TRY(co_await storage_.take_drive(drive, directory));
+    CO_TRY(co_await node_.drive_changes().replace(drive, directory));
     CO_TRY_LET(const auto content, co_await status());
     co_return reply(content);
   }

@@ -5,9 +5,13 @@
 
 #include "admin_status.h"
 #include "firn/admin/admin.h"
+#include "firn/base/refusal.h"
 #include "firn/cluster/health/rebuild_forecast.h"
 #include "firn/cluster/rebalance/growth.h"
 #include "firn/cluster/rebalance/losses.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/controller.h"
+#include "firn/node/drives/drive_changes.h"
 #include "firn/placement/map_change.h"
 
 namespace firn::server {
@@ -93,10 +97,10 @@ Result<> check_releases(const std::map<NodeId, Result<Hello>>& others) {
 
 Task<std::optional<bool>> Admin::change_growth(const gateway::AdminRequest& request) {
   if (request.path == "level") {
-    if (Cluster* const cluster = storage_.cluster(); cluster != nullptr) {
+    if (Cluster* const cluster = node_.cluster(); cluster != nullptr) {
       CO_TRY(check_releases(co_await cluster->ask_all()));
     }
-    CO_TRY(co_await storage_.node().raise_level());
+    CO_TRY(co_await node_.services().metadata_node.raise_level());
     co_return std::optional(true);
   }
   if (request.path == "drives") {
@@ -104,7 +108,7 @@ Task<std::optional<bool>> Admin::change_growth(const gateway::AdminRequest& requ
     if (!directory.is_absolute()) {
       co_return client_error(Errc::invalid_argument, "path must be an absolute path on the server");
     }
-    CO_TRY(co_await storage_.add_drive(directory));
+    CO_TRY(co_await node_.drive_changes().add(directory));
     co_return std::optional(true);
   }
   const auto asked = parse_path(request.path);
@@ -116,10 +120,12 @@ Task<std::optional<bool>> Admin::change_growth(const gateway::AdminRequest& requ
     leaving.drives.push_back(DriveIndex{static_cast<std::uint16_t>(asked->number - 1)});
   }
   if (asked->action == "drain") {
-    CO_TRY(co_await storage_.drain(std::move(leaving), request.parameter("undo") == "1"));
+    if (!node_.controller()) co_return denial("Only drives of a cluster can be drained.");
+    CO_TRY(co_await node_.controller()->drain(std::move(leaving), request.parameter("undo") == "1"));
   } else if (asked->action == "retire") {
+    if (!node_.controller()) co_return denial("Only drives of a cluster can be retired.");
     leaving.accept_loss = request.parameter("accept-loss") == "1";
-    CO_TRY(co_await storage_.retire(std::move(leaving)));
+    CO_TRY(co_await node_.controller()->retire(std::move(leaving)));
   } else {
     co_return std::optional<bool>();
   }
@@ -127,7 +133,7 @@ Task<std::optional<bool>> Admin::change_growth(const gateway::AdminRequest& requ
 }
 
 Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
-  const metadata::MapRecord map = storage_.map_record();
+  const metadata::MapRecord map = node_.services().keeper.current();
   const auto progress = growth_progress(map);
   for (auto& each : drives) {
     auto& drive = each.as_object();
@@ -136,10 +142,10 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
     drive["leaving"] = record != nullptr && record->leaving;
     drive["places"] = places_on(map, index);
   }
-  Cluster& cluster = *storage_.cluster();
+  Cluster& cluster = *node_.cluster();
   const std::size_t zones = zones_of(map).size();
-  std::uint64_t rate = storage_.moving().bytes_per_second;
-  std::uint64_t repair_rate = storage_.repair_progress().bytes_per_second;
+  std::uint64_t rate = node_.controller()->rebalance_progress().bytes_per_second;
+  std::uint64_t repair_rate = node_.jobs().repair().progress().bytes_per_second;
   std::map<NodeId, std::string> told{{cluster.own(), cluster.zone()}};
   std::uint64_t failing = 0;
   const auto heartbeats = co_await cluster.ask_all();
@@ -154,8 +160,8 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
   const Room room = room_now(map, drives);
   boost::json::array without_zone;
   for (const NodeId node : nodes_without_zone(map, told)) without_zone.emplace_back(node.value);
-  const auto rebuild =
-      forecast_rebuild(map, {.node = storage_.rebuild_after()}, nodes_down(heartbeats), live_bytes_of(drives));
+  const auto rebuild = forecast_rebuild(map, {.node = node_.services().options.rebuild_after}, nodes_down(heartbeats),
+                                        live_bytes_of(drives));
   boost::json::object status{{"capacity_bytes", room.capacity_bytes},
                              {"usable_bytes", room.usable_bytes},
                              {"moving", progress.moving},
@@ -163,7 +169,7 @@ Task<boost::json::object> Admin::growth_status(boost::json::array& drives) {
                              {"sets_on_a_node", progress.sets_on_a_node},
                              {"sets_in_a_zone", progress.sets_in_a_zone},
                              {"zones", zones},
-                             {"zones_suffice", domains_suffice(zones, storage_.plan().shape)},
+                             {"zones_suffice", domains_suffice(zones, node_.services().local_drives.plan().shape)},
                              {"nodes_without_zone", std::move(without_zone)},
                              {"bytes_left", bytes},
                              {"gives_up_after_seconds", rebuild.blocked_by.empty() ? rebuild.after.count() : 0},

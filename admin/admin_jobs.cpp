@@ -7,6 +7,7 @@
 #include "firn/base/gather.h"
 #include "firn/maintenance/fsck.h"
 #include "firn/maintenance/unreadable_objects.h"
+#include "firn/node/background_jobs.h"
 
 namespace firn::server {
 namespace {
@@ -34,23 +35,23 @@ std::string spelled(const metadata::DegradedExtent& extent, erasure::ShardMask b
 }
 
 /// The shards that are bad; none when nobody needs the extent any more.
-Task<erasure::ShardMask> bad_shards(Storage& storage, const metadata::DegradedExtent& extent, int shards) {
+Task<erasure::ShardMask> bad_shards(Node& node, const metadata::DegradedExtent& extent, int shards) {
   const volume::ExtentPart part{extent.extent, extent.set, extent.extent_bytes, {0, extent.extent_bytes}};
-  const auto bad = co_await storage.volumes().verify(part);
+  const auto bad = co_await node.services().volumes.verify(part);
   if (bad.code() != Errc::not_found) co_return bad;
   std::vector<ExtentId> asked(1, extent.extent);
-  CO_TRY_LET(const auto needed, co_await storage.metadata().needed(std::move(asked)));
+  CO_TRY_LET(const auto needed, co_await node.services().metadata.needed(std::move(asked)));
   co_return needed[0] ? (erasure::ShardMask{1} << shards) - 1 : 0;
 }
 
 /// One extent's shards against each other. What is bad is recorded, so that repair does it. A drive that is out is
 /// counted by that: recording its shards too would rebuild all of it when it comes back.
-Task<> verify_extent(Storage& storage, metadata::DegradedExtent extent, ExtentsVerified& verified) {
-  const auto map = storage.volumes().map();
+Task<> verify_extent(Node& node, metadata::DegradedExtent extent, ExtentsVerified& verified) {
+  const auto map = node.services().volumes.map();
   const auto* set = map->find_set(extent.set);
   if (set == nullptr) co_return error(Errc::internal, "an extent of a set that is not in the map");
   const int shards = set->shape.total();
-  CO_TRY_LET(const auto bad, co_await bad_shards(storage, extent, shards));
+  CO_TRY_LET(const auto bad, co_await bad_shards(node, extent, shards));
   ++verified.extents;
   verified.bytes += extent.extent_bytes;
   const erasure::ShardMask out = map->shards_out(*set);
@@ -69,19 +70,19 @@ Task<> verify_extent(Storage& storage, metadata::DegradedExtent extent, ExtentsV
   extent.missing = damaged;
   std::vector<metadata::DegradedExtent> one;
   one.push_back(extent);
-  co_return co_await storage.metadata().mark_missing(std::move(one));
+  co_return co_await node.services().metadata.mark_missing(std::move(one));
 }
 
-Task<ExtentsVerified> verify_extents(Storage& storage) {
+Task<ExtentsVerified> verify_extents(Node& node) {
   ExtentsVerified verified;
-  const auto map = storage.volumes().map();
+  const auto map = node.services().volumes.map();
   for (const auto& [id, set] : map->sets) {
     ExtentId after;
     for (;;) {
-      CO_TRY_LET(const auto extents, co_await storage.metadata().list_extents(id, after, kBatch));
+      CO_TRY_LET(const auto extents, co_await node.services().metadata.list_extents(id, after, kBatch));
       for (const auto& extent : extents) {
-        if (storage.closing()) co_return error(Errc::cancelled, "stopping");
-        CO_TRY(co_await verify_extent(storage, extent, verified));
+        if (node.state().closing()) co_return error(Errc::cancelled, "stopping");
+        CO_TRY(co_await verify_extent(node, extent, verified));
         after = extent.extent;
       }
       if (extents.size() < kBatch) break;
@@ -91,17 +92,17 @@ Task<ExtentsVerified> verify_extents(Storage& storage) {
 }
 
 /// Repair records reported damage in the background. The count includes a scrub's findings only after that.
-Task<metadata::UnreadableCount> count_after_reports(Storage& storage) {
+Task<metadata::UnreadableCount> count_after_reports(Node& node) {
   constexpr std::chrono::seconds kTimeout{10};
   constexpr std::chrono::milliseconds kPollInterval{20};
   const auto deadline = std::chrono::steady_clock::now() + kTimeout;
-  boost::asio::steady_timer timer(storage.runtime().io(0));
-  while (storage.repair_progress().reports_pending > 0) {
-    if (storage.closing() || std::chrono::steady_clock::now() > deadline) co_return Errc::request_timeout;
+  boost::asio::steady_timer timer(node.runtime().io(0));
+  while (node.jobs().repair().progress().reports_pending > 0) {
+    if (node.state().closing() || std::chrono::steady_clock::now() > deadline) co_return Errc::request_timeout;
     timer.expires_after(kPollInterval);
     co_await timer.async_wait(boost::asio::use_awaitable);
   }
-  co_return co_await metadata::count_unreadable(storage.runtime(), storage.node());
+  co_return co_await metadata::count_unreadable(node.runtime(), node.services().metadata_node);
 }
 
 }  // namespace
@@ -109,8 +110,8 @@ Task<metadata::UnreadableCount> count_after_reports(Storage& storage) {
 boost::asio::awaitable<boost::json::object> Admin::unreadable_objects(std::vector<ExtentId> extents,
                                                                       std::uint64_t all) {
   const bool more = all > extents.size();
-  const auto found = co_await find_unreadable_objects(storage_.runtime(), storage_.metadata(), std::move(extents),
-                                                      [this] { return storage_.closing(); });
+  const auto found = co_await find_unreadable_objects(node_.runtime(), node_.services().metadata, std::move(extents),
+                                                      [this] { return node_.state().closing(); });
   if (!found) co_return boost::json::object{{"why_unknown", why(found.error())}};  // What was found took hours.
   boost::json::array names;
   for (const auto& name : found->names) names.emplace_back(name);
@@ -120,12 +121,12 @@ boost::asio::awaitable<boost::json::object> Admin::unreadable_objects(std::vecto
 Task<boost::json::object> Admin::scrub(std::uint64_t bytes_per_second) {
   std::vector<Task<volume::ScrubReport>> tasks;
   std::vector<DriveIndex> scrubbed;
-  const Drives drives = storage_.drives();
+  const Drives drives = node_.services().drives.local();
   for (const auto& [index, drive] : drives) {
     tasks.push_back(drive->scrub(bytes_per_second));
     scrubbed.push_back(index);
   }
-  const auto reports = co_await gather(storage_.runtime(), std::move(tasks));
+  const auto reports = co_await gather(node_.runtime(), std::move(tasks));
   boost::json::array rows;
   std::uint64_t damaged = 0;
   for (std::size_t i = 0; i < reports.size(); ++i) {
@@ -141,16 +142,16 @@ Task<boost::json::object> Admin::scrub(std::uint64_t bytes_per_second) {
     rows.push_back(std::move(row));
   }
   boost::json::object result{{"damaged", damaged}, {"drives", std::move(rows)}};
-  storage_.poke_repair();
-  const auto unreadable = co_await count_after_reports(storage_);
+  node_.jobs().repair().poke();
+  const auto unreadable = co_await count_after_reports(node_);
   add_unreadable(result, unreadable);
   co_return result;
 }
 
 Task<boost::json::object> Admin::verify() {
-  CO_TRY_LET(const auto metadata, co_await storage_.node().verify());
-  CO_TRY_LET(auto extents, co_await verify_extents(storage_));
-  storage_.poke_repair();  // Also clears extents that have become readable again.
+  CO_TRY_LET(const auto metadata, co_await node_.services().metadata_node.verify());
+  CO_TRY_LET(auto extents, co_await verify_extents(node_));
+  node_.jobs().repair().poke();  // Also clears extents that have become readable again.
   boost::json::array details;
   for (const auto& line : metadata.details) details.emplace_back(line);
   auto objects = co_await unreadable_objects(std::move(extents.unreadable_extents), extents.unreadable);
@@ -173,8 +174,8 @@ Task<boost::json::object> Admin::verify() {
 }
 
 Task<boost::json::object> Admin::fsck() {
-  CO_TRY_LET(auto report, co_await storage_.fsck());
-  storage_.poke_repair();
+  CO_TRY_LET(auto report, co_await run_fsck(node_.services()));
+  node_.jobs().repair().poke();
   boost::json::array details, unchecked;
   for (const auto& line : report.details) details.emplace_back(line);
   for (const auto drive : report.unchecked_drives) unchecked.emplace_back(drive.value + std::uint64_t{1});
@@ -193,7 +194,7 @@ Task<boost::json::object> Admin::fsck() {
 }
 
 Task<boost::json::object> Admin::backup(std::string file) {
-  if (auto written = co_await storage_.node().backup(file); !written) {
+  if (auto written = co_await node_.services().metadata_node.backup(file); !written) {
     if (written.code() == Errc::already_exists)
       co_return client_error(Errc::already_exists, file + " is there already");
     co_return std::move(written).error();

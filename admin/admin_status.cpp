@@ -6,6 +6,7 @@
 
 #include "firn/admin/admin.h"
 #include "firn/config/config.h"
+#include "firn/node/background_jobs.h"
 #include "firn/placement/map_change.h"
 
 namespace firn::server {
@@ -40,8 +41,8 @@ void add_stats(boost::json::object& json, const volume::DriveStats& stats) {
                                       {"damaged", scrub.damaged}};
 }
 
-Task<boost::json::object> drive_status(Storage& storage, DrivePlan::Place place, bool in, std::string uuid) {
-  const auto drive = storage.find_drive(place.index);
+Task<boost::json::object> drive_status(Node& node, DrivePlan::Place place, bool in, std::string uuid) {
+  const auto drive = node.services().drives.find(place.index);
   boost::json::object json{{"drive", spoken(place.index)},
                            {"path", drive ? drive->directory() : place.path.string()},
                            {"uuid", std::move(uuid)},
@@ -63,10 +64,10 @@ Task<boost::json::object> drive_status(Storage& storage, DrivePlan::Place place,
 }
 
 /// Of another node: that node says more.
-Task<boost::json::object> remote_drive_status(Storage& storage, const volume::DriveEntry& entry) {
+Task<boost::json::object> remote_drive_status(Node& node, const volume::DriveEntry& entry) {
   boost::json::object json{{"drive", spoken(entry.index)}, {"path", ""}, {"uuid", to_string(entry.uuid)}};
   const bool in = entry.state == volume::DriveState::in;
-  const auto service = storage.find_service(entry.index);
+  const auto service = node.services().drives.find_service(entry.index);
   json["state"] = in ? "in" : "out";
   if (!in || !service) co_return json;
   if (const auto usage = co_await service->usage()) {
@@ -77,10 +78,10 @@ Task<boost::json::object> remote_drive_status(Storage& storage, const volume::Dr
   co_return json;
 }
 
-boost::json::array nodes_of(Storage& storage, const volume::ClusterMap& map) {
-  const Cluster& cluster = *storage.cluster();
+boost::json::array nodes_of(Node& node, const volume::ClusterMap& map) {
+  const Cluster& cluster = *node.cluster();
   const auto peers = cluster.peers();
-  const auto members = storage.node().members();
+  const auto members = node.services().metadata_node.members();
   const auto clocks = cluster.clocks().ahead();
   boost::json::array nodes;
   for (const NodeId id : cluster.roster().nodes()) {
@@ -103,7 +104,7 @@ boost::json::array nodes_of(Storage& storage, const volume::ClusterMap& map) {
                                         {"state", state},
                                         {"why", peer == peers.end() ? std::string() : peer->why_not},
                                         {"votes", member != members.end() && member->voter},
-                                        {"leads", storage.node().leader() == id},
+                                        {"leads", node.services().metadata_node.leader() == id},
                                         {"drives", drives},
                                         {"drives_in", in}});
     const auto clock = clocks.find(id);
@@ -157,13 +158,13 @@ boost::json::array sets_of(const volume::ClusterMap& map) {
 /// A list of millions is not walked to answer one request.
 constexpr std::uint64_t kOwedCountedMax = 100'000;
 
-Task<Owed> count_owed(Storage& storage) {
+Task<Owed> count_owed(Node& node) {
   constexpr std::size_t kPage = 1'000;
-  const auto map = storage.volumes().map();
+  const auto map = node.services().volumes.map();
   Owed owed;
   ExtentId after;
   while (owed.extents < kOwedCountedMax) {
-    CO_TRY_LET(const auto page, co_await storage.metadata().list_degraded(after, kPage));
+    CO_TRY_LET(const auto page, co_await node.services().metadata.list_degraded(after, kPage));
     for (const auto& extent : page) {
       owed.add(*map, extent);
       after = extent.extent;
@@ -174,11 +175,11 @@ Task<Owed> count_owed(Storage& storage) {
   co_return owed;
 }
 
-Task<Shortfall> count_shortfall(Storage& storage) {
+Task<Shortfall> count_shortfall(Node& node) {
   Shortfall shortfall;
-  CO_TRY_LET(shortfall.objects, co_await storage.metadata().count_below_full_redundancy());
-  CO_TRY_LET(shortfall.owed, co_await count_owed(storage));
-  CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(storage.runtime(), storage.node()));
+  CO_TRY_LET(shortfall.objects, co_await node.services().metadata.count_below_full_redundancy());
+  CO_TRY_LET(shortfall.owed, co_await count_owed(node));
+  CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(node.runtime(), node.services().metadata_node));
   co_return shortfall;
 }
 
@@ -283,26 +284,26 @@ std::string_view state_of_repair(const Shortfall& shortfall) {
 
 /// Most wanted when least is well: what can't be told is left out, with the reason.
 Task<boost::json::object> Admin::status() {
-  const auto map = storage_.volumes().map();
-  const auto counted = co_await count_shortfall(storage_);
+  const auto map = node_.services().volumes.map();
+  const auto counted = co_await count_shortfall(node_);
   CO_TRY_LET(auto drives, co_await drives_status());
   std::optional<boost::json::object> growth;
-  if (storage_.cluster() != nullptr) {
+  if (node_.cluster() != nullptr) {
     CO_TRY_LET(growth, co_await growth_status(drives));
   }
   if (counted) add_missing_shards(drives, counted->owed);
   const bool room = has_room(*map, full_drives(drives));
   boost::json::object status{{"cluster", to_string(map->cluster)},
-                             {"erasure", config::to_string(storage_.plan().shape)},
+                             {"erasure", config::to_string(node_.services().local_drives.plan().shape)},
                              {"map_version", map->version},
-                             {"write_quorum", storage_.ready() && storage_.write_quorum()},
+                             {"write_quorum", node_.ready() && node_.write_quorum()},
                              {"room", room},
-                             {"io_backend", storage_.disk().backend()},
+                             {"io_backend", node_.services().local_drives.disk().backend()},
                              {"objects_below_full_redundancy", nullptr},
-                             {"repair", repair_status(storage_.repair_progress(), counted)},
+                             {"repair", repair_status(node_.jobs().repair().progress(), counted)},
                              {"drives", std::move(drives)},
                              {"sets", sets_of(*map)},
-                             {"metadata", metadata_status(storage_.node().status())}};
+                             {"metadata", metadata_status(node_.services().metadata_node.status())}};
   if (counted) {
     status["objects_below_full_redundancy"] = counted->objects;
     add_unreadable(status, counted->unreadable);
@@ -312,8 +313,8 @@ Task<boost::json::object> Admin::status() {
   }
   if (growth) {
     status["growth"] = *std::move(growth);
-    status["nodes"] = nodes_of(storage_, *map);
-    status["metadata_groups"] = groups_of(storage_.node());
+    status["nodes"] = nodes_of(node_, *map);
+    status["metadata_groups"] = groups_of(node_.services().metadata_node);
   }
   total_failing_repairs(status, counted);
   co_return status;
@@ -321,16 +322,16 @@ Task<boost::json::object> Admin::status() {
 
 /// All of the cluster, in the order of their numbers.
 Task<boost::json::array> Admin::drives_status() {
-  const auto map = storage_.volumes().map();
-  const auto places = storage_.plan().places;
+  const auto map = node_.services().volumes.map();
+  const auto places = node_.services().local_drives.plan().places;
   boost::json::array drives;
   for (const auto& [index, entry] : map->drives) {
     const auto place = std::ranges::find(places, index, &DrivePlan::Place::index);
     boost::json::object json;
     if (place == places.end()) {
-      CO_TRY_LET(json, co_await remote_drive_status(storage_, entry));
+      CO_TRY_LET(json, co_await remote_drive_status(node_, entry));
     } else {
-      CO_TRY_LET(json, co_await drive_status(storage_, *place, map->is_in(index), to_string(entry.uuid)));
+      CO_TRY_LET(json, co_await drive_status(node_, *place, map->is_in(index), to_string(entry.uuid)));
     }
     if (const NodeId node = node_of(entry.domain); node.value != 0) json["node"] = node.value;
     drives.push_back(std::move(json));
@@ -345,12 +346,12 @@ Task<boost::json::object> Admin::usage(std::string bucket) {
   std::string after;
   bool more = true;
   while (more) {
-    CO_TRY_LET(auto page, co_await storage_.metadata().list_buckets(after, bucket, kPage));
+    CO_TRY_LET(auto page, co_await node_.services().metadata.list_buckets(after, bucket, kPage));
     more = page.size() == kPage;
     for (const auto& each : page) {
       after = each.name;
       if (!bucket.empty() && each.name != bucket) continue;
-      CO_TRY_LET(const auto used, co_await storage_.metadata().usage(each.id));
+      CO_TRY_LET(const auto used, co_await node_.services().metadata.usage(each.id));
       objects += used.objects;
       bytes += used.bytes;
       rows.push_back(boost::json::object{

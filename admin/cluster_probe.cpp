@@ -5,7 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "firn/cluster/health/availability.h"
-#include "firn/node/storage.h"
+#include "firn/node/node.h"
 
 namespace firn::server {
 namespace {
@@ -18,58 +18,59 @@ using Heartbeats = std::map<NodeId, Result<Hello>>;
 constexpr std::size_t kRepairQueueReadMax = 10'000;
 
 /// The cluster map lags a node failure by a few seconds; the shard connections do not.
-NodeSet unreachable_peers(const Storage& storage) {
+NodeSet unreachable_peers(const Node& node) {
   NodeSet down;
-  if (storage.cluster() == nullptr) return down;
-  for (const auto& peer : storage.cluster()->peers()) {
+  if (node.cluster() == nullptr) return down;
+  for (const auto& peer : node.cluster()->peers()) {
     if (!peer.reachable) down.insert(peer.node);
   }
   return down;
 }
 
-bool has_data_quorum(const Storage& storage, const NodeSet& down, const ClusterProbe& probe) {
-  const auto map = without_nodes(storage.map_record(), down);
+bool has_data_quorum(const Node& node, const NodeSet& down, const ClusterProbe& probe) {
+  const auto map = without_nodes(node.services().keeper.current(), down);
   if (probe.read) return has_read_quorum(map);
-  return storage.write_quorum() && has_write_quorum(map);
+  return node.write_quorum() && has_write_quorum(map);
 }
 
-bool has_metadata_quorum(Storage& storage, const NodeSet& down) {
-  return std::ranges::all_of(storage.node().groups(),
+bool has_metadata_quorum(Node& node, const NodeSet& down) {
+  return std::ranges::all_of(node.services().metadata_node.groups(),
                              [&down](const auto* group) { return has_voter_majority(group->members(), down); });
 }
 
 /// Each peer has quorum with the nodes that it can reach.
-bool peers_have_quorum(const Storage& storage, const Heartbeats& heartbeats, const ClusterProbe& probe) {
+bool peers_have_quorum(const Node& node, const Heartbeats& heartbeats, const ClusterProbe& probe) {
   return std::ranges::all_of(heartbeats, [&](const auto& peer) {
     const auto& unreached = peer.second->unreached;
-    return unreached.empty() || has_data_quorum(storage, {unreached.begin(), unreached.end()}, probe);
+    return unreached.empty() || has_data_quorum(node, {unreached.begin(), unreached.end()}, probe);
   });
 }
 
 /// Whether this node may stop while `down` are down.
-boost::asio::awaitable<ClusterHealth> probe_maintenance(Storage& storage, ClusterProbe probe, NodeSet down,
+boost::asio::awaitable<ClusterHealth> probe_maintenance(Node& node, ClusterProbe probe, NodeSet down,
                                                         ClusterHealth health) {
-  const NodeId own = storage.cluster()->own();
-  const auto queue = co_await storage.metadata().list_degraded(ExtentId{}, kRepairQueueReadMax);
-  if (queue) health.healing_drives = healing_drives(storage.map_record(), *queue, own).size();
+  const NodeId own = node.cluster()->own();
+  const auto queue = co_await node.services().metadata.list_degraded(ExtentId{}, kRepairQueueReadMax);
+  if (queue) health.healing_drives = healing_drives(node.services().keeper.current(), *queue, own).size();
   down.insert(own);
-  health.healthy = queue && queue->size() < kRepairQueueReadMax && health.healing_drives == 0 &&
-                   has_metadata_quorum(storage, down) && has_read_quorum(without_nodes(storage.map_record(), down)) &&
-                   has_data_quorum(storage, down, probe);
+  health.healthy =
+      queue && queue->size() < kRepairQueueReadMax && health.healing_drives == 0 && has_metadata_quorum(node, down) &&
+      has_read_quorum(without_nodes(node.services().keeper.current(), down)) && has_data_quorum(node, down, probe);
   co_return health;
 }
 
 /// On io thread 0, which owns the cluster map.
-boost::asio::awaitable<ClusterHealth> evaluate(Storage& storage, ClusterProbe probe) {
+boost::asio::awaitable<ClusterHealth> evaluate(Node& node, ClusterProbe probe) {
   ClusterHealth health;
-  health.quorum = probe.read ? unsigned{storage.plan().shape.data} : write_quorum_shards(storage.map_record());
-  if (!storage.ready()) {
+  health.quorum = probe.read ? unsigned{node.services().local_drives.plan().shape.data}
+                             : write_quorum_shards(node.services().keeper.current());
+  if (!node.ready()) {
     health.server_status = gateway::kServerOffline;
     co_return health;
   }
-  NodeSet down = unreachable_peers(storage);
-  health.healthy = has_data_quorum(storage, down, probe);
-  Cluster* const cluster = storage.cluster();
+  NodeSet down = unreachable_peers(node);
+  health.healthy = has_data_quorum(node, down, probe);
+  Cluster* const cluster = node.cluster();
   if (cluster == nullptr && probe.maintenance) health.healthy = false;  // No other node could take over.
   if (cluster == nullptr || !health.healthy || (!probe.maintenance && !probe.distributed)) co_return health;
 
@@ -77,17 +78,17 @@ boost::asio::awaitable<ClusterHealth> evaluate(Storage& storage, ClusterProbe pr
   NodeSet silent = nodes_down(heartbeats);
   if (probe.distributed) {
     if (!silent.empty()) health.server_status = "peer-unreachable";
-    health.healthy = silent.empty() && peers_have_quorum(storage, heartbeats, probe);
+    health.healthy = silent.empty() && peers_have_quorum(node, heartbeats, probe);
   }
   if (!health.healthy || !probe.maintenance) co_return health;
   down.merge(silent);
-  co_return co_await probe_maintenance(storage, probe, std::move(down), health);
+  co_return co_await probe_maintenance(node, probe, std::move(down), health);
 }
 
 }  // namespace
 
-boost::asio::awaitable<ClusterHealth> probe_cluster(Storage& storage, ClusterProbe probe) {
-  return boost::asio::co_spawn(storage.runtime().io(0), evaluate(storage, probe), boost::asio::use_awaitable);
+boost::asio::awaitable<ClusterHealth> probe_cluster(Node& node, ClusterProbe probe) {
+  return boost::asio::co_spawn(node.runtime().io(0), evaluate(node, probe), boost::asio::use_awaitable);
 }
 
 }  // namespace firn::server

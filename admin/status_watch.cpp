@@ -6,6 +6,7 @@
 
 #include "firn/base/wait_on.h"
 #include "firn/metadata/unreadable.h"
+#include "firn/node/background_jobs.h"
 
 namespace firn::server {
 namespace {
@@ -28,13 +29,10 @@ StatusReading::Nodes nodes_of(const Cluster& cluster) {
 
 }  // namespace
 
-StatusWatch::StatusWatch(Storage& storage, MetricRegistry& registry)
-    : storage_(storage),
-      metrics_(registry),
-      gate_(storage.runtime().io(0).get_executor()),
-      pause_(storage.runtime().io(0)) {}
+StatusWatch::StatusWatch(Node& node, MetricRegistry& registry)
+    : node_(node), metrics_(registry), gate_(node.runtime().io(0).get_executor()), pause_(node.runtime().io(0)) {}
 
-void StatusWatch::start() { spawn_quiet(storage_.runtime().io(0), run()); }
+void StatusWatch::start() { spawn_quiet(node_.runtime().io(0), run()); }
 
 boost::asio::awaitable<void> StatusWatch::close() {
   pause_.cancel();
@@ -44,7 +42,7 @@ boost::asio::awaitable<void> StatusWatch::close() {
 boost::asio::awaitable<void> StatusWatch::run() {
   if (!gate_.enter()) co_return;
   const Gate::Pass pass(gate_);
-  while (!storage_.closing()) {
+  while (!node_.state().closing()) {
     look();
     boost::system::error_code ignored;
     pause_.expires_after(kPause);
@@ -53,18 +51,18 @@ boost::asio::awaitable<void> StatusWatch::run() {
 }
 
 void StatusWatch::look() {
-  const auto map = storage_.volumes().map();
-  const std::size_t drives_in = Storage::drives_in(*map);
-  StatusReading reading{.write_quorum = storage_.write_quorum(),
+  const auto map = node_.services().volumes.map();
+  const std::size_t drives_in = server::drives_in(*map);
+  StatusReading reading{.write_quorum = node_.write_quorum(),
                         .drives_in = static_cast<std::int64_t>(drives_in),
                         .drives_out = static_cast<std::int64_t>(map->drives.size() - drives_in),
                         .drives = own_drives(*map),
-                        .repair = storage_.repair_progress()};
-  for (const auto* const group : storage_.node().groups()) {
+                        .repair = node_.jobs().repair().progress()};
+  for (const auto* const group : node_.services().metadata_node.groups()) {
     const bool leads = group->is_leader();
     reading.groups.push_back({.leads = leads, .has_leader = leads || group->leader().value != 0});
   }
-  if (const Cluster* const cluster = storage_.cluster()) reading.nodes = nodes_of(*cluster);
+  if (const Cluster* const cluster = node_.cluster()) reading.nodes = nodes_of(*cluster);
   metrics_.show(reading);
   if (!std::ranges::all_of(reading.groups, &StatusReading::Group::has_leader)) {
     metrics_.show_counts(std::nullopt);
@@ -72,14 +70,14 @@ void StatusWatch::look() {
   }
   if (counting_ || !schedule_.is_due(Clock::now(), reading.drives_out) || !gate_.enter()) return;
   counting_ = true;
-  spawn_quiet(storage_.runtime().io(0), ask_metadata(reading.drives_out));  // close() waits at the gate.
+  spawn_quiet(node_.runtime().io(0), ask_metadata(reading.drives_out));  // close() waits at the gate.
 }
 
 std::vector<StatusReading::Drive> StatusWatch::own_drives(const volume::ClusterMap& map) {
   std::vector<StatusReading::Drive> drives;
-  for (const auto& place : storage_.plan().places) {
+  for (const auto& place : node_.services().local_drives.plan().places) {
     if (!map.drives.contains(place.index)) continue;
-    const auto drive = storage_.find_drive(place.index);
+    const auto drive = node_.services().drives.find(place.index);
     const bool well = drive && !drive->fenced();
     drives.push_back({.index = place.index,
                       .in = map.is_in(place.index),
@@ -87,7 +85,7 @@ std::vector<StatusReading::Drive> StatusWatch::own_drives(const volume::ClusterM
                       .damaged_records = drive ? drive->stats().damaged_records : 0});
     if (!well || asked_.contains(drive.get()) || !gate_.enter()) continue;
     asked_.insert(drive.get());
-    spawn_quiet(storage_.runtime().io(0), ask_drive(place.index, drive));  // close() waits at the gate.
+    spawn_quiet(node_.runtime().io(0), ask_drive(place.index, drive));  // close() waits at the gate.
   }
   return drives;
 }
@@ -107,12 +105,12 @@ boost::asio::awaitable<void> StatusWatch::ask_metadata(std::int64_t drives_out) 
 }
 
 Task<StatusMetrics::Counts> StatusWatch::count(std::int64_t drives_out) {
-  CO_TRY_LET(const auto queue, co_await storage_.metadata().list_degraded(ExtentId{}, kQueuedCountedMax));
+  CO_TRY_LET(const auto queue, co_await node_.services().metadata.list_degraded(ExtentId{}, kQueuedCountedMax));
   const auto begun = Clock::now();  // Only now: a leader was waited for before.
-  CO_TRY_LET(const auto degraded, co_await storage_.metadata().count_below_full_redundancy());
+  CO_TRY_LET(const auto degraded, co_await node_.services().metadata.count_below_full_redundancy());
   metadata::UnreadableCount unreadable;
   if (degraded > 0) {  // Every unreadable object is one of these.
-    CO_TRY_LET(unreadable, co_await metadata::count_unreadable(storage_.runtime(), storage_.node()));
+    CO_TRY_LET(unreadable, co_await metadata::count_unreadable(node_.runtime(), node_.services().metadata_node));
   }
   // A count of few rows is cheap, even if it was slow on a busy machine: repeat it on every poll.
   schedule_ = {};

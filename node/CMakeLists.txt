@@ -1,10 +1,18 @@
 # One node: opens its drives, starts and stops its servers, and runs the offline commands.
 firn_library(node
   SOURCES
+    background_jobs.cpp
     cluster.cpp
+    controller.cpp
+    drives/drive_changes.cpp
     drives/drive_indexes.cpp
+    drives/drive_indexes.h
     drives/drive_plan.cpp
+    drives/drive_table.cpp
     drives/drives.cpp
+    drives/local_drives.cpp
+    drives/missing_drives.cpp
+    drives/missing_drives.h
     drives/mount_points.cpp
     drives/mount_points.h
     drives/node_plan.cpp
@@ -12,9 +20,15 @@ firn_library(node
     drives/replace_drive.h
     drives/space_budget.cpp
     drives/space_budget.h
+    events.cpp
+    group_members.cpp
+    group_members.h
     local_machine.cpp
+    map_startup.cpp
+    map_startup.h
     metadata_options.cpp
     metadata_options.h
+    node.cpp
     offline/access.cpp
     offline/become_cluster.cpp
     offline/changeover.cpp
@@ -22,33 +36,43 @@ firn_library(node
     offline/restore.cpp
     offline/restore_mark.cpp
     offline/restore_mark.h
+    peers.cpp
+    peers.h
     resources/cgroup_limits.cpp
     resources/open_files.cpp
     resources/resource_limits.cpp
     resources/resource_plan.cpp
     root_credential.cpp
+    run_state.cpp
+    services.cpp
     startup.cpp
-    storage.cpp
-    storage_cluster.cpp
-    storage_growth.cpp
   HEADERS
+    include/firn/node/background_jobs.h
     include/firn/node/cluster.h
+    include/firn/node/controller.h
+    include/firn/node/drives/drive_changes.h
     include/firn/node/drives/drive_plan.h
+    include/firn/node/drives/drive_table.h
     include/firn/node/drives/drives.h
+    include/firn/node/drives/local_drives.h
     include/firn/node/drives/node_plan.h
+    include/firn/node/events.h
     include/firn/node/local_machine.h
+    include/firn/node/node.h
     include/firn/node/offline/access.h
     include/firn/node/offline/become_cluster.h
     include/firn/node/offline/changeover.h
     include/firn/node/offline/force_membership.h
     include/firn/node/offline/restore.h
+    include/firn/node/options.h
     include/firn/node/resources/cgroup_limits.h
     include/firn/node/resources/open_files.h
     include/firn/node/resources/resource_limits.h
     include/firn/node/resources/resource_plan.h
     include/firn/node/root_credential.h
+    include/firn/node/run_state.h
+    include/firn/node/services.h
     include/firn/node/startup.h
-    include/firn/node/storage.h
   DEPS base config erasure metadata metadata_client metadata_transport objects volume volume_client volume_remote
        placement maintenance cluster
   PUBLIC_LINKS Boost::json

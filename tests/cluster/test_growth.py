@@ -185,7 +185,7 @@ def test_a_node_says_which_of_its_drives_are_missing_and_keeps_the_one_it_has(ma
     assert "drive 9 of this node is in no directory of --drives" in firn.refused("replace-drive", 9, added)
     assert "this node has no drive 10" in firn.refused("replace-drive", 10, spare)
     said = firn.refused("replace-drive", 5, spare)
-    assert "drive 5 is in use and well; missing: drive 6 (not there), drive 9 (in no directory of --drives)" in said
+    assert "drive 5 is in use and healthy; missing: drive 6 (not there), drive 9 (in no directory of --drives)" in said
     cluster.wait_until(lambda: cluster.drives_in() == 7, 60)
 
 

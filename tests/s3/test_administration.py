@@ -166,13 +166,13 @@ def test_a_drive_that_comes_back_is_taken_by_itself_and_gets_only_what_it_missed
 
 def test_a_drive_is_never_replaced_by_something_else(own, firn, make_server, rng):
     put(own, objects(rng, LARGE, "a"))
-    assert "in use and well" in firn.refused("replace-drive", "3")
+    assert "in use and healthy" in firn.refused("replace-drive", "3")
     assert "no drive 7" in firn.refused("replace-drive", "7")
-    assert "stands for another drive" in firn.refused("replace-drive", "3", own.drives[3])
+    assert "belongs to another drive" in firn.refused("replace-drive", "3", own.drives[3])
     lose(own, 2)
     put(own, objects(rng, LARGE, "b"))
     firn.status_when(lambda s: drive_of(s, 3)["state"] == "out")
-    assert "is not there" in firn.refused("replace-drive", "3")
+    assert "does not exist" in firn.refused("replace-drive", "3")
     own.drives[2].mkdir()
     (own.drives[2] / "diary.txt").write_text("mine")
     assert "something else" in firn.refused("replace-drive", "3")
@@ -194,7 +194,7 @@ def test_a_drive_in_use_is_not_thrown_out_for_another(own, firn, rng):
     spare.mkdir()
     for number in (1, 6):  # One has the metadata's log, the other has not.
         said = firn.refused("replace-drive", number, spare)
-        assert f"drive {number} is in use and well" in said
+        assert f"drive {number} is in use and healthy" in said
         assert "missing: drive 4 (not there), drive 5 (not there)" in said
     assert list(spare.iterdir()) == []
     bodies |= put(own, objects(rng, LARGE, "d"))

@@ -22,7 +22,7 @@ constexpr std::uint64_t kExtentsPerLease = 12;
 constexpr auto kLeaseAgeMax = 1min;
 constexpr auto kLateAppendMax = 10s;
 
-/// As Storage has them.
+/// As the Controller has them.
 constexpr auto kLookPause = 50ms;
 constexpr auto kOutPatience = 2s;
 

@@ -39,7 +39,7 @@ struct Ground {
 };
 
 /// One start of a node's process: the store, the volume client, the keeper of the map, and what a leader does, all of
-/// them the product's, put together as Storage does it, over simulated drives, network and log.
+/// them the product's, put together like server::Node, over simulated drives, network and log.
 class Node {
  public:
   Node(const Ground& ground, NodeId id, std::uint64_t start);

@@ -18,12 +18,12 @@
 #include "firn/cluster/map/until_led.h"
 #include "firn/gateway/server.h"
 #include "firn/node/local_machine.h"
+#include "firn/node/node.h"
 #include "firn/node/offline/access.h"
 #include "firn/node/resources/open_files.h"
 #include "firn/node/resources/resource_plan.h"
 #include "firn/node/root_credential.h"
 #include "firn/node/startup.h"
-#include "firn/node/storage.h"
 
 namespace firn::server {
 namespace {
@@ -86,19 +86,19 @@ Result<> find_own_node(config::Config& config, const std::function<bool()>& stop
 }
 
 /// What load balancers ask.
-class StorageHealth final : public gateway::Health {
+class NodeHealth final : public gateway::Health {
  public:
-  explicit StorageHealth(Storage& storage) : storage_(storage) {}
-  bool ready() const override { return storage_.ready(); }
+  explicit NodeHealth(Node& node) : node_(node) {}
+  bool ready() const override { return node_.ready(); }
   boost::asio::awaitable<gateway::ClusterHealth> cluster(gateway::ClusterProbe probe) override {
-    return probe_cluster(storage_, probe);
+    return probe_cluster(node_, probe);
   }
   std::string waits_for() const override {
-    return storage_.cluster() == nullptr ? std::string() : storage_.cluster()->waits_for();
+    return node_.cluster() == nullptr ? std::string() : node_.cluster()->waits_for();
   }
 
  private:
-  Storage& storage_;
+  Node& node_;
 };
 
 class Process final : public Server {
@@ -107,26 +107,26 @@ class Process final : public Server {
       : config_(std::move(config)),
         files_(files),
         runtime_(config_.io_threads),
-        storage_(runtime_, {.drives = config_.drives,
-                            .erasure = config_.erasure,
-                            .write_memory_bytes = config_.write_memory_bytes,
-                            .metadata_cache_bytes = config_.metadata_cache_bytes,
-                            .body_cache_bytes = config_.body_cache_bytes,
-                            .read_memory_bytes = resources.read_memory_bytes,
-                            .memtable_bytes = resources.memtable_bytes,
-                            .disk = disk_options(config_, resources),
-                            .move_bytes_per_second = config_.move_bytes_per_second,
-                            .repair_bytes_per_second = config_.repair_bytes_per_second,
-                            .reclaim_grace = config_.reclaim_grace,
-                            .scrub_period = config_.scrub_period,
-                            .rebuild_after = config_.rebuild_after,
-                            .open_segments_max = files_.segments,
-                            .cluster = cluster_options(config_, files_, resources),
-                            .literal_settings = config_.literal_settings,
-                            .stopping = std::move(stopping)}),
-        health_(storage_),
-        admin_(storage_),
-        watch_(storage_, metrics()) {}
+        node_(runtime_, {.drives = config_.drives,
+                         .erasure = config_.erasure,
+                         .write_memory_bytes = config_.write_memory_bytes,
+                         .metadata_cache_bytes = config_.metadata_cache_bytes,
+                         .body_cache_bytes = config_.body_cache_bytes,
+                         .read_memory_bytes = resources.read_memory_bytes,
+                         .memtable_bytes = resources.memtable_bytes,
+                         .disk = disk_options(config_, resources),
+                         .move_bytes_per_second = config_.move_bytes_per_second,
+                         .repair_bytes_per_second = config_.repair_bytes_per_second,
+                         .reclaim_grace = config_.reclaim_grace,
+                         .scrub_period = config_.scrub_period,
+                         .rebuild_after = config_.rebuild_after,
+                         .open_segments_max = files_.segments,
+                         .cluster = cluster_options(config_, files_, resources),
+                         .literal_settings = config_.literal_settings,
+                         .stopping = std::move(stopping)}),
+        health_(node_),
+        admin_(node_),
+        watch_(node_, metrics()) {}
   ~Process() override { stop(); }
 
   Result<> open();
@@ -143,14 +143,14 @@ class Process final : public Server {
   const config::Config config_;
   const OpenFiles files_;
   Runtime runtime_;
-  Storage storage_;
-  StorageHealth health_;
+  Node node_;
+  NodeHealth health_;
   Admin admin_;
   StatusWatch watch_;
   config::Config::Credential root_;
   std::string root_file_;
   std::unique_ptr<gateway::Server> gateway_;
-  bool storage_open_ = false;
+  bool node_open_ = false;
   bool stopped_ = false;
 };
 
@@ -161,26 +161,26 @@ Result<> Process::open() {
   auto listening = gateway::Server::listen(parts, gateway_options(config_, files_));
   if (!listening) return std::move(listening).error();
   gateway_ = *std::move(listening);
-  if (auto opened = storage_.open(); !opened) return opened;
-  storage_open_ = true;
+  if (auto opened = node_.open(); !opened) return opened;
+  node_open_ = true;
   auto root = wait_on(runtime_.io(0), until_led<config::Config::Credential>(
                                           runtime_, [this] { return known_root(); },
-                                          [this] { return !config_.cluster || storage_.closing(); }));
+                                          [this] { return !config_.cluster || node_.state().closing(); }));
   if (!root) return std::move(root).error();
   root_ = *std::move(root);
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
-  warn_about_coding(config_, storage_.plan().shape, storage_.volumes().map()->drives.size());
+  warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
   create_buckets();
-  gateway_->serve(storage_.store(), {root_.user, root_.password}, &admin_);
-  storage_.serves();
+  gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
+  node_.set_serving();
   watch_.start();
   say_started();
   return {};
 }
 
 Task<config::Config::Credential> Process::known_root() {
-  if (config_.cluster) return settle_node_root(storage_.metadata(), *config_.root);
-  return settle_root(storage_.metadata(), config_.root, [this](const auto& pair) { return announce_root(pair); });
+  if (config_.cluster) return settle_node_root(node_.services().metadata, *config_.root);
+  return settle_root(node_.services().metadata, config_.root, [this](const auto& pair) { return announce_root(pair); });
 }
 
 /// Before the pair is stored: on a terminal if somebody watches, else in a file only the owner reads.
@@ -190,7 +190,7 @@ Result<> Process::announce_root(const config::Config::Credential& pair) {
     std::fflush(stdout);
     return {};
   }
-  const auto path = root_file(storage_.first_directory());
+  const auto path = root_file(node_.services().drives.local().begin()->second->directory());
   if (auto written = write_root_file(path, pair); !written) return written;
   root_file_ = path.string();
   return {};
@@ -198,19 +198,20 @@ Result<> Process::announce_root(const config::Config::Credential& pair) {
 
 /// A failure does not stop the start: a store that is full or degraded still serves reads.
 void Process::create_buckets() {
-  const auto create = [this] { return create_default_buckets(storage_.store(), config_.default_buckets); };
-  const auto created = wait_on(
-      runtime_.io(0), until_led<Unit>(runtime_, create, [this] { return !config_.cluster || storage_.closing(); }));
+  const auto create = [this] { return create_default_buckets(node_.store(), config_.default_buckets); };
+  const auto created =
+      wait_on(runtime_.io(0),
+              until_led<Unit>(runtime_, create, [this] { return !config_.cluster || node_.state().closing(); }));
   if (!created)
     log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
 }
 
 void Process::say_started() {
-  const auto& plan = storage_.plan();
+  const auto& plan = node_.services().local_drives.plan();
   fmt::print("{}", banner(config_, {.first_start = plan.first_start,
                                     .shape = plan.shape,
-                                    .drives = storage_.volumes().map()->drives.size(),
-                                    .drives_in = storage_.drives_in(),
+                                    .drives = node_.services().volumes.map()->drives.size(),
+                                    .drives_in = drives_in(*node_.services().volumes.map()),
                                     .access_key = root_.user,
                                     .root_file = root_file_,
                                     .port = gateway_->port()}));
@@ -219,11 +220,11 @@ void Process::say_started() {
 
 void Process::stop() {
   if (std::exchange(stopped_, true)) return;
-  if (storage_open_) storage_.leave();
-  storage_.begin_close();
+  if (node_open_) node_.leave();
+  node_.state().begin_close();
   if (gateway_) gateway_->stop(config_.stop_grace);
-  if (storage_open_) {
-    storage_.close();
+  if (node_open_) {
+    node_.close();
     // After the drives have stopped: that is what ends a scrub.
     wait_on(runtime_.io(0), admin_.close());
     wait_on(runtime_.io(0), watch_.close());

@@ -5,7 +5,7 @@
 
 #include "firn/admin/jobs.h"
 #include "firn/gateway/admin.h"
-#include "firn/node/storage.h"
+#include "firn/node/node.h"
 
 namespace firn::server {
 
@@ -15,7 +15,7 @@ std::string why(const Error& failure);
 /// What `firn` asks of a running server. docs/operations/administration.md lists the requests.
 class Admin final : public gateway::AdminHandler {
  public:
-  explicit Admin(Storage& storage) : storage_(storage), jobs_(storage.runtime()) {}
+  explicit Admin(Node& node) : node_(node), jobs_(node.runtime()) {}
 
   Task<gateway::AdminReply> handle(gateway::AdminRequest request) override;
   boost::asio::awaitable<void> close() { return jobs_.close(); }
@@ -37,7 +37,7 @@ class Admin final : public gateway::AdminHandler {
   boost::asio::awaitable<boost::json::object> unreadable_objects(std::vector<ExtentId> extents, std::uint64_t all);
   Task<boost::json::object> backup(std::string file);
 
-  Storage& storage_;
+  Node& node_;
   Jobs jobs_;  // io thread 0.
 };
 

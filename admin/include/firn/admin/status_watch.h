@@ -8,22 +8,22 @@
 #include "firn/admin/count_schedule.h"
 #include "firn/admin/status_metrics.h"
 #include "firn/base/gate.h"
-#include "firn/node/storage.h"
+#include "firn/node/node.h"
 
 namespace firn::server {
 
-/// Looks at the storage every few seconds, so that whoever reads the metrics gets numbers that are there and waits for
+/// Looks at the node every few seconds, so that whoever reads the metrics gets numbers that are there and waits for
 /// nothing.
 ///
 /// Threads: `start` from the main thread, all else on io thread 0. What a drive or the metadata has to be asked for is
 /// not waited for: one that hangs keeps nothing else from being told, and is not asked again meanwhile.
 class StatusWatch {
  public:
-  StatusWatch(Storage& storage, MetricRegistry& registry);
+  StatusWatch(Node& node, MetricRegistry& registry);
 
-  /// Once the storage is open. Ends when it begins to close.
+  /// Once the node is open. Ends when it begins to close.
   void start();
-  /// After the storage has closed, which ends what was asked.
+  /// After the node has closed, which ends what was asked.
   boost::asio::awaitable<void> close();
 
  private:
@@ -35,7 +35,7 @@ class StatusWatch {
   boost::asio::awaitable<void> ask_metadata(std::int64_t drives_out);
   Task<StatusMetrics::Counts> count(std::int64_t drives_out);
 
-  Storage& storage_;
+  Node& node_;
   StatusMetrics metrics_;
   Gate gate_;
   boost::asio::steady_timer pause_;

@@ -1,0 +1,196 @@
+#include "firn/node/controller.h"
+
+#include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <utility>
+
+#include "firn/base/log.h"
+#include "firn/base/refusal.h"
+#include "firn/cluster/membership/departure.h"
+#include "firn/cluster/recovery/reconciler.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/drives/drive_changes.h"
+#include "firn/placement/map_lookup.h"
+#include "group_members.h"
+#include "peers.h"
+
+namespace firn::server {
+namespace {
+
+/// The leader polls twice a second and marks the drives out in one commit, unless several nodes stop at once.
+constexpr std::chrono::milliseconds kDrivesOutTimeout{2'000};
+constexpr std::chrono::milliseconds kDrivesOutPause{10};
+constexpr std::chrono::milliseconds kWritesPause{50};
+/// A transfer of leadership takes milliseconds. After this time without a leader, nobody will mark the drives out.
+constexpr std::chrono::milliseconds kLeaderlessTimeout{500};
+
+Task<> remove_left(const DriveTable& drives, DriveIndex index, std::vector<volume::RecordKey> keys, SetEpoch until) {
+  const auto drive = drives.find(index);
+  if (!drive) co_return error(Errc::drive_out, "absent");
+  co_return co_await drive->remove_left(std::move(keys), until);
+}
+
+Mover::Parts mover_parts(const NodeServices& node) {
+  const DriveTable& drives = node.drives;
+  return {.runtime = node.runtime,
+          .metadata = node.metadata,
+          .keeper = node.keeper,
+          .own = [&drives](DriveIndex drive) { return drives.find(drive); },
+          .remove_left = [&drives](DriveIndex drive, std::vector<volume::RecordKey> keys,
+                                   SetEpoch until) { return remove_left(drives, drive, std::move(keys), until); },
+          .find = [&drives](DriveIndex drive) { return drives.find_service(drive); }};
+}
+
+/// The leader sweeps orphans only below the lowest lease that any node has open.
+boost::asio::awaitable<void> renew_leases(objects::Store& store) {
+  (void)co_await store.renew_leases();  // The next poll retries.
+}
+
+}  // namespace
+
+Controller::Controller(Parts parts)
+    : parts_(parts),
+      node_(parts.node),
+      leadership_(leadership_parts()),
+      moves_(shard_moves_parts()),
+      mover_(mover_parts(node_),
+             {.bytes_per_second = node_.options.move_bytes_per_second, .grace = node_.options.reclaim_grace}),
+      groups_(std::make_unique<GroupMembers>(node_)) {}
+
+Controller::~Controller() = default;
+
+Leadership::Parts Controller::leadership_parts() {
+  return {.runtime = node_.runtime,
+          .keeper = node_.keeper,
+          .roster = [this] { return node_.cluster->roster().nodes(); },
+          .after_look = [this] { return poll_as_leader(); },
+          .always = [this] { return poll_as_member(); },
+          .leads = [this] { return node_.metadata_node.is_leader(); },
+          .closing = [this] { return node_.state.closing(); },
+          .hellos = [this] { return parts_.peers.heartbeats(); },
+          .gone = [this] { return node_.cluster->gone_peers(); },
+          .begin_maintenance = [this] { return begin_leading(); },
+          .end_maintenance = [this] { return parts_.jobs.stop_collection(); }};
+}
+
+ShardMoves::Parts Controller::shard_moves_parts() {
+  return {.runtime = node_.runtime,
+          .metadata = node_.metadata,
+          .keeper = node_.keeper,
+          .maintenance = [this] { return parts_.jobs.collection(); },
+          .serves = [this](NodeId node) { return leadership_.serves(node); },
+          .find = [this](DriveIndex drive) { return node_.drives.find_service(drive); },
+          .patience = {.node = node_.options.rebuild_after}};
+}
+
+void Controller::start() {
+  node_.events.set_leadership(&leadership_);
+  mover_.start();
+  node_.events.set_mover(&mover_);
+  node_.state.spawn(leadership_.run());
+}
+
+boost::asio::awaitable<void> Controller::stop() {
+  node_.events.set_mover(nullptr);
+  co_await mover_.stop();
+  co_await moves_.stop();
+}
+
+objects::Maintenance* Controller::begin_leading() {
+  parts_.reconciler.begin();
+  parts_.jobs.start_collection(&leadership_);
+  moves_.begin();
+  return parts_.jobs.collection();
+}
+
+boost::asio::awaitable<void> Controller::poll_as_leader() {
+  const auto report = [](const Result<>& done) {
+    if (!done) log::warn("cluster controller: {} {}", to_string(done.error().code), done.error().detail);
+  };
+  if (!node_.metadata_node.map_is_everywhere()) {
+    // The previous leader may have stopped in the middle of a map change. Reading the map completes it.
+    const auto map = co_await node_.metadata.cluster_map();
+    report(map ? Result<>() : map.error());
+  }
+  report(co_await parts_.reconciler.poll());
+  report(co_await admit_joining_nodes());
+  if (parts_.reconciler.pending()) co_return;
+  co_await moves_.look(!leadership_.some_are_cut_off());  // No shard may move to a drive that some nodes cannot read.
+}
+
+Task<> Controller::admit_joining_nodes() {
+  Cluster& cluster = *node_.cluster;
+  Reconciler& reconciler = parts_.reconciler;
+  const bool recovered = was_recovered(node_.keeper.current());
+  // Its own drives first: until others raise the highest number, an added drive can be told from a retired one.
+  if (recovered) CO_TRY(co_await reconciler.readmit(cluster.hello(cluster.own())));
+  for (const auto& hello : cluster.newcomers()) {
+    if (recovered && !hello.formatted.empty()) {
+      CO_TRY(co_await reconciler.readmit(hello));
+      continue;
+    }
+    if (reconciler.pending()) continue;  // Its drives could get the numbers of drives that have yet to return.
+    log::info("admitting node {} ({}:{}) with {} drives", hello.node.value, hello.host, hello.port, hello.drive_count);
+    CO_TRY(co_await node_.keeper.change([&hello](MapChange& change) {
+      change.add_node({.node = hello.node, .host = hello.host, .port = hello.port}, hello.drive_count);
+    }));
+  }
+  co_return Unit{};
+}
+
+boost::asio::awaitable<void> Controller::poll_as_member() {
+  parts_.drive_changes.release_retired();
+  // Not awaited: it takes seconds while a group has no leader, and this node may be the next one.
+  node_.state.spawn(renew_leases(parts_.store));
+  co_await groups_->poll();
+}
+
+Task<> Controller::drain(Leaving leaving, bool undo) { return server::drain(node_.keeper, std::move(leaving), undo); }
+
+Task<> Controller::retire(Leaving leaving) {
+  const Roster& roster = node_.cluster->roster();
+  if (leaving.node && roster.retired(*leaving.node)) co_return denial("The node is already retired.");
+  if (leaving.node && !roster.find(*leaving.node)) co_return denial("There is no such node.");
+  CO_TRY(co_await check_reconciled(node_));
+  const auto up = co_await parts_.peers.heartbeats();
+  if (!leaving.node) CO_TRY(check_metadata_stays(up, leaving.drives));
+  leaving.is_dead = leaving.node && std::ranges::find(up, *leaving.node, &Hello::node) == up.end();
+  co_return co_await server::retire(node_.metadata, node_.keeper, std::move(leaving));
+}
+
+boost::asio::awaitable<void> Controller::depart() {
+  const auto transferred = co_await node_.metadata_node.transfer_leadership(NodeId{});
+  if (!transferred) log::warn("cannot transfer leadership before stopping: {}", transferred.error().detail);
+  co_await await_writes();
+  parts_.peers.announce_leaving();
+  co_await await_drives_out();
+}
+
+boost::asio::awaitable<void> Controller::await_writes() {
+  auto now = std::chrono::steady_clock::now();
+  Departure departure(node_.cluster->own(), now);
+  boost::asio::steady_timer timer(node_.runtime.io(0));
+  for (auto led = now; now < led + kLeaderlessTimeout; now = std::chrono::steady_clock::now()) {
+    const auto heartbeats = co_await parts_.peers.heartbeats();
+    if (departure.may_leave(node_.keeper.current(), heartbeats, std::chrono::steady_clock::now())) co_return;
+    timer.expires_after(kWritesPause);
+    co_await timer.async_wait(boost::asio::use_awaitable);
+    if (node_.metadata_node.leader().value != 0) led = std::chrono::steady_clock::now();
+  }
+}
+
+boost::asio::awaitable<void> Controller::await_drives_out() {
+  auto now = std::chrono::steady_clock::now();
+  const auto end = now + kDrivesOutTimeout;
+  auto led = now;
+  boost::asio::steady_timer timer(node_.runtime.io(0));
+  while (has_drives_in(node_.keeper.current(), node_.cluster->own()) && now < end && now < led + kLeaderlessTimeout) {
+    timer.expires_after(kDrivesOutPause);
+    co_await timer.async_wait(boost::asio::use_awaitable);
+    now = std::chrono::steady_clock::now();
+    if (node_.metadata_node.leader().value != 0) led = now;
+  }
+}
+
+}  // namespace firn::server

@@ -1,0 +1,74 @@
+#include "firn/node/drives/drive_table.h"
+
+namespace firn::server {
+
+Drives DriveTable::local() const {
+  const std::lock_guard lock(mutex_);
+  return local_;
+}
+
+std::shared_ptr<volume::Drive> DriveTable::find(DriveIndex drive) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = local_.find(drive);
+  return found == local_.end() ? nullptr : found->second;
+}
+
+std::shared_ptr<volume::DriveService> DriveTable::find_service(DriveIndex drive) const {
+  const std::lock_guard lock(mutex_);
+  if (const auto own = local_.find(drive); own != local_.end()) return own->second;
+  const auto remote = remote_.find(drive);
+  return remote == remote_.end() ? nullptr : remote->second.service;
+}
+
+std::vector<volume::RemoteDrive> DriveTable::remote_drives_of(NodeId node) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<volume::RemoteDrive> drives;
+  for (const auto& [index, drive] : remote_) {
+    if (drive.node == node) drives.push_back(drive);
+  }
+  return drives;
+}
+
+void DriveTable::add(const Drives& drives) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [index, drive] : drives) local_.insert_or_assign(index, drive);
+}
+
+void DriveTable::remove(DriveIndex drive) {
+  const std::lock_guard lock(mutex_);
+  local_.erase(drive);
+}
+
+void DriveTable::add_remote(const volume::RemoteDrive& drive) {
+  const DriveIndex index = drive.service->index();
+  const std::lock_guard lock(mutex_);
+  remote_.insert_or_assign(index, drive);
+}
+
+void DriveTable::set_capacity(DriveIndex drive, std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  capacities_[drive] = bytes;
+}
+
+void DriveTable::set_replacing(DriveIndex drive, bool replacing) {
+  const std::lock_guard lock(mutex_);
+  if (replacing) {
+    replacing_.insert(drive);
+  } else {
+    replacing_.erase(drive);
+  }
+}
+
+void DriveTable::describe(Hello& heartbeat) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [index, drive] : local_) {
+    const auto capacity = capacities_.find(index);
+    heartbeat.drives.push_back({.index = index,
+                                .uuid = drive->identity().drive,
+                                .well = !drive->fenced() && !replacing_.contains(index),
+                                .capacity_bytes = capacity == capacities_.end() ? 0 : capacity->second,
+                                .keeps_metadata = drive->identity().drives != 0});
+  }
+}
+
+}  // namespace firn::server

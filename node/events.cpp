@@ -1,0 +1,63 @@
+#include "firn/node/events.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <csignal>
+
+#include "firn/base/log.h"
+#include "firn/cluster/map/map_keeper.h"
+#include "firn/cluster/membership/leadership.h"
+#include "firn/cluster/rebalance/mover.h"
+#include "firn/node/cluster.h"
+#include "firn/node/drives/drive_table.h"
+
+namespace firn::server {
+
+metadata::Node::Events NodeEvents::metadata_events() {
+  metadata::Node::Events events;
+  events.drive_failed = [this](DriveIndex drive, const Error& why) { drive_failed(drive, why); };
+  events.failed = [this](const Error& why) {
+    metadata_failed_ = true;
+    log::error("metadata accepts no more writes: {} {}", to_string(why.code), why.detail);
+    if (cluster_) cluster_->metadata_failed(why.detail);
+  };
+  if (cluster_) {
+    events.map_changed = [this](const metadata::MapRecord& map) { map_changed(map); };
+    events.leader_changed = [this](NodeId) { membership_changed(); };
+  }
+  return events;
+}
+
+void NodeEvents::drive_failed(DriveIndex drive, const Error& why) {
+  // A remote drive is reported by its own node, and the leader detects a node that is down.
+  if (cluster_ && !drives_.find(drive)) return;
+  if (auto* keeper = keeper_.load()) keeper->put_out(drive, why);
+}
+
+bool NodeEvents::record_damaged(const volume::DamagedRecord& record) {
+  auto* const repair = repair_.load();
+  if (repair) repair->report(record);
+  return repair != nullptr;
+}
+
+void NodeEvents::membership_changed() {
+  boost::asio::post(runtime_.io(0), [this] {
+    if (leadership_) leadership_->wake();
+  });
+}
+
+void NodeEvents::map_changed(const metadata::MapRecord& map) {
+  cluster_->map_is(map);
+  if (auto* keeper = keeper_.load()) keeper->note(map);
+  if (auto* mover = mover_.load()) mover->poke();
+  if (auto* repair = repair_.load()) repair->poke();
+  const auto self = std::ranges::find(map.nodes, cluster_->own(), &metadata::NodeRecord::node);
+  if (self != map.nodes.end() && self->retired && !retired_.exchange(true)) {
+    log::warn("this node is retired; shutting down");
+    kill(getpid(), SIGTERM);
+  }
+}
+
+}  // namespace firn::server
