@@ -18,6 +18,11 @@ endif()
 # One binary for every x86-64 server since 2009; loops that gain from more are dispatched at run time.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   add_compile_options(-march=x86-64-v2)
+elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+  # Compute as x86-64 does: arm64 defaults to an unsigned char and to fused multiply-add.
+  add_compile_options(-fsigned-char -ffp-contract=off)
+else()
+  message(FATAL_ERROR "Firn supports x86-64 and arm64, not ${CMAKE_SYSTEM_PROCESSOR}")
 endif()
 add_compile_options(-fno-omit-frame-pointer -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 

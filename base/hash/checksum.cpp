@@ -8,10 +8,12 @@ namespace firn {
 namespace {
 
 const Xxh3Kernel& choose_kernel() {
+#ifdef __x86_64__
   __builtin_cpu_init();
   if (__builtin_cpu_supports("avx512f")) return kXxh3Avx512;
   if (__builtin_cpu_supports("avx2")) return kXxh3Avx2;
-  return kXxh3Sse2;
+#endif
+  return kXxh3Baseline;
 }
 
 /// A function's static, not a global: hashes asked for before main must find it too. The guard costs one load.

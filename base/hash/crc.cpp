@@ -33,11 +33,15 @@ typename Crc::Register by_tables(typename Crc::Register reg, ByteView bytes) {
 }
 
 const CrcKernel& kernel() {
+#ifdef __x86_64__
   static const CrcKernel& chosen = crc_wide_folding_supported()   ? kCrcWideFolding
                                    : crc_avx2_folding_supported() ? kCrcAvx2Folding
                                    : crc_folding_supported()      ? kCrcFolding
                                                                   : kCrcTables;
   return chosen;
+#else
+  return kCrcTables;
+#endif
 }
 
 /// kShifts[i] = x^(8 * 2^i) mod P: appending 2^i zero bytes is one multiplication by it.

@@ -16,6 +16,7 @@ struct CrcKernel {
 
 /// Slicing by eight: any machine.
 extern const CrcKernel kCrcTables;
+#ifdef __x86_64__
 /// Folding by carry-less multiplication: PCLMULQDQ and SSE4.1.
 extern const CrcKernel kCrcFolding;
 /// True where `kCrcFolding` may run.
@@ -26,5 +27,6 @@ bool crc_avx2_folding_supported();
 /// The same, four times as wide: VPCLMULQDQ and AVX-512.
 extern const CrcKernel kCrcWideFolding;
 bool crc_wide_folding_supported();
+#endif
 
 }  // namespace firn

@@ -17,12 +17,14 @@ namespace {
 
 /// Of this machine, the widest first.
 std::vector<const Md5Kernel*> choose_kernels() {
+#ifdef __x86_64__
   __builtin_cpu_init();
   if (__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vl")) {
     return {&kMd5Avx512, &kMd5Avx512Eight, &kMd5Avx512Four};
   }
   if (__builtin_cpu_supports("avx2")) return {&kMd5Avx2, &kMd5Avx2Four, &kMd5ScalarTwo, &kMd5Scalar};
-  return {&kMd5Sse2, &kMd5ScalarTwo, &kMd5Scalar};
+#endif
+  return {&kMd5VectorFour, &kMd5ScalarTwo, &kMd5Scalar};
 }
 
 }  // namespace

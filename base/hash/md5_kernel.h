@@ -29,7 +29,9 @@ extern const Md5Kernel kMd5Scalar;
 /// Two, step for step in turns: while one waits for its step before, the other has the core's units. Each is as fast as
 /// alone, which makes two half as fast again as in two lanes of a vector unit (Zen 3).
 extern const Md5Kernel kMd5ScalarTwo;
-extern const Md5Kernel kMd5Sse2;
+/// Runs on every CPU of the architecture: SSE2 on x86-64, NEON on arm64.
+extern const Md5Kernel kMd5VectorFour;
+#ifdef __x86_64__
 extern const Md5Kernel kMd5Avx2;
 /// Half a register, which is enough for four: where each step waits for the one before, width costs nothing and saves
 /// nothing, but the words of four blocks are turned sooner than those of eight.
@@ -39,5 +41,6 @@ extern const Md5Kernel kMd5Avx512;
 /// few, and four are faster than the scalar unit with one (by 11 to 16 % on Skylake), whatever the others hold.
 extern const Md5Kernel kMd5Avx512Eight;
 extern const Md5Kernel kMd5Avx512Four;
+#endif
 
 }  // namespace firn

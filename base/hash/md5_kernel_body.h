@@ -53,6 +53,8 @@ constexpr int kRotations[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 2
   asm("" : "+r"(value.first), "+r"(value.second));
 #elif defined(__AVX512F__)
   asm("" : "+v"(value));
+#elif defined(__aarch64__)
+  asm("" : "+w"(value));
 #else
   asm("" : "+x"(value));
 #endif

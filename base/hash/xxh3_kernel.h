@@ -16,8 +16,11 @@ struct Xxh3Kernel {
 inline constexpr size_t kXxh3StateBytes = 576;
 inline constexpr size_t kXxh3StateAlignment = 64;
 
-extern const Xxh3Kernel kXxh3Sse2;
+/// Runs on every CPU of the architecture: SSE2 on x86-64, NEON on arm64.
+extern const Xxh3Kernel kXxh3Baseline;
+#ifdef __x86_64__
 extern const Xxh3Kernel kXxh3Avx2;
 extern const Xxh3Kernel kXxh3Avx512;
+#endif
 
 }  // namespace firn

@@ -27,9 +27,11 @@ std::string random_text(std::size_t count) {
 }
 
 std::vector<std::pair<const char*, Xxh3Kernel>> kernels_of_this_machine() {
-  std::vector<std::pair<const char*, Xxh3Kernel>> kernels = {{"sse2", kXxh3Sse2}};
+  std::vector<std::pair<const char*, Xxh3Kernel>> kernels = {{"baseline", kXxh3Baseline}};
+#ifdef __x86_64__
   if (__builtin_cpu_supports("avx2")) kernels.emplace_back("avx2", kXxh3Avx2);
   if (__builtin_cpu_supports("avx512f")) kernels.emplace_back("avx512", kXxh3Avx512);
+#endif
   return kernels;
 }
 

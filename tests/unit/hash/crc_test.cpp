@@ -34,9 +34,11 @@ constexpr std::uint64_t kNvme = 0x9A6C9329AC4BC9B5;
 
 std::vector<std::pair<const char*, CrcKernel>> kernels_of_this_machine() {
   std::vector<std::pair<const char*, CrcKernel>> kernels = {{"tables", kCrcTables}};
+#ifdef __x86_64__
   if (crc_folding_supported()) kernels.emplace_back("folding", kCrcFolding);
   if (crc_avx2_folding_supported()) kernels.emplace_back("AVX2 folding", kCrcAvx2Folding);
   if (crc_wide_folding_supported()) kernels.emplace_back("wide folding", kCrcWideFolding);
+#endif
   return kernels;
 }
 

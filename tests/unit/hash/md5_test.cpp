@@ -63,10 +63,12 @@ class Md5Units : public testing::TestWithParam<const Md5Kernel*> {};
 
 TEST_P(Md5Units, AgreeWithOpenSsl) {
   const Md5Kernel& kernel = *GetParam();
+#ifdef __x86_64__
   const bool wide = &kernel == &kMd5Avx512 || &kernel == &kMd5Avx512Eight || &kernel == &kMd5Avx512Four;
   if (wide && !__builtin_cpu_supports("avx512vl")) GTEST_SKIP() << "no AVX-512 here";
   const bool avx2 = &kernel == &kMd5Avx2 || &kernel == &kMd5Avx2Four;
   if (avx2 && !__builtin_cpu_supports("avx2")) GTEST_SKIP() << "no AVX2 here";
+#endif
   std::mt19937_64 random(7);
   constexpr std::size_t kBlocks = 5;
   std::vector<std::vector<std::byte>> bodies;
@@ -92,9 +94,11 @@ TEST_P(Md5Units, AgreeWithOpenSsl) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Each, Md5Units,
-                         testing::Values(&kMd5Scalar, &kMd5ScalarTwo, &kMd5Sse2, &kMd5Avx2Four, &kMd5Avx2,
-                                         &kMd5Avx512Four, &kMd5Avx512Eight, &kMd5Avx512));
+INSTANTIATE_TEST_SUITE_P(Portable, Md5Units, testing::Values(&kMd5Scalar, &kMd5ScalarTwo, &kMd5VectorFour));
+#ifdef __x86_64__
+INSTANTIATE_TEST_SUITE_P(X86, Md5Units,
+                         testing::Values(&kMd5Avx2Four, &kMd5Avx2, &kMd5Avx512Four, &kMd5Avx512Eight, &kMd5Avx512));
+#endif
 
 }  // namespace
 }  // namespace firn

@@ -3,6 +3,6 @@
 
 namespace firn {
 
-const Md5Kernel kMd5Sse2 = {kLanes, 3, blocks};
+const Md5Kernel kMd5VectorFour = {kLanes, 3, blocks};
 
 }  // namespace firn
