@@ -14,6 +14,8 @@
 namespace firn::metadata {
 namespace {
 
+static_assert(ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 708 && ROCKSDB_MAJOR <= 10,
+              "Firn supports RocksDB 7.8 to 10.x (docs/rocksdb.md)");
 static_assert(ROCKSDB_MAJOR != 8 || ROCKSDB_MINOR < 1 || ROCKSDB_MINOR > 6,
               "RocksDB 8.1 to 8.6 loses rows when a compaction meets a read error (docs/rocksdb.md)");
 
@@ -83,6 +85,7 @@ rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   db.atomic_flush = true;
   db.avoid_flush_during_shutdown = true;  // The log has it; `flush` is called where a quick next start is wanted.
   db.db_write_buffer_size = options.memtable_bytes;
+  db.write_dbid_to_manifest = false;  // The default until RocksDB 9.7.
   db.max_open_files = kOpenFilesMax;
   db.max_background_jobs = 2;
   db.max_manifest_file_size = kManifestBytesMax;
@@ -112,7 +115,7 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
   table.cache_index_and_filter_blocks = true;  // So that the cache bounds them too.
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
-  table.format_version = 5;
+  table.format_version = 5;  // RocksDB 9 defaults to 6, which 7.8 cannot read.
   table.checksum = rocksdb::kXXH3;
 
   rocksdb::ColumnFamilyOptions out;

@@ -1,5 +1,6 @@
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <system_error>
@@ -34,6 +35,9 @@ RocksReader::RocksReader(const RocksStore& store, Wait wait, const rocksdb::Snap
   // Firn never deletes ranges. With their handling on, RocksDB before 8.7 drops a read error at the start of a table
   // and skips the rest of that level (docs/rocksdb.md).
   options_.ignore_range_deletions = true;
+#if ROCKSDB_MAJOR >= 9 || (ROCKSDB_MAJOR == 8 && ROCKSDB_MINOR >= 10)
+  options_.auto_readahead_size = false;  // On by default from 8.10, for scans with an upper bound.
+#endif
   if (wait == Wait::allowed) return;
   waitless_.emplace();
   options_.max_skippable_internal_keys = kRemovedRowsMax;

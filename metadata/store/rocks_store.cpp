@@ -4,6 +4,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/metadata.h>
+#include <rocksdb/version.h>
 
 #include <limits>
 
@@ -179,7 +180,11 @@ Result<> RocksStore::hold_deletions() {
 }
 
 Result<> RocksStore::resume_deletions() {
-  const rocksdb::Status status = db_->EnableFileDeletions(false);
+#if ROCKSDB_MAJOR >= 9
+  const rocksdb::Status status = db_->EnableFileDeletions();
+#else
+  const rocksdb::Status status = db_->EnableFileDeletions(/*force=*/false);
+#endif
   return status.ok() ? Result<>() : rocks_error(status, "resume deletions");
 }
 

@@ -165,6 +165,8 @@ rocksdb::Options make_options(const Index::Options& options) {
   made.max_write_buffer_number = kWriteBuffersMax;
   made.max_open_files = options.open_files_max;
   made.table_cache_numshardbits = 0;  // By default 64 parts, of one table each: others would push it out all the time.
+  made.level_compaction_dynamic_level_bytes = false;  // The default until RocksDB 8.4.
+  made.write_dbid_to_manifest = false;                // The default until RocksDB 9.7.
   made.max_bytes_for_level_base = kFirstLevelBytes;
   made.target_file_size_base = kTableBytes;
   made.target_file_size_multiplier = 2;
@@ -190,7 +192,7 @@ rocksdb::Options make_options(const Index::Options& options) {
   table.block_cache = shared_block_cache();
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   table.checksum = rocksdb::kXXH3;
-  table.format_version = 5;
+  table.format_version = 5;  // RocksDB 9 defaults to 6, which 7.8 cannot read.
   made.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return made;
 }
