@@ -7,7 +7,7 @@
 set(CMAKE_FIND_PACKAGE_PREFER_CONFIG ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
-find_package(Boost 1.81.0 EXACT CONFIG REQUIRED COMPONENTS headers json)
+find_package(Boost 1.81.0 CONFIG REQUIRED COMPONENTS headers json)
 find_package(spdlog REQUIRED)
 find_package(pugixml REQUIRED)
 find_package(CLI11 REQUIRED)
@@ -60,6 +60,23 @@ firn_find_library(grpc::grpc++ grpcpp/grpcpp.h LIBRARY grpc++)
 firn_find_library(absl::synchronization absl/synchronization/mutex.h LIBRARY absl_synchronization)  # gRPC's headers use it.
 target_link_libraries(grpc::grpc++ INTERFACE grpc::grpc grpc::gpr absl::synchronization)
 find_program(FIRN_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
+
+# Cargo.lock needs Rust 1.80. Ubuntu 24.04 defaults to 1.75 and installs newer versions under /usr/lib/rust-VERSION.
+function(firn_check_cargo usable cargo)
+  execute_process(COMMAND ${cargo} --version OUTPUT_VARIABLE version ERROR_QUIET)
+  if(NOT version MATCHES "^cargo ([0-9.]+)" OR CMAKE_MATCH_1 VERSION_LESS 1.80)
+    set(${usable} FALSE PARENT_SCOPE)
+  endif()
+endfunction()
+file(GLOB versioned_rust /usr/lib/rust-*/bin)
+find_program(FIRN_CARGO NAMES cargo cargo-web PATHS $ENV{HOME}/.cargo/bin ${versioned_rust} VALIDATOR firn_check_cargo)
+if(NOT FIRN_CARGO)
+  message(FATAL_ERROR "Firn needs cargo and rustc 1.80 or later. See docs/operations/installing.md.")
+endif()
+set(FIRN_CARGO_ENV "")
+if(FIRN_CARGO MATCHES "^(/usr/lib/rust-[^/]+/bin)/")
+  set(FIRN_CARGO_ENV RUSTC=${CMAKE_MATCH_1}/rustc)
+endif()
 
 # xxHash compiled into the caller: XXH_INLINE_ALL, no library.
 add_library(xxHash::headers INTERFACE IMPORTED GLOBAL)

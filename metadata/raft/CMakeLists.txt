@@ -1,6 +1,5 @@
 # The replicated log of a cluster: a Rust library behind a C ABI. What it needs is fetched once, as Cargo.lock says.
 
-find_program(FIRN_CARGO NAMES cargo cargo-web PATHS $ENV{HOME}/.cargo/bin REQUIRED)
 # One for all presets: none of them changes how Rust is built, and it takes minutes.
 set(raft_target ${CMAKE_SOURCE_DIR}/build/raft)
 set(raft_library ${raft_target}/release/libfirn_raft.a)
@@ -8,7 +7,7 @@ file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.rs)
 
 add_custom_command(
   OUTPUT ${raft_library}
-  COMMAND ${CMAKE_COMMAND} -E env CARGO_TARGET_DIR=${raft_target} ${FIRN_CARGO} build --release --locked --quiet
+  COMMAND ${CMAKE_COMMAND} -E env CARGO_TARGET_DIR=${raft_target} ${FIRN_CARGO_ENV} ${FIRN_CARGO} build --release --locked --quiet
   # Cargo leaves what has not changed as old as it was.
   COMMAND ${CMAKE_COMMAND} -E touch ${raft_library}
   DEPENDS ${raft_sources} Cargo.toml Cargo.lock include/firn_raft.h
