@@ -139,7 +139,7 @@ void add_object_headers(Reply& reply, const metadata::Object& object) {
   constexpr std::size_t kUsualHeaders = 12;
   const metadata::Attributes& attributes = object.attributes;
   reply.headers.reserve(kUsualHeaders + attributes.user_metadata.size());
-  reply.add("ETag", quoted(object.etag));
+  reply.add("ETag", gateway::quoted(object.etag));
   reply.add("Last-Modified", http_date(object.modified_ms));
   reply.add("Accept-Ranges", "bytes");
   reply.add("Content-Type",

@@ -23,7 +23,7 @@ Task<Reply> put_object(Request& request) {
 
   Reply reply;
   reply.headers.reserve(4);
-  reply.add("ETag", quoted(stored.committed.etag));
+  reply.add("ETag", gateway::quoted(stored.committed.etag));
   add_checksum_headers(reply, stored.checksum, 0);
   co_return reply;
 }

@@ -57,7 +57,7 @@ Task<Reply> upload_part(Request& request) {
   put.integrity = integrity;
   CO_TRY_LET(const auto part, co_await request.store->put_part(std::move(put), source));
   Reply reply;
-  reply.add("ETag", quoted(part.etag));
+  reply.add("ETag", gateway::quoted(part.etag));
   if (upload_has_algorithm) {
     reply.add(checksum_header_name(part.checksum.algorithm), to_base64(part.checksum.value));
   } else if (integrity.stated != ChecksumAlgorithm::none) {
