@@ -18,13 +18,13 @@ def test_scrub_reads_the_drives_of_every_node_and_names_one_that_does_not_answer
     found = firn.json("scrub")
     assert [(row["node"], row["drive"]) for row in found["drives"]] == [(1 + i // 2, 1 + i) for i in range(8)]
     assert (found["damaged"], found["unchecked_nodes"]) == (0, [])
-    assert "No damage.\n" in firn.text("scrub")
+    assert "No damage found.\n" in firn.text("scrub")
 
     cluster.nodes[2].kill()
     partial = firn.json("scrub", code=1)
     assert [row["node"] for row in partial["unchecked_nodes"]] == [3]
     shown = firn.run("scrub")
-    assert shown.returncode == 1 and "NODE 3 WAS NOT SCRUBBED" in shown.stdout and "No damage.\n" not in shown.stdout
+    assert shown.returncode == 1 and "NODE 3 WAS NOT SCRUBBED" in shown.stdout and "No damage found.\n" not in shown.stdout
 
     record = next(record for drive in cluster.nodes[3].drives for record in records_of(drive) if record.stored_bytes)
     flip(record.path, record.regions()["first payload byte"])
@@ -42,7 +42,7 @@ def test_status_tells_what_is_known_when_most_voters_are_lost(make_cluster):
     assert (status["objects_below_full_redundancy"], status["repair"]["extents_owed"]) == (None, None)
     assert not status["write_quorum"] and not any(row["leads"] for row in status["nodes"])
     assert [row["node"] for row in status["nodes"] if row["state"] == "lost"] == sorted(node.number for node in lost)
-    assert "NOBODY LEADS IT" in firn.text("status")
+    assert "NO LEADER" in firn.text("status")
 
 
 def test_status_marks_a_node_whose_clock_is_wrong(make_cluster):
@@ -54,7 +54,7 @@ def test_status_marks_a_node_whose_clock_is_wrong(make_cluster):
     for asked in (cluster.nodes[0], cluster.nodes[1]):
         firn = Firn(asked)
         firn.status_when(lambda status: status["nodes"][2].get("clock_ahead_seconds", 0) < -3500)
-        assert firn.text("status").count("ITS CLOCK IS") == 1
+        assert firn.text("status").count("CLOCK SKEW") == 1
 
 
 def test_a_node_that_waits_tells_administrators_for_what(make_cluster):

@@ -143,7 +143,7 @@ def test_nodes_too_different_for_all_their_room_say_so_and_refuse_what_is_too_mu
     node = cluster.nodes[0]
     growth = node.status()["growth"]
     assert growth["usable_bytes"] < 0.7 * growth["capacity_bytes"]
-    assert "the first drive is full when" in Firn(node).text("status")
+    assert "usable, because zones, nodes or drives differ" in Firn(node).text("status")
     objects = Objects(cluster, rng)
     codes = objects.put_until_refused()
     assert set(codes) <= {"SlowDown", "InsufficientStorage"}

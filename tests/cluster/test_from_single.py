@@ -99,7 +99,7 @@ def test_a_single_machine_becomes_a_cluster_with_its_data_and_may_then_be_lost(m
     assert machine.single.stop() == 0
     with pytest.raises(DidNotStart, match="become-cluster"):
         node.start()
-    assert "Node 1 of 4" in machine.changed(node)
+    assert "node 1 of 4" in machine.changed(node)
     with pytest.raises(DidNotStart, match="has made these drives"):
         machine.single.start()
 
@@ -174,8 +174,8 @@ def test_a_machine_that_has_not_started_as_a_node_is_a_single_one_again(machine,
     node = make_cluster(drives=[machine.drives, 2, 2, 2]).nodes[0]
     del bodies["upload"]
     machine.changed(node)
-    assert "Node 1 of 4" in machine.changed(node), "said twice, done once"
-    assert "single one again" in machine.changed(node, "--undo")
+    assert "node 1 of 4" in machine.changed(node), "said twice, done once"
+    assert "Reverted to a standalone server" in machine.changed(node, "--undo")
     with pytest.raises(DidNotStart, match="become-cluster"):
         node.start()
     machine.single.start()

@@ -88,12 +88,12 @@ def test_a_drained_drive_is_empty_and_may_go(make_cluster, rng):
     bodies = put_some(cluster, rng)
     firn = Firn(cluster.nodes[1])
     assert "Drain it first" in firn.refused("retire-drive", 3)
-    assert "takes no new data" in firn.text("drain-drive", 3)
+    assert "receives no new data" in firn.text("drain-drive", 3)
     wait_until_settled(cluster, cluster.nodes[0])
     status = cluster.nodes[0].status()
     assert places(status)[3] == 0
     assert max(on_one_node(members) for members in sets_of(status)) == 2
-    assert "no more" in firn.text("retire-drive", 3)
+    assert "removed from the cluster" in firn.text("retire-drive", 3)
     assert [drive["drive"] for drive in cluster.nodes[0].status()["drives"]] == [1, 2, 4, 5, 6, 7, 8]
     node = cluster.nodes[1]
     retired = str(node.drives.pop(0))
@@ -113,7 +113,7 @@ def test_a_drive_more_takes_its_share(make_cluster, rng, tmp_path):
     added = tmp_path / "more"
     added.mkdir()
     node = cluster.nodes[2]
-    assert "one of 9 drives" in Firn(node).text("add-drive", added)
+    assert "now has 9 drives" in Firn(node).text("add-drive", added)
     cluster.wait_until(lambda: places(node.status())[9] > 0, 60)
     wait_until_settled(cluster, node)
     counts = places(node.status())

@@ -39,7 +39,7 @@ def test_probes_and_counts_as_four_nodes_go_down(make_cluster, rng):
     assert asked.health(WRITE + MAINTENANCE) in (412, None), "even before its drives are marked out"
     await_probes(cluster, {WRITE: 200, READ: 200, WRITE + MAINTENANCE: 412, READ + MAINTENANCE: 412,
                            WRITE + DISTRIBUTED: 503})
-    cluster.wait_until(lambda: "starts after 10 minutes out" in Firn(asked).text("status"), 60)
+    cluster.wait_until(lambda: "starts after 10 minutes offline" in Firn(asked).text("status"), 60)
 
     second.kill()
     await_probes(cluster, {WRITE: 503, READ: 503, WRITE + MAINTENANCE: 412, "/minio/health/live": 200})
@@ -66,7 +66,7 @@ def test_status_gives_the_short_timeout_for_a_failed_drive_of_a_running_node(mak
         return cluster.drives_in() == 7
 
     cluster.wait_until(drive_is_out, 60)
-    assert "drive 5: rebuild on other drives starts after 30 seconds out" in Firn(cluster.nodes[0]).text("status")
+    assert "drive 5: rebuild on other drives starts after 30 seconds offline" in Firn(cluster.nodes[0]).text("status")
 
 
 def test_a_voter_is_needed_for_the_metadata_quorum_even_if_its_shards_are_not(make_cluster):

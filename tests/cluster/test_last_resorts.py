@@ -93,13 +93,13 @@ def test_the_last_voter_goes_on_with_all_that_it_had(make_cluster, rng, groups):
     follower = next(node for node in cluster.nodes if node not in voters)
 
     looked = firn(survivor, "force-membership")
-    assert looked.returncode == 0 and "NOTHING WAS CHANGED" in looked.stdout
+    assert looked.returncode == 0 and "DRY RUN" in looked.stdout
     found = json.loads(firn(survivor, "force-membership", "--json").stdout)
     assert found["node"] == survivor.number and len(found["metadata_groups"]) == groups
     assert sorted(found["metadata_groups"][0]["voters_before"]) == sorted(n.number for n in voters)
     forced = firn(survivor, "force-membership", "--accept-loss")
     assert forced.returncode == 0, forced.stderr
-    assert f"NODE {survivor.number} IS THE ONLY ONE THAT VOTES NOW" in forced.stdout
+    assert f"NODE {survivor.number} IS NOW THE ONLY VOTER" in forced.stdout
 
     survivor.start(60)
     assert names(survivor) == sorted(bodies), "it has all of the metadata"

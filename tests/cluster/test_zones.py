@@ -44,7 +44,7 @@ def test_status_names_the_nodes_for_whose_zone_the_others_wait(make_cluster):
     cluster.start()
     late = cluster.nodes[3]
     for node in cluster.nodes:
-        assert "count once every node has said its own (--zone); missing: 4" in Firn(node).text("status")
+        assert "until every node has --zone; missing on nodes: 4" in Firn(node).text("status")
     assert late.stop() == 0
     late.environment["FIRN_ZONE"] = "zone-4"
     late.start(60)
@@ -62,12 +62,12 @@ def test_a_zone_may_be_lost_and_writes_go_on(make_cluster, rng, seed, zones, los
     status = cluster.nodes[0].status()
     assert [row["zone"] for row in status["nodes"]] == list(zones)
     assert most_in_a_zone(status, zones) == 2
-    assert "any one may be lost\n" in Firn(cluster.nodes[0]).text("status")
+    assert "tolerates a zone failure\n" in Firn(cluster.nodes[0]).text("status")
     cluster.wait_until(lambda: voters_left(cluster, zones, lost) >= 3, 30)  # The first five nodes began to vote.
 
     lose_zone(cluster, zones, lost, seed)
     living = cluster.living()
-    assert "any one may be lost\n" not in Firn(living[0]).text("status")
+    assert "tolerates a zone failure\n" not in Firn(living[0]).text("status")
     short = living[0].below_full_redundancy()
     assert short >= len(bodies)
     for node in living:

@@ -40,7 +40,7 @@ def test_a_release_that_is_maintained_has_pods_for_it_and_returns_with_its_data(
     upgrade(release, "maintenance=true")
     release.kubectl("wait", "--for=condition=Ready", "pod/firn-3-maintenance", "--timeout=120s")
     told = release.firn("metadata", "force-membership", "--drives", "/data{1...4}", pod="firn-3-maintenance")
-    assert "Node 4 has the metadata up to entry" in told
+    assert "Node 4: last log entry" in told
     upgrade(release, "maintenance=false")
     release.await_rollout()
     clients.check_all()

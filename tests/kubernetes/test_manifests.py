@@ -49,7 +49,7 @@ def test_what_wants_firnd_stopped_is_done_in_pods_of_maintenance(firn, serve):
     firn.apply([pod])
     firn.kubectl("wait", "--for=condition=Ready", "pod/firn-0-maintenance", "--timeout=60s")
     told = firn.firn("metadata", "force-membership", "--drives", "/data{1...4}", pod="firn-0-maintenance")
-    assert "Node 1 has the metadata up to entry" in told and "NOTHING WAS CHANGED" in told
+    assert "Node 1: last log entry" in told and "DRY RUN" in told
     firn.kubectl("exec", "firn-0-maintenance", "--", "sh", "-c",
                  "for drive in /data[0-9]*; do mv $drive/meta $drive/meta-before; done")
     firn.kubectl("delete", "pod", "-l", "app.kubernetes.io/name=firn-maintenance")

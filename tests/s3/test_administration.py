@@ -96,7 +96,7 @@ def test_a_lost_drive_is_counted_exactly_and_made_good_by_an_empty_one(own, firn
 
     own.drives[1].mkdir()
     said = firn.text("replace-drive", "2")
-    assert f"Drive 2 is {own.drives[1]} now" in said
+    assert f"Drive 2 is now {own.drives[1]}" in said
     status = firn.status_when(lambda s: below(s) == 0)
     assert drive_of(status, 2)["state"] == "in"
     assert drive_of(status, 2)["live_bytes"] == drive_of(status, 1)["live_bytes"]
@@ -137,7 +137,7 @@ def test_a_drive_may_be_replaced_by_another_directory(own, firn, rng):
     elsewhere = own.root / "spare"
     elsewhere.mkdir()
     said = firn.text("replace-drive", "5", "spare")
-    assert str(elsewhere) in said and "when firnd is started next" in said
+    assert str(elsewhere) in said and "before you restart firnd" in said
     status = firn.status_when(lambda s: below(s) == 0)
     assert drive_of(status, 5)["path"] == str(elsewhere)
     own.stop()
@@ -230,7 +230,7 @@ def test_a_drive_that_can_still_be_read_is_replaced_last(own, firn, rng):
 def test_scrub_finds_a_flipped_byte_and_it_is_repaired(own, firn, rng):
     bodies = put(own, objects(rng, LARGE, "abc"))
     assert firn.json("scrub")["damaged"] == 0
-    assert "No damage." in firn.text("scrub")
+    assert "No damage found." in firn.text("scrub")
     damaged_drive, = damage(own, [1])
     found = firn.json("scrub", code=3)
     assert [d["damaged"] for d in found["drives"]] == [1 if n == damaged_drive else 0 for n in range(1, 7)]
@@ -265,7 +265,7 @@ def test_verify_finds_nothing_in_a_sound_cluster(own, firn, rng):
     assert verified["problems"] == 0
     assert (verified["metadata"]["objects"], verified["extents"]["checked"]) == (5, 3)
     assert verified["extents"]["bytes"] == 3 * LARGE
-    assert firn.text("verify").endswith("Sound.\n")
+    assert firn.text("verify").endswith("No problems found.\n")
 
 
 def test_verify_finds_a_damaged_shard_and_it_is_repaired(own, firn, rng):
@@ -287,7 +287,7 @@ def test_verify_finds_an_object_whose_data_is_gone(own, firn, rng):
     assert lost["count"] == 1 and verified["unreadable_objects"] == lost
     shown = firn.run("verify")
     assert shown.returncode == 3 and "1 unreadable" in shown.stdout and "shards 0 2 5 bad" in shown.stdout
-    assert f"1 object can't be read, at least in part:\n  {lost['names'][0]}\n" in shown.stdout
+    assert f"1 object partly or fully unreadable:\n  {lost['names'][0]}\n" in shown.stdout
     assert below(firn.json("status")) == 1
 
 
@@ -311,7 +311,7 @@ def test_fsck_finds_nothing_in_a_sound_cluster(own, firn, rng):
     checked = firn.json("fsck")
     assert (checked["problems"], checked["extents"], checked["records"]) == (0, 3, 18)
     assert (checked["orphaned"]["records"], checked["unchecked_drives"]) == (0, [])
-    assert firn.text("fsck").endswith("Sound.\n")
+    assert firn.text("fsck").endswith("No problems found.\n")
 
 
 def test_fsck_finds_a_record_that_a_drive_has_lost_and_it_is_rebuilt(own, firn, rng):
@@ -427,7 +427,7 @@ def test_a_restored_cluster_reads_all_and_takes_writes(backed_up, firn, rng):
     own, bodies, file = backed_up
     remove_metadata(own)
     done = restore(own, file)
-    assert done.returncode == 0 and "on 6 drives again" in done.stdout, done
+    assert done.returncode == 0 and "to 6 drives" in done.stdout, done
     own.start()
     check_reads(own, bodies)
     assert sorted(e["Key"] for e in own.client().list_objects_v2(Bucket="bkt")["Contents"]) == sorted(bodies)

@@ -65,7 +65,7 @@ def test_without_an_endpoint_the_server_of_the_same_settings_is_asked(server):
 
 def test_a_server_that_does_not_answer_is_named(make_server):
     never_started = make_server()
-    assert Firn(never_started).refused("status") == f"no answer from {never_started.endpoint}: Connection refused"
+    assert Firn(never_started).refused("status") == f"no response from {never_started.endpoint}: Connection refused"
 
 
 def test_https_needs_a_certificate_that_is_trusted(make_server, tmp_path):

@@ -40,7 +40,7 @@ def asked_of(tmp_path):
     ("status", {"nodes": [1]}), ("scrub", {"nodes": [1]}), ("usage", {"buckets": [None]}),
     ("status", {"metadata": {"drives": ["x"]}}), ("fsck", {"state": "done", "result": {"unchecked_drives": ["a"]}})])
 def test_an_answer_of_another_form_is_told_and_ends_nothing_badly(asked_of, command, answer):
-    assert "can't be understood" in asked_of(json.dumps(answer).encode()).refused(command)
+    assert "unexpected response from the server" in asked_of(json.dumps(answer).encode()).refused(command)
 
 
 def test_a_refusal_does_not_steer_the_terminal(asked_of):

@@ -5,24 +5,41 @@ firn_library(cli
     access.h
     admin_client.cpp
     admin_client.h
+    command.cpp
+    command.h
     command_line.cpp
     command_line.h
-    commands.cpp
-    commands.h
+    command_table.cpp
+    command_table.h
+    commands/backup.cpp
+    commands/become_cluster.cpp
+    commands/completion.cpp
+    commands/decommission.cpp
+    commands/drives.cpp
+    commands/force_membership.cpp
+    commands/manual.cpp
+    commands/raise_level.cpp
+    commands/scrub.cpp
+    commands/scrub.h
+    commands/status.cpp
+    commands/status.h
+    commands/usage.cpp
+    commands/verify.cpp
+    help.cpp
+    help.h
     http_client.cpp
     http_client.h
-    report.cpp
-    report.h
-    scrub.cpp
-    scrub.h
-    status_report.cpp
-    table.cpp
-    table.h
+    json_fields.cpp
+    json_fields.h
+    request.cpp
+    request.h
+    text.cpp
+    text.h
   DEPS base tls config gateway node
   LINKS CLI11::CLI11 pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
-set_source_files_properties(command_line.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
+set_source_files_properties(help.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firn
   SOURCES main.cpp

@@ -9,14 +9,21 @@
 namespace firn::cli {
 namespace {
 
-std::string value_of(const config::Environment& environment, std::string_view name) {
+std::string value_of(const Environment& environment, std::string_view name) {
   const char* value = environment(std::string(name).c_str());
   return value == nullptr ? std::string() : std::string(value);
 }
 
 }  // namespace
 
-Result<config::Config> server_config(const AccessFlags& flags, const config::Environment& environment) {
+AccessFlags access_flags(const Arguments& arguments) {
+  return {.endpoint = arguments.text("--endpoint"),
+          .data = arguments.text("--data"),
+          .drives = arguments.list("--drives"),
+          .config = arguments.text("--config")};
+}
+
+Result<config::Config> server_config(const AccessFlags& flags, const Environment& environment) {
   // Only the server decides whether a well-known credential is acceptable.
   std::vector<std::string> words{"firnd", "--allow-default-credentials"};
   const auto add = [&words](const char* flag, const std::string& value) {
@@ -45,30 +52,40 @@ Result<config::Config> server_config(const AccessFlags& flags, const config::Env
   return server;
 }
 
-Result<Endpoint> find_endpoint(const AccessFlags& flags, const config::Config& server,
-                               const config::Environment& environment) {
+Result<Endpoint> find_endpoint(const AccessFlags& flags, const config::Config& server, const Environment& environment) {
   std::string url = flags.endpoint;
   if (url.empty()) url = value_of(environment, "FIRN_ENDPOINT");
   if (url.empty()) url = server::endpoint(server, server.listen_port);
   return parse_endpoint(url);
 }
 
-Result<gateway::RootCredential> find_credential(const config::Config& server, const config::Environment& environment) {
-  if (server.root) return gateway::RootCredential{server.root->user, server.root->password};
+Result<Credential> find_credential(const config::Config& server, const Environment& environment) {
+  if (server.root) return Credential{server.root->user, server.root->password};
   for (const auto& drive : server.drives) {
     if (auto pair = server::read_root_file(server::root_file(drive))) {
-      return gateway::RootCredential{std::move(pair->user), std::move(pair->password)};
+      return Credential{std::move(pair->user), std::move(pair->password)};
     }
   }
-  gateway::RootCredential pair{value_of(environment, "AWS_ACCESS_KEY_ID"),
-                               value_of(environment, "AWS_SECRET_ACCESS_KEY")};
+  Credential pair{value_of(environment, "AWS_ACCESS_KEY_ID"), value_of(environment, "AWS_SECRET_ACCESS_KEY")};
   if (!pair.access_key.empty() && !pair.secret_key.empty()) return pair;
   const std::string looked_at =
-      server.drives.empty() ? "" : " (" + server::root_file(server.drives.front()).string() + " can't be read)";
-  return client_error(Errc::invalid_argument,
-                      "no credential: set FIRN_ROOT_USER and FIRN_ROOT_PASSWORD, or name the server's drives with "
-                      "--data or --drives" +
-                          looked_at);
+      server.drives.empty() ? "" : " (" + server::root_file(server.drives.front()).string() + " is not readable)";
+  return client_error(
+      Errc::invalid_argument,
+      "no credential found: set FIRN_ROOT_USER and FIRN_ROOT_PASSWORD, or specify the server's drives with "
+      "--data or --drives" +
+          looked_at);
+}
+
+Result<config::Config> offline_config(const AccessFlags& flags, const Environment& environment) {
+  if (flags.data.empty() && flags.drives.empty() && flags.config.empty()) {
+    return client_error(Errc::invalid_argument, "this offline command requires --drives, --data or --config");
+  }
+  auto server = server_config(flags, environment);
+  if (!server || !server->drives.empty()) return server;
+  // A list of URLs names the drives of every node.
+  if (auto resolved = server::settle_own_node(*server); !resolved) return std::move(resolved).error();
+  return server;
 }
 
 }  // namespace firn::cli

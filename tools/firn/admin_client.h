@@ -6,10 +6,14 @@
 #include <vector>
 
 #include "firn/base/result.h"
-#include "firn/gateway/server.h"
 #include "http_client.h"
 
 namespace firn::cli {
+
+struct Credential {
+  std::string access_key;
+  std::string secret_key;
+};
 
 /// The administration of a running server: docs/operations/administration.md lists its requests.
 ///
@@ -18,11 +22,10 @@ class AdminClient {
  public:
   using Parameters = std::vector<std::pair<std::string, std::string>>;
 
-  AdminClient(HttpClient http, gateway::RootCredential credential)
-      : http_(std::move(http)), credential_(std::move(credential)) {}
+  AdminClient(HttpClient http, Credential credential) : http_(std::move(http)), credential_(std::move(credential)) {}
 
   /// `path` is what follows /firn/admin/v1/. A refusal is an Error whose message is the server's.
-  Result<boost::json::object> ask(const std::string& method, const std::string& path, Parameters parameters) const;
+  Result<boost::json::object> call(const std::string& method, const std::string& path, Parameters parameters) const;
 
   /// Starts a job and waits for its end, however long that takes. Its result.
   Result<boost::json::object> run_job(const std::string& name, Parameters parameters) const;
@@ -32,7 +35,7 @@ class AdminClient {
 
  private:
   HttpClient http_;
-  gateway::RootCredential credential_;
+  Credential credential_;
 };
 
 }  // namespace firn::cli

@@ -88,7 +88,8 @@ asio::awaitable<HttpAnswer> converse(const Endpoint& endpoint, const HttpClient:
 }
 
 Error bad_endpoint(const std::string& url) {
-  return client_error(Errc::invalid_argument, "\"" + url + "\" is not http://HOST:PORT or https://HOST:PORT");
+  return client_error(Errc::invalid_argument,
+                      "invalid endpoint \"" + url + "\": expected http://HOST:PORT or https://HOST:PORT");
 }
 
 }  // namespace
@@ -138,8 +139,8 @@ Result<HttpAnswer> HttpClient::exchange(const HttpRequest& request) const {
     return answer.get();
   } catch (const boost::system::system_error& failure) {
     const bool late = failure.code() == beast::error::timeout;
-    return client_error(Errc::io_error, "no answer from " + endpoint_.url() + ": " +
-                                            (late ? "nothing within " + std::to_string(options_.timeout.count()) + " s"
+    return client_error(Errc::io_error, "no response from " + endpoint_.url() + ": " +
+                                            (late ? "timed out after " + std::to_string(options_.timeout.count()) + " s"
                                                   : failure.code().message()));
   } catch (const std::runtime_error& failure) {
     return client_error(Errc::io_error, failure.what());

@@ -5,13 +5,16 @@
 #include <fstream>
 #include <latch>
 #include <map>
+#include <set>
+#include <sstream>
 
 #include "access.h"
 #include "command_line.h"
-#include "report.h"
-#include "scrub.h"
-#include "table.h"
+#include "command_table.h"
+#include "commands/scrub.h"
+#include "json_fields.h"
 #include "temp_directory.h"
+#include "text.h"
 
 namespace firn::cli {
 namespace {
@@ -64,6 +67,23 @@ Result<std::variant<Invocation, Printed>> read(std::vector<const char*> words) {
   words.insert(words.begin(), "firn");
   return read_command_line(static_cast<int>(words.size()), words.data());
 }
+
+Invocation invocation(std::vector<const char*> words) { return std::get<Invocation>(read(std::move(words)).value()); }
+
+std::string help_of(std::vector<const char*> words) { return std::get<Printed>(read(std::move(words)).value()).text; }
+
+/// The output of the command if its request had this result.
+Report render(std::vector<const char*> words, const object& result) {
+  const auto [command, arguments] = invocation(std::move(words));
+  return command->render(result, arguments);
+}
+
+std::string status_report(const object& status) { return render({"status"}, status).text; }
+std::string usage_report(const object& usage) { return render({"usage"}, usage).text; }
+std::string scrub_report(const object& scrub) { return render({"scrub"}, scrub).text; }
+std::string verify_report(const object& verify) { return render({"verify"}, verify).text; }
+std::string fsck_report(const object& fsck) { return render({"fsck"}, fsck).text; }
+std::string forced_report(const object& forced) { return render({"metadata", "force-membership"}, forced).text; }
 
 TEST(AnEndpoint, IsAUrlOfHostAndPort) {
   EXPECT_EQ(parsed("http://127.0.0.1:9000"), "127.0.0.1 9000");
@@ -124,37 +144,85 @@ TEST(ACredential, ThatIsMissingIsSaidWithThePlacesLookedAt) {
 }
 
 TEST(TheCommandLine, TakesOptionsBeforeAndBehindTheCommand) {
-  const auto asked =
-      std::get<Invocation>(read({"--endpoint", "http://h:1", "scrub", "--rate", "2MiB", "--json"}).value());
-  EXPECT_EQ(asked.command, Invocation::Command::scrub);
-  EXPECT_EQ(asked.access.endpoint, "http://h:1");
-  EXPECT_EQ(asked.scrub_bytes_per_second, 2U << 20);
-  EXPECT_TRUE(asked.json);
+  const auto [command, arguments] = invocation({"--endpoint", "http://h:1", "scrub", "--rate", "2MiB", "--json"});
+  EXPECT_EQ(command->name, "scrub");
+  EXPECT_EQ(arguments.text("--endpoint"), "http://h:1");
+  EXPECT_EQ(arguments.number("--rate"), 2U << 20);
+  EXPECT_TRUE(arguments.flag("--json"));
 }
 
 TEST(TheCommandLine, AcceptsALossOnlyWhereItIsSaid) {
-  EXPECT_FALSE(std::get<Invocation>(read({"retire-node", "2"}).value()).accept_loss);
-  const auto asked = std::get<Invocation>(read({"retire-node", "2", "--accept-loss"}).value());
-  EXPECT_EQ(asked.node, 2U);
-  EXPECT_TRUE(asked.accept_loss);
+  EXPECT_FALSE(invocation({"retire-node", "2"}).arguments.flag("--accept-loss"));
+  const auto arguments = invocation({"retire-node", "2", "--accept-loss"}).arguments;
+  EXPECT_EQ(arguments.number("NODE"), 2U);
+  EXPECT_TRUE(arguments.flag("--accept-loss"));
 }
 
 TEST(TheCommandLine, EndsTheListOfDrivesAtTheCommand) {
-  const auto asked = std::get<Invocation>(read({"--drives", "/a", "/b", "replace-drive", "2", "/c"}).value());
-  EXPECT_EQ(asked.command, Invocation::Command::replace_drive);
-  EXPECT_EQ(asked.access.drives, (std::vector<std::string>{"/a", "/b"}));
-  EXPECT_EQ(asked.drive, 2);
-  EXPECT_EQ(asked.path, "/c");
+  const auto [command, arguments] = invocation({"--drives", "/a", "/b", "replace-drive", "2", "/c"});
+  EXPECT_EQ(command->name, "replace-drive");
+  EXPECT_EQ(arguments.list("--drives"), (std::vector<std::string>{"/a", "/b"}));
+  EXPECT_EQ(arguments.number("DRIVE"), 2U);
+  EXPECT_EQ(arguments.text("PATH"), "/c");
+}
+
+TEST(TheCommandLine, SelectsNestedCommands) {
+  const auto [command, arguments] = invocation({"metadata", "restore", "file", "--node", "3", "--drives", "/a"});
+  EXPECT_EQ(command->name, "metadata restore");
+  EXPECT_EQ(arguments.number("--node"), 3U);
+  EXPECT_EQ(arguments.list("--drives"), std::vector<std::string>{"/a"});
+  EXPECT_EQ(invocation({"usage", "manual"}).arguments.text("BUCKET"), "manual");
 }
 
 TEST(TheCommandLine, ExplainsMistakes) {
   const auto why = [](std::vector<const char*> words) { return read(std::move(words)).error().message; };
-  EXPECT_THAT(why({"bogus"}), HasSubstr("no command bogus"));
+  EXPECT_EQ(why({"bogus"}), "unknown command 'bogus'. Run 'firn --help' for usage.");
+  EXPECT_EQ(why({"metadata", "bogus"}), "unknown command 'bogus'. Run 'firn metadata --help' for usage.");
   EXPECT_THAT(why({}), HasSubstr("subcommand is required"));
   EXPECT_THAT(why({"status", "--nonsense"}), HasSubstr("--nonsense"));
   EXPECT_THAT(why({"replace-drive", "0"}), HasSubstr("DRIVE"));
+  EXPECT_THAT(why({"drain-drive", "65537"}), HasSubstr("DRIVE"));
   EXPECT_THAT(why({"scrub", "--rate", "fast"}), HasSubstr("--rate"));
+  EXPECT_THAT(why({"completion", "csh"}), HasSubstr("SHELL"));
   EXPECT_THAT(why({"metadata"}), HasSubstr("subcommand is required"));
+}
+
+TEST(TheCommandLine, PrintsTheHelpOfTheInnermostCommand) {
+  EXPECT_THAT(help_of({"--help"}), HasSubstr("\n  replace-drive  Replace a failed drive"));
+  EXPECT_THAT(help_of({"metadata", "-h"}), HasSubstr("\n  force-membership  Offline"));
+  EXPECT_THAT(help_of({"metadata", "restore", "--help"}),
+              HasSubstr("Usage: firn metadata restore FILE [--node NUMBER] [--metadata-groups COUNT]\n"));
+}
+
+TEST(TheCommandTable, HasCompleteRowsWithGroupsBeforeTheirMembers) {
+  std::set<std::string_view> groups{""};
+  for (const Command* command : all_commands()) {
+    SCOPED_TRACE(command->name);
+    EXPECT_TRUE(groups.contains(command->parent()));
+    if (command->is_group()) groups.insert(command->name);
+    EXPECT_EQ(command->is_group(), command->render == nullptr);
+    EXPECT_TRUE(command->summary.ends_with('.'));
+    for (const Option& option : command->options) {
+      EXPECT_FALSE(option.help.empty()) << option.name;
+      EXPECT_EQ(std::ranges::count(global_options(), option.name, &Option::name), 0) << option.name;
+    }
+  }
+}
+
+TEST(TheCommandTable, IsCoveredByTheOperatorsManual) {
+  std::ostringstream page;
+  page << std::ifstream(FIRN_TEST_SOURCE_DIR "/../../../docs/operations/administration.md").rdbuf();
+  for (const Command* command : all_commands()) {
+    EXPECT_NE(page.str().find("`firn " + std::string(command->name)), std::string::npos) << command->name;
+  }
+}
+
+TEST(AReport, HasTheExitCodeOfItsFindings) {
+  const array unchecked{object{{"node", 3}}};
+  EXPECT_EQ(render({"scrub"}, {}).exit_code, ExitCode::success);
+  EXPECT_EQ(render({"scrub"}, object{{"unchecked_nodes", unchecked}}).exit_code, ExitCode::failure);
+  EXPECT_EQ(render({"scrub"}, {{"damaged", 1}, {"unchecked_nodes", unchecked}}).exit_code, ExitCode::damage_found);
+  EXPECT_EQ(render({"fsck"}, object{{"problems", 1}}).exit_code, ExitCode::damage_found);
 }
 
 TEST(ATable, AlignsItsColumns) {
@@ -167,21 +235,21 @@ TEST(ATable, AlignsItsColumns) {
             "longer     9\n");
 }
 
-TEST(Bytes, AreSpokenInTheUnitThatFits) {
-  EXPECT_EQ(spoken_bytes(0), "0 B");
-  EXPECT_EQ(spoken_bytes(1023), "1023 B");
-  EXPECT_EQ(spoken_bytes(1536), "1.5 KiB");
-  EXPECT_EQ(spoken_bytes(300ULL << 30), "300 GiB");
-  EXPECT_EQ(spoken_bytes(UINT64_MAX), "16.0 EiB");
+TEST(Bytes, AreFormattedInTheUnitThatFits) {
+  EXPECT_EQ(format_bytes(0), "0 B");
+  EXPECT_EQ(format_bytes(1023), "1023 B");
+  EXPECT_EQ(format_bytes(1536), "1.5 KiB");
+  EXPECT_EQ(format_bytes(300ULL << 30), "300 GiB");
+  EXPECT_EQ(format_bytes(UINT64_MAX), "16.0 EiB");
 }
 
 TEST(AReport, OfAForcedMembershipHasEachGroupAndTellsOfBucketsWithAnotherName) {
   const object group{{"voters_before", array{1, 2, 3}}, {"known_committed", 9}, {"last_entry", 10}};
   object forced{{"node", 2}, {"metadata_groups", array{group}}, {"renamed", array()}, {"forced", true}};
-  EXPECT_THAT(forced_report(forced), HasSubstr("Node 2 has the metadata up to entry 10"));
+  EXPECT_THAT(forced_report(forced), HasSubstr("Node 2: last log entry 10, committed up to 9, voters 1, 2, 3."));
   forced["metadata_groups"] = array{group, group};
   forced["renamed"] = array{object{{"bucket", "logs"}, {"now", "logs-returned-1"}}};
-  EXPECT_THAT(forced_report(forced), HasSubstr("Node 2 has the metadata of group 1 up to entry 10"));
+  EXPECT_THAT(forced_report(forced), HasSubstr("Node 2, metadata group 1: last log entry 10"));
   EXPECT_THAT(forced_report(forced), HasSubstr("logs-returned-1"));
 }
 
@@ -219,7 +287,7 @@ TEST(AScrub, OfOneNodeIsAwaitedWhileThatOfAnotherGoesOn) {
 TEST(AScrub, ThatDidNotReadAllDoesNotSayThatNothingIsDamaged) {
   const object node{{"node", 3}, {"why", "no answer"}};
   EXPECT_THAT(scrub_report({{"damaged", 0}, {"unchecked_nodes", array{node, node}}}),
-              HasSubstr("No damage in what was read."));
+              HasSubstr("No damage found in the records that were read."));
   EXPECT_FALSE(read_all({{"unchecked_nodes", array{node}}}));
   const object sound{{"drive", 1}, {"damaged", 0}}, failed{{"drive", 2}, {"error", "io_error"}};
   EXPECT_TRUE(read_all({{"drives", array{sound}}}));
@@ -229,12 +297,12 @@ TEST(AScrub, ThatDidNotReadAllDoesNotSayThatNothingIsDamaged) {
 TEST(AReport, NamesObjectsThatCantBeReadAndLeavesTheTerminalAlone) {
   array names{"bucket/lost", "bucket/\x1b[2J"};
   object found{{"unreadable_objects", object{{"count", 2}, {"more", false}, {"names", names}}}};
-  const auto* const named = "2 objects can't be read, at least in part:\n  bucket/lost\n  bucket/\\x1b[2J\n";
+  const auto* const named = "2 objects partly or fully unreadable:\n  bucket/lost\n  bucket/\\x1b[2J\n";
   EXPECT_THAT(verify_report(found), HasSubstr(named));
   EXPECT_THAT(fsck_report(found), HasSubstr(named));
   while (names.size() < 500) names.emplace_back("bucket/lost");
   found["unreadable_objects"] = object{{"count", 500}, {"more", false}, {"names", names}};
-  EXPECT_THAT(verify_report(found), HasSubstr("and 400 more (--json)"));
+  EXPECT_THAT(verify_report(found), HasSubstr("and 400 more (see --json)"));
 }
 
 TEST(AReport, EscapesControlCharactersOfTwoBytesAndNoOtherLetters) {
@@ -255,10 +323,11 @@ TEST(AReport, LeavesTheTerminalAloneWhateverTheServerIsCalled) {
 
 TEST(AReport, OfAReplacedDriveSaysWhenNobodyKnowsWhatIsBelowFullRedundancy) {
   object status{{"drives", array{object{{"drive", 2}, {"path", "/new"}}}}, {"objects_below_full_redundancy", 1}};
-  EXPECT_THAT(replacement_report(status, 2, false), HasSubstr("Drive 2 is /new now. 1 object below full redundancy;"));
+  EXPECT_THAT(render({"replace-drive", "2"}, status).text,
+              HasSubstr("Drive 2 is now /new. Objects below full redundancy: 1."));
   status["objects_below_full_redundancy"] = nullptr;
   status["why_unknown"] = "no metadata leader answers";
-  EXPECT_THAT(replacement_report(status, 2, false), HasSubstr("unknown, no metadata leader answers;"));
+  EXPECT_THAT(render({"replace-drive", "2"}, status).text, HasSubstr("unknown (no metadata leader answers)"));
 }
 
 TEST(AStatus, SaysWhatItDoesNotKnow) {
@@ -270,12 +339,12 @@ TEST(AStatus, SaysWhatItDoesNotKnow) {
                 {"why_unknown", "no metadata leader answers"},
                 {"repair", object{{"state", "unknown"}, {"extents_owed", nullptr}}},
                 {"metadata_groups", groups}};
-  EXPECT_THAT(status_report(status), HasSubstr("below full redundancy: unknown, no metadata leader answers"));
-  EXPECT_THAT(status_report(status), HasSubstr("NOBODY LEADS IT"));
+  EXPECT_THAT(status_report(status), HasSubstr("below full redundancy: unknown (no metadata leader answers)"));
+  EXPECT_THAT(status_report(status), HasSubstr("NO LEADER"));
   EXPECT_THAT(status_report(status), HasSubstr("7  /here"));
   EXPECT_THAT(status_report(status), HasSubstr("-  /there"));
   status["metadata_groups"].as_array().pop_back();
-  EXPECT_THAT(status_report(status), HasSubstr("NOBODY LEADS IT: too few of the nodes that vote are there"));
+  EXPECT_THAT(status_report(status), HasSubstr("NO LEADER: too few voters are reachable"));
 }
 
 TEST(AStatus, TellsWhatADrainWaitsForAndHowFastAllNodesRepair) {
@@ -288,10 +357,10 @@ TEST(AStatus, TellsWhatADrainWaitsForAndHowFastAllNodesRepair) {
                 {"gives_up_after_seconds", 600},
                 {"repair_bytes_per_second", 100ULL << 20}};
   const auto text = status_report({{"drives", drives}, {"repair", repair}, {"growth", growth}});
-  EXPECT_THAT(text, HasSubstr("to follow; waiting for drives 7, 8: rebuild on other drives starts after 10 minutes"));
-  EXPECT_THAT(text, HasSubstr("short of shards; 10 minutes at 100 MiB a second"));
+  EXPECT_THAT(text, HasSubstr("queued; waiting for drives 7, 8: rebuild on other drives starts after 10 minutes"));
+  EXPECT_THAT(text, HasSubstr("with missing shards; 10 minutes at 100 MiB/s"));
   growth["waiting"] = 0;
-  EXPECT_THAT(status_report({{"drives", drives}, {"growth", growth}}), HasSubstr("nothing yet; waiting for drives"));
+  EXPECT_THAT(status_report({{"drives", drives}, {"growth", growth}}), HasSubstr("not started; waiting for drives"));
 }
 
 TEST(AStatus, SaysThatAZoneMayBeLostOnlyWhileAllIsWhole) {
@@ -299,14 +368,15 @@ TEST(AStatus, SaysThatAZoneMayBeLostOnlyWhileAllIsWhole) {
   const object whole{{"drives", array{in}},
                      {"objects_below_full_redundancy", 0},
                      {"growth", object{{"zones", 3}, {"zones_suffice", true}, {"sets_in_a_zone", 0}}}};
-  EXPECT_THAT(status_report(whole), HasSubstr("zones     3; any one may be lost\n"));
+  EXPECT_THAT(status_report(whole), HasSubstr("zones     3; tolerates a zone failure\n"));
   object short_of_a_drive = whole, short_of_shards = whole, unknown = whole;
   short_of_a_drive["drives"] = array{in, out};
   short_of_shards["objects_below_full_redundancy"] = 1;
   unknown["objects_below_full_redundancy"] = nullptr;
   unknown["why_unknown"] = "no metadata leader answers";
   for (const object& status : {short_of_a_drive, short_of_shards, unknown}) {
-    EXPECT_THAT(status_report(status), HasSubstr("zones     3; any one may be lost once all is whole again\n"));
+    EXPECT_THAT(status_report(status),
+                HasSubstr("zones     3; tolerates a zone failure once full redundancy is restored\n"));
   }
 }
 
@@ -315,8 +385,8 @@ TEST(AStatus, PrintsTheRebuildTimeoutExactlyOrWhyNoneApplies) {
     return status_report(
         {{"drives", array{object{{"drive", 7}, {"state", "out"}, {"places", 9}}}}, {"growth", growth}});
   };
-  EXPECT_THAT(text({{"gives_up_after_seconds", 150}}), HasSubstr("after 150 seconds out\n"));
-  EXPECT_THAT(text({{"gives_up_after_seconds", 9000}}), HasSubstr("after 150 minutes out\n"));
+  EXPECT_THAT(text({{"gives_up_after_seconds", 150}}), HasSubstr("after 150 seconds offline\n"));
+  EXPECT_THAT(text({{"gives_up_after_seconds", 9000}}), HasSubstr("after 150 minutes offline\n"));
   EXPECT_THAT(text({{"gives_up_after_seconds", 30}, {"sets_without_read_quorum", 2}}), HasSubstr("except for 2 sets"));
   EXPECT_THAT(text({{"rebuild_blocked_by", "too few nodes are left"}}),
               HasSubstr("drive 7: no rebuild on other drives, because too few nodes are left\n"));
@@ -326,16 +396,16 @@ TEST(AStatus, EstimatesRepairTimeOnlyForWhatCanBeRebuilt) {
   const object repair{
       {"extents_owed", 100}, {"extents_lost", 90}, {"bytes_owed", 60ULL << 30}, {"bytes_repairable", 6000ULL << 20}};
   const auto text = status_report({{"repair", repair}, {"growth", object{{"repair_bytes_per_second", 100ULL << 20}}}});
-  EXPECT_THAT(text, HasSubstr("90 of them cannot be rebuilt; 60 seconds at 100 MiB a second"));
+  EXPECT_THAT(text, HasSubstr("90 of them cannot be rebuilt; 60 seconds at 100 MiB/s"));
 }
 
 TEST(AStatus, SaysThatDrivesAreFull) {
   object status{{"write_quorum", true}, {"room", true}};
-  EXPECT_THAT(status_report(status), HasSubstr("writes are taken"));
+  EXPECT_THAT(status_report(status), HasSubstr("accepting writes"));
   status["room"] = false;
-  EXPECT_THAT(status_report(status), HasSubstr("FULL: uploads of more than 16 KiB are refused"));
+  EXPECT_THAT(status_report(status), HasSubstr("FULL: uploads larger than 16 KiB are rejected"));
   status["write_quorum"] = false;
-  EXPECT_THAT(status_report(status), HasSubstr("writes are REFUSED"));
+  EXPECT_THAT(status_report(status), HasSubstr("writes are REJECTED"));
 }
 
 TEST(AStatus, SaysWhoseClockIsWrong) {
@@ -343,14 +413,14 @@ TEST(AStatus, SaysWhoseClockIsWrong) {
                     object{{"node", 2}, {"address", "b:1"}, {"clock_ahead_seconds", -3660}},
                     object{{"node", 3}, {"address", "c:1"}, {"clock_ahead_seconds", 2}}};
   const auto text = status_report({{"nodes", nodes}});
-  EXPECT_THAT(text, HasSubstr("b:1 (ITS CLOCK IS 61 minutes BEHIND)\n"));
+  EXPECT_THAT(text, HasSubstr("b:1 (CLOCK SKEW: 61 minutes behind)\n"));
   EXPECT_THAT(text, HasSubstr("c:1\n"));
 }
 
 TEST(AReport, SurvivesAnAnswerWithoutItsFields) {
   EXPECT_THAT(status_report({}), HasSubstr("0 of 0 in"));
   EXPECT_THAT(usage_report({}), HasSubstr("total"));
-  EXPECT_THAT(verify_report({}), HasSubstr("Sound"));
+  EXPECT_THAT(verify_report({}), HasSubstr("No problems found"));
   EXPECT_THAT(scrub_report({}), HasSubstr("No damage"));
 }
 

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "admin_client.h"
 #include "firn/base/result.h"
 
 namespace firn::cli {
@@ -28,8 +27,5 @@ void scrub_each(std::vector<NodeScrub>& nodes,
 boost::json::object merge_scrubs(const std::vector<NodeScrub>& nodes);
 /// Every node answered, and no drive failed on the way.
 bool read_all(const boost::json::object& scrub);
-
-/// Has every node read its own drives, all at once, and waits for the last.
-Result<boost::json::object> scrub_all(const AdminClient& server, const AdminClient::Parameters& parameters);
 
 }  // namespace firn::cli

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace firn::cli {
@@ -19,8 +20,14 @@ class Table {
 };
 
 /// "1.5 GiB": three digits or more where there are any.
-std::string spoken_bytes(std::uint64_t bytes);
+std::string format_bytes(std::uint64_t bytes);
 /// "1 object", "2 objects".
-std::string spoken_count(std::uint64_t count, const std::string& noun);
+std::string format_count(std::uint64_t count, const std::string& noun);
+/// "90 seconds", "5 minutes", "3 hours": rounded down.
+std::string format_duration(std::uint64_t seconds);
+
+/// Escapes control characters, so that object keys and server responses cannot control the terminal. That includes
+/// U+0080 to U+009F, which many terminals interpret.
+std::string printable(std::string_view text);
 
 }  // namespace firn::cli

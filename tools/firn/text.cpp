@@ -1,4 +1,4 @@
-#include "table.h"
+#include "text.h"
 
 #include <fmt/format.h>
 
@@ -38,7 +38,7 @@ std::string Table::text() const {
   return text;
 }
 
-std::string spoken_bytes(std::uint64_t bytes) {
+std::string format_bytes(std::uint64_t bytes) {
   constexpr std::array<const char*, 7> kUnits{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
   constexpr double kStep = 1024, kThreeDigits = 100;
   auto value = static_cast<double>(bytes);
@@ -51,8 +51,30 @@ std::string spoken_bytes(std::uint64_t bytes) {
                                             : fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
 
-std::string spoken_count(std::uint64_t count, const std::string& noun) {
+std::string format_count(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+std::string format_duration(std::uint64_t seconds) {
+  if (seconds < 120) return format_count(seconds, "second");
+  if (seconds < 2 * 3600) return format_count(seconds / 60, "minute");
+  return format_count(seconds / 3600, "hour");
+}
+
+std::string printable(std::string_view text) {
+  std::string safe;
+  unsigned char before = 0;
+  for (const char c : text) {
+    const auto code = static_cast<unsigned char>(c);
+    if (before == 0xC2 && code >= 0x80 && code < 0xA0) {
+      safe.pop_back();
+      safe += fmt::format("\\u{:04x}", code);
+    } else {
+      safe += code < 0x20 || code == 0x7F ? fmt::format("\\x{:02x}", code) : std::string(1, c);
+    }
+    before = code;
+  }
+  return safe;
 }
 
 }  // namespace firn::cli

@@ -1,42 +1,31 @@
+#include "commands/status.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <cstdlib>
 
-#include "report.h"
-#include "table.h"
+#include "command.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
 
 namespace firn::cli {
 namespace {
 
-std::string numbers(const boost::json::array& values) {
-  std::string text;
-  for (const auto& value : values) {
-    if (!text.empty()) text += ", ";
-    text += std::to_string(value.to_number<std::uint64_t>());
-  }
-  return text;
-}
-
-std::string spoken_time(std::uint64_t seconds) {
-  if (seconds < 120) return spoken_count(seconds, "second");
-  if (seconds < 2 * 3600) return spoken_count(seconds / 60, "minute");
-  return spoken_count(seconds / 3600, "hour");
-}
-
 /// A timeout is printed exactly, in the largest unit that divides it.
 std::string exact_time(std::uint64_t seconds) {
-  if (seconds % 3600 == 0) return spoken_count(seconds / 3600, "hour");
-  return seconds % 60 == 0 ? spoken_count(seconds / 60, "minute") : spoken_count(seconds, "second");
+  if (seconds % 3600 == 0) return format_count(seconds / 3600, "hour");
+  return seconds % 60 == 0 ? format_count(seconds / 60, "minute") : format_count(seconds, "second");
 }
 
 std::string repair_line(const boost::json::object& status) {
   const auto repair = object_at(status, "repair");
   std::string line = text_at(repair, "state");
   if (const auto owed = number_at(repair, "extents_owed"); owed > 0) {
-    line += fmt::format("; {}{} ({}) short of shards", flag_at(repair, "more_are_owed") ? "more than " : "",
-                        spoken_count(owed, "extent"), spoken_bytes(number_at(repair, "bytes_owed")));
+    line += fmt::format("; {}{} ({}) with missing shards", flag_at(repair, "more_are_owed") ? "more than " : "",
+                        format_count(owed, "extent"), format_bytes(number_at(repair, "bytes_owed")));
     const auto waiting = number_at(repair, "extents_waiting_for_a_drive");
     if (waiting > 0) line += fmt::format(", {} of them on a drive that is out", waiting);
     if (const auto lost = number_at(repair, "extents_lost"); lost > 0) {
@@ -47,13 +36,13 @@ std::string repair_line(const boost::json::object& status) {
   // Older servers do not report how much of the queue can be rebuilt.
   const auto bytes = number_at(repair, repair.contains("bytes_repairable") ? "bytes_repairable" : "bytes_owed");
   if (const auto rate = number_at(growth, "repair_bytes_per_second"); rate > 0 && bytes > 0) {
-    line += fmt::format("; {}{} at {} a second", flag_at(repair, "more_are_owed") ? "more than " : "",
-                        spoken_time(bytes / rate), spoken_bytes(rate));
+    line += fmt::format("; {}{} at {}/s", flag_at(repair, "more_are_owed") ? "more than " : "",
+                        format_duration(bytes / rate), format_bytes(rate));
   }
-  line += fmt::format("; {} ({}) repaired{} since the start", number_at(repair, "extents_repaired"),
-                      spoken_bytes(number_at(repair, "bytes_repaired")), growth.empty() ? "" : " by this node");
+  line += fmt::format("; {} ({}) repaired{} since startup", number_at(repair, "extents_repaired"),
+                      format_bytes(number_at(repair, "bytes_repaired")), growth.empty() ? "" : " by this node");
   if (const auto failed = number_at(repair, "repairs_failed"); failed > 0) {
-    line += fmt::format(", {} failed", spoken_count(failed, "attempt"));
+    line += fmt::format(", {} failed", format_count(failed, "attempt"));
   }
   return line;
 }
@@ -61,12 +50,12 @@ std::string repair_line(const boost::json::object& status) {
 std::string failing_repairs_line(const boost::json::object& status) {
   const auto failing = number_at(object_at(status, "repair"), "extents_failing");
   if (failing == 0) return {};
-  return fmt::format("repair    FAILING for {}; the server log gives the reason\n", spoken_count(failing, "extent"));
+  return fmt::format("repair    FAILING for {}; see the server log\n", format_count(failing, "extent"));
 }
 
 std::string objects_lines(const boost::json::object& status) {
   if (const std::string unknown = text_at(status, "why_unknown"); !unknown.empty()) {
-    return "objects   below full redundancy: unknown, " + unknown + "\nobjects   unreadable: unknown\n";
+    return "objects   below full redundancy: unknown (" + unknown + ")\nobjects   unreadable: unknown\n";
   }
   const std::string unreadable = unreadable_summary(status);
   return fmt::format("objects   {} below full redundancy\n", number_at(status, "objects_below_full_redundancy")) +
@@ -82,16 +71,17 @@ std::string absent_line(const boost::json::object& status) {
     absent.emplace_back(number_at(drive, "drive"));
   }
   if (absent.empty()) return {};
-  std::string line = fmt::format("; waiting for {} {}", absent.size() == 1 ? "drive" : "drives", numbers(absent));
+  std::string line =
+      fmt::format("; waiting for {} {}", absent.size() == 1 ? "drive" : "drives", format_numbers(absent));
   const auto growth = object_at(status, "growth");
   if (const std::string blocker = text_at(growth, "rebuild_blocked_by"); !blocker.empty()) {
     return line + ": no rebuild on other drives, because " + blocker;
   }
   const auto timeout = number_at(growth, "gives_up_after_seconds");
   if (timeout == 0) return line;
-  line += ": rebuild on other drives starts after " + exact_time(timeout) + " out";
+  line += ": rebuild on other drives starts after " + exact_time(timeout) + " offline";
   const auto sets = number_at(growth, "sets_without_read_quorum");
-  return sets == 0 ? line : line + ", except for " + spoken_count(sets, "set") + " with too few shards online";
+  return sets == 0 ? line : line + ", except for " + format_count(sets, "set") + " with too few shards online";
 }
 
 /// Empty unless a reconciliation is pending.
@@ -102,7 +92,7 @@ std::string reconciliation_lines(const boost::json::object& status) {
   std::string step = "checking the drives";
   if (!drives.empty()) {
     step = fmt::format("waiting for {} {}; {} any that will not return", drives.size() == 1 ? "drive" : "drives",
-                       numbers(drives), status.contains("growth") ? "drain" : "replace");
+                       format_numbers(drives), status.contains("growth") ? "drain" : "replace");
   } else if (text_at(field->as_object(), "state") == "waiting_for_nodes") {
     step = "shards are missing; waiting up to --rebuild-after for nodes added after the backup";
   }
@@ -110,37 +100,14 @@ std::string reconciliation_lines(const boost::json::object& status) {
          "\n          deletion and rebalancing are paused, and the object counts may be too low\n";
 }
 
-std::string growth_line(const boost::json::object& status) {
-  const auto growth = object_at(status, "growth");
-  const auto moving = number_at(growth, "moving"), waiting = number_at(growth, "waiting");
-  const auto bound = number_at(growth, "sets_on_a_node");
-  const std::string lost =
-      bound == 0 ? "" : fmt::format("; WHAT IS IN {} IS LOST WITH A NODE", spoken_count(bound, "SET"));
-  if (moving + waiting == 0) {
-    const std::string absent = absent_line(status);
-    if (!absent.empty()) return "nothing yet" + absent + lost;
-    return (bound == 0 ? "nothing; drives are even" : "nothing yet: more nodes are needed") + lost;
-  }
-  std::string line = fmt::format("{} under way, {} to follow", spoken_count(moving, "shard"), waiting);
-  if (const auto bytes = number_at(growth, "bytes_left"); bytes > 0) {
-    line += fmt::format("; some {} left", spoken_bytes(bytes));
-  }
-  if (growth.contains("seconds_left")) {
-    line += fmt::format(", {} at {} a second", spoken_time(number_at(growth, "seconds_left")),
-                        spoken_bytes(number_at(growth, "bytes_per_second")));
-  }
-  return line + absent_line(status) + lost;
-}
-
 /// Nothing until all drives have told their size.
 std::string room_line(const boost::json::object& growth) {
   const auto capacity = number_at(growth, "capacity_bytes"), usable = number_at(growth, "usable_bytes");
   if (capacity == 0) return {};
   const bool bounded = usable < capacity - capacity / 20;
-  std::string line = "room      " + spoken_bytes(capacity);
+  std::string line = "capacity  " + format_bytes(capacity);
   if (bounded) {
-    line += fmt::format("; the first drive is full when {} are in use, as zones, nodes or drives differ",
-                        spoken_bytes(usable));
+    line += fmt::format("; only {} usable, because zones, nodes or drives differ in size", format_bytes(usable));
   }
   return line + "\n";
 }
@@ -164,20 +131,21 @@ std::string zones_line(const boost::json::object& status) {
   if (zones == 0) {
     const auto missing = array_at(growth, "nodes_without_zone");
     if (missing.empty()) return {};
-    return "zones     count once every node has said its own (--zone); missing: " + numbers(missing) + "\n";
+    return "zones     inactive until every node has --zone; missing on nodes: " + format_numbers(missing) + "\n";
   }
   std::string line = "zones     " + std::to_string(zones);
   if (!flag_at(growth, "zones_suffice")) {
-    line += ", too few to bear the loss of one";
+    line += ", too few to tolerate a zone failure";
   } else if (bound > 0) {
-    line += fmt::format("; WHAT IS IN {} IS LOST WITH A ZONE", spoken_count(bound, "SET"));
+    line += fmt::format("; AT RISK: {} would not survive a zone failure", format_count(bound, "set"));
   } else {
-    line += is_whole(status) ? "; any one may be lost" : "; any one may be lost once all is whole again";
+    line +=
+        is_whole(status) ? "; tolerates a zone failure" : "; tolerates a zone failure once full redundancy is restored";
   }
   for (const auto& each : array_at(status, "nodes")) {
     const auto& node = each.as_object();
     if (!text_at(node, "zone").empty() || number_at(node, "drives") == 0) continue;
-    line += fmt::format("; node {} takes no data until it says its own (--zone)", number_at(node, "node"));
+    line += fmt::format("; node {} receives no data until it has --zone", number_at(node, "node"));
   }
   return line + "\n";
 }
@@ -185,16 +153,17 @@ std::string zones_line(const boost::json::object& status) {
 std::string full(const boost::json::object& drive) {
   const auto capacity = number_at(drive, "capacity_bytes");
   if (capacity == 0) return "-";
-  return std::to_string((number_at(drive, "allocated_bytes") * 100 + capacity / 2) / capacity) + " %";
+  return std::to_string((number_at(drive, "allocated_bytes") * 100 + capacity / 2) / capacity) + "%";
 }
 
 std::string metadata_line(const boost::json::object& metadata) {
-  std::string line = "on drives " + numbers(array_at(metadata, "drives"));
-  if (!flag_at(metadata, "full_size")) line += "; fewer than there should be";
-  if (flag_at(metadata, "short_of_space")) line += "; a drive is full: what adds data is refused";
-  if (flag_at(metadata, "failed")) line += "; FAILED: it takes no more changes";
+  std::string line = "on drives " + format_numbers(array_at(metadata, "drives"));
+  if (!flag_at(metadata, "full_size")) line += "; DEGRADED: too few copies";
+  if (flag_at(metadata, "short_of_space")) line += "; FULL: requests that add data are rejected";
+  if (flag_at(metadata, "failed")) line += "; FAILED: changes are rejected";
   // Servers of older releases don't say.
-  if (const auto level = number_at(metadata, "feature_level"); level > 0) line += fmt::format("; level {}", level);
+  if (const auto level = number_at(metadata, "feature_level"); level > 0)
+    line += fmt::format("; feature level {}", level);
   return line;
 }
 
@@ -205,24 +174,24 @@ std::string groups_lines(const boost::json::array& groups) {
     const auto& group = each.as_object();
     const auto leader = number_at(group, "leader");
     text += fmt::format("group {:<4}{}; {}\n", number_at(group, "group"), metadata_line(group),
-                        leader == 0 ? "NOBODY LEADS IT" : fmt::format("node {} leads", leader));
+                        leader == 0 ? "NO LEADER" : fmt::format("leader: node {}", leader));
   }
   return text;
 }
 
 std::string drives_table(const boost::json::array& drives) {
-  Table table({"DRIVE", "STATE", "CAPACITY", "IN USE", "FULL", "LIVE", "MISSING", "DAMAGED", "DIRECTORY"},
+  Table table({"DRIVE", "STATE", "CAPACITY", "USED", "USE%", "LIVE", "MISSING", "DAMAGED", "DIRECTORY"},
               {0, 2, 3, 4, 5, 6, 7});
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
     const bool known = drive.contains("capacity_bytes");
-    const auto size = [&](const char* name) { return known ? spoken_bytes(number_at(drive, name)) : std::string("-"); };
+    const auto size = [&](const char* name) { return known ? format_bytes(number_at(drive, name)) : std::string("-"); };
     const auto count = [&](const char* name) {
       return drive.contains(name) ? std::to_string(number_at(drive, name)) : std::string("-");
     };
     const std::string why = text_at(drive, "why");
     table.add({std::to_string(number_at(drive, "drive")),
-               text_at(drive, "state") + (flag_at(drive, "leaving") ? ", leaving" : ""), size("capacity_bytes"),
+               text_at(drive, "state") + (flag_at(drive, "leaving") ? ", draining" : ""), size("capacity_bytes"),
                size("allocated_bytes"), full(drive), size("live_bytes"), count("missing_shards"),
                count("damaged_records"), text_at(drive, "path") + (why.empty() ? "" : " (" + why + ")")});
   }
@@ -230,9 +199,9 @@ std::string drives_table(const boost::json::array& drives) {
 }
 
 std::string writes_line(const boost::json::object& status) {
-  if (!flag_at(status, "write_quorum")) return "writes are REFUSED";
+  if (!flag_at(status, "write_quorum")) return "writes are REJECTED";
   const bool full = status.contains("room") && !flag_at(status, "room");  // Older servers don't say.
-  return full ? "FULL: uploads of more than 16 KiB are refused" : "writes are taken";
+  return full ? "FULL: uploads larger than 16 KiB are rejected" : "accepting writes";
 }
 
 /// Nothing for io_uring, the default.
@@ -248,8 +217,15 @@ std::string clock_note(const boost::json::object& node) {
   const auto* const value = node.if_contains("clock_ahead_seconds");
   const std::int64_t ahead = value != nullptr && value->is_int64() ? value->as_int64() : 0;
   if (std::abs(ahead) <= kTold) return {};
-  return fmt::format(" (ITS CLOCK IS {} {})", spoken_time(static_cast<std::uint64_t>(std::abs(ahead))),
-                     ahead > 0 ? "AHEAD" : "BEHIND");
+  return fmt::format(" (CLOCK SKEW: {} {})", format_duration(static_cast<std::uint64_t>(std::abs(ahead))),
+                     ahead > 0 ? "ahead" : "behind");
+}
+
+std::string node_state(const boost::json::object& node) {
+  const std::string state = text_at(node, "state");
+  if (state == "here") return "up (this node)";
+  if (state == "reached") return "up";
+  return state == "lost" ? "unreachable" : state;
 }
 
 std::string nodes_table(const boost::json::array& nodes) {
@@ -258,19 +234,21 @@ std::string nodes_table(const boost::json::array& nodes) {
     const auto& node = each.as_object();
     const std::string why = text_at(node, "why");
     const std::string zone = text_at(node, "zone");
-    table.add({std::to_string(number_at(node, "node")), zone.empty() ? "-" : zone, text_at(node, "state"),
+    table.add({std::to_string(number_at(node, "node")), zone.empty() ? "-" : zone, node_state(node),
                fmt::format("{} of {}", number_at(node, "drives_in"), number_at(node, "drives")),
-               flag_at(node, "leads")   ? "leads"
-               : flag_at(node, "votes") ? "votes"
-                                        : "follows",
+               flag_at(node, "leads")   ? "leader"
+               : flag_at(node, "votes") ? "voter"
+                                        : "non-voter",
                text_at(node, "address") + (why.empty() ? "" : " (" + why + ")") + clock_note(node)});
   }
   return table.text();
 }
 
-}  // namespace
+Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "GET", "status");
+}
 
-std::string status_report(const boost::json::object& status) {
+Report render(const boost::json::object& status, const Arguments&) {
   const auto drives = array_at(status, "drives");
   std::string text =
       fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
@@ -281,41 +259,53 @@ std::string status_report(const boost::json::object& status) {
   text += io_backend_line(status);
   if (status.contains("growth")) text += room_line(object_at(status, "growth"));
   if (status.contains("growth")) text += zones_line(status);
-  if (status.contains("growth")) text += "moving    " + growth_line(status) + "\n";
+  if (status.contains("growth")) text += "rebalance " + rebalance_summary(status) + "\n";
   const auto groups = array_at(status, "metadata_groups");
   const bool led = groups.empty() || number_at(groups.front().as_object(), "leader") != 0;
   text += groups.size() > 1 ? groups_lines(groups) + "\n"
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
-                                  (led ? "" : "; NOBODY LEADS IT: too few of the nodes that vote are there") + "\n\n";
+                                  (led ? "" : "; NO LEADER: too few voters are reachable") + "\n\n";
   if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes) + "\n";
-  return text + drives_table(drives);
+  return {text + drives_table(drives)};
 }
 
-std::string addition_report(const boost::json::object& status, const std::string& path) {
-  return fmt::format("{} is one of {} now; shards move to it (firn status).\n", path,
-                     spoken_count(array_at(status, "drives").size(), "drive")) +
-         "Name this directory too when firnd is started next.\n";
-}
+}  // namespace
 
-std::string drain_report(const boost::json::object& status, bool undone) {
-  if (undone) return "It takes data again.\n";
-  return "It takes no new data, and what it holds moves away (firn status). Moving: " + growth_line(status) + ".\n";
-}
-
-std::string replacement_report(const boost::json::object& status, unsigned drive, bool moved) {
-  std::string path;
-  for (const auto& each : array_at(status, "drives")) {
-    if (number_at(each.as_object(), "drive") == drive) path = text_at(each.as_object(), "path");
+std::string rebalance_summary(const boost::json::object& status) {
+  const auto growth = object_at(status, "growth");
+  const auto moving = number_at(growth, "moving"), waiting = number_at(growth, "waiting");
+  const auto bound = number_at(growth, "sets_on_a_node");
+  const std::string lost =
+      bound == 0 ? "" : fmt::format("; AT RISK: {} would not survive a node failure", format_count(bound, "set"));
+  if (moving + waiting == 0) {
+    const std::string absent = absent_line(status);
+    if (!absent.empty()) return "not started" + absent + lost;
+    return (bound == 0 ? "idle; drives are balanced" : "blocked: more nodes are needed") + lost;
   }
-  const std::string unknown = text_at(status, "why_unknown");
-  const std::string shortfall =
-      unknown.empty()
-          ? spoken_count(number_at(status, "objects_below_full_redundancy"), "object") + " below full redundancy"
-          : "Objects below full redundancy: unknown, " + unknown;
-  std::string text = fmt::format("Drive {} is {} now. {}; repair fills it (firn status).\n", drive, path, shortfall);
-  if (const auto unreadable = unreadable_summary(status); !unreadable.empty()) text += "Objects: " + unreadable + ".\n";
-  if (moved) text += "Name this directory in place of the old one when firnd is started next.\n";
-  return text;
+  std::string line = fmt::format("{} moving, {} queued", format_count(moving, "shard slot"), waiting);
+  if (const auto bytes = number_at(growth, "bytes_left"); bytes > 0) {
+    line += fmt::format("; about {} left", format_bytes(bytes));
+  }
+  if (growth.contains("seconds_left")) {
+    line += fmt::format(", {} at {}/s", format_duration(number_at(growth, "seconds_left")),
+                        format_bytes(number_at(growth, "bytes_per_second")));
+  }
+  return line + absent_line(status) + lost;
 }
+
+std::string unreadable_summary(const boost::json::object& counts) {
+  const auto unreadable = number_at(counts, "objects_unreadable"), lost = number_at(counts, "objects_lost");
+  if (unreadable == 0) return {};
+  std::string text =
+      fmt::format("{}{} UNREADABLE:", flag_at(counts, "more_are_unreadable") ? "more than " : "", unreadable);
+  if (lost > 0) text += fmt::format(" {} with too few valid shards to rebuild;", lost);
+  if (unreadable > lost) text += fmt::format(" {} waiting for drives that are out;", unreadable - lost);
+  return text + " run 'firn verify' to list them";
+}
+
+extern const Command kStatus{.name = "status",
+                             .summary = "Show nodes, drives, capacity, degraded objects and repair progress.",
+                             .request = request,
+                             .render = render};
 
 }  // namespace firn::cli

@@ -1,0 +1,36 @@
+#include "command.h"
+
+#include <exception>
+#include <utility>
+
+#include "firn/base/assert.h"
+
+namespace firn::cli {
+
+const Arguments::Value& Arguments::at(std::string_view name) const {
+  const auto found = values_.find(name);
+  FIRN_ASSERT(found != values_.end());
+  return found->second;
+}
+
+std::string_view Command::parent() const {
+  const auto space = name.rfind(' ');
+  return name.substr(0, space == std::string_view::npos ? 0 : space);
+}
+
+std::string_view Command::last_word() const { return parent().empty() ? name : name.substr(parent().size() + 1); }
+
+Result<Outcome> run(const Command& command, const Arguments& arguments, const Environment& environment) {
+  // Boost.JSON throws if a value has the wrong type.
+  try {
+    auto result = command.request(arguments, environment);
+    if (!result) return std::move(result).error();
+    Report report = command.render(*result, arguments);
+    return Outcome{*std::move(result), std::move(report)};
+  } catch (const std::exception& unexpected) {
+    return client_error(Errc::io_error, std::string("unexpected response from the server: ") + unexpected.what() +
+                                            "; check that firn and firnd have the same version");
+  }
+}
+
+}  // namespace firn::cli

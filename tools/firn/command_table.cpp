@@ -1,0 +1,48 @@
+#include "command_table.h"
+
+#include <array>
+
+namespace firn::cli {
+
+// Each is defined in a file under commands/.
+extern const Command kStatus, kUsage, kScrub, kVerify, kFsck;
+extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
+extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
+extern const Command kCompletion, kManual;
+
+namespace {
+
+constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
+
+constexpr std::array kCommands{
+    &kStatus,     &kUsage,           &kScrub,         &kVerify,     &kFsck,       &kReplaceDrive, &kAddDrive,
+    &kDrainDrive, &kRetireDrive,     &kDrainNode,     &kRetireNode, &kRaiseLevel, &kMetadata,     &kBackup,
+    &kRestore,    &kForceMembership, &kBecomeCluster, &kCompletion, &kManual,
+};
+
+using enum Option::Kind;
+
+constexpr Option kGlobalOptions[]{
+    {"--endpoint", text, "URL", "The server's S3 endpoint. [FIRN_ENDPOINT]"},
+    {"--data", path, "DIR", "The server's data directory, as given to firnd. [FIRN_DATA]"},
+    {"--drives", paths, "DIR", "The server's drives, as given to firnd. [FIRN_DRIVES]"},
+    {"--config", path, "FILE", "The server's configuration file, as given to firnd."},
+    {"--ca-file", existing_file, "FILE", "Trust these PEM certificates instead of the system's CAs."},
+    {"--json", flag, "", "Print the result, or the error, as JSON on standard output."},
+};
+
+}  // namespace
+
+std::span<const Command* const> all_commands() { return kCommands; }
+
+std::vector<const Command*> commands_in(std::string_view group) {
+  std::vector<const Command*> members;
+  for (const Command* command : kCommands) {
+    if (command->parent() == group) members.push_back(command);
+  }
+  return members;
+}
+
+std::span<const Option> global_options() { return kGlobalOptions; }
+
+}  // namespace firn::cli

@@ -1,0 +1,40 @@
+#include "command.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
+
+namespace firn::cli {
+namespace {
+
+constexpr Option kOptions[]{{"BUCKET", Option::Kind::text, "", "Show only this bucket."}};
+
+Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+  AdminClient::Parameters parameters;
+  if (const auto& bucket = arguments.text("BUCKET"); !bucket.empty()) parameters.emplace_back("bucket", bucket);
+  return call(arguments, environment, "GET", "usage", std::move(parameters));
+}
+
+Report render(const boost::json::object& usage, const Arguments&) {
+  Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
+  const auto buckets = array_at(usage, "buckets");
+  const auto add = [&table](const std::string& name, const boost::json::object& row, const std::string& uploads) {
+    const auto bytes = number_at(row, "bytes");
+    table.add({name, std::to_string(number_at(row, "objects")), format_bytes(bytes), std::to_string(bytes), uploads});
+  };
+  for (const auto& bucket : buckets) {
+    const auto& row = bucket.as_object();
+    add(text_at(row, "bucket"), row, std::to_string(number_at(row, "uploads")));
+  }
+  if (buckets.size() != 1) add("total", usage, "");
+  return {table.text()};
+}
+
+}  // namespace
+
+extern const Command kUsage{.name = "usage",
+                            .summary = "Show objects, bytes and incomplete uploads per bucket.",
+                            .options = kOptions,
+                            .request = request,
+                            .render = render};
+
+}  // namespace firn::cli

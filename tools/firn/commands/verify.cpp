@@ -1,0 +1,111 @@
+// firn verify and firn fsck.
+#include <fmt/format.h>
+
+#include "command.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
+
+namespace firn::cli {
+namespace {
+
+/// Longer lists are cut. --json has all entries.
+constexpr std::size_t kLinesMax = 100;
+
+std::string indented_lines(const boost::json::array& texts) {
+  std::string lines;
+  for (std::size_t i = 0; i < texts.size() && i < kLinesMax; ++i) {
+    if (texts[i].is_string()) lines += "  " + printable(std::string(texts[i].as_string())) + "\n";
+  }
+  if (texts.size() > kLinesMax) lines += fmt::format("  and {} more (see --json)\n", texts.size() - kLinesMax);
+  return lines;
+}
+
+std::string unreadable_lines(const boost::json::object& result) {
+  const auto objects = object_at(result, "unreadable_objects");
+  if (const auto why = text_at(objects, "why_unknown"); !why.empty()) {
+    return "Could not list the unreadable objects: " + why + "\n";
+  }
+  const auto count = number_at(objects, "count");
+  if (count == 0) return {};
+  return fmt::format("{}{} partly or fully unreadable:\n", flag_at(objects, "more") ? "More than " : "",
+                     format_count(count, "object")) +
+         indented_lines(array_at(objects, "names"));
+}
+
+Report with_verdict(const std::string& text, const boost::json::object& result) {
+  const auto problems = number_at(result, "problems");
+  if (problems == 0) return {text + "No problems found.\n"};
+  return {text + format_count(problems, "problem") + " found.\n", ExitCode::damage_found};
+}
+
+Result<boost::json::object> request_verify(const Arguments& arguments, const Environment& environment) {
+  return run_job(arguments, environment, "verify");
+}
+
+Report render_verify(const boost::json::object& verify, const Arguments&) {
+  const auto metadata = object_at(verify, "metadata");
+  const auto extents = object_at(verify, "extents");
+  std::string text =
+      fmt::format("metadata  {}, {}, {} inconsistent\n", format_count(number_at(metadata, "rows"), "row"),
+                  format_count(number_at(metadata, "objects"), "object"), number_at(metadata, "problems"));
+  text += indented_lines(array_at(metadata, "details"));
+  if (const auto repaired = number_at(metadata, "copies_repaired"); repaired > 0) {
+    text += fmt::format("  {} repaired from another drive\n", format_count(repaired, "damaged file"));
+  }
+  text += fmt::format("extents   {}, {}; {} damaged, {} unreadable\n",
+                      format_count(number_at(extents, "checked"), "extent"), format_bytes(number_at(extents, "bytes")),
+                      number_at(extents, "damaged"), number_at(extents, "unreadable"));
+  text += indented_lines(array_at(extents, "details")) + unreadable_lines(verify);
+  if (const auto count = number_at(extents, "short_of_a_drive"); count > 0) {
+    text += fmt::format("  {} with a shard on a drive that is out\n", format_count(count, "extent"));
+  }
+  return with_verdict(text, verify);
+}
+
+Result<boost::json::object> request_fsck(const Arguments& arguments, const Environment& environment) {
+  return run_job(arguments, environment, "fsck");
+}
+
+Report render_fsck(const boost::json::object& fsck, const Arguments&) {
+  const auto missing = object_at(fsck, "missing");
+  const auto orphaned = object_at(fsck, "orphaned");
+  std::string text =
+      fmt::format("compared    {} in metadata with {} on drives\n", format_count(number_at(fsck, "extents"), "extent"),
+                  format_count(number_at(fsck, "records"), "record"));
+  const auto unreadable = number_at(object_at(fsck, "unreadable"), "extents");
+  text += fmt::format(
+      "missing     {} of {}; repair rebuilds them{}\n", format_count(number_at(missing, "records"), "record"),
+      format_count(number_at(missing, "extents"), "extent"), unreadable == 0 ? "" : ", except in unreadable extents");
+  text += fmt::format("unreadable  {}\n", format_count(unreadable, "extent"));
+  text +=
+      fmt::format("orphaned    {}, {}; garbage collection removes them\n",
+                  format_count(number_at(orphaned, "records"), "record"), format_bytes(number_at(orphaned, "bytes")));
+  text += indented_lines(array_at(fsck, "details")) + unreadable_lines(fsck);
+  for (const auto& drive : array_at(fsck, "unchecked_drives")) {
+    text += fmt::format("  drive {} was skipped: it is out or unreachable\n", drive.to_number<unsigned>());
+  }
+  return with_verdict(text, fsck);
+}
+
+}  // namespace
+
+extern const Command kVerify{
+    .name = "verify",
+    .summary = "Check the metadata, and check all object data against its parity.",
+    .request = request_verify,
+    .render = render_verify,
+    .details =
+        "Reads all shards of all objects, so it is slower than a scrub. Damaged shards are queued for repair. "
+        "Unreadable objects are listed by name."};
+
+extern const Command kFsck{
+    .name = "fsck",
+    .summary = "Find missing and orphaned shards by comparing the metadata with the drives.",
+    .request = request_fsck,
+    .render = render_fsck,
+    .details =
+        "Reads only the metadata and the drives' indexes, and is safe while clients read and write. Missing "
+        "shards are queued for repair. Unreadable objects are listed by name."};
+
+}  // namespace firn::cli

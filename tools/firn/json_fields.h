@@ -1,0 +1,22 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+// Reads the fields of a response. A field that is missing or has another type is zero, false or empty.
+
+namespace firn::cli {
+
+std::uint64_t number_at(const boost::json::object& object, std::string_view name);
+bool flag_at(const boost::json::object& object, std::string_view name);
+std::string text_at(const boost::json::object& object, std::string_view name);  ///< Escaped by `printable`.
+boost::json::object object_at(const boost::json::object& object, std::string_view name);
+boost::json::array array_at(const boost::json::object& object, std::string_view name);
+
+/// "1, 2, 3". Throws if a value is not a number.
+std::string format_numbers(const boost::json::array& values);
+
+}  // namespace firn::cli
