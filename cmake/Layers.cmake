@@ -28,6 +28,7 @@ set(ALLOW_admin              ${ALLOW_node} node gateway)
 
 # Tables.
 set(ALLOW_iceberg_format     "")
+set(ALLOW_iceberg_model      iceberg_format)
 
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin)  # tools/firnd

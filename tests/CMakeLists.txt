@@ -14,6 +14,7 @@ if(FIRN_TESTS)
     add_subdirectory(unit/${module})
   endforeach()
   add_subdirectory(unit/iceberg_format)
+  add_subdirectory(unit/iceberg_model)
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()
 if(FIRN_FUZZ)

@@ -18,6 +18,7 @@ firn_fuzzer(fuzz_segment SOURCES segment.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_shard_frame SOURCES shard_frame.cpp PRIVATE_OF volume_wire)
 firn_fuzzer(fuzz_shard_record SOURCES shard_record.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_signature_v4 SOURCES signature_v4.cpp PRIVATE_OF gateway)
+firn_fuzzer(fuzz_table_metadata SOURCES table_metadata.cpp DEPS iceberg_model)
 firn_fuzzer(fuzz_xml_body SOURCES xml_body.cpp PRIVATE_OF gateway)
 
 if(TARGET fuzz_metadata_command)

@@ -1,0 +1,25 @@
+# Table and view metadata as JSON documents. No I/O.
+firn_library(iceberg_model
+  SOURCES
+    document.cpp
+    document.h
+    json_shape.cpp
+    metadata_file.cpp
+    partitioning.cpp
+    partitioning.h
+    schema.cpp
+    schema.h
+    table_document.cpp
+    table_document.h
+    table_editor.cpp
+    table_editor.h
+    table_metadata.cpp
+    view_metadata.cpp
+  HEADERS
+    include/firn/iceberg/json_shape.h
+    include/firn/iceberg/metadata_file.h
+    include/firn/iceberg/table_metadata.h
+    include/firn/iceberg/view_metadata.h
+  DEPS base iceberg_format
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

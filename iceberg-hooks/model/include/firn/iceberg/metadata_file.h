@@ -1,0 +1,32 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "firn/base/clock.h"
+#include "firn/base/result.h"
+
+namespace firn::iceberg {
+
+/// The largest metadata file, after decompression. It holds about 90,000 snapshots.
+inline constexpr std::size_t kMetadataBytesMax = 64 << 20;
+
+/// The values that the catalog chooses for a new table or view.
+struct Creation {
+  std::string uuid;      ///< Used unless an update assigns one.
+  std::string location;  ///< Used unless the request names one.
+  UnixMs now = 0;
+};
+
+/// Parses a JSON object, with bounds on size, depth and memory. Errc::invalid_argument otherwise.
+Result<boost::json::object> parse_json_object(std::string_view text);
+
+/// As `parse_json_object`, for a metadata file that may be compressed with gzip.
+Result<boost::json::object> parse_metadata_file(std::string_view file);
+
+/// Serializes a document. Errc::invalid_argument if `parse_metadata_file` would reject the result for its size.
+Result<std::string> write_metadata_file(const boost::json::object& document);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <unordered_set>
+
+#include "firn/base/clock.h"
+#include "firn/iceberg/json_shape.h"
+#include "schema.h"
+
+namespace firn::iceberg {
+
+/// Applies the updates of one commit to a normalized table document. After an error the document is unusable.
+class TableEditor {
+ public:
+  TableEditor(json::object& table, UnixMs now);
+
+  /// Applies all updates in order, then checks the result as a whole.
+  Result<> apply(const json::array& updates);
+
+ private:
+  Result<> apply_one(std::string_view action, const json::object& update);
+  Result<> finish();
+  Result<> check_defaults();
+  Result<> finish_removals();
+  Result<> log_main_branch();
+  Result<const Schema*> current_schema();
+
+  Result<> upgrade_format_version(const json::object& update);
+  Result<> add_schema(const json::object& update);
+  Result<> set_current_schema(const json::object& update);
+  Result<> remove_schemas(const json::object& update);
+  Result<> add_spec(const json::object& update);
+  Result<> set_default_spec(const json::object& update);
+  Result<> remove_partition_specs(const json::object& update);
+  Result<> add_sort_order(const json::object& update);
+  Result<> set_default_sort_order(const json::object& update);
+  Result<> add_snapshot(const json::object& update);
+  Result<> assign_sequence_and_rows(json::object& snapshot);
+  Result<> remove_snapshots(const json::object& update);
+  Result<> set_snapshot_ref(const json::object& update);
+  Result<> remove_snapshot_ref(const json::object& update);
+  Result<> set_statistics(const json::object& update);
+  Result<> remove_statistics(const json::object& update);
+  Result<> set_partition_statistics(const json::object& update);
+  Result<> remove_partition_statistics(const json::object& update);
+  Result<> add_encryption_key(const json::object& update);
+  Result<> remove_encryption_key(const json::object& update);
+
+  json::object& table_;
+  UnixMs now_;
+  std::optional<std::int64_t> main_before_;
+  std::optional<Schema> current_schema_;  // Parsed at first use.
+  std::optional<std::int64_t> last_schema_;
+  std::optional<std::int64_t> last_spec_;
+  std::optional<std::int64_t> last_order_;
+  std::unordered_set<std::int64_t> snapshots_;  // Those that the table has now.
+  std::unordered_set<std::int64_t> added_;
+  std::unordered_set<std::int64_t> removed_;  // They stay in the document until `finish`.
+};
+
+}  // namespace firn::iceberg
