@@ -100,7 +100,7 @@ def test_a_single_machine_becomes_a_cluster_with_its_data_and_may_then_be_lost(m
     with pytest.raises(DidNotStart, match="become-cluster"):
         node.start()
     assert "node 1 of 4" in machine.changed(node)
-    with pytest.raises(DidNotStart, match="has made these drives"):
+    with pytest.raises(DidNotStart, match="has converted these drives"):
         machine.single.start()
 
     node.start()  # It answers before there is any other.
@@ -223,7 +223,7 @@ def test_a_kill_in_the_middle_leaves_the_machine_or_the_node(machine, make_clust
             bodies["again"] = rng.randbytes(50_000)
             machine.single.client().put_object(Bucket="bucket", Key="again", Body=bodies["again"])
         except DidNotStart as refused:
-            assert "has made these drives" in str(refused)
+            assert "has converted these drives" in str(refused)
             machine.changed(node, "--undo")
             machine.single.start()
         check_all(machine.single, bodies)

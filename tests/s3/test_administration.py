@@ -175,7 +175,7 @@ def test_a_drive_is_never_replaced_by_something_else(own, firn, make_server, rng
     assert "does not exist" in firn.refused("replace-drive", "3")
     own.drives[2].mkdir()
     (own.drives[2] / "diary.txt").write_text("mine")
-    assert "something else" in firn.refused("replace-drive", "3")
+    assert "is not a Firn drive" in firn.refused("replace-drive", "3")
     other = make_server("other").start()
     other.stop()
     assert "another cluster" in firn.refused("replace-drive", "3", other.drives[2])

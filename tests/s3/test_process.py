@@ -286,7 +286,7 @@ def test_drives_that_lost_their_metadata_are_not_taken_for_new_ones(make_server)
     server.stop()
     for drive in server.drives:
         shutil.rmtree(drive / "meta")
-    with pytest.raises(DidNotStart, match="none holds metadata"):
+    with pytest.raises(DidNotStart, match="object data but no metadata"):
         server.start()
 
 
