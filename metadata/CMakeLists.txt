@@ -3,12 +3,19 @@
 firn_library(metadata_client
   SOURCES
     src/checksum.cpp
+    src/entries.cpp
     src/model.cpp
+    src/wire.cpp
   HEADERS
+    include/firn/metadata/catalog.h
     include/firn/metadata/checksum.h
     include/firn/metadata/client.h
+    include/firn/metadata/entries.h
+    include/firn/metadata/entry_value.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h
+    include/firn/metadata/typed.h
+    include/firn/metadata/wire.h
   DEPS base hash
   LINKS xxHash::headers)
 
@@ -82,9 +89,12 @@ firn_library(metadata
     apply/applier.h
     apply/body.cpp
     apply/buckets.cpp
+    apply/catalog.h
     apply/cluster.cpp
     apply/complete.cpp
     apply/context.h
+    apply/entries.cpp
+    apply/entries.h
     apply/extents.cpp
     apply/extents.h
     apply/fences.cpp
@@ -93,10 +103,13 @@ firn_library(metadata
     apply/leap.h
     apply/log_entry.h
     apply/multipart.cpp
+    apply/namespaces.cpp
     apply/objects.cpp
+    apply/pins.cpp
     apply/repair.cpp
     apply/sets.cpp
     apply/sets.h
+    apply/tables.cpp
     apply/transaction.cpp
     apply/transaction.h
     command/command.h
@@ -150,9 +163,14 @@ firn_library(metadata
     log/replicated_log.h
     log/single_node_log.cpp
     log/single_node_log.h
+    query/catalog.cpp
+    query/catalog.h
     query/check.cpp
     query/check.h
+    query/check_scoped.cpp
+    query/checker.h
     query/cluster.cpp
+    query/entries.cpp
     query/objects.cpp
     query/page.cpp
     query/page.h
@@ -173,6 +191,8 @@ firn_library(metadata
     rows/rows.cpp
     rows/rows.h
     rows/rows_inline.h
+    rows/scoped.cpp
+    rows/scoped.h
     rows/seal.cpp
     rows/seal.h
     rows/try.h
@@ -223,6 +243,9 @@ firn_library(metadata
     store/state_mirror.cpp
     store/state_mirror.h
     store/waitless_reads.h
+    typed/define.h
+    typed/table.cpp
+    typed/table.h
   HEADERS
     include/firn/metadata/node.h
     include/firn/metadata/transport.h

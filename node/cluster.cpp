@@ -86,6 +86,7 @@ Result<> Cluster::listen() {
   options.host = options_.listen_host;
   options.port = port_of(options_.cluster.nodes[own().value - 1], options_.cluster.metadata_port_offset);
   options.hello = [this](NodeId from, std::string request) { return answer(from, std::move(request)); };
+  options.accepts = [this](NodeId from) { return releases_.accepts(from); };
   auto transport = metadata::PeerTransport::start(runtime_, std::move(options));
   if (!transport) return std::move(transport).error();
   transport_ = *std::move(transport);
@@ -114,6 +115,7 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
   if (!surveyed_.load()) co_return error(Errc::drive_unreachable, "is looking at its drives");
   auto asker = decode_hello(request);
   if (asker && asker->node == from) {
+    CO_TRY(releases_.admit(*asker));
     roots_.heard(from, asker->root_digest);
     clocks_.heard(from, asker->unix_ms);
   }
@@ -149,6 +151,7 @@ Task<Hello> Cluster::ask(NodeId node) {
   if (hello.node != node) {
     co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " responds at its address");
   }
+  CO_TRY(releases_.admit(hello));
   roots_.heard(node, hello.root_digest);
   clocks_.heard(node, hello.unix_ms);
   co_return hello;
@@ -256,13 +259,14 @@ void Cluster::announce() {
   facts_.shape = shape_;
 }
 
-metadata::Node::ClusterOptions Cluster::node_options(metadata::Node::Options local) const {
+metadata::Node::ClusterOptions Cluster::node_options(metadata::Node::Options local) {
   metadata::Node::ClusterOptions options{.local = std::move(local), .node = own(), .cluster = cluster_};
   if (begins_) options.voters.push_back(own());
   options.join = !begins_;
   options.peers = others();
   options.transport = transport_.get();
   options.groups = options_.cluster.metadata_groups;
+  options.local.level_changed = [this](std::uint32_t level) { releases_.set_feature_level(level); };
   return options;
 }
 
@@ -345,6 +349,15 @@ std::optional<metadata::MapRecord> Cluster::first_map_of(const Answers& answers)
   return first_map(cluster_, std::move(drives), shape_);
 }
 
+/// A new cluster begins at this release's feature level, unless one of its nodes runs an older release.
+Task<> Cluster::record_first_map(metadata::Node& node, metadata::MapRecord map, bool all_upgraded) {
+  // A node that has not yet applied an existing cluster's map must not raise that cluster's level.
+  const auto existing = co_await node.client().cluster_map();
+  if (!existing && existing.code() != Errc::not_found) co_return existing.error();
+  if (!existing && all_upgraded) CO_TRY(co_await node.raise_level());
+  co_return co_await node.client().put_cluster_map(std::move(map));
+}
+
 Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function<bool()> closing) {
   bool said = false;
   while (!closing()) {
@@ -353,7 +366,9 @@ Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function
       const auto answers = co_await ask_all();
       auto first = first_map_of(answers);
       if (first && voters_are_there(node)) {
-        const auto recorded = co_await node.client().put_cluster_map(*first);
+        const bool all_upgraded = std::ranges::all_of(
+            answers, [](const auto& each) { return each.second && each.second->release >= kClusterRelease; });
+        const auto recorded = co_await record_first_map(node, *first, all_upgraded);
         if (recorded) log::info("the cluster has formed: {} nodes, {} drives", listed(), first->drives.size());
         if (!recorded)
           log::warn("cannot store the first cluster map: {} {}", to_string(recorded.error().code),

@@ -25,6 +25,7 @@ Task<metadata::MapRecord> read_or_create_map(const NodeServices& node) {
   std::vector<Uuid> uuids;
   for (const auto& [index, drive] : drives) uuids.push_back(drive->identity().drive);
   auto first = first_map(plan.cluster, uuids, plan.shape);
+  CO_TRY(co_await node.metadata_node.raise_level());  // A new store begins at the newest feature level.
   CO_TRY(co_await node.metadata.put_cluster_map(first));
   co_return first;
 }

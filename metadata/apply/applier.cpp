@@ -67,8 +67,9 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
   next.applied_index = index;
   const bool resets_time = command.resets_time && is_too_far_ahead(next.time_ms, command.time_ms);
   next.time_ms = resets_time ? command.time_ms : std::max(next.time_ms, command.time_ms);
-  // The first command of a level says that all nodes know it.
-  next.feature_level = std::max(next.feature_level, command.feature_level);
+  // The first command of a level says that all nodes know it. A typed command never raises the level that it needs.
+  const bool may_raise = !std::holds_alternative<TypedCommand>(command.operation);
+  if (may_raise) next.feature_level = std::max(next.feature_level, command.feature_level);
   const Progress refused = next;
   Context context{.state = changes,
                   .progress = next,
@@ -85,6 +86,7 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
   if (!outcome.answer) {
     if (is_fatal(outcome.answer.error().code)) return outcome.answer.error();
     changes.clear();
+    outcome.created.reset();
     next = refused;
   }
   store_progress(changes, next);

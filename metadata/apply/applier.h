@@ -20,8 +20,8 @@ struct SweepState {
 };
 
 /// What a command answers its proposer.
-using AnswerValue =
-    std::variant<Unit, Bucket, Committed, std::vector<Deleted>, Upload, Part, Completed, LeaseId, SweepState>;
+using AnswerValue = std::variant<Unit, Bucket, Committed, std::vector<Deleted>, Upload, Part, Completed, LeaseId,
+                                 SweepState, TypedResponse>;
 using Answer = Result<AnswerValue>;
 
 /// How a command came out.

@@ -1,12 +1,22 @@
 #include <algorithm>
 
 #include "apply/context.h"
+#include "rows/scoped.h"
 
 namespace firn::metadata {
 namespace {
 
 /// As many as AWS allows without asking. All of them are kept in memory.
 constexpr std::uint64_t kBucketsMax = 10'000;
+/// Rows of feature level 2 that go with the deletion itself. Any others are swept.
+constexpr std::uint32_t kRowsDroppedAtOnce = 100;
+
+/// Erases at most `limit` entries, tables and pins of a deleted bucket. Whether more may remain.
+Result<bool> drop_scope(Context& context, BucketId bucket, std::uint32_t limit) {
+  if (context.progress.feature_level < 2) return false;
+  TRY_LET(const std::uint32_t dropped, drop_scoped_rows(context.state, bucket, limit));
+  return dropped == limit;
+}
 
 }  // namespace
 
@@ -60,15 +70,19 @@ Answer apply(Context& context, DeleteBucket&& remove) {
   TRY_LET(const auto usage, load<BucketUsage>(context.state, Family::buckets, usage_key));
   if (!usage) return corrupt_row(Family::buckets, usage_key, "missing");
   if (usage->objects != 0) return error(Errc::bucket_not_empty);
+  TRY_LET(const bool is_warehouse, kNamespaceRows.any(context.state, bucket->id, {}));
+  if (is_warehouse) return client_error(Errc::bucket_not_empty, "The bucket has Iceberg namespaces. Drop them first.");
+  TRY_LET(const bool rows_remain, drop_scope(context, bucket->id, kRowsDroppedAtOnce));
+  const bool more = rows_remain || usage->uploads != 0;
   --context.progress.buckets;
   // A number that was assigned is used once, however late its creation is tried again.
   context.progress.next_bucket = std::max(context.progress.next_bucket, bucket->id.value + 1);
   context.state.erase(Family::buckets, key);
   context.state.erase(Family::buckets, keys::bucket_by_id(bucket->id));
   context.state.erase(Family::buckets, usage_key);
-  if (usage->uploads != 0) put_row(context.state, Family::buckets, keys::deleted_bucket(bucket->id), {});
+  if (more) put_row(context.state, Family::buckets, keys::deleted_bucket(bucket->id), {});
   context.outcome.removed = *bucket;
-  return AnswerValue(SweepState{.more = usage->uploads != 0});
+  return AnswerValue(SweepState{.more = more});
 }
 
 Answer apply(Context& context, SweepBucket&& sweep) {
@@ -86,8 +100,9 @@ Answer apply(Context& context, SweepBucket&& sweep) {
     if (left == 0) return AnswerValue(SweepState{.more = true});
   }
   TRY(cursor->status());
-  context.state.erase(Family::buckets, deleted);
-  return AnswerValue(SweepState{});
+  TRY_LET(const bool more, drop_scope(context, sweep.bucket, left));
+  if (!more) context.state.erase(Family::buckets, deleted);
+  return AnswerValue(SweepState{.more = more});
 }
 
 Answer apply(Context& context, AssignBucket&& assign) {

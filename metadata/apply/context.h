@@ -60,6 +60,14 @@ Answer apply(Context& context, RotateLease&& rotate);
 Answer apply(Context& context, PutClusterMap&& put);
 Answer apply(Context& context, PutConfig&& put);
 
+// pins.cpp
+/// The guard: Errc::object_pinned or table_unsettled if a table protects the object from removal and replacement.
+Result<> check_unpinned(const Context& context, BucketId bucket, std::string_view key);
+
+// typed/table.cpp
+/// Errc::feature_level_required if the level of the state is too low for the command.
+Answer apply(Context& context, TypedCommand&& command);
+
 // repair.cpp
 Answer apply(Context& context, DropFreed&& drop);
 Answer apply(Context& context, MarkMissing&& mark);

@@ -16,8 +16,9 @@ Result<> check_form(const PutObject& put) {
 
 Holder holder_of(const Object& object) { return {keys::HolderKind::object, object.order}; }
 
-/// Removes the object from its key: record, holders and usage.
+/// Removes the object from its key: record, holders and usage. Changes nothing if the object is pinned.
 Result<> remove_current(Context& context, BucketId bucket, std::string_view key, const Object& object) {
+  TRY(check_unpinned(context, bucket, key));
   TRY(release(context, holder_of(object), object.slices));
   context.state.erase(Family::current, keys::object(bucket, key));
   return change_usage(context, bucket, {.objects = -1, .bytes = -static_cast<std::int64_t>(object.size_bytes)});
@@ -36,7 +37,7 @@ void read_ahead(const Context& context, const DeleteObjects& remove) {
   for (std::size_t first = 0; first < remove.keys.size(); first += kKeysOfRead) {
     reads.emplace_back([&context, &remove, first](const Reader& state) {
       Transaction forgotten(state);
-      Progress progress;
+      Progress progress{.feature_level = context.progress.feature_level};
       Outcome outcome;
       Context aside{.state = forgotten,
                     .progress = progress,
@@ -68,6 +69,7 @@ Result<std::optional<Object>> load_object(const Context& context, BucketId bucke
 
 Result<> put_current(Context& context, BucketId bucket, std::string_view key, const Object& object,
                      const std::optional<Object>& replaced) {
+  if (replaced) TRY(check_unpinned(context, bucket, key));
   TRY(hold(context, holder_of(object), object.slices));
   UsageChange change{.objects = 1, .bytes = static_cast<std::int64_t>(object.size_bytes)};
   if (replaced) {
@@ -115,9 +117,14 @@ Answer apply(Context& context, DeleteObjects&& remove) {
     const Result<> allowed = check_conditions({.if_match = wanted.conditions.if_match}, current ? &*current : nullptr);
     deleted.failure = allowed.code();
     if (!allowed || !current) continue;
+    const Result<> removed = remove_current(context, remove.bucket, wanted.key, *current);
+    if (removed.code() == Errc::object_pinned || removed.code() == Errc::table_unsettled) {
+      deleted = {.failure = removed.code(), .message = removed.error().message};
+      continue;
+    }
+    TRY(removed);
     deleted.existed = true;
     released += current->slices.size();
-    TRY(remove_current(context, remove.bucket, wanted.key, *current));
   }
   return AnswerValue(std::move(all));
 }

@@ -12,7 +12,7 @@
 namespace firn::metadata {
 
 /// The highest apply rules this build knows. A release with another has another kClusterRelease, too.
-inline constexpr std::uint32_t kFeatureLevel = 1;
+inline constexpr std::uint32_t kFeatureLevel = 2;
 
 /// The largest command a log takes: a copy of an object of 10,000 parts needs about 1 MiB.
 inline constexpr std::size_t kCommandBytesMax = 4 << 20;
@@ -84,9 +84,16 @@ struct MarkGood {
   std::vector<GoodShards> extents;  ///< Epoch 0, of logs that were written without one: whichever is recorded.
 };
 
-using Operation = std::variant<CreateBucket, DeleteBucket, SweepBucket, PutObject, DeleteObjects, RenameObject, PutTags,
-                               CreateUpload, PutPart, CompleteUpload, AbortUpload, RegisterGateway, RotateLease,
-                               PutClusterMap, PutConfig, DropFreed, MarkMissing, MarkGood, AssignBucket, ForgetBucket>;
+/// Any command of typed/table.cpp, encoded.
+struct TypedCommand {
+  std::uint32_t number = 0;
+  std::string payload;
+};
+
+using Operation =
+    std::variant<CreateBucket, DeleteBucket, SweepBucket, PutObject, DeleteObjects, RenameObject, PutTags, CreateUpload,
+                 PutPart, CompleteUpload, AbortUpload, RegisterGateway, RotateLease, PutClusterMap, PutConfig,
+                 DropFreed, MarkMissing, MarkGood, AssignBucket, ForgetBucket, TypedCommand>;
 
 /// Whether the state's time is further ahead of `now_ms` than clock skew and a slow proposal explain.
 constexpr bool is_too_far_ahead(UnixMs state_ms, UnixMs now_ms) { return state_ms - 5'000 > now_ms; }

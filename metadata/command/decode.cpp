@@ -170,6 +170,11 @@ bool take(proto::MarkExtents& in, MarkGood& out) {
   return true;
 }
 
+bool take(proto::TypedCommand& in, TypedCommand& out) {
+  out = {in.number(), std::move(*in.mutable_payload())};
+  return true;
+}
+
 template <class Operation_, class Message>
 bool take_into(Message& in, Operation& out) {
   return take(in, out.emplace<Operation_>());
@@ -218,6 +223,8 @@ bool take(proto::Command& in, Operation& out) {
       return take_into<AssignBucket>(*in.mutable_assign_bucket(), out);
     case Case::kForgetBucket:
       return take_into<ForgetBucket>(*in.mutable_forget_bucket(), out);
+    case Case::kTyped:
+      return take_into<TypedCommand>(*in.mutable_typed(), out);
     case Case::OPERATION_NOT_SET:
       return false;
   }

@@ -185,6 +185,12 @@ void fill(MarkGood&& in, proto::Command& command) {
   }
 }
 
+void fill(TypedCommand&& in, proto::Command& command) {
+  proto::TypedCommand& out = *command.mutable_typed();
+  out.set_number(in.number);
+  out.set_payload(std::move(in.payload));
+}
+
 }  // namespace
 
 std::string encode_command(Command command) {

@@ -69,11 +69,12 @@ Task<> GroupsNode::backup(std::filesystem::path file) {
 
 Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const std::filesystem::path& backup,
                         const Node::MapEdit& change_map) {
-  TRY_LET(const std::uint16_t saved, count_backup_groups(backup));
+  TRY_LET(const BackupHeader header, read_backup_header(backup));
+  const std::uint16_t saved = header.groups;
   options.groups = std::max(options.groups, saved);
-  MapRecord map;
+  NewGroup added{.feature_level = header.feature_level};
   if (options.groups > saved) {
-    TRY_LET(map, read_backup_map(backup));
+    TRY_LET(added.map, read_backup_map(backup));
   }
   if (Node::groups_on(options.local.drives) != 0)
     return error(Errc::already_exists, "the drives already contain metadata");
@@ -85,7 +86,7 @@ Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const st
     ClusterNode node(runtime, options_of_group(options, GroupId{group}), {});
     TRY(node.restore([&](RocksStore& store) {
       return group < saved ? read_backup(store, backup, GroupId{group}, now, change_map)
-                           : begin_group(store, GroupId{group}, map, now, change_map);
+                           : begin_group(store, GroupId{group}, added, now, change_map);
     }));
   }
   return {};

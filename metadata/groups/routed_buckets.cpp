@@ -52,14 +52,16 @@ Task<GroupId> RoutingClient::emptiest_group() {
   co_return GroupId{static_cast<std::uint16_t>(std::ranges::min_element(buckets) - buckets.begin())};
 }
 
-Task<Bucket> RoutingClient::create_bucket(std::string name, std::string location) {
+Task<Bucket> RoutingClient::create_bucket_with_entries(std::string name, std::string location,
+                                                       std::vector<InitialEntry> entries) {
+  if (!entries.empty()) CO_TRY(co_await first().require_level(2));
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     auto found = co_await first().find_bucket(name);
     if (!found && found.code() != Errc::no_such_bucket) co_return found;
     if (!found) {
       CO_TRY_LET(const GroupId group, co_await emptiest_group());
       if (group.value == 0) {
-        found = co_await first().create_bucket(name, location);
+        found = co_await first().create_bucket_with_entries(name, location, entries);
         if (found.code() != Errc::bucket_already_owned_by_you) co_return found;
         continue;  // Whose it is now, the next attempt finds out.
       }
@@ -69,7 +71,7 @@ Task<Bucket> RoutingClient::create_bucket(std::string name, std::string location
     }
     if (group_of(found->id).value == 0) co_return Errc::bucket_already_owned_by_you;
     found->location = location;  // Whoever had the name before may have said another.
-    auto made = co_await of(found->id).create_assigned_bucket(*found);
+    auto made = co_await of(found->id).create_assigned_bucket(*found, entries);
     if (made.code() != Errc::conditional_request_conflict) co_return made;
     // The bucket of that number was deleted, and its name outlived it.
     const auto again = co_await first().assign_bucket(name, location, group_of(found->id), found->id);

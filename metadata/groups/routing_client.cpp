@@ -1,5 +1,7 @@
 #include "groups/routing_client.h"
 
+#include "typed/table.h"
+
 namespace firn::metadata {
 namespace {
 
@@ -15,6 +17,22 @@ std::vector<std::vector<Each>> by_group(std::vector<Each> all, std::size_t group
 }
 
 }  // namespace
+
+// --- typed commands and queries ---
+
+Task<TypedResponse> RoutingClient::execute_typed(TypedRequest command) {
+  if (command.group.value >= groups_.size()) co_return Errc::no_such_bucket;
+  CO_TRY(co_await first().require_level(command_type_of(command.value).level));
+  LocalClient& group = *groups_[command.group.value];
+  co_return co_await group.execute_typed(std::move(command));
+}
+
+Task<TypedResponse> RoutingClient::read_typed(TypedRequest query) {
+  if (query.group.value >= groups_.size()) co_return Errc::no_such_bucket;
+  CO_TRY(co_await first().require_level(query_type_of(query.value).level));
+  LocalClient& group = *groups_[query.group.value];
+  co_return co_await group.read_typed(std::move(query));
+}
 
 // --- the cluster map ---
 

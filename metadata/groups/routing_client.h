@@ -19,7 +19,15 @@ class RoutingClient final : public Client {
   std::uint16_t groups() const override { return static_cast<std::uint16_t>(groups_.size()); }
   Client& group(GroupId group) override { return *groups_.at(group.value); }
 
-  Task<Bucket> create_bucket(std::string name, std::string location) override;
+  /// Both need their level in group 0, which is raised last, as well as in their own group.
+  Task<TypedResponse> execute_typed(TypedRequest command) override;
+  Task<TypedResponse> read_typed(TypedRequest query) override;
+
+  Task<Bucket> create_bucket(std::string name, std::string location) override {
+    return create_bucket_with_entries(std::move(name), std::move(location), {});
+  }
+  Task<Bucket> create_bucket_with_entries(std::string name, std::string location,
+                                          std::vector<InitialEntry> entries) override;
   Task<Bucket> find_bucket(std::string_view name) override;
   Task<> delete_bucket(std::string_view name) override;
   Task<std::vector<Bucket>> list_buckets(std::string start_after, std::string prefix, std::size_t limit) override;

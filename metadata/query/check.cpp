@@ -5,20 +5,18 @@
 
 #include "apply/context.h"
 #include "apply/extents.h"
+#include "query/checker.h"
 #include "rows/bytes.h"
 #include "rows/record.h"
 
 namespace firn::metadata::query {
 namespace {
 
-/// Enough to see a pattern.
-constexpr std::size_t kProblemsShown = 100;
-
-class Check {
+class Check : Checker {
  public:
-  explicit Check(const Reader& state) : state_(state) {}
+  using Checker::Checker;
 
-  Result<CheckReport> run() {
+  Result<> run() {
     TRY(check_buckets());
     TRY(check_uploads());
     TRY(check_objects());
@@ -27,36 +25,10 @@ class Check {
     TRY(check_degraded());
     TRY(check_freed());
     TRY(check_counters());
-    return std::move(report_);
+    return check_scoped_rows(state_, report_);
   }
 
  private:
-  void problem(std::string text) {
-    ++report_.problem_count;
-    if (report_.problems.size() < kProblemsShown) report_.problems.push_back(std::move(text));
-  }
-  void expect(bool holds, const char* what, std::string_view key) {
-    if (!holds) problem(corrupt_row(Family::config, key, what).detail);
-  }
-
-  /// Calls `visit(cursor)` for each row whose key begins with `prefix`. A row that can't be read is a problem, not the
-  /// end.
-  template <class Visit>
-  Result<> each(Family family, std::string_view prefix, Visit visit) {
-    const auto cursor = state_.scan(family, prefix, end_of_prefix(prefix));
-    for (; cursor->valid(); cursor->next()) {
-      ++report_.rows;
-      const Result<> read = visit(cursor->key(), cursor->value());
-      if (!read) problem(read.error().detail);
-    }
-    return cursor->status();
-  }
-
-  Result<bool> has(Family family, const std::string& key) {
-    std::string ignored;
-    return state_.get(family, key, ignored);
-  }
-
   Result<> check_buckets() {
     std::uint64_t names = 0, ids = 0;
     TRY(each(Family::buckets, keys::buckets_by_name_prefix(),
@@ -280,8 +252,6 @@ class Check {
     return {};
   }
 
-  const Reader& state_;
-  CheckReport report_;
   Progress progress_;
   std::map<BucketId, BucketUsage> used_;
   std::map<std::string, SetsCount> sets_;
@@ -291,6 +261,10 @@ class Check {
 
 }  // namespace
 
-Result<CheckReport> check(const Reader& state) { return Check(state).run(); }
+Result<CheckReport> check(const Reader& state) {
+  CheckReport report;
+  TRY(Check(state, report).run());
+  return report;
+}
 
 }  // namespace firn::metadata::query

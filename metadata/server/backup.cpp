@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "apply/leap.h"
+#include "command/command.h"
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
 #include "firn/hash/checksum.h"
@@ -26,6 +27,8 @@ constexpr std::string_view kMagic = "FIRNBAK\r";
 /// What builds with one group read; one of several begins with how many there are.
 constexpr std::uint16_t kVersion = 1;
 constexpr std::uint16_t kGroupsVersion = 2;
+/// From feature level 2 on: the number of groups, then the level. A release without that level rejects the header.
+constexpr std::uint16_t kLevelVersion = 3;
 constexpr std::size_t kBlockBytes = 1 << 20;
 /// More than any backup block can be: a row is an object's record of 10,000 parts at most, some 2 MiB.
 constexpr std::uint32_t kBlockBytesMax = 64 << 20;
@@ -35,11 +38,15 @@ constexpr std::uint64_t kUnsyncedBytesMax = 64 << 20;
 /// More than gateways take in a millisecond.
 constexpr std::uint64_t kLeasesPerMs = 16;
 
-std::string header_page(std::uint16_t groups) {
+std::string header_page(BackupHeader header) {
+  const std::uint16_t groups = header.groups;
+  const bool has_level = header.feature_level > 1;
   std::string page(kMagic);
   append_little(page, std::uint64_t{0});
-  append_little(page, groups == 1 ? kVersion : kGroupsVersion);
-  if (groups != 1) append_little(page, groups);
+  const std::uint16_t version_of_level_1 = groups == 1 ? kVersion : kGroupsVersion;
+  append_little(page, has_level ? kLevelVersion : version_of_level_1);
+  if (has_level || groups != 1) append_little(page, groups);
+  if (has_level) append_little(page, header.feature_level);
   page.resize(kPageBytes);
   const std::uint64_t digest = xxh3(as_bytes(page));
   std::memcpy(page.data() + kMagic.size(), &digest, sizeof digest);
@@ -50,7 +57,7 @@ class Writer {
  public:
   explicit Writer(PosixFile file) : file_(std::move(file)) {}
 
-  Result<> begin(std::uint16_t groups) { return append(header_page(groups)); }
+  Result<> begin(BackupHeader header) { return append(header_page(header)); }
 
   Result<> add(Family family, std::string_view key, std::string_view value) {
     append_little(payload_, static_cast<std::uint8_t>(family));
@@ -133,10 +140,12 @@ Result<std::string> read(const PosixFile& file, std::uint64_t offset, std::size_
   return text;
 }
 
-Result<std::uint16_t> read_header(const PosixFile& file) {
+Result<BackupHeader> read_header(const PosixFile& file) {
   TRY_LET(const std::string page, read(file, 0, kPageBytes));
   for (std::uint16_t groups = 1; groups <= kGroupsMax; ++groups) {
-    if (page == header_page(groups)) return groups;
+    for (std::uint32_t level = 1; level <= kFeatureLevel; ++level) {
+      if (page == header_page({groups, level})) return BackupHeader{groups, level};
+    }
   }
   return corrupt("not a backup file, or an unsupported version");
 }
@@ -183,8 +192,8 @@ class BlockReader {
 
 /// All but the configuration row `left_out`.
 Result<> load_rows(RocksStore& store, const PosixFile& file, GroupId group, const std::string& left_out) {
-  TRY_LET(const std::uint16_t groups, read_header(file));
-  if (group.value >= groups) return corrupt("the backup has too few metadata groups");
+  TRY_LET(const BackupHeader header, read_header(file));
+  if (group.value >= header.groups) return corrupt("the backup has too few metadata groups");
   const RocksReader reader(store, Wait::allowed);
   BlockReader blocks(file);
   for (GroupId before; before < group; ++before.value) TRY(blocks.read_group({}));
@@ -245,7 +254,12 @@ Result<> write_group(Writer& writer, const Reader& state, Mismatches& mismatches
 Result<Mismatches> write_groups(PosixFile file, const std::vector<const Reader*>& groups) {
   Writer writer(std::move(file));
   Mismatches mismatches;
-  TRY(writer.begin(static_cast<std::uint16_t>(groups.size())));
+  BackupHeader header{.groups = static_cast<std::uint16_t>(groups.size())};
+  for (const Reader* const state : groups) {
+    TRY_LET(const Progress progress, load_progress(*state));
+    header.feature_level = std::max(header.feature_level, progress.feature_level);
+  }
+  TRY(writer.begin(header));
   for (const Reader* const state : groups) TRY(write_group(writer, *state, mismatches));
   TRY(writer.end());
   return mismatches;
@@ -275,7 +289,7 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
                   first.counted.objects, first.bucket.value, first.recorded.objects, code ? path.string() : kept));
 }
 
-Result<std::uint16_t> count_backup_groups(const std::filesystem::path& path) {
+Result<BackupHeader> read_backup_header(const std::filesystem::path& path) {
   TRY_LET(const PosixFile file, PosixFile::open(path, O_RDONLY));
   return read_header(file);
 }
@@ -288,23 +302,24 @@ Result<> read_backup(RocksStore& store, const std::filesystem::path& path, std::
   return leap_and_begin(store, loaded, now, change_map);
 }
 
-Result<> begin_group(RocksStore& rocks, GroupId group, const MapRecord& map, UnixMs now,
+Result<> begin_group(RocksStore& rocks, GroupId group, const NewGroup& from, UnixMs now,
                      const std::function<void(MapRecord&)>& change_map) {
   const RocksReader reader(rocks, Wait::allowed);
   Transaction changes(reader);
-  metadata::store(changes, Family::config, keys::cluster_map(), map);
+  metadata::store(changes, Family::config, keys::cluster_map(), from.map);
+  store_progress(changes, {.feature_level = from.feature_level});
   TRY(rocks.commit(changes));
   return leap_and_begin(rocks, group, now, change_map);
 }
 
 Result<MapRecord> read_backup_map(const std::filesystem::path& path) {
   TRY_LET(const PosixFile file, PosixFile::open(path, O_RDONLY));
-  TRY_LET(const std::uint16_t groups, read_header(file));
+  TRY_LET(const BackupHeader header, read_header(file));
   std::optional<MapRecord> map;
   const std::string wanted = keys::cluster_map();
   BlockReader blocks(file);
   // All groups have the same.
-  for (std::uint16_t group = 0; group < groups; ++group) {
+  for (std::uint16_t group = 0; group < header.groups; ++group) {
     TRY(blocks.read_group([&](std::string_view payload, std::uint32_t rows) {
       return each_row(payload, rows, [&](Family family, std::string_view key, std::string_view value) -> Result<> {
         if (family != Family::config || key != wanted) return {};

@@ -25,12 +25,21 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
 Result<> read_backup(RocksStore& store, const std::filesystem::path& file, std::optional<GroupId> group, UnixMs now,
                      const std::function<void(MapRecord&)>& change_map = {});
 
-/// Fills an empty store with what a group begins with that is added while a backup with this map is restored.
-Result<> begin_group(RocksStore& store, GroupId group, const MapRecord& map, UnixMs now,
+/// What a group takes from the backup when it is added during a restore.
+struct NewGroup {
+  MapRecord map;
+  std::uint32_t feature_level = 1;
+};
+/// Fills an empty store for such a group.
+Result<> begin_group(RocksStore& store, GroupId group, const NewGroup& from, UnixMs now,
                      const std::function<void(MapRecord&)>& change_map = {});
 
-/// Of how many groups it is. Errc::corrupt, not_found.
-Result<std::uint16_t> count_backup_groups(const std::filesystem::path& file);
+struct BackupHeader {
+  std::uint16_t groups = 1;
+  std::uint32_t feature_level = 1;  ///< The highest of its groups.
+};
+/// Errc::corrupt, not_found.
+Result<BackupHeader> read_backup_header(const std::filesystem::path& file);
 
 /// The cluster map in a backup that was read to its end and is sound. Errc::corrupt, not_found.
 Result<MapRecord> read_backup_map(const std::filesystem::path& file);

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <span>
 
+#include "apply/entries.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/metadata/upload_id.h"
 #include "server/propose.h"
+#include "typed/table.h"
 
 namespace firn::metadata {
 namespace {
@@ -75,7 +77,7 @@ Task<T> LocalClient::command(Operation operation, Grows grows, std::uint32_t lev
 }
 
 template <class Work>
-auto LocalClient::read(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type> {
+auto LocalClient::read_cached(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type> {
   using T = typename decltype(work(std::declval<const Reader&>()))::value_type;
   const Gatekeeper::Pass pass(parts_.gatekeeper);
   if (!pass) co_return stopping();
@@ -119,10 +121,42 @@ auto LocalClient::read_snapshot(Work work) -> Task<typename decltype(work(std::d
 /// Any command of a level raises that of the state. This one does nothing else.
 Task<> LocalClient::raise_level(std::uint32_t level) { return command<Unit>(DropFreed{}, Grows::no, level); }
 
+Task<> LocalClient::require_level(std::uint32_t level) {
+  const Gatekeeper::Pass pass(parts_.gatekeeper);
+  if (!pass) co_return stopping();
+  // The level may have been raised through another node.
+  if (parts_.replica.feature_level() < level && parts_.log.reads_need_barrier()) {
+    CO_TRY(co_await await_read_barrier(parts_.log));
+  }
+  co_return check_level(parts_.replica.feature_level(), level);
+}
+
+// --- typed commands and queries ---
+
+Task<TypedResponse> LocalClient::execute_typed(TypedRequest request) {
+  const CommandType& type = command_type_of(request.value);
+  // The previous release cannot decode a typed command, so none may reach the log before the level is raised.
+  CO_TRY(co_await require_level(type.level));
+  const Grows grows = type.grows(request.value) ? Grows::yes : Grows::no;
+  Operation operation = encode_typed(request.value);
+  co_return co_await command<TypedResponse>(std::move(operation), grows);
+}
+
+Task<TypedResponse> LocalClient::read_typed(TypedRequest query) {
+  const Snapshot snapshot = query_type_of(query.value).snapshot;
+  auto work = [query = std::move(query)](const Reader& state) { return run_typed(state, query.value); };
+  return snapshot == Snapshot::yes ? read_snapshot(std::move(work)) : read_cached(std::move(work));
+}
+
 // --- buckets ---
 
 Task<Bucket> LocalClient::create_bucket(std::string name, std::string location) {
   return command<Bucket>(CreateBucket{std::move(name), std::move(location)}, Grows::yes);
+}
+
+Task<Bucket> LocalClient::create_bucket_with_entries(std::string name, std::string location,
+                                                     std::vector<InitialEntry> entries) {
+  return create_assigned_bucket({.name = std::move(name), .location = std::move(location)}, std::move(entries));
 }
 
 Task<Bucket> LocalClient::find_bucket(std::string_view name) {
@@ -144,8 +178,9 @@ Task<> LocalClient::forget_bucket(const Bucket& bucket) {
   return command<Unit>(ForgetBucket{bucket.name, bucket.id}, Grows::no);
 }
 
-Task<Bucket> LocalClient::create_assigned_bucket(const Bucket& bucket) {
-  return command<Bucket>(CreateBucket{bucket.name, bucket.location, bucket.id}, Grows::yes);
+Task<Bucket> LocalClient::create_assigned_bucket(const Bucket& bucket, std::vector<InitialEntry> entries) {
+  if (entries.empty()) return command<Bucket>(CreateBucket{bucket.name, bucket.location, bucket.id}, Grows::yes);
+  return execute(CreateBucketWithEntries{bucket.name, bucket.location, bucket.id, std::move(entries)});
 }
 
 Task<> LocalClient::remove_bucket(std::string name, BucketId id) {
@@ -196,13 +231,13 @@ Task<std::vector<Bucket>> LocalClient::list_buckets(std::string start_after, std
 }
 
 Task<BucketUsage> LocalClient::usage(BucketId bucket) {
-  return read([bucket](const Reader& state) { return query::usage(state, bucket); });
+  return read_cached([bucket](const Reader& state) { return query::usage(state, bucket); });
 }
 
 // --- objects ---
 
 Task<FoundObject> LocalClient::find_object(BucketId bucket, std::string_view key, bool with_inline_bodies) {
-  return read([this, bucket, key, with_inline_bodies](const Reader& state) {
+  return read_cached([this, bucket, key, with_inline_bodies](const Reader& state) {
     const std::uint64_t next_freed = parts_.replica.next_freed();  // Before the record, whose extents have a holder.
     Result<FoundObject> found = query::find_object(state, bucket, key, with_inline_bodies);
     if (found) found->next_freed = next_freed;
@@ -233,7 +268,7 @@ Task<> LocalClient::put_tags(BucketId bucket, std::string key, NameValues tags) 
 }
 
 Task<ListPage> LocalClient::list_objects(ListQuery query) {
-  return read([query = std::move(query)](const Reader& state) { return query::list_objects(state, query); });
+  return read_cached([query = std::move(query)](const Reader& state) { return query::list_objects(state, query); });
 }
 
 // --- multipart uploads ---
@@ -244,7 +279,8 @@ Task<Upload> LocalClient::create_upload(BucketId bucket, Upload upload) {
 }
 
 Task<Upload> LocalClient::find_upload(BucketId bucket, std::string_view key, const Uuid& upload) {
-  return read([bucket, key, upload](const Reader& state) { return query::find_upload(state, bucket, key, upload); });
+  return read_cached(
+      [bucket, key, upload](const Reader& state) { return query::find_upload(state, bucket, key, upload); });
 }
 
 Task<Part> LocalClient::put_part(PutPart put) { return command<Part>(std::move(put), Grows::yes); }
@@ -282,13 +318,13 @@ Task<LeaseId> LocalClient::rotate_lease(const Uuid& gateway, LeaseId closing) {
 }
 
 Task<MapRecord> LocalClient::cluster_map() {
-  return read([](const Reader& state) { return query::cluster_map(state); });
+  return read_cached([](const Reader& state) { return query::cluster_map(state); });
 }
 
 Task<> LocalClient::put_cluster_map(MapRecord map) { return command<Unit>(PutClusterMap{std::move(map)}, Grows::no); }
 
 Task<std::string> LocalClient::find_config(std::string_view name) {
-  return read([name](const Reader& state) { return query::find_config(state, name); });
+  return read_cached([name](const Reader& state) { return query::find_config(state, name); });
 }
 
 Task<> LocalClient::put_config(std::string name, std::string value) {

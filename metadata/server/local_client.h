@@ -41,6 +41,8 @@ class LocalClient final : public Client {
 
   /// Commands are of that feature level from now on.
   Task<> raise_level(std::uint32_t level);
+  /// Errc::feature_level_required if this group's level is lower. Costs no barrier once the level is reached.
+  Task<> require_level(std::uint32_t level);
 
   // Buckets of a cluster with several groups: decision 0015.
   /// Of group 0: the name is from now on that of a bucket `group` will have, in place of one that will never be.
@@ -49,13 +51,18 @@ class LocalClient final : public Client {
   /// Of group 0, once the bucket is gone.
   Task<> forget_bucket(const Bucket& bucket);
   /// Of its own group. Errc::conditional_request_conflict when a bucket of that number can't be any more.
-  Task<Bucket> create_assigned_bucket(const Bucket& bucket);
+  Task<Bucket> create_assigned_bucket(const Bucket& bucket, std::vector<InitialEntry> entries = {});
   /// That one, not another of its name.
   Task<> delete_assigned_bucket(const Bucket& bucket) { return remove_bucket(bucket.name, bucket.id); }
   /// As the state here has it, which may be behind.
   std::optional<Bucket> known_bucket(std::string_view name) const { return parts_.replica.buckets().find(name); }
 
+  Task<TypedResponse> execute_typed(TypedRequest request) override;
+  Task<TypedResponse> read_typed(TypedRequest query) override;
+
   Task<Bucket> create_bucket(std::string name, std::string location) override;
+  Task<Bucket> create_bucket_with_entries(std::string name, std::string location,
+                                          std::vector<InitialEntry> entries) override;
   Task<Bucket> find_bucket(std::string_view name) override;
   Task<> delete_bucket(std::string_view name) override { return remove_bucket(std::string(name), {}); }
   Task<std::vector<Bucket>> list_buckets(std::string start_after, std::string prefix, std::size_t limit) override;
@@ -107,7 +114,7 @@ class LocalClient final : public Client {
   Task<T> command(Operation operation, Grows grows, std::uint32_t level = 0);
   /// Runs `work` on what is in memory, and again on the blocking pool when that is not enough.
   template <class Work>
-  auto read(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type>;
+  auto read_cached(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type>;
   /// Runs `work` on the blocking pool, on one snapshot.
   template <class Work>
   auto read_snapshot(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type>;

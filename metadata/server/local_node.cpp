@@ -146,7 +146,8 @@ Result<> LocalNode::open_state(const LogSet::Drive& authority) {
   TRY_LET(replica_, Replica::open(*store_, options_.group,
                                   {.failed = events_.failed,
                                    .batch_applied = [this] { batch_applied(); },
-                                   .map_changed = events_.map_changed},
+                                   .map_changed = events_.map_changed,
+                                   .level_changed = options_.level_changed},
                                   known_level()));
   return {};
 }

@@ -22,7 +22,10 @@ Replica::~Replica() { stop(); }
 /// The index last: whoever waits for it finds the rest.
 void Replica::publish(const Progress& progress) {
   shard_epoch_.store(progress.shard_epoch, std::memory_order_release);
-  feature_level_.store(progress.feature_level, std::memory_order_release);
+  if (feature_level_.load(std::memory_order_relaxed) != progress.feature_level) {
+    feature_level_.store(progress.feature_level, std::memory_order_release);
+    if (events_.level_changed) events_.level_changed(progress.feature_level);
+  }
   next_freed_.store(progress.next_freed, std::memory_order_release);
   time_ms_.store(progress.time_ms, std::memory_order_release);
   applied_index_.store(progress.applied_index, std::memory_order_release);

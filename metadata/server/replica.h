@@ -34,6 +34,7 @@ class Replica {
     std::function<void(const Error&)> failed;  ///< The state can't be read or written: nothing is applied any more.
     std::function<void()> batch_applied;
     std::function<void(const MapRecord&)> map_changed;
+    std::function<void(std::uint32_t)> level_changed = {};
   };
   /// `known_level`: the highest feature level that is applied.
   static Result<std::unique_ptr<Replica>> open(RocksStore& store, GroupId group, Events events,

@@ -47,6 +47,7 @@ class Core {
         key(options.identity.key),
         own(options.identity.node),
         hello(options.hello),
+        accepts(options.accepts),
         silence_max(options.silence_max),
         signer(key, own),
         judge(key, own),
@@ -65,6 +66,7 @@ class Core {
   const std::string key;
   const NodeId own;
   const PeerTransport::HelloHandler hello;
+  const std::function<bool(NodeId)> accepts;
   const std::chrono::milliseconds silence_max;
   CallSigner signer;
   CallJudge judge;

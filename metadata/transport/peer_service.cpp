@@ -30,6 +30,7 @@ class IncomingMessages final : public grpc::ServerReadReactor<proto::MessageBatc
 
   void OnReadDone(bool ok) override {
     if (!ok) return Finish(grpc::Status::OK);
+    if (core_.accepts && !core_.accepts(from_)) batch_.Clear();
     for (std::string& message : *batch_.mutable_message()) {
       core_.endpoint.with([&](RaftEndpoint& endpoint) { endpoint.receive(from_, std::move(message)); });
     }

@@ -1,7 +1,9 @@
 #include "node_client.h"
 
+#include "apply/entries.h"
 #include "query/query.h"
 #include "server/propose.h"
+#include "typed/table.h"
 
 namespace firn::simulation {
 
@@ -24,6 +26,18 @@ auto NodeClient::read(Work work) -> Task<typename decltype(work(std::declval<con
   co_return work(group_.state());
 }
 
+Task<TypedResponse> NodeClient::execute_typed(TypedRequest request) {
+  return command<TypedResponse>(encode_typed(request.value));
+}
+Task<TypedResponse> NodeClient::read_typed(TypedRequest query) {
+  return read([query = std::move(query)](const Reader& state) { return run_typed(state, query.value); });
+}
+
+Task<Bucket> NodeClient::create_bucket_with_entries(std::string name, std::string location,
+                                                    std::vector<InitialEntry> entries) {
+  if (entries.empty()) return create_bucket(std::move(name), std::move(location));
+  return execute(CreateBucketWithEntries{std::move(name), std::move(location), {}, std::move(entries)});
+}
 Task<Bucket> NodeClient::create_bucket(std::string name, std::string location) {
   return command<Bucket>(CreateBucket{std::move(name), std::move(location)});
 }

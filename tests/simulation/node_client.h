@@ -13,6 +13,11 @@ class NodeClient final : public metadata::Client {
   NodeClient(NodeLog& log, const LogGroup& group, std::uint64_t first_request)
       : log_(log), group_(group), next_request_(first_request) {}
 
+  Task<metadata::TypedResponse> execute_typed(metadata::TypedRequest request) override;
+  Task<metadata::TypedResponse> read_typed(metadata::TypedRequest query) override;
+
+  Task<metadata::Bucket> create_bucket_with_entries(std::string name, std::string location,
+                                                    std::vector<metadata::InitialEntry> entries) override;
   Task<metadata::Bucket> create_bucket(std::string name, std::string location) override;
   Task<metadata::Bucket> find_bucket(std::string_view name) override;
   Task<> delete_bucket(std::string_view name) override;

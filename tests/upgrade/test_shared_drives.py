@@ -1,8 +1,6 @@
-"""This build and the earlier one take turns on the same drives, whichever of them formatted the drives."""
+"""This build and the earlier one take turns on drives that the earlier one formatted."""
 
 import shutil
-
-import pytest
 
 from harness.server import FirnServer, find_binary
 from upgrade.test_rolling import earlier  # noqa: F401
@@ -11,9 +9,8 @@ BUCKET = "turns"
 MIB = 1 << 20
 
 
-@pytest.mark.parametrize("first", ["this", "earlier"])
-def test_both_builds_read_and_continue_each_others_segments_and_logs(earlier, tmp_path, rng, request, first):  # noqa: F811
-    builds = [find_binary(), earlier] if first == "this" else [earlier, find_binary()]
+def test_both_builds_read_and_continue_each_others_segments_and_logs(earlier, tmp_path, rng, request):  # noqa: F811
+    builds = [earlier, find_binary()]
     server, written = FirnServer(tmp_path), {}
     request.node.servers = [server]
     try:

@@ -53,8 +53,9 @@ BodyPlace Store::place(BucketId bucket) {
 
 // What the metadata tier answers by itself goes straight through, without a coroutine frame of its own.
 
-Task<metadata::Bucket> Store::create_bucket(std::string name, std::string location) {
-  return metadata_.create_bucket(std::move(name), std::move(location));
+Task<metadata::Bucket> Store::create_bucket(std::string name, std::string location,
+                                            std::vector<metadata::InitialEntry> entries) {
+  return metadata_.create_bucket_with_entries(std::move(name), std::move(location), std::move(entries));
 }
 
 Task<metadata::Bucket> Store::find_bucket(std::string_view name) { return metadata_.find_bucket(name); }

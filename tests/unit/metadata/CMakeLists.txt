@@ -1,10 +1,20 @@
+firn_test_support(metadata_typed_state
+  SOURCES map_state.cpp map_state.h typed_state.cpp typed_state.h
+  PRIVATE_OF metadata)
+
 firn_test_support(metadata_test_support
-  SOURCES crash.cpp crash.h machine.cpp machine.h map_state.cpp map_state.h reference.cpp reference.h test_node.cpp test_node.h
-  SUPPORT temp_directory
+  SOURCES crash.cpp crash.h machine.cpp machine.h reference.cpp reference.h test_node.cpp test_node.h
+  SUPPORT metadata_typed_state temp_directory
   PRIVATE_OF metadata)
 
 firn_test(metadata_apply_test
   SOURCES agree_test.cpp assigned_buckets_test.cpp checksums_test.cpp leap_test.cpp map_row_test.cpp marks_test.cpp model_test.cpp read_ahead_test.cpp
+  SUPPORT metadata_test_support
+  PRIVATE_OF metadata)
+
+firn_test(metadata_typed_test
+  SOURCES catalog_test.cpp entries_test.cpp guard_test.cpp test_cluster.cpp test_cluster.h typed_cluster_test.cpp
+    typed_machine.h
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 

@@ -74,6 +74,8 @@ class Reference {
   // Names of buckets of other groups: assigned_buckets_test.cpp.
   Refusal decide(const AssignBucket&) { return {}; }
   Refusal decide(const ForgetBucket&) { return {}; }
+  // Typed commands have models of their own: entries_test.cpp, guard_test.cpp.
+  Refusal decide(const TypedCommand&) { return {}; }
 
   Refusal take_body(const BodyRef& body, std::vector<Slice>& slices);
   Refusal admit(const NewExtent& extent, std::uint32_t& missing_shards) const;

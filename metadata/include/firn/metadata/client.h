@@ -10,6 +10,7 @@
 #include "firn/base/result.h"
 #include "firn/metadata/groups.h"
 #include "firn/metadata/model.h"
+#include "firn/metadata/typed.h"
 
 namespace firn::metadata {
 
@@ -57,8 +58,10 @@ struct DeleteObject {
   Conditions conditions;  ///< if_match only.
 };
 struct Deleted {
-  std::optional<Errc> failure;  ///< precondition_failed, or no_such_key under If-Match.
+  /// precondition_failed, no_such_key under If-Match, object_pinned or table_unsettled.
+  std::optional<Errc> failure;
   bool existed = false;
+  std::string message = {};  ///< For the client, if there is more to say than `failure`: names the pinning table.
 };
 
 struct RenameObject {
@@ -145,6 +148,11 @@ struct Completed {
   std::uint64_t size_bytes = 0;
 };
 
+/// An entry (entries.h) that is created together with its bucket.
+struct InitialEntry {
+  std::string kind, key, value;
+};
+
 /// The metadata tier as gateways and hooks see it.
 ///
 /// Threads: callable from any io thread; completes on the caller's.
@@ -162,7 +170,24 @@ class Client {
   /// The client that asks this group alone: for leases, which each grants by itself.
   virtual Client& group(GroupId) { return *this; }
 
+  /// Runs a typed command, such as those of entries.h and catalog.h. Errc::feature_level_required below its level.
+  /// Pass a named variable: g++ 12 miscompiles a braced temporary inside a `co_await` expression.
+  template <class Command>
+  Task<typename Command::Response> execute(Command command) {
+    return restore_type<typename Command::Response>(execute_typed(erase_type(std::move(command))));
+  }
+  /// Runs a typed query on one state that has every write acknowledged before the call.
+  template <class Query>
+  Task<typename Query::Response> read(Query query) {
+    return restore_type<typename Query::Response>(read_typed(erase_type(std::move(query))));
+  }
+  virtual Task<TypedResponse> execute_typed(TypedRequest command) = 0;
+  virtual Task<TypedResponse> read_typed(TypedRequest query) = 0;
+
   // Buckets.
+  /// Creates the bucket and its entries atomically. Needs feature level 2 unless `entries` is empty.
+  virtual Task<Bucket> create_bucket_with_entries(std::string name, std::string location,
+                                                  std::vector<InitialEntry> entries) = 0;
   virtual Task<Bucket> create_bucket(std::string name, std::string location) = 0;  ///< bucket_already_owned_by_you
   virtual Task<Bucket> find_bucket(std::string_view name) = 0;                     ///< no_such_bucket
   virtual Task<> delete_bucket(std::string_view name) = 0;                         ///< bucket_not_empty

@@ -48,6 +48,8 @@ class Node {
     /// Which of a cluster's groups the drives' `directory` is for. Its maker's affair.
     GroupId group = {};
     std::uint32_t feature_level = 0;  ///< The highest that it knows; 0: as built. Tests have it know another.
+    /// Called with the state's feature level when it is opened and when it changes. Must return at once.
+    std::function<void(std::uint32_t)> level_changed = {};
   };
   /// Called on the node's own threads. Must return at once.
   struct Events {

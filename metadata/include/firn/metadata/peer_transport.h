@@ -49,6 +49,8 @@ class PeerTransport : public RaftTransport {
     HelloHandler hello;
     std::chrono::milliseconds silence_max{15'000};  ///< Of a peer that sends a snapshot.
     Strangers strangers = {};
+    /// If set, a peer's messages are dropped while this returns false. Called on gRPC's threads.
+    std::function<bool(NodeId from)> accepts = {};
   };
 
   /// Listens. Errc::io_error when the address is taken or TLS files can't be used, invalid_argument for a key that is

@@ -14,6 +14,7 @@
 #include "firn/cluster/membership/clocks.h"
 #include "firn/cluster/membership/forming.h"
 #include "firn/cluster/membership/hello.h"
+#include "firn/cluster/membership/release_gate.h"
 #include "firn/cluster/membership/roster.h"
 #include "firn/config/config.h"
 #include "firn/metadata/node.h"
@@ -62,7 +63,7 @@ class Cluster {
   /// Which directory is which drive of which cluster. Waits for the peers where this node's drives don't say it. Errc::
   /// cancelled when `closing` begins to hold.
   Task<DrivePlan> form(const std::vector<FoundDirectory>& found, std::function<bool()> closing);
-  metadata::Node::ClusterOptions node_options(metadata::Node::Options local) const;
+  metadata::Node::ClusterOptions node_options(metadata::Node::Options local);
   /// Peers may know of the cluster: the metadata is open, so that it has begun even if this node is gone.
   void announce();
 
@@ -116,6 +117,7 @@ class Cluster {
   bool voters_are_there(metadata::Node& node) const;
   /// The first map, once every node has said all its drives.
   std::optional<metadata::MapRecord> first_map_of(const std::map<NodeId, Result<Hello>>& answers);
+  Task<> record_first_map(metadata::Node& node, metadata::MapRecord map, bool all_upgraded);
   void learn_layout(const std::map<NodeId, Result<Hello>>& answers);
 
   Runtime& runtime_;
@@ -124,6 +126,7 @@ class Cluster {
   Roster roster_;
   RootComparison roots_;
   ClockComparison clocks_;
+  ReleaseGate releases_;
   std::unique_ptr<metadata::PeerTransport> transport_;
   std::unique_ptr<volume::ShardServer> shard_server_;
   std::unique_ptr<volume::RemoteDrives> remote_drives_;

@@ -1,6 +1,7 @@
 firn_test_support(gateway_fakes
   SOURCES fake_metadata.cpp fake_metadata.h fake_uploads.cpp fake_volumes.cpp fake_volumes.h run.h text_source.h
-  DEPS base metadata_client volume_client objects)
+  DEPS base metadata_client volume_client objects
+  LINKS metadata_typed_state)
 
 firn_test(objects_names_test SOURCES names_test.cpp DEPS objects)
 firn_test(objects_checksum_test SOURCES checksum_test.cpp DEPS objects)

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "firn/base/digest.h"
+#include "typed_state.h"
 
 namespace firn::test {
 
@@ -87,10 +88,29 @@ void FakeMetadata::put_now(BucketId bucket, const std::string& key, const std::s
   FIRN_ASSERT(install(bucket, key, std::move(object)).has_value());
 }
 
+TypedState& FakeMetadata::typed() {
+  if (!typed_) typed_ = std::make_shared<TypedState>();
+  typed_->set(feature_level, now_ms);
+  return *typed_;
+}
+
+Task<TypedResponse> FakeMetadata::execute_typed(TypedRequest request) {
+  wrote();
+  co_return typed().execute(request.value);
+}
+
+Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) { co_return typed().read(query.value); }
+
 Task<Bucket> FakeMetadata::create_bucket(std::string name, std::string location) {
+  return create_bucket_with_entries(std::move(name), std::move(location), {});
+}
+
+Task<Bucket> FakeMetadata::create_bucket_with_entries(std::string name, std::string location,
+                                                      std::vector<InitialEntry> entries) {
   if (buckets_.contains(name)) co_return Errc::bucket_already_owned_by_you;
   wrote();
   Bucket bucket{.id = BucketId{++last_id_}, .name = name, .created_ms = now_ms, .location = std::move(location)};
+  CO_TRY(typed().create_bucket(bucket, std::move(entries)));
   buckets_[name] = bucket;
   objects_[bucket.id];
   co_return bucket;
@@ -107,6 +127,7 @@ Task<> FakeMetadata::delete_bucket(std::string_view name) {
   if (found == buckets_.end()) co_return Errc::no_such_bucket;
   if (!objects_[found->second.id].empty()) co_return Errc::bucket_not_empty;
   wrote();
+  CO_TRY(typed().delete_bucket(found->second));
   objects_.erase(found->second.id);
   buckets_.erase(found);
   co_return Unit{};

@@ -2,10 +2,15 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "firn/metadata/client.h"
+
+namespace firn::metadata {
+class TypedState;
+}
 
 namespace firn::test {
 
@@ -18,7 +23,8 @@ class FakeMetadata : public metadata::Client {
   std::optional<Errc> write_failure;  ///< Of the next put_object or put_part.
   std::size_t finds = 0;              ///< find_object calls.
   std::vector<LeaseId> closed_leases;
-  std::uint16_t group_count = 1;  ///< All of them have the same here.
+  std::uint16_t group_count = 1;    ///< All of them have the same here.
+  std::uint32_t feature_level = 2;  ///< For typed commands and queries, which run the real apply.
   UnixMs now_ms = 1'770'000'000'123;
 
   /// Does what a put by somebody else does, at once.
@@ -26,6 +32,11 @@ class FakeMetadata : public metadata::Client {
 
   std::uint16_t groups() const override { return group_count; }
 
+  Task<metadata::TypedResponse> execute_typed(metadata::TypedRequest request) override;
+  Task<metadata::TypedResponse> read_typed(metadata::TypedRequest query) override;
+
+  Task<metadata::Bucket> create_bucket_with_entries(std::string name, std::string location,
+                                                    std::vector<metadata::InitialEntry> entries) override;
   Task<metadata::Bucket> create_bucket(std::string name, std::string location) override;
   Task<metadata::Bucket> find_bucket(std::string_view name) override;
   Task<> delete_bucket(std::string_view name) override;
@@ -79,7 +90,9 @@ class FakeMetadata : public metadata::Client {
   Result<metadata::Committed> install(BucketId bucket, const std::string& key, metadata::Object object);
   Result<StoredUpload*> find_stored(BucketId bucket, const std::string& key, const Uuid& upload);
   void wrote();
+  metadata::TypedState& typed();
 
+  std::shared_ptr<metadata::TypedState> typed_;  ///< Shared only so that the type may be incomplete here.
   std::map<std::string, metadata::Bucket> buckets_;
   std::map<BucketId, Objects> objects_;
   std::map<std::uint64_t, std::string> inline_bodies_;

@@ -14,7 +14,7 @@ namespace firn::server {
 
 /// Rises with every release whose nodes need something of each other that older ones don't have. Nodes work together
 /// when they are at most one apart.
-inline constexpr std::uint32_t kClusterRelease = 1;
+inline constexpr std::uint32_t kClusterRelease = 2;
 
 /// What a node says of itself to one that asks: to form a cluster, to join one, and to show that it lives.
 struct Hello {

@@ -21,6 +21,7 @@ namespace firn::objects {
 class BodyCache;
 class ExtentIds;
 class OpenReads;
+class PinReleaser;
 struct BodyPlace;
 
 /// What the client says the bytes must turn out to be, and which checksum to keep.
@@ -129,8 +130,14 @@ class Store {
   /// metadata::kNeverFreed while nobody reads. Who has read for hours counts no more.
   std::uint64_t reads_since(metadata::GroupId group = {}) const;
 
+  /// Writes that meet a pin of an unsettled table wait for `releaser`. Null: they fail at once.
+  void set_pin_releaser(PinReleaser* releaser) { pin_releaser_ = releaser; }
+  /// For typed commands and queries.
+  metadata::Client& metadata() { return metadata_; }
+
   // Buckets.
-  Task<metadata::Bucket> create_bucket(std::string name, std::string location);
+  Task<metadata::Bucket> create_bucket(std::string name, std::string location,
+                                       std::vector<metadata::InitialEntry> entries = {});
   Task<metadata::Bucket> find_bucket(std::string_view name);
   Task<> delete_bucket(std::string_view name);
   Task<std::vector<metadata::Bucket>> list_buckets(std::string start_after, std::string prefix, std::size_t limit);
@@ -167,6 +174,7 @@ class Store {
   volume::Client& volumes_;
   Options options_;
   std::atomic<bool> copies_cancelled_ = false;
+  std::atomic<PinReleaser*> pin_releaser_ = nullptr;
   std::vector<std::unique_ptr<ExtentIds>> extent_ids_;  // By metadata group.
   std::shared_ptr<BodyCache> body_cache_;               // Shared with readers, which may outlive the store by a moment.
   std::shared_ptr<OpenReads> open_reads_;               // The same.

@@ -1,0 +1,40 @@
+#include "rows/scoped.h"
+#include "typed/define.h"
+
+namespace firn::metadata {
+namespace {
+
+Result<std::uint32_t> get_feature_level(const Reader& state, const GetFeatureLevel&) {
+  TRY_LET(const Progress progress, load_progress(state));
+  return progress.feature_level;
+}
+
+/// Needs no snapshot: a bucket that exists after the entry was read had not lost any entry to its deletion.
+Result<std::optional<Entry>> get_entry(const Reader& state, const GetEntry& query) {
+  TRY_LET(auto entry, kEntryRows.get<Entry>(state, query.scope, entry_suffix(query.kind, query.key)));
+  TRY(expect_scope(state, query.scope));
+  if (entry) entry->key = query.key;
+  return entry;
+}
+
+Result<Page<Entry>> list_entries(const Reader& state, const ListEntries& query) {
+  TRY(expect_scope(state, query.scope));
+  const std::string of_kind = kEntryRows.key(query.scope, entry_suffix(query.kind, {}));
+  PageRange range{.family = kEntryRows.family, .prefix = of_kind + query.prefix, .limit = query.limit};
+  if (query.start_after) range.after = of_kind + *query.start_after;
+  const auto take = [&](std::string_view key, std::string_view value, std::vector<Entry>& rows) -> Result<std::size_t> {
+    TRY_LET(Entry entry, unseal_row<Entry>(kEntryRows.family, key, value));
+    entry.key = key.substr(of_kind.size());
+    rows.push_back(std::move(entry));
+    return key.size() + value.size();
+  };
+  return scan_page<Entry>(state, range, take);
+}
+
+}  // namespace
+
+extern const QueryType kGetFeatureLevel = query_type<get_feature_level>(1, Snapshot::no);
+extern const QueryType kGetEntry = query_type<get_entry>(1, Snapshot::no);
+extern const QueryType kListEntries = query_type<list_entries>(1, Snapshot::yes);
+
+}  // namespace firn::metadata
