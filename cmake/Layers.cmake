@@ -29,6 +29,7 @@ set(ALLOW_admin              ${ALLOW_node} node gateway)
 # Tables.
 set(ALLOW_iceberg_format     "")
 set(ALLOW_iceberg_model      iceberg_format)
+set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client objects)
 
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin)  # tools/firnd

@@ -10,6 +10,8 @@ firn_library(objects
     src/copy.cpp
     src/extent_ids.cpp
     src/extent_ids.h
+    src/guarded_write.cpp
+    src/guarded_write.h
     src/hash_lanes.cpp
     src/hash_lanes.h
     src/names.cpp
@@ -30,6 +32,7 @@ firn_library(objects
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
     include/firn/objects/names.h
+    include/firn/objects/pin_releaser.h
     include/firn/objects/store.h
   DEPS base hash metadata_client volume_client
   PCH

@@ -1,6 +1,7 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "src/copied_body.h"
+#include "src/guarded_write.h"
 #include "src/source.h"
 
 namespace firn::objects {
@@ -40,8 +41,9 @@ Task<> expect_conditions(metadata::Client& metadata, const CopyRequest& request)
   co_return metadata::check_conditions(request.conditions, current ? &current->object : nullptr);
 }
 
-Task<CopyResult> copy_once(Store& store, metadata::Client& metadata, const BodyPlace& place,
+Task<CopyResult> copy_once(Store& store, const GuardedWrite& write, const BodyPlace& place,
                            const CopyRequest& request) {
+  metadata::Client& metadata = write.metadata;
   CO_TRY_LET(const auto source, co_await find_source(metadata, request.source));
   if (source.size_bytes > kPutBytesMax) {
     co_return client_error(Errc::invalid_request,
@@ -68,7 +70,7 @@ Task<CopyResult> copy_once(Store& store, metadata::Client& metadata, const BodyP
     for (auto& part : put.parts) part.checksum.clear();  // They were of the other algorithm.
   }
   CopyResult result{.checksum = put.checksum, .part_count = put.parts.size()};
-  CO_TRY_LET(result.committed, co_await metadata.put_object(std::move(put)));
+  CO_TRY_LET(result.committed, co_await write.put(std::move(put)));
   if (ticket) ticket->committed();
   co_return result;
 }
@@ -77,8 +79,9 @@ Task<CopyResult> copy_once(Store& store, metadata::Client& metadata, const BodyP
 
 Task<CopyResult> Store::copy(CopyRequest request) {
   const BodyPlace to = place(request.bucket);
+  const GuardedWrite write{metadata_, pin_releaser_};
   for (int attempt = 1;; ++attempt) {
-    auto copied = co_await copy_once(*this, metadata_, to, request);
+    auto copied = co_await copy_once(*this, write, to, request);
     if (copied.code() != Errc::source_changed || attempt == kSourceAttemptsMax) co_return copied;
   }
 }

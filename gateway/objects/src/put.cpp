@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 #include "src/body_writer.h"
+#include "src/guarded_write.h"
 
 namespace firn::objects {
 
@@ -15,7 +16,8 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
                           .checksum = std::move(stored.checksum),
                           .attributes = std::move(request.attributes),
                           .body = std::move(stored.ref)};
-  CO_TRY_LET(result.committed, co_await metadata_.put_object(std::move(put)));
+  const GuardedWrite write{metadata_, pin_releaser_};
+  CO_TRY_LET(result.committed, co_await write.put(std::move(put)));
   if (stored.ticket) stored.ticket->committed();
   co_return result;
 }

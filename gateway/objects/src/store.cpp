@@ -3,6 +3,7 @@
 #include "src/body_cache.h"
 #include "src/body_writer.h"
 #include "src/extent_ids.h"
+#include "src/guarded_write.h"
 #include "src/open_reads.h"
 
 namespace firn::objects {
@@ -76,11 +77,11 @@ Task<metadata::FoundObject> Store::find_with_bodies(BucketId bucket, std::string
 }
 
 Task<metadata::Committed> Store::rename(metadata::RenameObject rename) {
-  return metadata_.rename_object(std::move(rename));
+  return GuardedWrite{metadata_, pin_releaser_}.rename(std::move(rename));
 }
 
 Task<std::vector<metadata::Deleted>> Store::remove(BucketId bucket, std::vector<metadata::DeleteObject> keys) {
-  return metadata_.delete_objects(bucket, std::move(keys));
+  return GuardedWrite{metadata_, pin_releaser_}.remove(bucket, std::move(keys));
 }
 
 Task<> Store::put_tags(BucketId bucket, std::string key, metadata::NameValues tags) {
@@ -98,7 +99,7 @@ Task<metadata::Upload> Store::find_upload(BucketId bucket, std::string_view key,
 }
 
 Task<metadata::Completed> Store::complete_upload(metadata::CompleteUpload complete) {
-  return metadata_.complete_upload(std::move(complete));
+  return GuardedWrite{metadata_, pin_releaser_}.complete(std::move(complete));
 }
 
 Task<> Store::abort_upload(BucketId bucket, std::string_view key, const Uuid& upload) {

@@ -1,0 +1,29 @@
+firn_library(iceberg_pins
+  SOURCES
+    commit_pins.cpp
+    commit_pins.h
+    file_walk.cpp
+    file_walk.h
+    pending_tables.cpp
+    pending_tables.h
+    pin_batches.h
+    pins.cpp
+    purge.cpp
+    purge.h
+    reachable_set.cpp
+    reachable_set.h
+    read_object.cpp
+    release.cpp
+    release.h
+    release_queue.cpp
+    release_queue.h
+    s3_path.cpp
+    warehouse_files.cpp
+    warehouse_files.h
+  HEADERS
+    include/firn/iceberg/pins.h
+    include/firn/iceberg/read_object.h
+    include/firn/iceberg/s3_path.h
+  DEPS base hash iceberg_format iceberg_model metadata_client objects
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

@@ -1,0 +1,68 @@
+#include "commit_pins.h"
+
+#include <unordered_set>
+
+#include "file_walk.h"
+#include "pin_batches.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// Leaves room in a TableChange for the metadata file.
+constexpr std::size_t kFilesInCommitMax = 100;
+static_assert(kFilesInCommitMax < metadata::kCommitFilesMax);
+
+struct Difference {
+  TableRoots added;
+  std::vector<SnapshotFiles> parents;  ///< Of added snapshots, as far as they were in the table before.
+  bool removes = false;
+};
+
+bool same_files(const SnapshotFiles& a, const SnapshotFiles& b) {
+  return a.manifest_list == b.manifest_list && a.manifests == b.manifests && a.encrypted == b.encrypted;
+}
+
+Difference compare(const Pins::Commit& commit) {
+  const TableRoots before = commit.before ? roots_of(*commit.before) : TableRoots{};
+  TableRoots after = roots_of(*commit.after);
+  Difference difference{.removes = removes_roots(before, after)};
+
+  std::unordered_map<std::int64_t, const SnapshotFiles*> known;
+  for (const SnapshotFiles& snapshot : before.snapshots) known[snapshot.id] = &snapshot;
+  std::unordered_set<std::int64_t> parents;
+  for (SnapshotFiles& snapshot : after.snapshots) {
+    if (const auto old = known.find(snapshot.id); old != known.end() && same_files(*old->second, snapshot)) continue;
+    const auto parent = snapshot.parent_id ? known.find(*snapshot.parent_id) : known.end();
+    if (parent != known.end() && parents.insert(parent->first).second) difference.parents.push_back(*parent->second);
+    difference.added.snapshots.push_back(std::move(snapshot));
+  }
+
+  const std::unordered_set<std::string_view> old_statistics(before.statistics.begin(), before.statistics.end());
+  for (std::string& path : after.statistics) {
+    if (!old_statistics.contains(path)) difference.added.statistics.push_back(std::move(path));
+  }
+  return difference;
+}
+
+}  // namespace
+
+Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, metadata::TableChange& change) {
+  const std::function<Result<Difference>()> work = [&commit] { return compare(commit); };
+  CO_TRY_LET(const Difference difference, co_await run_blocking(files.context().runtime, work));
+  change.unsettle = difference.removes;
+
+  const bool creates = change.action == metadata::TableChange::Action::create;
+  PinBatches batches(files.context().metadata(), {.bucket = files.bucket(), .id = change.id, .stage = creates});
+  FileWalk walk(files, std::bind_front(&PinBatches::add, &batches), {.may_read = commit.may_read});
+  for (const SnapshotFiles& parent : difference.parents) CO_TRY(co_await walk.exclude_manifests(parent));
+  CO_TRY(co_await walk.visit_all(difference.added));
+
+  if (batches.waiting().size() > kFilesInCommitMax) CO_TRY(co_await batches.flush());
+  change.pins.insert(change.pins.end(), batches.waiting().begin(), batches.waiting().end());
+  change.expected_releases = batches.first_releases();
+  // Another writer may have pinned ahead on an existing table, so only a release can settle that one.
+  if (creates) change.settles = batches.last_unsettled();
+  co_return Unit{};
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "firn/iceberg/pins.h"
+#include "warehouse_files.h"
+
+namespace firn::iceberg {
+
+/// Implements Pins::prepare. Reads the new snapshots' manifest lists, their parents' lists, and the manifests that only
+/// the new lists name. The files of a parent are pinned already, and stay so while the table's version is unchanged.
+Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, metadata::TableChange& change);
+
+}  // namespace firn::iceberg

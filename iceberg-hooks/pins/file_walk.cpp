@@ -1,0 +1,139 @@
+#include "file_walk.h"
+
+#include <unordered_set>
+
+#include "firn/base/digest.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// Engines merge manifests at about a hundred. This bounds the memory for one list.
+constexpr std::size_t kManifestsPerListMax = 200'000;
+/// The longest string that needs no allocation: 120 bits.
+constexpr std::size_t kDigestBytes = 15;
+
+Task<> append(std::vector<NamedFile>& all, std::vector<NamedFile> batch) {
+  if (all.size() + batch.size() > kManifestsPerListMax) {
+    co_return client_error(Errc::invalid_argument,
+                           fmt::format("A manifest list names more than {} manifests.", kManifestsPerListMax));
+  }
+  all.insert(all.end(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
+  co_return Unit{};
+}
+
+std::unordered_set<std::string_view> all_root_paths(const TableRoots& roots) {
+  std::unordered_set<std::string_view> paths(roots.statistics.begin(), roots.statistics.end());
+  for (const SnapshotFiles& snapshot : roots.snapshots) {
+    paths.insert(snapshot.manifest_list);
+    paths.insert(snapshot.manifests.begin(), snapshot.manifests.end());
+  }
+  return paths;
+}
+
+}  // namespace
+
+FileWalk::FileWalk(const WarehouseFiles& files, Sink sink, Options options)
+    : files_(files), sink_(std::move(sink)), options_(std::move(options)) {}
+
+bool FileWalk::first_visit(Kind kind, std::string_view key) {
+  const std::string tagged = static_cast<char>(kind) + std::string(key);
+  return visited_.insert(sha256(as_bytes(tagged)).substr(0, kDigestBytes)).second;
+}
+
+Result<> FileWalk::check_right(std::string_view key) const {
+  return options_.may_read ? options_.may_read(key) : Result<>();
+}
+
+Result<> FileWalk::tolerate(Error failure) {
+  if (!options_.tolerate_damage || !is_damage(failure)) return failure;
+  if (!damage_) damage_ = std::move(failure);
+  return Unit{};
+}
+
+Task<FileWalk::Manifests> FileWalk::manifests_of(const SnapshotFiles& snapshot) {
+  Manifests manifests;
+  for (const std::string& path : snapshot.manifests) {
+    if (const auto key = files_.key_of(path)) manifests.files.push_back({std::string(*key)});
+  }
+  const auto list = files_.key_of(snapshot.manifest_list);
+  if (!list || snapshot.encrypted) co_return manifests;
+  const std::string key(*list);
+  const WarehouseFiles::Batch collect = std::bind_front(append, std::ref(manifests.files));
+  CO_TRY_LET(manifests.list_order, co_await files_.read(Kind::manifest_list, key, collect));
+  co_return manifests;
+}
+
+Task<> FileWalk::exclude_manifests(const SnapshotFiles& snapshot) {
+  const auto manifests = co_await manifests_of(snapshot);
+  if (!manifests) co_return is_damage(manifests.error()) ? Result<>() : manifests.error();
+  for (const NamedFile& manifest : manifests->files) {
+    if (!manifest.encrypted) first_visit(Kind::manifest, manifest.key);
+  }
+  co_return Unit{};
+}
+
+Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
+  const auto list = files_.key_of(snapshot.manifest_list);
+  if (list && !snapshot.encrypted && !first_visit(Kind::manifest_list, *list)) co_return Unit{};
+  if (list) CO_TRY(check_right(*list));
+  auto manifests = co_await manifests_of(snapshot);
+  if (!manifests) {
+    CO_TRY(tolerate(manifests.error()));
+    manifests = Manifests{};
+  }
+  for (const NamedFile& manifest : manifests->files) {
+    if (manifest.encrypted || first_visit(Kind::manifest, manifest.key)) CO_TRY(co_await visit_manifest(manifest));
+  }
+  if (list) CO_TRY(co_await report(std::string(*list), manifests->list_order));
+  co_return Unit{};
+}
+
+Task<> FileWalk::visit_manifest(const NamedFile& manifest) {
+  CO_TRY(check_right(manifest.key));
+  std::optional<VersionOrder> order;
+  if (!manifest.encrypted) {
+    const WarehouseFiles::Batch forward = std::bind_front(&FileWalk::report_all, this);
+    const auto read = co_await files_.read(Kind::manifest, manifest.key, forward);
+    if (!read) CO_TRY(tolerate(read.error()));
+    if (read) order = *read;
+  }
+  co_return co_await report(manifest.key, order);
+}
+
+Task<> FileWalk::visit_path(std::string_view path) {
+  const auto key = files_.key_of(path);
+  if (!key) co_return Unit{};
+  CO_TRY(check_right(*key));
+  co_return co_await report(std::string(*key), std::nullopt);
+}
+
+Task<> FileWalk::visit_all(const TableRoots& roots) {
+  // The newest snapshots come first, so that a registered table's current files are the first to be pinned.
+  for (auto snapshot = roots.snapshots.rbegin(); snapshot != roots.snapshots.rend(); ++snapshot) {
+    CO_TRY(co_await visit(*snapshot));
+  }
+  for (const std::string& path : roots.statistics) CO_TRY(co_await visit_path(path));
+  co_return Unit{};
+}
+
+Task<> FileWalk::report(std::string key, std::optional<VersionOrder> order) {
+  std::vector<metadata::PinnedFile> files;
+  files.push_back({std::move(key), order});
+  return sink_(std::move(files));
+}
+
+Task<> FileWalk::report_all(std::vector<NamedFile> files) {
+  std::vector<metadata::PinnedFile> pinned;
+  for (NamedFile& file : files) {
+    CO_TRY(check_right(file.key));
+    pinned.push_back({std::move(file.key)});
+  }
+  co_return co_await sink_(std::move(pinned));
+}
+
+bool removes_roots(const TableRoots& before, const TableRoots& after) {
+  const auto kept = all_root_paths(after);
+  return std::ranges::any_of(all_root_paths(before), [&](std::string_view path) { return !kept.contains(path); });
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "warehouse_files.h"
+
+namespace firn::iceberg {
+
+/// Reports the files of a warehouse that snapshots reach: manifest lists, manifests, and the files of ADDED and
+/// EXISTING entries. Each list and manifest is read once, and reported after its contents. Encrypted ones are reported
+/// but not read. A data file may be reported more than once.
+///
+/// Threads: one coroutine. Memory: one manifest list, and a digest for each list and manifest visited.
+class FileWalk {
+ public:
+  /// Receives at most kPinFilesMax files at a time. Lists and manifests carry the version that was read.
+  using Sink = std::function<Task<>(std::vector<metadata::PinnedFile>)>;
+  struct Options {
+    /// Called for each file before it is read or reported. May be empty.
+    std::function<Result<>(std::string_view key)> may_read;
+    /// Continues past missing and malformed files, and keeps the first such error in `damage()`.
+    bool tolerate_damage = false;
+  };
+
+  FileWalk(const WarehouseFiles& files, Sink sink, Options options);
+
+  /// Treats the manifests of `snapshot` as visited. Does nothing if its manifest list is damaged.
+  Task<> exclude_manifests(const SnapshotFiles& snapshot);
+  Task<> visit(const SnapshotFiles& snapshot);
+  /// Reports a file that names no others, if it is in the warehouse.
+  Task<> visit_path(std::string_view path);
+  /// Visits all snapshots and statistics files.
+  Task<> visit_all(const TableRoots& roots);
+
+  const std::optional<Error>& damage() const { return damage_; }
+
+ private:
+  using Kind = WarehouseFiles::Kind;
+  struct Manifests {
+    std::vector<NamedFile> files;
+    std::optional<VersionOrder> list_order;
+  };
+
+  bool first_visit(Kind kind, std::string_view key);
+  Result<> check_right(std::string_view key) const;
+  Result<> tolerate(Error failure);
+  Task<Manifests> manifests_of(const SnapshotFiles& snapshot);
+  Task<> visit_manifest(const NamedFile& manifest);
+  Task<> report(std::string key, std::optional<VersionOrder> order);
+  Task<> report_all(std::vector<NamedFile> files);
+
+  const WarehouseFiles& files_;
+  Sink sink_;
+  Options options_;
+  std::set<std::string> visited_;  // Truncated SHA-256 of kind and key: a collision would leave files unpinned.
+  std::optional<Error> damage_;
+};
+
+/// Whether `after` lacks a manifest list, manifest or statistics file that `before` names directly.
+bool removes_roots(const TableRoots& before, const TableRoots& after);
+
+}  // namespace firn::iceberg

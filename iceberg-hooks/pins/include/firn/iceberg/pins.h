@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "firn/base/result.h"
+#include "firn/base/runtime.h"
+#include "firn/metadata/catalog.h"
+#include "firn/objects/store.h"
+
+namespace firn::iceberg {
+
+class TableMetadata;
+
+/// Keeps the pins of catalog tables equal to the files that their metadata reaches (docs/decisions/0040).
+///
+/// Threads: callable from any io thread. Avro and JSON are decoded on the blocking pool.
+/// Durability: all state is in the metadata tier, so any node continues the work after a restart.
+/// Memory: a fixed number of Avro blocks and of releases per node; a release keeps 8 bytes per file, up to a limit.
+class Pins {
+ public:
+  /// Registers with `store`, whose writes then wait for releases. Construct before the store serves requests.
+  Pins(Runtime& runtime, objects::Store& store);
+  ~Pins();
+
+  struct Commit {
+    const TableMetadata* before = nullptr;  ///< Null if the commit creates the table.
+    const TableMetadata* after = nullptr;
+    /// Called with the key of each file that the commit adds, before it is read or pinned. May be empty.
+    std::function<Result<>(std::string_view key)> may_read;
+  };
+  /// Completes `change`, whose `action` and `id` are set: appends to `pins` the files that become reachable, or pins
+  /// them ahead if there are more than 100, and sets `unsettle`, `expected_releases` and `settles`. The caller adds
+  /// the metadata files. Call it again, with a fresh `change`, for each attempt. Not for registering a table.
+  /// Errc::missing_table_file or invalid_argument (a malformed manifest), with a message for the client.
+  Task<> prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change);
+
+  /// One pass over the pending tables of a metadata group: pins registered tables, releases unreachable files, and
+  /// cleans up after dropped tables. Returns how many tables it completed. Safe to run on several nodes at once.
+  Task<std::size_t> run_pending(metadata::GroupId group);
+
+  /// Cancels the work under way and waits for it. Later calls fail with Errc::cancelled.
+  Task<> stop();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::iceberg

@@ -1,0 +1,72 @@
+#include "pending_tables.h"
+
+#include "firn/base/log.h"
+
+namespace firn::iceberg {
+namespace {
+
+using namespace std::chrono_literals;
+using metadata::TableState;
+
+/// A commit that is pinning ahead must start again if a release takes its pins, so wait until the table is quiet.
+/// Deletes do not wait for this: they start a release themselves.
+constexpr std::chrono::seconds kQuietPeriod = 30s;
+/// For a table that is never quiet.
+constexpr std::chrono::seconds kDelayMax = 15min;
+constexpr std::chrono::seconds kBackoffMin = 2s;
+constexpr std::chrono::seconds kBackoffMax = 15min;
+
+}  // namespace
+
+bool PendingSchedule::is_due(const metadata::Table& table, TimePoint now) {
+  const Entry fresh{
+      .first_seen = now, .changed = now, .retry = now, .unsettled = table.unsettled, .state = table.state};
+  Entry& entry = entries_.try_emplace(table.id, fresh).first->second;
+  if (entry.state != table.state) entry = fresh;
+  entry.seen = true;
+  if (std::exchange(entry.unsettled, table.unsettled) != table.unsettled) entry.changed = now;
+  if (now < entry.retry) return false;
+  if (table.state == TableState::dropped || !table.fully_pinned) return true;
+  if (now - entry.changed < kQuietPeriod && now - entry.first_seen < kDelayMax) return false;
+  entry.first_seen = now;
+  return true;
+}
+
+void PendingSchedule::record_failure(const metadata::Table& table, TimePoint now) {
+  Entry& entry = entries_[table.id];
+  entry.backoff = std::clamp(2 * entry.backoff, kBackoffMin, kBackoffMax);
+  entry.retry = now + entry.backoff;
+}
+
+void PendingSchedule::end_pass() {
+  std::erase_if(entries_, [](const auto& entry) { return !entry.second.seen; });
+  for (auto& [id, entry] : entries_) entry.seen = false;
+}
+
+Task<std::size_t> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
+                                     metadata::GroupId group) {
+  std::size_t completed = 0;
+  metadata::ListPendingTables query{.scope = metadata::group_scope(group)};
+  for (bool more = true; more;) {
+    const auto page = co_await context.metadata().read(query);
+    if (page.code() == Errc::feature_level_required) break;
+    if (!page) co_return page.error();
+    more = page->truncated;
+    for (const metadata::Table& table : page->rows) {
+      query.after_bucket = table.bucket;
+      query.after_id = table.id;
+      if (!schedule.is_due(table, std::chrono::steady_clock::now())) continue;
+      const auto released = co_await queue.await(table.bucket, table.id, ReleaseQueue::TimePoint::max());
+      CO_TRY(context.check_running());
+      completed += released.has_value();
+      if (released) continue;
+      schedule.record_failure(table, std::chrono::steady_clock::now());
+      log::warn("cannot update the pins of table {} ({}): {}: {}", table.name.name, table.pointer.metadata_location,
+                to_string(released.error().code), released.error().detail);
+    }
+  }
+  schedule.end_pass();
+  co_return completed;
+}
+
+}  // namespace firn::iceberg

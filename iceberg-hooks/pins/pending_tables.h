@@ -1,0 +1,39 @@
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+
+#include "release_queue.h"
+
+namespace firn::iceberg {
+
+/// Decides when the background works on a pending table.
+///
+/// Threads: one coroutine. Memory: an entry for each table that was pending in the last pass.
+class PendingSchedule {
+ public:
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  /// Call it for every pending table in each pass.
+  bool is_due(const metadata::Table& table, TimePoint now);
+  void record_failure(const metadata::Table& table, TimePoint now);
+  /// Forgets the tables that this pass did not see.
+  void end_pass();
+
+ private:
+  struct Entry {
+    TimePoint first_seen, changed, retry;
+    metadata::Revision unsettled = metadata::kAbsent;
+    metadata::TableState state = metadata::TableState::live;
+    std::chrono::seconds backoff{0};
+    bool seen = true;
+  };
+  std::map<metadata::TableId, Entry> entries_;
+};
+
+/// Implements Pins::run_pending.
+Task<std::size_t> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
+                                     metadata::GroupId group);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,58 @@
+#include "firn/iceberg/pins.h"
+
+#include "commit_pins.h"
+#include "firn/objects/pin_releaser.h"
+#include "pending_tables.h"
+#include "release_queue.h"
+
+namespace firn::iceberg {
+
+struct Pins::State final : objects::PinReleaser {
+  State(Runtime& runtime, objects::Store& store)
+      : context{runtime, store}, queue(context), schedules(store.metadata().groups()) {}
+
+  Task<bool> await_release(Wait wait) override {
+    const metadata::GetPins query{wait.bucket, wait.keys};
+    CO_TRY_LET(const auto pins, co_await context.metadata().read(query));
+    std::set<metadata::TableId> owners;
+    for (const auto& ids : pins) owners.insert(ids.begin(), ids.end());
+    bool conclusive = true;
+    for (const metadata::TableId& id : owners) {
+      const metadata::GetTableById by_id{wait.bucket, id};
+      const auto table = co_await context.metadata().read(by_id);
+      if (!table && table.code() != Errc::no_such_table) co_return table.error();
+      if (!table || table->state == metadata::TableState::dropped || table->guard_off || !table->is_pending()) continue;
+      const auto began = co_await queue.await(wait.bucket, id, wait.deadline);
+      // A damaged table releases nothing, so its pins stand. The background job logs the damage.
+      if (!began && !is_damage(began.error())) co_return began.error();
+      if (began && *began < wait.since) conclusive = false;
+    }
+    co_return conclusive;
+  }
+
+  PinContext context;
+  ReleaseQueue queue;
+  std::vector<PendingSchedule> schedules;  // By metadata group.
+};
+
+Pins::Pins(Runtime& runtime, objects::Store& store) : state_(std::make_unique<State>(runtime, store)) {
+  store.set_pin_releaser(state_.get());
+}
+
+Pins::~Pins() { state_->context.store.set_pin_releaser(nullptr); }
+
+Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change) {
+  const WarehouseFiles files(state_->context, warehouse);
+  co_return co_await prepare_commit(files, commit, change);
+}
+
+Task<std::size_t> Pins::run_pending(metadata::GroupId group) {
+  return release_due_tables(state_->context, state_->queue, state_->schedules.at(group.value), group);
+}
+
+Task<> Pins::stop() {
+  state_->context.stopping = true;
+  return state_->queue.stop();
+}
+
+}  // namespace firn::iceberg

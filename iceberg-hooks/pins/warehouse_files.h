@@ -1,0 +1,85 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/base/runtime.h"
+#include "firn/iceberg/table_metadata.h"
+#include "firn/metadata/catalog.h"
+#include "firn/objects/store.h"
+
+namespace firn::iceberg {
+
+/// What all pin work on one node shares.
+struct PinContext {
+  Runtime& runtime;
+  objects::Store& store;
+  std::atomic<bool> stopping = false;
+  std::atomic<unsigned> open_avro_files = 0;
+
+  metadata::Client& metadata() const { return store.metadata(); }
+  /// Errc::cancelled once the node is stopping.
+  Result<> check_running() const;
+};
+
+/// Waits on the caller's executor.
+Task<> pause(std::chrono::steady_clock::duration duration);
+
+struct OpenObject {
+  std::unique_ptr<metadata::FoundObject> found;  ///< Outlives the reader.
+  std::unique_ptr<objects::ObjectReader> reader;
+};
+/// Opens the current version of an object for reading from its start. Errc::no_such_key.
+Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key);
+
+/// The paths that a metadata file names.
+struct TableRoots {
+  std::vector<SnapshotFiles> snapshots;
+  std::vector<std::string> statistics;
+  std::vector<std::string> previous_metadata;  ///< Not pinned: engines delete these at will.
+};
+TableRoots roots_of(const TableMetadata& table);
+
+/// A file of the warehouse that a manifest list or manifest names.
+struct NamedFile {
+  std::string key;
+  bool encrypted = false;
+};
+
+/// Reads a warehouse's Iceberg files. Paths outside its bucket are left out of all results.
+///
+/// Threads: one coroutine; decoding runs on the blocking pool.
+/// Errors: Errc::missing_table_file, and invalid_argument for a malformed file, with a message that names the file.
+class WarehouseFiles {
+ public:
+  using Batch = std::function<Task<>(std::vector<NamedFile>)>;
+  enum class Kind : std::uint8_t { manifest_list, manifest };
+
+  WarehouseFiles(PinContext& context, metadata::Bucket bucket) : context_(context), bucket_(std::move(bucket)) {}
+  /// Finds the warehouse from the path of the table's metadata file.
+  static Task<WarehouseFiles> of_table(PinContext& context, const metadata::Table& table);
+
+  PinContext& context() const { return context_; }
+  BucketId bucket() const { return bucket_.id; }
+  std::optional<std::string_view> key_of(std::string_view path) const;
+
+  Task<TableRoots> read_roots(std::string_view metadata_path) const;
+  /// Passes the manifests of a list, or the live files of a manifest, to `batch`, at most kPinFilesMax at a time. A
+  /// file may turn out malformed after some batches. Returns the version that was read.
+  Task<VersionOrder> read(Kind kind, const std::string& key, const Batch& batch) const;
+
+ private:
+  PinContext& context_;
+  metadata::Bucket bucket_;
+};
+
+/// Whether the error says that a file is missing or malformed, so that trying again will not help.
+bool is_damage(const Error& failure);
+
+}  // namespace firn::iceberg
