@@ -78,16 +78,23 @@ firn_library(gateway
     s3/bucket_region.h
     s3/bucket_settings.cpp
     s3/bucket_settings.h
+    s3/bucket_tags.cpp
+    s3/bucket_tags.h
     s3/buckets.cpp
     s3/checksum_headers.cpp
     s3/checksum_headers.h
     s3/complete_upload.cpp
     s3/conditions.cpp
     s3/conditions.h
+    s3/control_tags.cpp
+    s3/control_tags.h
     s3/copy_object.cpp
     s3/copy_source.cpp
     s3/copy_source.h
+    s3/cors.cpp
     s3/cors.h
+    s3/cors_rules.cpp
+    s3/cors_rules.h
     s3/create_upload.cpp
     s3/delete_objects.cpp
     s3/document_memory.h

@@ -61,6 +61,7 @@ bool may_have_body(unsigned status) { return status >= 200 && status != 204 && s
 void append_response_head(std::string& out, const Reply& reply, const ResponseFrame& frame) {
   append_status_line(out, reply.status);
   for (const auto& [name, value] : reply.headers) append_field(out, name, value);
+  for (const auto& [name, value] : frame.cors_headers) append_field(out, name, value);
   if (frame.content_length) {
     out.append("Content-Length: ");
     append_number(out, *frame.content_length);

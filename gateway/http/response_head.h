@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,7 @@ struct ResponseFrame {
   UnixMs now = 0;
   bool keep_alive = true;
   std::optional<std::uint64_t> content_length;  ///< Missing for 204, 304 and the chunked coding.
+  std::span<const std::pair<std::string, std::string>> cors_headers = {};
 };
 
 /// Appends status line and headers with the final empty line. Control characters in values become spaces: no value,

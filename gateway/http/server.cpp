@@ -21,6 +21,7 @@
 #include "http/request_metrics.h"
 #include "http/server_context.h"
 #include "http/tls_context.h"
+#include "s3/control_tags.h"
 #include "s3/error_reply.h"
 #include "s3/operation.h"
 
@@ -87,6 +88,7 @@ class HttpServer final : public Server {
     credentials_.replace(std::move(root.access_key), std::move(root.secret_key));
     context_.store = &store;
     if (admin != nullptr) context_.mounts.add(admin_.emplace(*admin).mount(), names_administration);
+    context_.mounts.add(control_tags_.emplace(store).mount(), is_s3_control_request);
     context_.serving = true;
   }
 
@@ -128,6 +130,7 @@ class HttpServer final : public Server {
   std::unique_ptr<TlsContext> tls_;
   std::unique_ptr<AccessLog> access_log_;
   std::optional<AdminService> admin_;
+  std::optional<ControlTagsService> control_tags_;
   ServerContext context_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::uint16_t port_ = 0;

@@ -18,6 +18,7 @@
 #include "http/response_head.h"
 #include "http/target.h"
 #include "s3/authorization.h"
+#include "s3/cors.h"
 
 namespace firn::gateway {
 namespace {
@@ -178,6 +179,7 @@ void Session::name_request() {
   request_.headers = &MessageHead::no_fields();
   hoisted_.reset();
   mount_ = nullptr;
+  cors_headers_.clear();
   host_bucket_ = {};
   request_.identity.access_key.clear();
   request_.identity.canonical_id.clear();
@@ -260,9 +262,14 @@ boost::asio::awaitable<Reply> Session::reply_to_request() {
   if (!serving) co_return context_.protocol.error_reply(not_serving_yet(), request_);
   request_.store = context_.store;
   const auto operation = admit();
-  if (!operation) co_return failure_reply(operation.error());
-  if (!request_.identity.anonymous()) move_to_end_of(sessions_.busy);
+  if (operation && !request_.identity.anonymous()) move_to_end_of(sessions_.busy);
   try {
+    if (is_cross_origin(request_)) {
+      // If the rules cannot be read, the response has no CORS headers and a browser blocks it.
+      auto headers = co_await cors_headers(request_);
+      if (headers) cors_headers_ = *std::move(headers);
+    }
+    if (!operation) co_return failure_reply(operation.error());
     auto reply = co_await run_operation(**operation, request_);
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
   } catch (const std::exception& thrown) {
@@ -323,7 +330,8 @@ void Session::write_head(const Reply& reply, std::optional<std::uint64_t> conten
                         .host_id = context_.host_id,
                         .now = context_.clock.now_unix_ms(),
                         .keep_alive = keep_alive_,
-                        .content_length = content_length});
+                        .content_length = content_length,
+                        .cors_headers = cors_headers_});
 }
 
 boost::asio::awaitable<bool> Session::send(Reply reply) {

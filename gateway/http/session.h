@@ -98,6 +98,7 @@ class Session : public SessionHook {
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
   std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.
   const Mount* mount_ = nullptr;   // Null for an S3 request.
+  TextPairs cors_headers_;         // Added to whichever response is sent.
   std::string_view operation_;
   SteadyTime begun_;
   unsigned status_ = 0;

@@ -6,57 +6,110 @@
 #include "firn/base/assert.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
-#include "s3/conditions.h"
+#include "s3/bucket_tags.h"
+#include "s3/cors_rules.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
-#include "s3/object_headers.h"
+#include "s3/request_body.h"
 #include "s3/s3_errors.h"
 
 namespace firn::gateway {
 
 namespace {
 
-/// What S3 answers for a bucket without that setting.
+/// S3's limit for a CORS configuration is 64 KB. Fifty tags of the longest characters take 76 KB.
+constexpr std::size_t kDocumentBytesMax = 128 * 1024;
+
 struct Setting {
   std::string_view subresource;
-  S3ErrorRow absent;
+  /// The 404 for a bucket without the setting.
+  std::string_view absent_code, absent_message;
+  /// Validates the XML of a Put and returns the value to store; empty to remove the setting. Null: not implemented.
+  Result<std::string> (*parse)(std::string_view document) = nullptr;
+  /// Turns a stored value into the XML of a Get.
+  Result<std::string> (*render)(std::string_view value) = nullptr;
+  unsigned put_status = 200;
 };
 
-constexpr auto kNone = Errc::no_such_bucket_policy;
 constexpr auto kSettings = std::to_array<Setting>({
-    {"policy", s3_error(kNone)},
-    {"cors", {kNone, 404, "NoSuchCORSConfiguration", "The CORS configuration does not exist"}},
-    {"encryption",
-     {kNone, 404, "ServerSideEncryptionConfigurationNotFoundError",
-      "The server side encryption configuration was not found"}},
-    {"lifecycle", {kNone, 404, "NoSuchLifecycleConfiguration", "The lifecycle configuration does not exist"}},
-    {"object-lock",
-     {kNone, 404, "ObjectLockConfigurationNotFoundError", "Object Lock configuration does not exist for this bucket"}},
-    {"publicAccessBlock",
-     {kNone, 404, "NoSuchPublicAccessBlockConfiguration", "The public access block configuration was not found"}},
-    {"replication",
-     {kNone, 404, "ReplicationConfigurationNotFoundError", "The replication configuration was not found"}},
-    {"tagging", {kNone, 404, "NoSuchTagSet", "The TagSet does not exist"}},
-    {"website",
-     {kNone, 404, "NoSuchWebsiteConfiguration", "The specified bucket does not have a website configuration"}},
+    {kCorsSetting, "NoSuchCORSConfiguration", "The CORS configuration does not exist", parse_cors, render_cors},
+    {kTagsSetting, "NoSuchTagSet", "The TagSet does not exist", parse_bucket_tags, render_bucket_tags, 204},
+
+    {"encryption", "ServerSideEncryptionConfigurationNotFoundError",
+     "The server side encryption configuration was not found"},
+    {"lifecycle", "NoSuchLifecycleConfiguration", "The lifecycle configuration does not exist"},
+    {"object-lock", "ObjectLockConfigurationNotFoundError", "Object Lock configuration does not exist for this bucket"},
+    {"policy", "NoSuchBucketPolicy", "The bucket policy does not exist"},
+    {"publicAccessBlock", "NoSuchPublicAccessBlockConfiguration",
+     "The public access block configuration was not found"},
+    {"replication", "ReplicationConfigurationNotFoundError", "The replication configuration was not found"},
+    {"website", "NoSuchWebsiteConfiguration", "The specified bucket does not have a website configuration"},
 });
+
+const Setting& setting_of(std::string_view subresource) {
+  const auto* const found = std::ranges::find(kSettings, subresource, &Setting::subresource);
+  FIRN_ASSERT(found != kSettings.end());
+  return *found;
+}
+
+Task<std::optional<metadata::Entry>> find_stored(const Request& request, const Setting& setting) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  if (setting.parse == nullptr) co_return std::optional<metadata::Entry>();
+  co_return co_await read_setting(*request.store, bucket, setting.subresource);
+}
 
 }  // namespace
 
-// GetBucketPolicy, GetBucketLifecycleConfiguration and others: no bucket has such a setting yet, and clients go on when
-// they are told so.
-Task<Reply> get_unset_setting(Request& request) {
-  CO_TRY(bucket_id(request));
-  const auto asked = std::ranges::find_if(
-      kSettings, [&request](const Setting& setting) { return request.query.has(setting.subresource); });
-  FIRN_ASSERT(asked != kSettings.end());
-  const ErrorElement elements[] = {{"BucketName", request.bucket}};
-  co_return error_reply(asked->absent, request, elements);
+bool is_stored_setting(std::string_view subresource) { return setting_of(subresource).parse != nullptr; }
+
+Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket,
+                                                  std::string_view subresource) {
+  return store.metadata().read(
+      metadata::GetEntry{.scope = bucket, .kind = std::string(kSettingKind), .key = std::string(subresource)});
 }
 
-// DeleteBucketPolicy and others: what is not there can be deleted.
-Task<Reply> delete_unset_setting(Request& request) {
-  CO_TRY(bucket_id(request));
+Task<> write_setting(objects::Store& store, BucketId bucket, std::string_view subresource, std::string value,
+                     std::optional<metadata::Revision> expected) {
+  using Action = metadata::EntryChange::Action;
+  metadata::ChangeEntries command{.scope = bucket};
+  command.changes.push_back({.action = value.empty() ? Action::remove : Action::put,
+                             .kind = std::string(kSettingKind),
+                             .key = std::string(subresource),
+                             .value = std::move(value),
+                             .expected = expected});
+  CO_TRY(co_await metadata::change_entries(store.metadata(), std::move(command)));
+  co_return Unit{};
+}
+
+Task<Reply> get_bucket_setting(Request& request) {
+  const Setting& setting = setting_of(request.operation->subresource);
+  CO_TRY_LET(const auto entry, co_await find_stored(request, setting));
+  if (!entry) {
+    const ErrorElement elements[] = {{"BucketName", request.bucket}};
+    co_return error_reply({Errc::not_found, 404, setting.absent_code, setting.absent_message}, request, elements);
+  }
+  Reply reply;
+  reply.add("Content-Type", "application/xml");
+  CO_TRY_LET(reply.content, setting.render(entry->value));
+  co_return reply;
+}
+
+Task<Reply> put_bucket_setting(Request& request) {
+  const Setting& setting = setting_of(request.operation->subresource);
+  if (setting.parse == nullptr) co_return co_await not_implemented(request);
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(std::string value, setting.parse(document.text));
+  CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));
+  co_return Reply{.status = setting.put_status};
+}
+
+// Deleting an absent setting writes nothing, so it also succeeds at feature level 1.
+Task<Reply> delete_bucket_setting(Request& request) {
+  const Setting& setting = setting_of(request.operation->subresource);
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const auto entry, co_await find_stored(request, setting));
+  if (entry) CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::string()));
   co_return Reply{.status = 204};
 }
 

@@ -1,10 +1,31 @@
 #pragma once
 
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/metadata/entries.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
 
-Task<Reply> get_unset_setting(Request& request);
-Task<Reply> delete_unset_setting(Request& request);
+// The handlers of all bucket settings, such as ?cors and ?tagging. bucket_settings.cpp has the table of settings.
+Task<Reply> get_bucket_setting(Request& request);
+Task<Reply> put_bucket_setting(Request& request);
+Task<Reply> delete_bucket_setting(Request& request);
+
+/// Whether Firn can store the setting. Otherwise Put is NotImplemented, and Get and Delete find nothing.
+bool is_stored_setting(std::string_view subresource);
+
+/// A setting is the entry (bucket, kSettingKind, subresource).
+inline constexpr std::string_view kSettingKind = "s3-setting";
+
+/// The stored entry, if the bucket has that setting. Errc::no_such_bucket.
+Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource);
+
+/// Replaces the setting. An empty `value` removes it. Errc::feature_level_required, and revision_mismatch if the entry
+/// does not have the `expected` revision.
+Task<> write_setting(objects::Store& store, BucketId bucket, std::string_view subresource, std::string value,
+                     std::optional<metadata::Revision> expected = {});
 
 }  // namespace firn::gateway

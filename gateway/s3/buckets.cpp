@@ -4,6 +4,8 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/bucket_region.h"
+#include "s3/bucket_settings.h"
+#include "s3/bucket_tags.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
@@ -11,6 +13,7 @@
 #include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
+#include "s3/tagging.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -18,8 +21,8 @@ namespace firn::gateway {
 
 namespace {
 
-/// CreateBucketConfiguration holds one short name.
-constexpr std::size_t kConfigurationBytesMax = 16 * 1024;
+/// CreateBucketConfiguration holds one short name and up to 50 tags.
+constexpr std::size_t kConfigurationBytesMax = 128 * 1024;
 constexpr std::size_t kLocationBytesMax = 63;
 
 bool is_region_name(std::string_view name) {
@@ -30,28 +33,40 @@ bool is_region_name(std::string_view name) {
 
 /// The LocationConstraint of a CreateBucket body. Firn is one place whatever its clients call it, and takes signatures
 /// of any region; so any region name is taken and given back, as clients compare it with their own.
-Result<std::string> location_constraint(std::string_view document) {
-  auto xml = XmlDocument::parse(document);
-  if (!xml) return std::move(xml).error();
-  const XmlElement root = xml->root();
-  if (root.name() != "CreateBucketConfiguration") return Errc::malformed_xml;
-  for (const XmlElement& child : root.children()) {
-    if (child.name() == "LocationConstraint") continue;
-    return client_error(Errc::not_implemented, "CreateBucketConfiguration's " + std::string(child.name()) +
-                                                   " implies functionality that is not implemented");
-  }
+Result<std::string> location_constraint(const XmlElement& root) {
   const std::string location(root.child_text("LocationConstraint"));
   if (location.empty() || location == kUsEast1) return std::string();
   if (is_region_name(location)) return location;
   return with_elements(error(Errc::invalid_location_constraint), {{"LocationConstraint", location}});
 }
 
-/// The location in the body of CreateBucket. Empty if there is no body.
-Task<std::string> read_location(Request& request) {
-  if (request.body->length_bytes() == 0U) co_return std::string();
+struct Configuration {
+  std::string location;
+  std::vector<metadata::InitialEntry> settings;
+};
+
+/// The body of CreateBucket, which may be empty.
+Task<Configuration> read_configuration(Request& request) {
+  constexpr std::string_view kRoot = "CreateBucketConfiguration";
+  Configuration configuration;
+  if (request.body->length_bytes() == 0U) co_return configuration;
   CO_TRY_LET(const Document document, co_await read_document(request, kConfigurationBytesMax));
-  if (document.text.empty()) co_return std::string();
-  co_return location_constraint(document.text);
+  if (document.text.empty()) co_return configuration;
+  CO_TRY_LET(const XmlDocument xml, XmlDocument::parse(document.text));
+  if (xml.root().name() != kRoot) co_return Errc::malformed_xml;
+  for (const XmlElement& child : xml.root().children()) {
+    if (child.name() == "LocationConstraint" || child.name() == "Tags") continue;
+    co_return client_error(Errc::not_implemented, "CreateBucketConfiguration's " + std::string(child.name()) +
+                                                      " implies functionality that is not implemented");
+  }
+  CO_TRY_LET(configuration.location, location_constraint(xml.root()));
+  if (!xml.root().child("Tags")) co_return configuration;
+  CO_TRY_LET(const auto tags, read_tags(document.text, kRoot, "Tags"));
+  if (tags.empty()) co_return configuration;
+  CO_TRY(authorize(request, "s3:TagResource", {.bucket = request.bucket}));
+  CO_TRY_LET(std::string value, encode_bucket_tags(tags));
+  configuration.settings.push_back({std::string(kSettingKind), std::string(kTagsSetting), std::move(value)});
+  co_return configuration;
 }
 
 /// Headers of CreateBucket that would make another kind of bucket.
@@ -133,12 +148,15 @@ Result<> validate_put_bucket_acl(const Request& request) {
 Task<Reply> create_bucket(Request& request) {
   CO_TRY_LET(const auto conditions, write_conditions(request));
   if (!conditions.if_match.empty()) co_return unsupported_header("If-Match");
-  CO_TRY_LET(std::string location, co_await read_location(request));
-  const auto created = co_await request.store->create_bucket(request.bucket, std::move(location));
+  CO_TRY_LET(const Configuration configuration, co_await read_configuration(request));
+  const auto created =
+      co_await request.store->create_bucket(request.bucket, configuration.location, configuration.settings);
   if (created.code() == Errc::bucket_already_owned_by_you && !conditions.if_none_match.empty()) {
     co_return Errc::precondition_failed;
   }
-  const bool again = created.code() == Errc::bucket_already_owned_by_you && request.region == kUsEast1;
+  // With tags a repeat fails in every region, because they were not stored.
+  const bool again = created.code() == Errc::bucket_already_owned_by_you && request.region == kUsEast1 &&
+                     configuration.settings.empty();
   if (!again) CO_TRY(created);
   Reply reply;
   reply.add("Location", "/" + request.bucket);

@@ -1,10 +1,21 @@
 #pragma once
 
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "s3/request.h"
 
 namespace firn::gateway {
 
-/// The handler of every OPTIONS request.
+/// The handler of every OPTIONS request. Needs no signature.
 Task<Reply> preflight(Request& request);
+
+/// Whether `cors_headers` applies: a request to a bucket, other than a preflight, with an Origin header.
+bool is_cross_origin(const Request& request);
+
+/// The headers that the bucket's rules add to the response, whatever its status. Called before authentication, so that
+/// a page can read authentication errors too.
+Task<std::vector<std::pair<std::string, std::string>>> cors_headers(const Request& request);
 
 }  // namespace firn::gateway

@@ -83,7 +83,7 @@ Task<> delete_items(Request& request, std::vector<Item>& items) {
   for (Item& item : items) {
     if (item.failure) continue;
     if (result == results.end()) co_return error(Errc::internal, "fewer results than deletes");
-    if (result->failure) item.failure = Error{*result->failure, {}, {}};
+    if (result->failure) item.failure = client_error(*result->failure, result->message);
     ++result;
   }
   co_return Unit{};
@@ -135,7 +135,7 @@ Task<Reply> delete_object(Request& request) {
   deletes.push_back({.key = request.key, .conditions = std::move(conditions)});
   CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   if (results.size() != 1) co_return error(Errc::internal, "one delete, not one result");
-  if (results.front().failure) co_return *results.front().failure;
+  if (results.front().failure) co_return client_error(*results.front().failure, results.front().message);
   co_return Reply{.status = 204};
 }
 

@@ -23,8 +23,9 @@ constexpr auto kService = Scope::service;
 constexpr auto kBucket = Scope::bucket;
 constexpr auto kObject = Scope::object;
 constexpr auto kAbsent = not_implemented;
-constexpr auto kUnset = get_unset_setting;
-constexpr auto kNothing = delete_unset_setting;
+constexpr auto kGetSetting = get_bucket_setting;
+constexpr auto kPutSetting = put_bucket_setting;
+constexpr auto kDeleteSetting = delete_bucket_setting;
 
 // name, method, scope, sub-resource, selecting header, IAM action, body, handler, validation. A sub-resource "a&b"
 // needs both.
@@ -40,7 +41,7 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"GetBucketAcl", kGet, kBucket, "acl", "", "s3:GetBucketAcl", Body::none, get_bucket_acl},
     {"PutBucketAcl", kPut, kBucket, "acl", "", "s3:PutBucketAcl", Body::document, put_bucket_acl,
      validate_put_bucket_acl},
-    {"GetBucketPolicy", kGet, kBucket, "policy", "", "s3:GetBucketPolicy", Body::none, kUnset},
+    {"GetBucketPolicy", kGet, kBucket, "policy", "", "s3:GetBucketPolicy", Body::none, kGetSetting},
     {"ListObjects", kGet, kBucket, "", "", "s3:ListBucket", Body::none, list_objects, validate_list_objects},
     {"ListObjectsV2", kGet, kBucket, "list-type", "", "s3:ListBucket", Body::none, list_objects_v2,
      validate_list_objects_v2},
@@ -75,7 +76,7 @@ constexpr auto kOperations = std::to_array<Operation>({
      abort_multipart_upload},
     {"ListParts", kGet, kObject, "uploadId", "", "s3:ListMultipartUploadParts", Body::none, list_parts},
 
-    // What Firn does not offer.
+    // Bucket settings, of which bucket_settings.cpp implements some, and operations that are not implemented.
     {"CreateSession", kGet, kBucket, "session", "", "s3express:CreateSession", Body::none, kAbsent},
     {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::none, kAbsent, nullptr, true},  // Signed in its body.
     {"GetBucketAbac", kGet, kBucket, "abac", "", "s3:GetBucketAbac", Body::none, kAbsent},
@@ -92,13 +93,15 @@ constexpr auto kOperations = std::to_array<Operation>({
      kAbsent},
     {"DeleteBucketAnalyticsConfiguration", kDelete, kBucket, "analytics", "", "s3:PutAnalyticsConfiguration",
      Body::none, kAbsent},
-    {"GetBucketCors", kGet, kBucket, "cors", "", "s3:GetBucketCORS", Body::none, kUnset},
-    {"PutBucketCors", kPut, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kAbsent},
-    {"DeleteBucketCors", kDelete, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kNothing, reject_conditions},
-    {"GetBucketEncryption", kGet, kBucket, "encryption", "", "s3:GetEncryptionConfiguration", Body::none, kUnset},
-    {"PutBucketEncryption", kPut, kBucket, "encryption", "", "s3:PutEncryptionConfiguration", Body::none, kAbsent},
+    {"GetBucketCors", kGet, kBucket, "cors", "", "s3:GetBucketCORS", Body::none, kGetSetting},
+    {"PutBucketCors", kPut, kBucket, "cors", "", "s3:PutBucketCORS", Body::document, kPutSetting, reject_conditions},
+    {"DeleteBucketCors", kDelete, kBucket, "cors", "", "s3:PutBucketCORS", Body::none, kDeleteSetting,
+     reject_conditions},
+    {"GetBucketEncryption", kGet, kBucket, "encryption", "", "s3:GetEncryptionConfiguration", Body::none, kGetSetting},
+    {"PutBucketEncryption", kPut, kBucket, "encryption", "", "s3:PutEncryptionConfiguration", Body::document,
+     kPutSetting, reject_conditions},
     {"DeleteBucketEncryption", kDelete, kBucket, "encryption", "", "s3:PutEncryptionConfiguration", Body::none,
-     kNothing, reject_conditions},
+     kDeleteSetting, reject_conditions},
     {"ListBucketIntelligentTieringConfigurations", kGet, kBucket, "intelligent-tiering", "",
      "s3:GetIntelligentTieringConfiguration", Body::none, kAbsent},
     {"GetBucketIntelligentTieringConfiguration", kGet, kBucket, "intelligent-tiering&id", "",
@@ -116,11 +119,11 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketInventoryConfiguration", kDelete, kBucket, "inventory", "", "s3:PutInventoryConfiguration",
      Body::none, kAbsent},
     {"GetBucketLifecycleConfiguration", kGet, kBucket, "lifecycle", "", "s3:GetLifecycleConfiguration", Body::none,
-     kUnset},
-    {"PutBucketLifecycleConfiguration", kPut, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none,
-     kAbsent},
-    {"DeleteBucketLifecycle", kDelete, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none, kNothing,
-     reject_conditions},
+     kGetSetting},
+    {"PutBucketLifecycleConfiguration", kPut, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::document,
+     kPutSetting, reject_conditions},
+    {"DeleteBucketLifecycle", kDelete, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none,
+     kDeleteSetting, reject_conditions},
     {"GetBucketLogging", kGet, kBucket, "logging", "", "s3:GetBucketLogging", Body::none, kAbsent},
     {"PutBucketLogging", kPut, kBucket, "logging", "", "s3:PutBucketLogging", Body::none, kAbsent},
     {"CreateBucketMetadataConfiguration", kPost, kBucket, "metadataConfiguration", "",
@@ -153,39 +156,44 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"PutBucketNotificationConfiguration", kPut, kBucket, "notification", "", "s3:PutBucketNotification", Body::none,
      kAbsent},
     {"GetObjectLockConfiguration", kGet, kBucket, "object-lock", "", "s3:GetBucketObjectLockConfiguration", Body::none,
-     kUnset},
-    {"PutObjectLockConfiguration", kPut, kBucket, "object-lock", "", "s3:PutBucketObjectLockConfiguration", Body::none,
-     kAbsent},
+     kGetSetting},
+    {"PutObjectLockConfiguration", kPut, kBucket, "object-lock", "", "s3:PutBucketObjectLockConfiguration",
+     Body::document, kPutSetting, reject_conditions},
     {"GetBucketOwnershipControls", kGet, kBucket, "ownershipControls", "", "s3:GetBucketOwnershipControls", Body::none,
      kAbsent},
     {"PutBucketOwnershipControls", kPut, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls", Body::none,
      kAbsent},
     {"DeleteBucketOwnershipControls", kDelete, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls",
      Body::none, kAbsent},
-    {"PutBucketPolicy", kPut, kBucket, "policy", "", "s3:PutBucketPolicy", Body::none, kAbsent},
-    {"DeleteBucketPolicy", kDelete, kBucket, "policy", "", "s3:DeleteBucketPolicy", Body::none, kNothing,
+    {"PutBucketPolicy", kPut, kBucket, "policy", "", "s3:PutBucketPolicy", Body::document, kPutSetting,
+     reject_conditions},
+    {"DeleteBucketPolicy", kDelete, kBucket, "policy", "", "s3:DeleteBucketPolicy", Body::none, kDeleteSetting,
      reject_conditions},
     {"GetBucketPolicyStatus", kGet, kBucket, "policyStatus", "", "s3:GetBucketPolicyStatus", Body::none, kAbsent},
     {"GetPublicAccessBlock", kGet, kBucket, "publicAccessBlock", "", "s3:GetBucketPublicAccessBlock", Body::none,
-     kUnset},
-    {"PutPublicAccessBlock", kPut, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::none,
-     kAbsent},
+     kGetSetting},
+    {"PutPublicAccessBlock", kPut, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::document,
+     kPutSetting, reject_conditions},
     {"DeletePublicAccessBlock", kDelete, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::none,
-     kNothing, reject_conditions},
-    {"GetBucketReplication", kGet, kBucket, "replication", "", "s3:GetReplicationConfiguration", Body::none, kUnset},
-    {"PutBucketReplication", kPut, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::none, kAbsent},
+     kDeleteSetting, reject_conditions},
+    {"GetBucketReplication", kGet, kBucket, "replication", "", "s3:GetReplicationConfiguration", Body::none,
+     kGetSetting},
+    {"PutBucketReplication", kPut, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::document,
+     kPutSetting, reject_conditions},
     {"DeleteBucketReplication", kDelete, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::none,
-     kNothing, reject_conditions},
+     kDeleteSetting, reject_conditions},
     {"GetBucketRequestPayment", kGet, kBucket, "requestPayment", "", "s3:GetBucketRequestPayment", Body::none, kAbsent},
     {"PutBucketRequestPayment", kPut, kBucket, "requestPayment", "", "s3:PutBucketRequestPayment", Body::none, kAbsent},
-    {"GetBucketTagging", kGet, kBucket, "tagging", "", "s3:GetBucketTagging", Body::none, kUnset},
-    {"PutBucketTagging", kPut, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kAbsent},
-    {"DeleteBucketTagging", kDelete, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kNothing,
+    {"GetBucketTagging", kGet, kBucket, "tagging", "", "s3:GetBucketTagging", Body::none, kGetSetting},
+    {"PutBucketTagging", kPut, kBucket, "tagging", "", "s3:PutBucketTagging", Body::document, kPutSetting,
+     reject_conditions},
+    {"DeleteBucketTagging", kDelete, kBucket, "tagging", "", "s3:PutBucketTagging", Body::none, kDeleteSetting,
      reject_conditions},
     {"PutBucketVersioning", kPut, kBucket, "versioning", "", "s3:PutBucketVersioning", Body::none, kAbsent},
-    {"GetBucketWebsite", kGet, kBucket, "website", "", "s3:GetBucketWebsite", Body::none, kUnset},
-    {"PutBucketWebsite", kPut, kBucket, "website", "", "s3:PutBucketWebsite", Body::none, kAbsent},
-    {"DeleteBucketWebsite", kDelete, kBucket, "website", "", "s3:DeleteBucketWebsite", Body::none, kNothing,
+    {"GetBucketWebsite", kGet, kBucket, "website", "", "s3:GetBucketWebsite", Body::none, kGetSetting},
+    {"PutBucketWebsite", kPut, kBucket, "website", "", "s3:PutBucketWebsite", Body::document, kPutSetting,
+     reject_conditions},
+    {"DeleteBucketWebsite", kDelete, kBucket, "website", "", "s3:DeleteBucketWebsite", Body::none, kDeleteSetting,
      reject_conditions},
 
     {"ListObjectAnnotations", kGet, kObject, "annotation", "", "s3:ListObjectAnnotations", Body::none, kAbsent},
@@ -231,13 +239,14 @@ constexpr Operation kPreflight = {"Preflight", Verb::options, Scope::service, ""
 
 std::span<const Operation> operations() { return kOperations; }
 
-bool is_absent(const Operation& operation) { return operation.handle == kAbsent; }
+bool is_absent(const Operation& operation) {
+  return operation.handle == kAbsent || (operation.handle == kPutSetting && !is_stored_setting(operation.subresource));
+}
 bool is_of_unset_setting(const Operation& operation) {
-  return operation.handle == kUnset || operation.handle == kNothing;
+  return (operation.handle == kGetSetting || operation.handle == kDeleteSetting) &&
+         !is_stored_setting(operation.subresource);
 }
-bool is_implemented(const Operation& operation) {
-  return operation.handle != kAbsent && !is_of_unset_setting(operation);
-}
+bool is_implemented(const Operation& operation) { return !is_absent(operation) && !is_of_unset_setting(operation); }
 
 const Operation& not_implemented_operation() { return kNotImplemented; }
 const Operation& method_not_allowed_operation() { return kMethodNotAllowed; }

@@ -39,6 +39,12 @@ Result<> check_tags(const metadata::NameValues& tags) {
   if (tags.size() > kTagsMax) {
     return client_error(Errc::invalid_tag, "Object tags cannot be greater than 10");
   }
+  return check_each_tag(tags);
+}
+
+}  // namespace
+
+Result<> check_each_tag(const metadata::NameValues& tags) {
   for (auto tag = tags.begin(); tag != tags.end(); ++tag) {
     const auto& [key, value] = *tag;
     if (key.empty() || characters(key) > kTagKeyCharactersMax || !is_tag_text(key)) {
@@ -56,8 +62,6 @@ Result<> check_tags(const metadata::NameValues& tags) {
   }
   return Unit{};
 }
-
-}  // namespace
 
 Result<metadata::NameValues> parse_tagging_header(std::string_view header) {
   metadata::NameValues tags;
@@ -82,23 +86,28 @@ Result<metadata::NameValues> parse_tagging_header(std::string_view header) {
   return tags;
 }
 
-Result<metadata::NameValues> parse_tagging_document(std::string_view xml) {
+Result<metadata::NameValues> read_tags(std::string_view xml, std::string_view root, std::string_view list) {
   auto document = XmlDocument::parse(xml);
   if (!document) return std::move(document).error();
-  const auto set = document->root().child("TagSet");
-  if (document->root().name() != "Tagging" || !set) return Errc::malformed_xml;
+  const auto set = document->root().child(list);
+  if (document->root().name() != root || !set) return Errc::malformed_xml;
   metadata::NameValues tags;
   for (const XmlElement& tag : set->children()) {
     if (tag.name() != "Tag" || !tag.child("Key") || !tag.child("Value")) return Errc::malformed_xml;
     tags.emplace_back(tag.child_text("Key"), tag.child_text("Value"));
   }
-  if (auto checked = check_tags(tags); !checked) return std::move(checked).error();
   return tags;
 }
 
-std::string write_tagging_document(const metadata::NameValues& tags) {
-  XmlWriter xml("Tagging");
-  xml.open("TagSet");
+Result<metadata::NameValues> parse_tagging_document(std::string_view xml) {
+  auto tags = read_tags(xml, "Tagging", "TagSet");
+  if (!tags) return tags;
+  if (auto checked = check_tags(*tags); !checked) return std::move(checked).error();
+  return tags;
+}
+
+void write_tag_list(XmlWriter& xml, std::string_view list, const metadata::NameValues& tags) {
+  xml.open(list);
   // By key: a set has no order of its own, and clients compare what they get with what they gave.
   metadata::NameValues sorted = tags;
   std::sort(sorted.begin(), sorted.end());
@@ -108,7 +117,12 @@ std::string write_tagging_document(const metadata::NameValues& tags) {
     xml.element("Value", value);
     xml.close("Tag");
   }
-  xml.close("TagSet");
+  xml.close(list);
+}
+
+std::string write_tagging_document(const metadata::NameValues& tags) {
+  XmlWriter xml("Tagging");
+  write_tag_list(xml, "TagSet", tags);
   return std::move(xml).finish();
 }
 

@@ -44,7 +44,7 @@ TEST_F(Buckets, RefuseBadNamesLocationsAndDocuments) {
                  "<CreateBucketConfiguration><LocationConstraint>a b</LocationConstraint></CreateBucketConfiguration>")
                 .code(),
             "InvalidLocationConstraint");
-  EXPECT_EQ(send("PUT /other", {}, "<CreateBucketConfiguration><Tags/></CreateBucketConfiguration>").status, 501U);
+  EXPECT_EQ(send("PUT /other", {}, "<CreateBucketConfiguration><Bucket/></CreateBucketConfiguration>").status, 501U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-bucket-object-lock-enabled", "true"}}).status, 501U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-object-ownership", "ObjectWriter"}}).status, 501U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-acl", "public-read"}}).code(), "InvalidBucketAclWithObjectOwnership");

@@ -368,7 +368,7 @@ TEST_F(Objects, AreNotForPagesOfOtherOrigins) {
   EXPECT_EQ(asked.element("Message"), "CORSResponse: CORS is not enabled for this bucket.");
   EXPECT_EQ(asked.element("Method"), "PUT");
   EXPECT_EQ(asked.element("ResourceType"), "BUCKET");
-  EXPECT_EQ(send("OPTIONS /bucket").element("Method"), "OPTIONS");
+  EXPECT_EQ(send("OPTIONS /bucket", {{"Origin", "https://a"}}).element("Method"), "OPTIONS");
 }
 
 TEST_F(Objects, AreReadAgainWhenTheirExtentIsGoneBeforeTheFirstByte) {
