@@ -1,7 +1,6 @@
 firn_library(base
   SOURCES
     src/assert.cpp
-    src/background.cpp
     src/buffer.cpp
     src/buffer_arena.cpp
     src/buffer_arena.h
@@ -23,7 +22,6 @@ firn_library(base
   HEADERS
     include/firn/base/assert.h
     include/firn/base/await_descriptor.h
-    include/firn/base/background.h
     include/firn/base/buffer.h
     include/firn/base/clock.h
     include/firn/base/cluster_identity.h

@@ -20,8 +20,9 @@ set(ALLOW_objects            ${CLIENTS})
 set(ALLOW_gateway            objects metadata_client)
 
 # The control plane. Only `node` starts the metadata and volume servers.
+set(ALLOW_jobs               ${CLIENTS})
 set(ALLOW_placement          erasure ${CLIENTS})
-set(ALLOW_maintenance        ${ALLOW_placement} placement)
+set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
 set(ALLOW_admin              ${ALLOW_node} node gateway)

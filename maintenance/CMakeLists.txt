@@ -3,6 +3,7 @@ firn_library(maintenance
   SOURCES
     fsck.cpp
     maintenance.cpp
+    maintenance_job.h
     orphan_sweeper.cpp
     orphan_sweeper.h
     owed_shards.cpp
@@ -16,6 +17,6 @@ firn_library(maintenance
     include/firn/maintenance/maintenance.h
     include/firn/maintenance/owed_shards.h
     include/firn/maintenance/unreadable_objects.h
-  DEPS base erasure metadata_client volume_client placement
+  DEPS base erasure metadata_client volume_client placement jobs
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

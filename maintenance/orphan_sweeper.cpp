@@ -5,6 +5,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "maintenance_job.h"
 
 namespace firn::objects {
 
@@ -50,9 +51,12 @@ Task<> sweep_again_from(metadata::Client& metadata, DriveIndex drive, LeaseId fr
 }
 
 OrphanSweeper::OrphanSweeper(MaintenanceContext context, std::size_t records_per_list)
-    : context_(std::move(context)),
-      records_per_list_(records_per_list),
-      loop_(context_.runtime.io(0), [this] { return step(); }) {}
+    : context_(std::move(context)), records_per_list_(records_per_list) {}
+
+jobs::Job OrphanSweeper::job() {
+  return maintenance_job(kJobName, jobs::Scope::cluster_leader, kIdlePauseMax,
+                         [this](jobs::Run& run) { return step(run); });
+}
 
 void OrphanSweeper::look_again(DriveIndex drive) {
   for (GroupId group; group.value < context_.metadata.groups(); ++group.value) {
@@ -70,27 +74,45 @@ Task<> OrphanSweeper::sweep_again(DriveIndex drive) {
   co_return Unit{};
 }
 
-boost::asio::awaitable<BackgroundLoop::Outcome> OrphanSweeper::step() {
+Task<jobs::Outcome> OrphanSweeper::step(jobs::Run& run) {
+  run_ = &run;
+  removed_ = 0;
+  if (run.first()) progress_.clear();
   if (context_.renew_leases) {
     const auto renewed = co_await context_.renew_leases();
     if (!renewed)
       log::warn("cannot renew the write leases: {} {}", to_string(renewed.error().code), renewed.error().detail);
   }
   const auto map = context_.volumes.map();
-  if (!map) co_return BackgroundLoop::Outcome::idle;
-  for (GroupId group; group.value < context_.metadata.groups(); ++group.value) {
-    const LeaseId end = context_.first_open_lease(group);
-    const LeaseId ahead = context_.first_open_lease_heard ? context_.first_open_lease_heard(group) : end;
-    for (const auto& [drive, entry] : map->drives) {
-      if (loop_.stopping()) break;
-      auto swept = co_await sweep({drive, group}, end);
-      if (swept && ahead > end) swept = co_await sweep_ahead({drive, group}, ahead);
-      if (!swept && swept.error().code != Errc::cancelled) {
-        log::warn("orphan sweep of {}: {} {}", spelled(drive), to_string(swept.error().code), swept.error().detail);
-      }
-    }
+  std::size_t failed = 0;
+  for (GroupId group; map && group.value < context_.metadata.groups(); ++group.value) {
+    const std::size_t failed_in_group = co_await sweep_group(*map, group);
+    failed = std::max(failed, failed_in_group);
   }
-  co_return BackgroundLoop::Outcome::idle;
+  if (failed > 0) co_return error(Errc::drive_out, std::to_string(failed) + " drives could not be swept; see the log");
+  if (removed_ == 0) co_return jobs::Outcome{jobs::Outcome::Kind::idle, "no orphans found"};
+  co_return jobs::Outcome{jobs::Outcome::Kind::worked, "removed " + std::to_string(removed_) + " orphans from drives"};
+}
+
+boost::asio::awaitable<std::size_t> OrphanSweeper::sweep_group(const volume::ClusterMap& map, GroupId group) {
+  const LeaseId end = context_.first_open_lease(group);
+  const LeaseId ahead = context_.first_open_lease_heard ? context_.first_open_lease_heard(group) : end;
+  jobs::Progress walks{.done = group.value * map.drives.size(),
+                       .total = context_.metadata.groups() * map.drives.size()};
+  run_->set_progress(walks);
+  std::size_t failed = 0;
+  for (const auto& [drive, entry] : map.drives) {
+    if (run_->stopping()) break;
+    auto swept = co_await sweep({drive, group}, end);
+    if (swept && ahead > end) swept = co_await sweep_ahead({drive, group}, ahead);
+    if (!swept && swept.error().code != Errc::cancelled) {
+      log::warn("orphan sweep of {}: {} {}", spelled(drive), to_string(swept.error().code), swept.error().detail);
+      ++failed;
+    }
+    ++walks.done;
+    run_->set_progress(walks);
+  }
+  co_return failed;
 }
 
 std::shared_ptr<volume::DriveService> OrphanSweeper::find_in(DriveIndex drive) const {
@@ -134,7 +156,7 @@ Task<> OrphanSweeper::sweep_ahead(Walk walk, LeaseId end) {
 Task<> OrphanSweeper::sweep_leases(volume::DriveService& service, LeaseId from, LeaseId end) {
   auto after = before_lease(from);
   for (bool done = from >= end; !done;) {
-    if (loop_.stopping()) co_return error(Errc::cancelled, "stopping");
+    if (run_->stopping()) co_return error(Errc::cancelled, "stopping");
     CO_TRY_LET(done, co_await sweep_page(service, after, end));
   }
   co_return Unit{};
@@ -162,7 +184,9 @@ Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<
   }
   if (orphans.empty()) co_return Unit{};
   log::info("orphan sweep of {}: {} orphaned extents", spelled(service.index()), orphans.size());
+  const std::size_t count = orphans.size();
   CO_TRY(co_await service.remove(std::move(orphans)));
+  removed_ += count;
   co_return co_await service.sync_index();
 }
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "firn/base/background.h"
+#include "firn/jobs/job.h"
 #include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
@@ -25,14 +25,13 @@ namespace firn::objects {
 /// closed never opens again. Under a closed one no extent gets its first holder, so what was once an orphan stays one.
 class OrphanSweeper {
  public:
+  static constexpr std::string_view kJobName = "orphan-sweep";
   /// Between walks over the same leases while a node is away. Each looks at all that was written since, to find only
   /// what was left by nodes that were away themselves for a while.
   static constexpr std::chrono::hours kAheadPause{24};
 
   explicit OrphanSweeper(MaintenanceContext context, std::size_t records_per_list = 1'000);
-  void start() { loop_.start(); }
-  boost::asio::awaitable<void> stop() { return loop_.stop(); }
-  void poke() { loop_.poke(); }
+  jobs::Job job();
   /// All of the drive is to be walked again. Recorded when it returns. On io thread 0.
   Task<> sweep_again(DriveIndex drive);
   /// Others may have recorded that the drive is to be walked again. On io thread 0.
@@ -46,7 +45,9 @@ class OrphanSweeper {
     std::optional<std::chrono::steady_clock::time_point> ahead_since;  ///< When all of that was walked last.
   };
   using Walk = std::pair<DriveIndex, metadata::GroupId>;
-  boost::asio::awaitable<BackgroundLoop::Outcome> step();
+  Task<jobs::Outcome> step(jobs::Run& run);
+  /// Sweeps all drives for one metadata group, and returns how many of them failed.
+  boost::asio::awaitable<std::size_t> sweep_group(const volume::ClusterMap& map, metadata::GroupId group);
   /// Null unless it is in.
   std::shared_ptr<volume::DriveService> find_in(DriveIndex drive) const;
   Task<> sweep(Walk walk, LeaseId end);
@@ -60,7 +61,8 @@ class OrphanSweeper {
   MaintenanceContext context_;
   const std::size_t records_per_list_;
   std::map<Walk, Progress> progress_;
-  BackgroundLoop loop_;
+  std::uint64_t removed_ = 0;  ///< Orphans, in the current step.
+  jobs::Run* run_ = nullptr;   ///< Of the current step.
 };
 
 }  // namespace firn::objects

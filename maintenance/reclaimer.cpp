@@ -4,26 +4,34 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "maintenance_job.h"
 
 namespace firn::objects {
 
 Reclaimer::Reclaimer(MaintenanceContext context, Options options, SweepAgain sweep_again)
-    : context_(std::move(context)),
-      options_(options),
-      sweep_again_(std::move(sweep_again)),
-      loop_(
-          context_.runtime.io(0), [this] { return step(); },
-          std::clamp(options.grace, BackgroundLoop::kPauseMin, BackgroundLoop::kPauseMax)) {}
+    : context_(std::move(context)), options_(options), sweep_again_(std::move(sweep_again)) {}
 
-boost::asio::awaitable<BackgroundLoop::Outcome> Reclaimer::step() {
-  bool progressed = false;
+jobs::Job Reclaimer::job() {
+  return maintenance_job(kJobName, jobs::Scope::cluster_leader, std::clamp(options_.grace, kBusyPause, kIdlePauseMax),
+                         [this](jobs::Run& run) { return step(run); });
+}
+
+Task<jobs::Outcome> Reclaimer::step(jobs::Run& run) {
+  run_ = &run;
+  reclaimed_ = 0;
+  if (run.first()) {
+    absences_.clear();
+    queues_.clear();
+  }
+  Result<> result;
   for (metadata::GroupId group; group.value < context_.metadata.groups(); ++group.value) {
     Walk walk{.group = group};
-    const auto reclaimed = co_await reclaim(context_.metadata.group(group), queues_[group], walk);
-    if (!reclaimed) log::warn("garbage collection: {} {}", to_string(reclaimed.error().code), reclaimed.error().detail);
-    progressed |= walk.progressed;
+    auto reclaimed = co_await reclaim(context_.metadata.group(group), queues_[group], walk);
+    if (result) result = std::move(reclaimed);  // A group that fails does not hold up the others.
   }
-  co_return progressed ? BackgroundLoop::Outcome::progressed : BackgroundLoop::Outcome::idle;
+  CO_TRY(std::move(result));
+  if (reclaimed_ == 0) co_return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to reclaim now"};
+  co_return jobs::Outcome{jobs::Outcome::Kind::worked, "reclaimed " + std::to_string(reclaimed_) + " extents"};
 }
 
 Task<> Reclaimer::reclaim(metadata::Client& metadata, Queue& queue, Walk& walk) {
@@ -31,10 +39,10 @@ Task<> Reclaimer::reclaim(metadata::Client& metadata, Queue& queue, Walk& walk) 
     queue.aged = queue.seen;
     queue.seen_at.reset();
   }
-  for (bool more = true; more && !loop_.stopping();) {
+  for (bool more = true; more && !run_->stopping();) {
     CO_TRY_LET(more, co_await reclaim_batch(metadata, queue, walk));
   }
-  if (!walk.looks_young || queue.seen_at || loop_.stopping()) co_return Unit{};
+  if (!walk.looks_young || queue.seen_at || run_->stopping()) co_return Unit{};
   CO_TRY_LET(const auto freed, co_await metadata.list_freed(walk.after, kListMax));
   if (freed.empty()) co_return Unit{};
   queue.seen = freed.back().sequence;
@@ -52,11 +60,13 @@ Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& que
   CO_TRY_LET(auto removed, co_await remove(std::move(due), walk));
   if (!removed.empty()) {
     CO_TRY(co_await note_absences());
+    const std::size_t count = removed.size();
     const auto dropped = co_await metadata.drop_freed(std::move(removed), map->version);
     // A drive that was out may have come in and been swept while these were still on the list: it is told now.
     if (dropped.code() == Errc::conditional_request_conflict) co_return context_.volumes.map()->version != map->version;
     CO_TRY(dropped);
-    walk.progressed = true;
+    reclaimed_ += count;
+    run_->set_progress({.done = reclaimed_});
   }
   walk.after = last;
   co_return true;

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "firn/base/background.h"
+#include "firn/jobs/job.h"
 #include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
@@ -25,6 +25,8 @@ namespace firn::objects {
 /// before that drive was told.
 class Reclaimer {
  public:
+  static constexpr std::string_view kJobName = "reclaim";
+
   struct Options {
     std::chrono::milliseconds grace;
     std::chrono::milliseconds absence_patience;
@@ -32,9 +34,7 @@ class Reclaimer {
   /// Records that all of a drive must be swept.
   using SweepAgain = std::function<Task<>(DriveIndex)>;
   Reclaimer(MaintenanceContext context, Options options, SweepAgain sweep_again);
-  void start() { loop_.start(); }
-  boost::asio::awaitable<void> stop() { return loop_.stop(); }
-  void poke() { loop_.poke(); }
+  jobs::Job job();
   /// It is in again, and misses nothing from now on. On io thread 0.
   void drive_returned(DriveIndex drive) { absences_.erase(drive); }
 
@@ -56,7 +56,6 @@ class Reclaimer {
     std::set<SetId> blocked;   ///< With a drive that is in and can't forget, or that has gone out lately.
     std::uint64_t after = 0;   ///< The last entry that was dealt with: it is gone, or held up.
     bool looks_young = false;  ///< An entry of a time that is still to come ended the last list.
-    bool progressed = false;
     bool warned = false;
   };
   /// Of a drive that is out.
@@ -71,7 +70,7 @@ class Reclaimer {
     std::uint64_t last = 0;  ///< The last entry whose time has come, be it held up or not; 0: there is none.
   };
 
-  boost::asio::awaitable<BackgroundLoop::Outcome> step();
+  Task<jobs::Outcome> step(jobs::Run& run);
   Task<> reclaim(metadata::Client& metadata, Queue& queue, Walk& walk);
   /// Whether another batch may find something.
   Task<bool> reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk);
@@ -87,7 +86,8 @@ class Reclaimer {
   const SweepAgain sweep_again_;
   std::map<DriveIndex, Absence> absences_;
   std::map<metadata::GroupId, Queue> queues_;
-  BackgroundLoop loop_;
+  std::uint64_t reclaimed_ = 0;  ///< Extents, in the current step.
+  jobs::Run* run_ = nullptr;     ///< Of the current step.
 };
 
 }  // namespace firn::objects

@@ -13,15 +13,20 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/jobs/runner.h"
+#include "maintenance_job.h"
 
 namespace firn::objects {
 
-Repairer::Repairer(MaintenanceContext context, Options options)
-    : context_(std::move(context)),
-      options_(options),
-      loop_(
-          context_.runtime.io(0), [this] { return step(); },
-          context_.repairs ? kSharedPauseMax : BackgroundLoop::kPauseMax) {}
+Repairer::Repairer(MaintenanceContext context, Options options, jobs::Runner& runner)
+    : context_(std::move(context)), options_(options), runner_(runner) {}
+
+jobs::Job Repairer::job() {
+  return maintenance_job(kJobName, jobs::Scope::node, context_.repairs ? kSharedPauseMax : kIdlePauseMax,
+                         [this](jobs::Run& run) { return step(run); });
+}
+
+void Repairer::poke() { runner_.wake(kJobName); }
 
 void Repairer::report(const volume::DamagedRecord& damaged) {
   ++pending_;
@@ -30,7 +35,7 @@ void Repairer::report(const volume::DamagedRecord& damaged) {
       ++dropped_;
     } else if (reported_.insert(damaged.key).second) {
       reports_.push_back(damaged);
-      loop_.poke();
+      poke();
       return;
     }
     --pending_;
@@ -48,28 +53,29 @@ Repair::Progress Repairer::progress() const {
           .reports_pending = pending_};
 }
 
-boost::asio::awaitable<BackgroundLoop::Outcome> Repairer::step() {
-  bool progressed = false;
-  const auto run = [&](const Result<bool>& done, const char* what) {
-    // While nobody leads the metadata there is nothing to say.
-    if (!done && done.code() != Errc::durability_unavailable) {
-      log::warn("repair of {}: {} {}", what, to_string(done.error().code), done.error().detail);
-    }
-    progressed |= done.value_or(false);
-  };
-  if (const auto forgotten = co_await forget_removed(); !forgotten) {
-    log::warn("repair of removed extents: {} {}", to_string(forgotten.error().code), forgotten.error().detail);
-  }
-  run(co_await record_reports(), "reported records");
+Task<jobs::Outcome> Repairer::step(jobs::Run& run) {
+  run_ = &run;
+  repaired_before_step_ = repaired_;
+  const Result<> forgotten = co_await forget_removed();
+  const Result<bool> recorded = co_await record_reports();
   const auto begun = context_.clock.steady_now();
-  run(co_await repair_degraded(), "degraded extents");
+  const Result<bool> walked = co_await repair_degraded();
+  const bool progressed = recorded.value_or(false) || walked.value_or(false);
   failing_ = std::exchange(failed_in_step_, {}).size();
   // A long list of what nobody can repair yet is not walked all the time.
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun);
-  if (!progressed) co_await loop_.pause(std::min(kLookShare * took, kFruitlessPauseMax));
+  if (!progressed) co_await run.pause(std::min(kLookShare * took, kFruitlessPauseMax));
   repairing_ = false;
   repaired_bytes_.count(0, context_.clock.steady_now());
-  co_return progressed ? BackgroundLoop::Outcome::progressed : BackgroundLoop::Outcome::idle;
+  if (!walked) co_return walked.error();
+  if (!recorded) co_return recorded.error();
+  if (!forgotten) co_return forgotten.error();
+  if (progressed) {
+    const std::string count = std::to_string(repaired_ - repaired_before_step_);
+    co_return jobs::Outcome{jobs::Outcome::Kind::worked, "repaired " + count + " extents"};
+  }
+  if (failing_ > 0) co_return error(Errc::corrupt, std::to_string(failing_) + " extents could not be repaired");
+  co_return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to repair on this node"};
 }
 
 Task<bool> Repairer::record_reports() {
@@ -103,7 +109,7 @@ unsigned Repairer::turn_of(unsigned parity, erasure::ShardMask missing, erasure:
 Task<bool> Repairer::repair_degraded() {
   turns_seen_ = 1;
   bool progressed = false;
-  for (unsigned turn = 0; turn <= kLastTurn && !loop_.stopping(); ++turn) {
+  for (unsigned turn = 0; turn <= kLastTurn && !run_->stopping(); ++turn) {
     if ((turns_seen_ >> turn & 1U) == 0) continue;
     CO_TRY_LET(const bool repaired, co_await repair_turn(turn));
     progressed |= repaired;
@@ -116,10 +122,10 @@ Task<bool> Repairer::repair_turn(unsigned turn) {
   auto fruitless_since = now();  // Moved on by what successful repairs take.
   bool progressed = false;
   ExtentId after;
-  for (bool more = true; more && !loop_.stopping();) {
+  for (bool more = true; more && !run_->stopping();) {
     CO_TRY_LET(const Extents page, co_await context_.metadata.list_degraded(after, kBatch));
     more = page.size() == kBatch;
-    for (auto next = page.begin(); next != page.end() && !loop_.stopping();) {
+    for (auto next = page.begin(); next != page.end() && !run_->stopping();) {
       Extents chosen = choose(next, page.end(), turn);
       after = std::prev(next)->extent;
       if (chosen.empty()) break;
@@ -259,7 +265,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
   // Refused where another drive, which owes all of it, has taken the place of one that was found good.
   const std::vector<metadata::GoodShards> list(1, {.extent = extent.extent, .epoch = epoch, .shards = good});
   CO_TRY(co_await context_.metadata.mark_good(list));
-  ++repaired_;
+  run_->set_progress({.done = ++repaired_ - repaired_before_step_});
   repaired_bytes_.count(extent.extent_bytes, context_.clock.steady_now());
   co_return Unit{};
 }
@@ -272,7 +278,7 @@ Task<> Repairer::record_unreadable(volume::ExtentPart part, erasure::ShardMask m
   // A read reports each shard that is corrupt or missing. Unlike `verify`, it blames none whose drive is unreachable.
   spent_bytes_ += part.length_bytes;
   const auto reader = context_.volumes.read(std::vector<volume::ExtentPart>(1, part));
-  for (bool more = true; more && !loop_.stopping();) {
+  for (bool more = true; more && !run_->stopping();) {
     CO_TRY_LET(const ByteView bytes, co_await reader->next());
     more = !bytes.empty();
   }
@@ -282,11 +288,11 @@ Task<> Repairer::record_unreadable(volume::ExtentPart part, erasure::ShardMask m
 boost::asio::awaitable<void> Repairer::throttle(std::uint64_t bytes, std::chrono::steady_clock::time_point begun) {
   const auto due = begun + std::chrono::milliseconds(bytes * 1'000 / options_.bytes_per_second);
   const auto pause = std::chrono::ceil<std::chrono::milliseconds>(due - context_.clock.steady_now());
-  if (pause.count() > 0) co_await loop_.pause(pause);
+  if (pause.count() > 0) co_await run_->pause(pause);
 }
 
-std::unique_ptr<Repair> Repair::make(MaintenanceContext context, Options options) {
-  return std::make_unique<Repairer>(std::move(context), options);
+std::unique_ptr<Repair> Repair::make(MaintenanceContext context, Options options, jobs::Runner& runner) {
+  return std::make_unique<Repairer>(std::move(context), options, runner);
 }
 
 }  // namespace firn::objects

@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
-#include "firn/base/background.h"
 #include "firn/base/rate_meter.h"
+#include "firn/jobs/job.h"
 #include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
@@ -28,10 +28,11 @@ namespace firn::objects {
 /// together, of which small ones share a stripe's memory.
 class Repairer final : public Repair {
  public:
-  Repairer(MaintenanceContext context, Options options);
-  void start() override { loop_.start(); }
-  boost::asio::awaitable<void> stop() override { return loop_.stop(); }
-  void poke() override { loop_.poke(); }
+  static constexpr std::string_view kJobName = "repair";
+
+  Repairer(MaintenanceContext context, Options options, jobs::Runner& runner);
+  jobs::Job job() override;
+  void poke() override;
 
   void report(const volume::DamagedRecord& damaged) override;
   Progress progress() const override;
@@ -56,7 +57,7 @@ class Repairer final : public Repair {
 
   using Extents = std::vector<metadata::DegradedExtent>;
 
-  boost::asio::awaitable<BackgroundLoop::Outcome> step();
+  Task<jobs::Outcome> step(jobs::Run& run);
   /// Records in metadata what was reported. What is refused stays reported.
   Task<bool> record_reports();
   Task<bool> repair_degraded();
@@ -80,6 +81,7 @@ class Repairer final : public Repair {
 
   MaintenanceContext context_;
   Options options_;
+  jobs::Runner& runner_;
   std::deque<volume::DamagedRecord> reports_;
   std::set<volume::RecordKey> reported_;
   unsigned turns_seen_ = 0;  ///< Bit i: the list had an extent of turn i.
@@ -96,7 +98,8 @@ class Repairer final : public Repair {
   std::set<ExtentId> failed_in_step_;  ///< At most `kReportsMax`.
   std::atomic<std::uint64_t> failing_{0}, pending_{0};
   RateMeter repaired_bytes_;
-  BackgroundLoop loop_;
+  std::uint64_t repaired_before_step_ = 0;
+  jobs::Run* run_ = nullptr;  ///< Of the current step.
 };
 
 }  // namespace firn::objects

@@ -74,6 +74,6 @@ firn_library(node
     include/firn/node/services.h
     include/firn/node/startup.h
   DEPS base config erasure metadata metadata_client metadata_transport objects volume volume_client volume_remote
-       placement maintenance cluster
+       placement jobs maintenance cluster
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

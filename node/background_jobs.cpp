@@ -1,7 +1,5 @@
 #include "firn/node/background_jobs.h"
 
-#include <utility>
-
 #include "firn/cluster/membership/leadership.h"
 #include "firn/cluster/recovery/reconciler.h"
 #include "firn/placement/map_lookup.h"
@@ -9,6 +7,25 @@
 namespace firn::server {
 
 using metadata::GroupId;
+
+/// Every job of the server, one row each.
+std::vector<jobs::Job> BackgroundJobs::table() {
+  return {
+      repair_->job(),
+      collection_->reclaim_job(),
+      collection_->sweep_job(),
+  };
+}
+
+BackgroundJobs::BackgroundJobs(const NodeServices& node, objects::Store& store)
+    : node_(node),
+      store_(store),
+      runner_({.runtime = node.runtime,
+               .metadata = node.metadata,
+               .volumes = node.volumes,
+               .store = store,
+               .clock = system_clock_source()},
+              metrics()) {}
 
 objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership) const {
   objects::MaintenanceContext context{
@@ -31,27 +48,27 @@ objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership
   return context;
 }
 
-void BackgroundJobs::start_repair(const Leadership* leadership) {
-  repair_ = objects::Repair::make(context(leadership), {.bytes_per_second = node_.options.repair_bytes_per_second});
-  repair_->start();
+void BackgroundJobs::start(const Reconciler& reconciler, const Leadership* leadership) {
+  const NodeOptions& options = node_.options;
+  repair_ = objects::Repair::make(context(leadership), {.bytes_per_second = options.repair_bytes_per_second}, runner_);
+  collection_ = objects::Maintenance::make(paused_by(reconciler, context(leadership)),
+                                           {.reclaim_grace = options.reclaim_grace}, runner_);
+  for (const auto& job : table()) runner_.add(job);
+  runner_.start();
   node_.events.set_repair(repair_.get());
+  if (leadership != nullptr) return;
+  set_leader(true);
+  runner_.set_group_leader({}, true);
 }
 
-void BackgroundJobs::start_collection(const Leadership* leadership) {
-  collection_ = objects::Maintenance::make(paused_by(reconciler_, context(leadership)),
-                                           {.reclaim_grace = node_.options.reclaim_grace});
-  collection_->start();
-}
-
-boost::asio::awaitable<void> BackgroundJobs::stop_collection() {
-  const auto ended = std::exchange(collection_, nullptr);
-  if (ended) co_await ended->stop();
+void BackgroundJobs::set_leader(bool leads) {
+  leads_ = leads;
+  runner_.set_cluster_leader(leads);
 }
 
 boost::asio::awaitable<void> BackgroundJobs::stop() {
   node_.events.set_repair(nullptr);
-  if (repair_) co_await repair_->stop();
-  co_await stop_collection();
+  co_await runner_.stop();
 }
 
 }  // namespace firn::server

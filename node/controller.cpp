@@ -71,7 +71,7 @@ Leadership::Parts Controller::leadership_parts() {
           .hellos = [this] { return parts_.peers.heartbeats(); },
           .gone = [this] { return node_.cluster->gone_peers(); },
           .begin_maintenance = [this] { return begin_leading(); },
-          .end_maintenance = [this] { return parts_.jobs.stop_collection(); }};
+          .end_maintenance = [this] { return end_leading(); }};
 }
 
 ShardMoves::Parts Controller::shard_moves_parts() {
@@ -99,9 +99,14 @@ boost::asio::awaitable<void> Controller::stop() {
 
 objects::Maintenance* Controller::begin_leading() {
   parts_.reconciler.begin();
-  parts_.jobs.start_collection(&leadership_);
+  parts_.jobs.set_leader(true);
   moves_.begin();
   return parts_.jobs.collection();
+}
+
+boost::asio::awaitable<void> Controller::end_leading() {
+  parts_.jobs.set_leader(false);
+  co_return;
 }
 
 boost::asio::awaitable<void> Controller::poll_as_leader() {
@@ -140,6 +145,11 @@ Task<> Controller::admit_joining_nodes() {
 }
 
 boost::asio::awaitable<void> Controller::poll_as_member() {
+  metadata::GroupId id;
+  for (const auto* const group : node_.metadata_node.groups()) {
+    parts_.jobs.runner().set_group_leader(id, group->is_leader());
+    ++id.value;
+  }
   parts_.drive_changes.release_retired();
   // Not awaited: it takes seconds while a group has no leader, and this node may be the next one.
   node_.state.spawn(renew_leases(parts_.store));

@@ -195,7 +195,7 @@ Task<> Node::start_background(PendingDrives pending) {
   make_reconciler();
   CO_TRY(co_await until_led<Unit>(
       runtime_, [this] { return start_store(); }, [this] { return !cluster_ || state_.closing(); }));
-  jobs_ = std::make_unique<BackgroundJobs>(node, *store_, *reconciler_);
+  jobs_ = std::make_unique<BackgroundJobs>(node, *store_);
   drive_changes_ = std::make_unique<DriveChanges>(node, *jobs_);
   if (cluster_) {
     controller_ = std::make_unique<Controller>(Controller::Parts{.node = node,
@@ -205,12 +205,12 @@ Task<> Node::start_background(PendingDrives pending) {
                                                                  .jobs = *jobs_,
                                                                  .drive_changes = *drive_changes_});
     peers_->set_serving(store_.get());
+    jobs_->start(*reconciler_, &controller_->leadership());
     controller_->start();
   } else {
-    jobs_->start_collection(nullptr);
+    jobs_->start(*reconciler_, nullptr);
     reconciler_->start_polling();
   }
-  jobs_->start_repair(controller_ ? &controller_->leadership() : nullptr);
   for (const auto drive : pending.replaced) drive_changes_->finish_replacement(drive);
   state_.spawn(watch_missing_drives(node, *drive_changes_, std::move(pending.assigned)));
   state_.spawn(watch_drive_indexes(node, *drive_changes_, jobs_->repair()));

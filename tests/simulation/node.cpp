@@ -169,8 +169,7 @@ Task<> Node::settle_map(const std::function<Map()>& first_map) {
   keeper_->note(std::move(newest));
   start_moves();
   leadership_ = make_leadership();
-  repair_ = objects::Repair::make(maintenance_context(), {});
-  repair_->start();
+  start_jobs();
   serving_ = true;
   spawn(leadership_->run());
   spawn(watch_peers());
@@ -266,7 +265,7 @@ void Node::start_moves() {
       server::ShardMoves::Parts{.runtime = ground_.runtime,
                                 .metadata = client_,
                                 .keeper = *keeper_,
-                                .maintenance = [this] { return maintains_ ? maintenance_.back().get() : nullptr; },
+                                .maintenance = [this] { return maintains_ ? maintenance_.get() : nullptr; },
                                 .serves = [this](NodeId node) { return leadership_->serves(node); },
                                 .find = [this](DriveIndex drive) { return services_[drive]; },
                                 .patience = {.node = kAbsencePatience, .drive = kFailurePatience}});
@@ -349,20 +348,33 @@ objects::MaintenanceContext Node::maintenance_context() {
               }};
 }
 
+void Node::start_jobs() {
+  const jobs::Context services{.runtime = ground_.runtime,
+                               .metadata = client_,
+                               .volumes = *volumes_,
+                               .store = *store_,
+                               .clock = system_clock_source()};
+  jobs_ = std::make_unique<jobs::Runner>(services, metrics_);
+  repair_ = objects::Repair::make(maintenance_context(), {}, *jobs_);
+  auto context = reconciler_ ? server::paused_by(*reconciler_, maintenance_context()) : maintenance_context();
+  maintenance_ = objects::Maintenance::make(std::move(context),
+                                            {.reclaim_grace = kGrace, .absence_patience = kRemovalPatience}, *jobs_);
+  for (const auto& job : {repair_->job(), maintenance_->reclaim_job(), maintenance_->sweep_job()}) jobs_->add(job);
+  jobs_->start();
+}
+
 objects::Maintenance* Node::begin_maintenance() {
   if (reconciler_) reconciler_->begin();
-  auto context = reconciler_ ? server::paused_by(*reconciler_, maintenance_context()) : maintenance_context();
-  maintenance_.push_back(
-      objects::Maintenance::make(std::move(context), {.reclaim_grace = kGrace, .absence_patience = kRemovalPatience}));
-  maintenance_.back()->start();
+  jobs_->set_cluster_leader(true);
   maintains_ = true;
   if (moves_) moves_->begin();
-  return maintenance_.back().get();
+  return maintenance_.get();
 }
 
 boost::asio::awaitable<void> Node::end_maintenance() {
   maintains_ = false;
-  co_await maintenance_.back()->stop();
+  jobs_->set_cluster_leader(false);
+  co_return;
 }
 
 void Node::record_damaged(const volume::DamagedRecord& record) {
@@ -392,8 +404,8 @@ void Node::kill() {
 
 boost::asio::awaitable<void> Node::bury() {
   if (store_) store_->stop();
-  if (repair_) co_await repair_->stop();
-  if (maintains_) co_await end_maintenance();
+  if (jobs_) co_await jobs_->stop();
+  maintains_ = false;
   if (moves_) co_await moves_->stop();
   if (reconciler_) co_await reconciler_->stop();
   if (keeper_) co_await keeper_->stop();

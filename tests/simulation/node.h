@@ -15,6 +15,7 @@
 #include "firn/cluster/rebalance/mover.h"
 #include "firn/cluster/rebalance/shard_moves.h"
 #include "firn/cluster/recovery/reconciler.h"
+#include "firn/jobs/runner.h"
 #include "firn/maintenance/maintenance.h"
 #include "firn/objects/store.h"
 #include "node_client.h"
@@ -75,6 +76,7 @@ class Node {
   void map_changed(const Map& map);
   Task<> note_gateway();
   void start_moves();
+  void start_jobs();
   boost::asio::awaitable<void> grow();
   boost::asio::awaitable<void> reconcile();
   boost::asio::awaitable<void> tend_leases();
@@ -112,7 +114,9 @@ class Node {
   std::unique_ptr<server::ShardMoves> moves_;
   std::unique_ptr<server::Reconciler> reconciler_;
   std::unique_ptr<server::Leadership> leadership_;
-  std::vector<std::unique_ptr<objects::Maintenance>> maintenance_;  // The last runs while this node leads.
+  MetricRegistry metrics_;
+  std::unique_ptr<jobs::Runner> jobs_;
+  std::unique_ptr<objects::Maintenance> maintenance_;
   bool maintains_ = false;
   std::unique_ptr<objects::Repair> repair_;
   bool serving_ = false;

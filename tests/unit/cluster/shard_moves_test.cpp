@@ -9,6 +9,7 @@
 
 #include "fake_cluster.h"
 #include "firn/base/wait_on.h"
+#include "firn/jobs/job.h"
 #include "growing_cluster.h"
 #include "map_metadata.h"
 
@@ -32,8 +33,8 @@ class ListingMetadata final : public MapMetadata {
 
 class IdleMaintenance final : public objects::Maintenance {
  public:
-  void start() override {}
-  boost::asio::awaitable<void> stop() override { co_return; }
+  jobs::Job reclaim_job() override { return {}; }
+  jobs::Job sweep_job() override { return {}; }
   Task<> sweep_again(DriveIndex) override { co_return Unit{}; }
   void drive_returned(DriveIndex) override {}
 };

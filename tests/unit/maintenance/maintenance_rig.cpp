@@ -150,6 +150,19 @@ objects::MaintenanceContext MaintenanceRig::context() {
           [this](metadata::GroupId group) { return LeaseId{metadata::group_mark(group) | first_open_heard}; }};
 }
 
+jobs::Context MaintenanceRig::job_context() {
+  return {
+      .runtime = cluster.runtime(), .metadata = metadata, .volumes = cluster.client(), .store = store, .clock = clock};
+}
+
+void MaintenanceRig::start_job(jobs::Runner& on, const jobs::Job& job) {
+  on.add(job);
+  boost::asio::post(cluster.runtime().io(0), [&on] {
+    on.start();
+    on.set_cluster_leader(true);
+  });
+}
+
 volume::WrittenExtent MaintenanceRig::put(ExtentId id, std::size_t bytes) {
   const auto written = orphan(id, bytes);
   metadata.hold(id);

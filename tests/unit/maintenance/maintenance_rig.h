@@ -10,7 +10,9 @@
 
 #include "fake_cluster.h"
 #include "fake_metadata.h"
+#include "firn/jobs/runner.h"
 #include "firn/maintenance/maintenance.h"
+#include "firn/objects/store.h"
 
 namespace firn::test {
 
@@ -81,8 +83,16 @@ struct MaintenanceRig {
   std::atomic<std::uint64_t> first_open{100};
   std::atomic<std::uint64_t> first_open_heard{0};
   std::atomic<std::uint64_t> reads_since{metadata::kNeverFreed};
+  objects::Store store{metadata, cluster.client(), {}};
+  MetricRegistry registry;
+  jobs::Runner runner{job_context(), registry};
+  /// Stands for the next process, or another node.
+  jobs::Runner other_runner{job_context(), registry};
 
   objects::MaintenanceContext context();
+  jobs::Context job_context();
+  /// Runs the job as the leader.
+  void start_job(jobs::Runner& on, const jobs::Job& job);
   /// Writes an extent that somebody holds.
   volume::WrittenExtent put(ExtentId id, std::size_t bytes);
   /// Writes one that nobody holds.

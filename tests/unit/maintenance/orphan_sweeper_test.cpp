@@ -14,10 +14,8 @@ constexpr std::size_t kPage = 10;
 
 struct Sweeping : ::testing::Test, test::MaintenanceRig {
   OrphanSweeper sweeper{context(), kPage};
-  void TearDown() override { run(sweeper.stop()); }
-  void start() {
-    boost::asio::post(cluster.runtime().io(0), [this] { sweeper.start(); });
-  }
+  void TearDown() override { run(runner.stop()); }
+  void start() { start_job(runner, sweeper.job()); }
   /// Every drive that is in was walked up to the first open lease.
   bool swept() {
     for (std::uint16_t drive = 0; drive < cluster.drives(); ++drive) {
@@ -60,7 +58,7 @@ TEST_F(Sweeping, FindsUploadsThatBrokeOffOnceTheirLeaseIsClosed) {
   ASSERT_TRUE(eventually([&] { return swept(); }));
   const auto broken_off = orphan(extent_id(100, 7), 100'000);
   first_open = 102;
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   ASSERT_TRUE(eventually([&] { return swept(); }));
   EXPECT_EQ(records(broken_off.id), 0U);
 }
@@ -75,9 +73,9 @@ TEST_F(Sweeping, HasOldLeasesClosedBeforeItLooks) {
   auto with_leases = context();
   with_leases.renew_leases = [this] { return close_leases(first_open); };
   OrphanSweeper alone{std::move(with_leases), kPage};
-  boost::asio::post(cluster.runtime().io(0), [&alone] { alone.start(); });
+  start_job(other_runner, alone.job());
   EXPECT_TRUE(eventually([&] { return records(broken_off.id) == 0; }));
-  run(alone.stop());
+  run(other_runner.stop());
 }
 
 /// A node is away that has lease 100 open, and may still be writing under it. Those that are heard are at 105.
@@ -116,11 +114,11 @@ TEST_F(SweepingWithoutANode, LooksAtTheSameLeasesAgainOnceADay) {
   const auto late = orphan(extent_id(101, 2), 100'000);
   const auto next = orphan(extent_id(105, 1), 100'000);
   first_open_heard = 106;
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   ASSERT_TRUE(eventually([&] { return records(next.id) == 0; }));
   EXPECT_EQ(records(late.id), 6U);
   clock.steady_ms += std::chrono::milliseconds(OrphanSweeper::kAheadPause).count();
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   EXPECT_TRUE(eventually([&] { return records(late.id) == 0; }));
 }
 
@@ -130,7 +128,7 @@ TEST_F(SweepingWithoutANode, LooksAgainAtAllSinceThenWhenItIsBack) {
   ASSERT_TRUE(eventually([&] { return records(first.id) == 0; }));
   const auto late = orphan(extent_id(101, 2), 100'000);
   first_open = 105;
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   ASSERT_TRUE(eventually([&] { return swept(); }));
   EXPECT_EQ(records(late.id), 0U);
 }
@@ -162,7 +160,7 @@ TEST_F(Sweeping, WalksAllOfADriveThatReturns) {
   ASSERT_TRUE(cluster.run(sweeper.sweep_again(DriveIndex{4})));
   EXPECT_EQ(metadata.config("sweep/4"), "") << "recorded before it is in: a crash does not forget it";
   cluster.set_state(4, DriveState::in);
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   ASSERT_TRUE(eventually([&] { return swept(); }));
   EXPECT_EQ(records(freed.id), 0U);
 }
@@ -173,7 +171,7 @@ TEST_F(Sweeping, WalksADriveAgainThatReturnsWhileItIsWalked) {
   for (std::size_t i = 0; i < 6; ++i) cluster.drive(i).hang_reads();  // Lists go on; nothing else is needed here.
   start();
   ASSERT_TRUE(cluster.run(sweeper.sweep_again(DriveIndex{1})));
-  sweeper.poke();
+  runner.wake(OrphanSweeper::kJobName);
   ASSERT_TRUE(eventually([&] { return swept(); }));
   for (const ExtentId id : ids) EXPECT_EQ(records(id), 0U);
   for (std::size_t i = 0; i < 6; ++i) cluster.drive(i).release_reads();

@@ -19,7 +19,7 @@ struct Reclaiming : ::testing::Test, test::MaintenanceRig {
     to_be_swept.push_back(drive);
     co_return Unit{};
   }
-  void TearDown() override { run(reclaimer.stop()); }
+  void TearDown() override { run(runner.stop()); }
   void take_out(std::uint16_t drive) {
     cluster.client().connect(DriveIndex{drive}, nullptr);
     cluster.set_state(drive, volume::DriveState::out);
@@ -28,9 +28,7 @@ struct Reclaiming : ::testing::Test, test::MaintenanceRig {
     cluster.client().connect(DriveIndex{drive}, cluster.shared_drive(drive));
     cluster.set_state(drive, volume::DriveState::in);
   }
-  void start() {
-    boost::asio::post(cluster.runtime().io(0), [this] { reclaimer.start(); });
-  }
+  void start() { start_job(runner, reclaimer.job()); }
 };
 
 TEST_F(Reclaiming, TakesWhatWasFreedOffEveryDriveAfterTheGracePeriod) {
@@ -52,7 +50,7 @@ TEST_F(Reclaiming, LeavesTheGracePeriodToReaders) {
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 1; }));
   EXPECT_EQ(records(fresh.id), 6U);
   clock.now_ms += 1;
-  reclaimer.poke();
+  runner.wake(Reclaimer::kJobName);
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 0; }));
   EXPECT_EQ(records(fresh.id), 0U);
 }
@@ -68,7 +66,7 @@ TEST_F(Reclaiming, LeavesWhatOpenReadersMayNeedHoweverLongTheyTake) {
   EXPECT_EQ(records(before.id), 0U);
   EXPECT_EQ(records(being_read.id), 6U);
   reads_since = metadata::kNeverFreed;
-  reclaimer.poke();
+  runner.wake(Reclaimer::kJobName);
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 0; }));
   EXPECT_EQ(records(being_read.id), 0U);
 }
@@ -81,7 +79,7 @@ TEST_F(Reclaiming, ForgetsNoEntryBeforeEveryDriveIsDurablyWithoutTheExtent) {
   EXPECT_TRUE(eventually([&] { return records(freed.id) == 1; }));
   EXPECT_EQ(metadata.freed(), 1U);
   cluster.client().connect(DriveIndex{2}, cluster.shared_drive(2));
-  reclaimer.poke();
+  runner.wake(Reclaimer::kJobName);
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 0; }));
   EXPECT_EQ(records(freed.id), 0U);
   for (std::size_t i = 0; i < cluster.drives(); ++i) EXPECT_GT(cluster.drive(i).index_syncs(), 0U);
@@ -95,7 +93,7 @@ TEST_F(Reclaiming, DoesNotWaitLongForADriveThatIsOutAndHasItSweptWhenItReturns) 
   start();
   EXPECT_TRUE(eventually([&] {
     clock.steady_ms += 60'000;
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     return metadata.freed() == 0;
   }));
   EXPECT_EQ(records(freed.id), 1U) << "for the sweep";
@@ -107,13 +105,13 @@ TEST_F(Reclaiming, TellsADriveThatWasOutForAMomentAsItTellsAllOthers) {
   take_out(2);
   start();
   for (int looks = 0; looks < 3; ++looks) {
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     EXPECT_TRUE(cluster.run(metadata.list_freed(0, 1)));
   }
   EXPECT_EQ(metadata.freed(), 1U);
   bring_back(2);
   EXPECT_TRUE(eventually([&] {
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     return metadata.freed() == 0;
   }));
   EXPECT_EQ(records(freed.id), 0U);
@@ -128,7 +126,7 @@ TEST_F(Reclaiming, TellsADriveThatCameInWhileItsExtentsWereDropped) {
   start();
   EXPECT_TRUE(eventually([&] {
     clock.steady_ms += 60'000;
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     return records(freed.id) == 0;
   }));
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 0; }));
@@ -146,19 +144,19 @@ TEST_F(Reclaiming, ForgetsNoEntryBeforeADriveThatCameInMeanwhileIsWithoutTheExte
   start();
   EXPECT_TRUE(eventually([&] {
     clock.steady_ms += 60'000;
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     return came_in.load();
   }));
   // The next process does what this one did not get to.
-  run(reclaimer.stop());
+  run(runner.stop());
   EXPECT_EQ(metadata.freed(), 1U);
   EXPECT_EQ(records(freed.id), 1U);
   Reclaimer next{context(), kOptions, [](DriveIndex) -> Task<> { co_return Unit{}; }};
   cluster.client().connect(DriveIndex{2}, cluster.shared_drive(2));
-  boost::asio::post(cluster.runtime().io(0), [&] { next.start(); });
+  start_job(other_runner, next.job());
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 0; }));
   EXPECT_EQ(records(freed.id), 0U);
-  run(next.stop());
+  run(other_runner.stop());
 }
 
 TEST_F(Reclaiming, MeasuresTheGracePeriodItselfWhereTheTimeOfFreeingIsStillToCome) {
@@ -169,11 +167,11 @@ TEST_F(Reclaiming, MeasuresTheGracePeriodItselfWhereTheTimeOfFreeingIsStillToCom
   metadata.free(freed, clock.now_ms + kYear);
   start();
   EXPECT_TRUE(eventually([&] { return metadata.freed() == 1; }));
-  for (int i = 0; i < 3; ++i) reclaimer.poke();
+  for (int i = 0; i < 3; ++i) runner.wake(Reclaimer::kJobName);
   EXPECT_EQ(records(freed.id), 6U) << "readers have their time";
   EXPECT_TRUE(eventually([&] {
     clock.steady_ms += 1'000;
-    reclaimer.poke();
+    runner.wake(Reclaimer::kJobName);
     return metadata.freed() == 0;
   }));
   EXPECT_EQ(records(freed.id), 0U);

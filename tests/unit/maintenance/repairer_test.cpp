@@ -14,11 +14,9 @@ using volume::DriveState;
 constexpr std::size_t kAlone = 3'000'000;
 
 struct Repairing : ::testing::Test, test::MaintenanceRig {
-  Repairer repairer{context(), {.stripes_at_once = 1}};
-  void TearDown() override { run(repairer.stop()); }
-  void start() {
-    boost::asio::post(cluster.runtime().io(0), [this] { repairer.start(); });
-  }
+  Repairer repairer{context(), {.stripes_at_once = 1}, runner};
+  void TearDown() override { run(runner.stop()); }
+  void start() { start_job(runner, repairer.job()); }
   erasure::ShardMask bad_shards(const volume::WrittenExtent& extent) {
     return cluster.run(cluster.client().verify(volume::testing::whole(extent))).value_or(~0U);
   }
@@ -127,10 +125,10 @@ TEST_F(Repairing, ForgetsNoReportThatMetadataDidNotTake) {
 
 TEST_F(Repairing, RestsAfterAnExtentThatCantBeRebuiltToo) {
   const auto [lost, next] = put_a_lost_one_and_another();
-  Repairer slow{context(), {.bytes_per_second = 1}};
-  boost::asio::post(cluster.runtime().io(0), [&] { slow.start(); });
+  Repairer slow{context(), {.bytes_per_second = 1}, other_runner};
+  start_job(other_runner, slow.job());
   EXPECT_TRUE(eventually([&] { return slow.progress().repairs_failed == 1; }));
-  run(slow.stop());
+  run(other_runner.stop());
   EXPECT_EQ(metadata.missing(next.id), 0b001U) << "its turn comes after the rest";
 }
 
@@ -234,14 +232,14 @@ TEST_F(Repairing, LeavesToOtherNodesWhatTheirDrivesLack) {
   put_short_of(0b000011, 3);
   auto shared = context();
   shared.repairs = [](DriveIndex drive) { return drive != DriveIndex{0}; };
-  Repairer one_of_two{shared, {}};
-  boost::asio::post(cluster.runtime().io(0), [&] { one_of_two.start(); });
+  Repairer one_of_two{shared, {}, other_runner};
+  start_job(other_runner, one_of_two.job());
   EXPECT_TRUE(eventually([&] { return metadata.made_whole().size() == 1 && !one_of_two.progress().repairing; }));
   EXPECT_EQ(metadata.made_whole(), in_order({2}));
   cluster.set_state(0, DriveState::out);
   one_of_two.poke();
   EXPECT_TRUE(eventually([&] { return metadata.missing(extent_id(1, 3)) == 0b01; })) << "its other shard";
-  run(one_of_two.stop());
+  run(other_runner.stop());
 }
 
 TEST_F(Repairing, LeavesNothingOfAnExtentThatWasRemovedMeanwhile) {

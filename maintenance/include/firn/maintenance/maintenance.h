@@ -10,6 +10,11 @@
 #include "firn/metadata/client.h"
 #include "firn/volume/client.h"
 
+namespace firn::jobs {
+struct Job;
+class Runner;
+}  // namespace firn::jobs
+
 namespace firn::objects {
 
 /// What every background worker works with. All outlive the workers.
@@ -42,7 +47,7 @@ Task<> sweep_again_from(metadata::Client& metadata, DriveIndex drive, LeaseId fr
 /// Brings extents back to full redundancy: those recorded short of a shard, and those that are found damaged. In a
 /// cluster every node does, and rebuilds what its own drives lack.
 ///
-/// Threads: `start` and `stop` on io thread 0; all else from anywhere.
+/// Threads: any.
 /// Durability: every step may be repeated after a crash; nothing is forgotten before its effect is durable.
 class Repair {
  public:
@@ -63,10 +68,10 @@ class Repair {
     std::uint64_t reports_pending = 0;  ///< Damage that was reported and is not recorded in the metadata yet.
   };
 
-  static std::unique_ptr<Repair> make(MaintenanceContext context, Options options);
+  /// The caller adds `job` to `runner`.
+  static std::unique_ptr<Repair> make(MaintenanceContext context, Options options, jobs::Runner& runner);
   virtual ~Repair() = default;
-  virtual void start() = 0;
-  virtual boost::asio::awaitable<void> stop() = 0;
+  virtual jobs::Job job() = 0;
   /// A read or a scrub found it bad: it will be recorded as missing, and rebuilt.
   virtual void report(const volume::DamagedRecord& record) = 0;
   /// There may be something to repair: a drive is in again, or has another shard's place.
@@ -90,10 +95,11 @@ class Maintenance {
     std::chrono::milliseconds absence_patience{std::chrono::minutes(5)};
   };
 
-  static std::unique_ptr<Maintenance> make(MaintenanceContext context, Options options);
+  /// The caller adds both jobs to `runner`.
+  static std::unique_ptr<Maintenance> make(MaintenanceContext context, Options options, jobs::Runner& runner);
   virtual ~Maintenance() = default;
-  virtual void start() = 0;
-  virtual boost::asio::awaitable<void> stop() = 0;
+  virtual jobs::Job reclaim_job() = 0;
+  virtual jobs::Job sweep_job() = 0;
 
   /// The drive may hold extents that were freed, whatever was recorded of it: all of it will be walked.
   virtual Task<> sweep_again(DriveIndex drive) = 0;

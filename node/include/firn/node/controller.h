@@ -57,6 +57,7 @@ class Controller {
   Leadership::Parts leadership_parts();
   ShardMoves::Parts shard_moves_parts();
   objects::Maintenance* begin_leading();
+  boost::asio::awaitable<void> end_leading();
   boost::asio::awaitable<void> poll_as_leader();
   boost::asio::awaitable<void> poll_as_member();
   Task<> admit_joining_nodes();

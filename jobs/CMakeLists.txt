@@ -1,0 +1,19 @@
+# The job runner: schedule, status, metrics and fencing of background jobs.
+firn_library(jobs
+  SOURCES
+    attempt.cpp
+    attempt.h
+    job_metrics.cpp
+    job_metrics.h
+    runner.cpp
+    schedule.h
+    status.cpp
+    worker.cpp
+    worker.h
+  HEADERS
+    include/firn/jobs/job.h
+    include/firn/jobs/runner.h
+    include/firn/jobs/status.h
+  DEPS base metadata_client volume_client
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

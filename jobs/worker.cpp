@@ -1,0 +1,154 @@
+#include "worker.h"
+
+#include <boost/asio/redirect_error.hpp>
+#include <exception>
+#include <string>
+#include <utility>
+
+#include "firn/base/log.h"
+#include "firn/base/wait_on.h"
+
+namespace firn::jobs {
+namespace {
+
+/// Prometheus reserves the label `job` for the scrape.
+MetricLabels labels_of(const Job& job, metadata::GroupId group) {
+  MetricLabels labels{{"job_name", job.name}};
+  if (job.scope == Scope::group_leader) labels.emplace_back("group", std::to_string(group.value));
+  return labels;
+}
+
+std::string describe(const Error& failure) {
+  const std::string code(firn::to_string(failure.code));
+  return failure.detail.empty() ? code : code + ": " + failure.detail;
+}
+
+}  // namespace
+
+Worker::Worker(Job job, metadata::GroupId group, const Context& context, MetricRegistry& registry, Gate& gate)
+    : job_(std::move(job)),
+      group_(group),
+      context_(context),
+      gate_(gate),
+      metrics_(registry, labels_of(job_, group)),
+      schedule_(job_),
+      status_{.name = job_.name, .scope = job_.scope},
+      between_steps_(context.runtime.io(0)),
+      within_step_(context.runtime.io(0)) {
+  if (job_.scope == Scope::group_leader) status_.group = group;
+}
+
+Status Worker::status() const {
+  Status status = status_;
+  if (looping_) {
+    status.attempt = attempt_.number;
+  } else {
+    status.state = gate_.closed() ? State::stopped : State::standby;
+    status.progress = {};
+  }
+  return status;
+}
+
+void Worker::set_active(bool active) {
+  if (std::exchange(active_, active) == active) return;
+  metrics_.set_active(active);
+  if (!active) {
+    term_ended_ = true;
+    between_steps_.cancel();
+    within_step_.cancel();
+  } else if (!looping_ && gate_.enter()) {
+    looping_ = true;
+    spawn_quiet(context_.runtime.io(0), loop(Gate::Pass(gate_)));
+  }
+}
+
+void Worker::wake() {
+  woken_ = true;
+  between_steps_.cancel();
+}
+
+boost::asio::awaitable<void> Worker::pause(std::chrono::milliseconds duration) { return sleep(within_step_, duration); }
+
+void Worker::set_progress(Progress progress) {
+  status_.progress = progress;
+  if (active_) metrics_.set_progress(progress);
+}
+
+boost::asio::awaitable<void> Worker::sleep(boost::asio::steady_timer& timer, std::chrono::milliseconds duration) const {
+  if (stopping()) co_return;
+  boost::system::error_code ignored;
+  timer.expires_after(duration);
+  co_await timer.async_wait(boost::asio::redirect_error(boost::asio::use_awaitable, ignored));
+}
+
+boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
+  bool continues = false;
+  while (active_) {
+    if (std::exchange(term_ended_, false)) {
+      schedule_ = Schedule(job_);
+      drop_attempt();
+      continues = false;
+    }
+    woken_ = false;
+    status_.state = State::running;
+    if (!continues) set_progress({});
+    const auto begun = context_.clock.steady_now();
+    const Result<Outcome> outcome = co_await step();
+    record(outcome, std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun));
+    // Another node has raised the attempt. If this node is still the leader after the back-off, it takes over again.
+    if (outcome.code() == Errc::stale_attempt) drop_attempt();
+    continues = outcome && outcome->kind == Outcome::Kind::more;
+    const auto rest = outcome ? schedule_.after(outcome->kind) : schedule_.after_failure();
+    if (woken_) continue;
+    status_.state = outcome ? State::waiting : State::backoff;
+    status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
+    co_await sleep(between_steps_, rest);
+    status_.next_run_ms.reset();
+  }
+  looping_ = false;
+}
+
+void Worker::drop_attempt() {
+  attempt_ = no_attempt(job_.name, group_);
+  first_ = true;
+}
+
+Task<Outcome> Worker::step() {
+  Result<Outcome> outcome = Errc::cancelled;
+  try {
+    if (job_.fenced && job_.scope != Scope::node && attempt_.number == 0) {
+      CO_TRY_LET(attempt_, co_await raise_attempt(*this, attempt_));
+    }
+    if (stopping()) co_return outcome;
+    outcome = co_await job_.step(*this);
+  } catch (const std::exception& thrown) {
+    outcome = error(Errc::internal, thrown.what());
+  }
+  first_ = false;
+  co_return outcome;
+}
+
+void Worker::record(const Result<Outcome>& outcome, std::chrono::milliseconds duration) {
+  LastStep last{.finished_ms = context_.clock.now_unix_ms(), .duration = duration};
+  ++status_.runs;
+  if (stopping()) {
+    last.result = StepResult::cancelled;
+    last.reason = gate_.closed() ? "the node is stopping" : "this node lost the leadership";
+  } else if (outcome) {
+    last.result = outcome->kind == Outcome::Kind::idle ? StepResult::idle : StepResult::worked;
+    last.reason = outcome->reason;
+    status_.last_success_ms = last.finished_ms;
+  } else {
+    last.result = StepResult::failed;
+    last.reason = describe(outcome.error());
+    ++status_.failures;
+    // A failure that repeats is logged once. A missing leader is expected during an election.
+    const auto level = outcome.code() == Errc::durability_unavailable ? log::Level::info : log::Level::warn;
+    if (!status_.last || status_.last->reason != last.reason)
+      log::at(level, "job {} failed: {}", job_.name, last.reason);
+  }
+  metrics_.count(last);
+  status_.last = std::move(last);
+}
+
+}  // namespace firn::jobs
