@@ -24,6 +24,6 @@ firn_library(iceberg_pins
     include/firn/iceberg/pins.h
     include/firn/iceberg/read_object.h
     include/firn/iceberg/s3_path.h
-  DEPS base hash iceberg_format iceberg_model metadata_client objects
+  DEPS base hash iceberg_format iceberg_model jobs metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -43,10 +43,10 @@ void PendingSchedule::end_pass() {
   for (auto& [id, entry] : entries_) entry.seen = false;
 }
 
-Task<std::size_t> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
-                                     metadata::GroupId group) {
-  std::size_t completed = 0;
-  metadata::ListPendingTables query{.scope = metadata::group_scope(group)};
+Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
+                                       jobs::Run& run) {
+  std::size_t completed = 0, failed = 0;
+  metadata::ListPendingTables query{.scope = metadata::group_scope(run.group())};
   for (bool more = true; more;) {
     const auto page = co_await context.metadata().read(query);
     if (page.code() == Errc::feature_level_required) break;
@@ -57,16 +57,19 @@ Task<std::size_t> release_due_tables(PinContext& context, ReleaseQueue& queue, P
       query.after_id = table.id;
       if (!schedule.is_due(table, std::chrono::steady_clock::now())) continue;
       const auto released = co_await queue.await(table.bucket, table.id, ReleaseQueue::TimePoint::max());
-      CO_TRY(context.check_running());
+      if (run.stopping() || context.stopping) co_return jobs::Outcome{};
       completed += released.has_value();
       if (released) continue;
+      ++failed;
       schedule.record_failure(table, std::chrono::steady_clock::now());
       log::warn("cannot update the pins of table {} ({}): {}: {}", table.name.name, table.pointer.metadata_location,
                 to_string(released.error().code), released.error().detail);
     }
   }
   schedule.end_pass();
-  co_return completed;
+  if (completed + failed == 0) co_return jobs::Outcome{};
+  co_return jobs::Outcome{jobs::Outcome::Kind::worked,
+                          fmt::format("tables updated: {}, failed: {}", completed, failed)};
 }
 
 }  // namespace firn::iceberg

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "firn/jobs/job.h"
 #include "release_queue.h"
 
 namespace firn::iceberg {
@@ -32,8 +33,8 @@ class PendingSchedule {
   std::map<metadata::TableId, Entry> entries_;
 };
 
-/// Implements Pins::run_pending.
-Task<std::size_t> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
-                                     metadata::GroupId group);
+/// One step of the job: a pass over the pending tables of a metadata group. A table that fails does not fail the step.
+Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
+                                       jobs::Run& run);
 
 }  // namespace firn::iceberg

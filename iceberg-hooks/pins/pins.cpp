@@ -46,8 +46,17 @@ Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, me
   co_return co_await prepare_commit(files, commit, change);
 }
 
-Task<std::size_t> Pins::run_pending(metadata::GroupId group) {
-  return release_due_tables(state_->context, state_->queue, state_->schedules.at(group.value), group);
+jobs::Job Pins::job() {
+  const auto step = [state = state_.get()](jobs::Run& run) {
+    return release_due_tables(state->context, state->queue, state->schedules.at(run.group().value), run);
+  };
+  // The interval is the time for which a registered table may stay unprotected. An idle step is one small read.
+  return {.name = "table-pins",
+          .scope = jobs::Scope::group_leader,
+          .interval = std::chrono::seconds(3),
+          .step = step,
+          .retry_max = std::chrono::seconds(30),
+          .fenced = false};
 }
 
 Task<> Pins::stop() {

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string_view>
 
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
+#include "firn/jobs/job.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
 
@@ -38,9 +37,9 @@ class Pins {
   /// Errc::missing_table_file or invalid_argument (a malformed manifest), with a message for the client.
   Task<> prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change);
 
-  /// One pass over the pending tables of a metadata group: pins registered tables, releases unreachable files, and
-  /// cleans up after dropped tables. Returns how many tables it completed. Safe to run on several nodes at once.
-  Task<std::size_t> run_pending(metadata::GroupId group);
+  /// The background job that pins registered tables, releases unreachable files, and cleans up after dropped tables.
+  /// This object must outlive the runner's last step.
+  jobs::Job job();
 
   /// Cancels the work under way and waits for it. Later calls fail with Errc::cancelled.
   Task<> stop();
