@@ -4,7 +4,7 @@ project(firn VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 
 option(FIRN_PCH "Use precompiled headers (off where clang-tidy reads the compile commands)" ON)
-option(FIRN_TESTS "Build the unit tests" ON)
+option(FIRN_TESTS "Build the unit tests (on in the presets)" OFF)
 option(FIRN_FUZZ "Build the fuzz targets; needs clang" OFF)
 set(FIRN_SANITIZER "" CACHE STRING "Sanitizers for the whole tree: empty, address or thread")
 
@@ -28,3 +28,5 @@ foreach(module base erasure config volume metadata gateway jobs cluster/placemen
     add_subdirectory(${module})
   endif()
 endforeach()
+
+include(Install)

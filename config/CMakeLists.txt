@@ -9,6 +9,8 @@ firn_library(config
     src/literal.cpp
     src/literal.h
     src/load.cpp
+    src/manual.cpp
+    src/manual.h
     src/markdown.cpp
     src/minio.cpp
     src/minio.h

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "firn/config/config.h"
+#include "manual.h"
 #include "values.h"
 
 #ifndef FIRN_VERSION
@@ -51,6 +52,7 @@ struct Slots {
   std::string config_path, address, config_dir;
   std::vector<std::string> positionals;
   bool markdown = false;
+  bool manual = false;
 };
 
 std::string help_of(const Setting& row) {
@@ -78,6 +80,7 @@ void declare(CLI::App& app, Slots& slots) {
   app.add_option("--config", slots.config_path, "Read settings from this YAML file. Flags and variables override it.")
       ->type_name("FILE");
   app.add_flag("--help-markdown", slots.markdown)->group("");  // Hidden: writes docs/operations/configuration.md.
+  app.add_flag("--help-man", slots.manual)->group("");         // Hidden: writes the man page.
   app.set_version_flag("--version", "firnd " FIRN_VERSION);
 }
 
@@ -185,6 +188,7 @@ Result<CommandLine> read_command_line(int argc, const char* const* argv) {
     return client_error(Errc::invalid_argument, std::string(failure.what()) + ". firnd --help lists every setting.");
   }
   if (slots.markdown) line.printed = settings_markdown();
+  if (slots.manual) line.printed = settings_manual();
   if (slots.positionals == std::vector<std::string>{"server", "help"}) line.printed = app.help();
   line.values = taken(slots);
   line.config_path = slots.config_path;

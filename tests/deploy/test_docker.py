@@ -1,5 +1,6 @@
 """The image and the composition, as far as they can be looked at without a container engine."""
 
+import fnmatch
 import os
 import re
 import subprocess
@@ -38,12 +39,20 @@ def test_drives_can_be_made_where_the_image_begins():
     assert f"install -d -o {user} -g {group} -m 0750 {final['WORKDIR'].strip()}" in " ".join(final["RUN"].split())
 
 
-def test_what_is_copied_is_there():
+def test_the_build_context_has_the_sources_of_the_package():
     ignored = (FOLDER / "Dockerfile.dockerignore").read_text().split()
-    for path in ("dev", "deploy/packages.txt", "deploy/docker/runtime-packages.sh", "CMakeLists.txt", "LICENSE"):
+    for path in ("dev", "deploy/packages.txt", "deploy/debian", "CMakeLists.txt", "LICENSE", "README.md", "CHANGELOG.md",
+                 "docs"):
         assert (REPOSITORY / path).exists()
-        assert path in DOCKERFILE or path in ("dev", "CMakeLists.txt", "LICENSE") or "dev build" in DOCKERFILE
-        assert not any(path == each or path.startswith(each + "/") for each in ignored), f"{path} would be missing"
+        assert not any(fnmatch.fnmatch(path, each) or path.startswith(each + "/") for each in ignored), path
+
+
+def test_the_image_installs_the_package_of_the_first_stage():
+    (built,) = re.findall(r"^\./dev package --output (\S+)$", dict(instructions(0))["RUN"])
+    final = dict(instructions(-1))
+    (mounted,) = re.findall(rf"--mount=type=bind,from=build,source={built},target=(\S+)", final["RUN"])
+    assert re.search(rf"apt-get install [^&]* {mounted}/\*\.deb", final["RUN"])
+    assert "COPY" not in final
 
 
 def test_what_is_built_has_the_name_that_is_run():
@@ -58,17 +67,6 @@ def test_what_is_built_has_the_name_that_is_run():
 def test_python_is_there_for_the_commands_that_only_build():
     lines = [line.split() for line in (REPOSITORY / "deploy" / "packages.txt").read_text().splitlines()]
     assert ["build", "python3"] in [line[:2] for line in lines], "./dev cluster and ./dev bench are written in it"
-
-
-def test_the_packages_of_the_libraries_are_found():
-    if not os.path.exists("/etc/debian_version"):
-        pytest.skip("this is not Debian")
-    programs = [str(find_binary("firnd")), str(find_binary("firn"))]
-    done = subprocess.run([FOLDER / "runtime-packages.sh", *programs], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-    packages = done.stdout.split()
-    assert {"libc6", "liburing2"} <= set(packages) or {"libc6", "libssl3"} <= set(packages)
-    assert [each for each in packages if each.endswith("-dev")] == []
 
 
 def composition():

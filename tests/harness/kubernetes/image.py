@@ -1,4 +1,4 @@
-"""Firn's image, made without a container engine: the programs with the libraries they are linked to, to be run as
+"""Firn's image, made without a container engine: the Debian package with the libraries it needs, to be run as
 deploy/docker/Dockerfile says."""
 
 import hashlib
@@ -8,8 +8,10 @@ import pathlib
 import re
 import subprocess
 import tarfile
+import tempfile
 
-from harness.server import REPOSITORY, find_binary
+from harness.package import build_package, unpack
+from harness.server import REPOSITORY
 
 NAME = "docker.io/library/firn:0.1.0"
 PAUSE = "docker.io/library/pause:1"  # Holds the namespaces of a pod open.
@@ -36,13 +38,12 @@ def add(tar, name, content):
 
 def root_file_system():
     """As the bytes of a tar."""
-    firnd = pathlib.Path(find_binary())
-    programs = {"/usr/bin/firnd": firnd, "/usr/bin/firn": firnd.with_name("firn")}
-    copied = [*TOOLS, *sorted(libraries_of([*programs.values(), *TOOLS]))]
     packed = io.BytesIO()
-    with tarfile.open(fileobj=packed, mode="w") as tar:
-        for path, source in (programs | {path: pathlib.Path(path).resolve() for path in copied}).items():
-            tar.add(source, arcname=path.lstrip("/"))
+    with tempfile.TemporaryDirectory() as scratch, tarfile.open(fileobj=packed, mode="w") as tar:
+        files = unpack(build_package(scratch), pathlib.Path(scratch, "files"))
+        tar.add(files / "usr", arcname="usr")
+        for path in [*TOOLS, *sorted(libraries_of([*(files / "usr" / "bin").iterdir(), *TOOLS]))]:
+            tar.add(pathlib.Path(path).resolve(), arcname=path.lstrip("/"))
         add(tar, "etc/passwd", b"root:x:0:0:root:/root:/bin/sh\n")
         add(tar, "etc/nsswitch.conf", b"passwd: files\nhosts: files dns\n")
         data = tarfile.TarInfo("data")

@@ -1,0 +1,129 @@
+"""Finds the third-party code in the programs of a Ninja build, from its commands and header dependencies."""
+
+import dataclasses
+import json
+import os
+import pathlib
+import platform
+import re
+import shlex
+import subprocess
+import tomllib
+import urllib.parse
+from collections.abc import Iterable
+
+# Source packages of the C and C++ runtimes. Their headers and start files need no notice.
+TOOLCHAIN = re.compile(r"glibc|linux|gcc-\d+|libxcrypt")
+LICENSE_FILE = re.compile(r"(licen[cs]e|copying|copyright|notice).*", re.IGNORECASE)
+
+
+@dataclasses.dataclass(frozen=True)
+class Component:
+    name: str
+    version: str
+    purl: str
+    linkage: str  # "shared", "static" or "headers".
+    source: str = ""  # The Debian source package, as "name (= version)".
+    license: str = ""  # An SPDX expression. Debian packages do not declare one.
+    sha256: str = ""
+    notices: tuple[pathlib.Path, ...] = ()
+
+
+def output(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> str:
+    return subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def owning_packages(files: Iterable[str]) -> set[str]:
+    """Returns the packages that contain the files. A file outside every package is an error."""
+    real = {os.path.realpath(file) for file in files}
+    owners: dict[str, str] = {}
+    # One pattern for each directory: dpkg-query scans its whole database for every argument.
+    directories = {"/".join(file.split("/")[:4]) for file in real}
+    # A package may list /usr/lib/x as /lib/x.
+    patterns = sorted(f"*{directory.removeprefix('/usr')}*" for directory in directories)
+    listed = subprocess.run(["dpkg-query", "--search", *patterns], capture_output=True, text=True).stdout
+    for line in listed.splitlines():
+        package, _, path = line.partition(": ")
+        if " " not in package:
+            owners[path.removeprefix("/usr")] = package
+    unowned = sorted(file for file in real if file.removeprefix("/usr") not in owners)
+    if unowned:
+        raise SystemExit(f"{unowned[0]} was used in the build but belongs to no Debian package")
+    return {owners[file.removeprefix("/usr")] for file in real}
+
+
+def debian_component(package: str, linkage: str) -> Component:
+    fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}"
+    name, version, architecture, source, source_version = output("dpkg-query", "-W", "-f", fields, package).split()
+    system = platform.freedesktop_os_release()
+    distribution = f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}"
+    purl = (f"pkg:deb/{system['ID']}/{urllib.parse.quote(name)}@{urllib.parse.quote(version)}"
+            f"?arch={architecture}&distro={distribution}")
+    notices = () if linkage == "shared" else (pathlib.Path("/usr/share/doc", name, "copyright"),)
+    return Component(name, version, purl, linkage, source=f"{source} (= {source_version})", notices=notices)
+
+
+def shared_libraries(program: pathlib.Path) -> set[str]:
+    """Returns the paths of the libraries that the program names directly."""
+    needed = set(re.findall(r"\(NEEDED\).*\[(.+)\]", output("readelf", "--dynamic", program)))
+    return {path for name, path in re.findall(r"(\S+) => (/.+) \(0x", output("ldd", program)) if name in needed}
+
+
+def debian_components(build: pathlib.Path, commands: list[list[str]], programs: list[pathlib.Path]) -> list[Component]:
+    objects = [words[words.index("-o") + 1] for words in commands if "-c" in words and "-o" in words]
+    included = {line.strip() for line in output("ninja", "-C", build, "-t", "deps", *objects).splitlines()}
+    archives = {word for words in commands for word in words if word.endswith(".a")}
+    used = {"shared": {path for program in programs for path in shared_libraries(program)},
+            "static": archives, "headers": included}
+    own = (f"{build}/", f"{pathlib.Path(__file__).resolve().parents[2]}/")
+    found: dict[str, Component] = {}
+    for linkage, paths in used.items():
+        packages = owning_packages(path for path in paths if path.startswith("/") and not path.startswith(own))
+        for package in sorted(packages - found.keys()):
+            component = debian_component(package, linkage)
+            if linkage == "shared" or not TOOLCHAIN.fullmatch(component.source.split()[0]):
+                found[package] = component
+    return list(found.values())
+
+
+def license_files(crate: pathlib.Path) -> tuple[pathlib.Path, ...]:
+    """Returns the crate's notices, and those of a C library that it bundles."""
+    candidates = [*crate.glob("*"), *crate.glob("*/lib/*")]
+    return tuple(sorted(path for path in candidates if path.is_file() and LICENSE_FILE.fullmatch(path.name)))
+
+
+def rust_components(cargo: str, workspace: pathlib.Path) -> list[Component]:
+    """Returns the crates that are linked. Build scripts, macros and crates for other platforms are not."""
+    tree = output(cargo, "tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", cwd=workspace)
+    linked = set(re.findall(r"^(\S+) v(\S+)", tree, re.MULTILINE))
+    host = re.findall(r"^host: (\S+)", output(cargo, "-vV"), re.MULTILINE)[0]
+    metadata = output(cargo, "metadata", "--locked", "--format-version=1", "--filter-platform", host, cwd=workspace)
+    locked = tomllib.loads((workspace / "Cargo.lock").read_text())["package"]
+    checksums = {(crate["name"], crate["version"]): crate.get("checksum", "") for crate in locked}
+    found = []
+    for crate in json.loads(metadata)["packages"]:
+        name, version = crate["name"], crate["version"]
+        if (name, version) in linked and crate["source"]:
+            found.append(Component(name, version, f"pkg:cargo/{name}@{urllib.parse.quote(version)}", "static",
+                                   license=re.sub(r"\s*/\s*", " OR ", crate["license"] or ""),
+                                   sha256=checksums[name, version],
+                                   notices=license_files(pathlib.Path(crate["manifest_path"]).parent)))
+    return found
+
+
+def rust_standard_libraries(programs: list[pathlib.Path]) -> list[Component]:
+    comments = output("readelf", "--string-dump=.comment", *programs)
+    return [Component("rust-std", version, f"pkg:generic/rust-std@{version}", "static", license="MIT OR Apache-2.0")
+            for version in set(re.findall(r"rustc version (\S+)", comments))]
+
+
+def find_components(build: pathlib.Path, targets: list[str]) -> list[Component]:
+    commands = [shlex.split(line) for line in output("ninja", "-C", build, "-t", "commands", *targets).splitlines()]
+    programs = [build / "bin" / target for target in targets]
+    found = debian_components(build, commands, programs) + rust_standard_libraries(programs)
+    for words in commands:
+        # CMake writes a Rust library's command as: cd WORKSPACE && ... CARGO build ...
+        for word, following in zip(words, words[1:], strict=False):
+            if following == "build" and os.path.basename(word).startswith("cargo"):
+                found += rust_components(word, pathlib.Path(words[1]))
+    return sorted(set(found), key=lambda component: component.purl)

@@ -1,0 +1,143 @@
+"""cmake --install and the Debian package."""
+
+import gzip
+import json
+import os
+import re
+import shutil
+import subprocess
+import tomllib
+
+import pytest
+
+from harness.package import bootstrap, build_directory, build_package, inside, run, unpack
+from harness.server import REPOSITORY, FirnServer, find_binary
+
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+
+
+@pytest.fixture(scope="module")
+def package(tmp_path_factory):
+    return build_package(tmp_path_factory.mktemp("package"))
+
+
+@pytest.fixture(scope="module")
+def files(package):
+    return unpack(package, package.with_name("files"))
+
+
+@pytest.mark.parametrize("prefix", ["/opt/firn", "/opt/with space", "/"])
+def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
+    run("cmake", "--install", build_directory(), "--prefix", prefix, "--strip", env=os.environ | {"DESTDIR": tmp_path})
+    top = tmp_path / prefix.lstrip("/")
+    assert [path for path in tmp_path.rglob("*") if path.is_file() and not path.is_relative_to(top)] == []
+    assert [path for path in tmp_path.rglob("*") if not path.exists()] == [], "dangling symbolic links"
+    unit = top / "lib/systemd/system/firnd.service"
+    (program,) = re.findall(r'^ExecStart="?/(.*?)"?$', unit.read_text(), re.MULTILINE)
+    assert tmp_path / program == top / "bin/firnd"
+    assert run(tmp_path / program, "--version") == run(find_binary(), "--version")
+    assert (top / "share/man/man1/firn.1").exists()
+
+
+def test_programs_are_stripped_and_need_no_development_package(package, files):
+    for name in ("firnd", "firn"):
+        assert not re.search(r"\.symtab|\.debug_info", run("readelf", "--sections", files / "usr/bin" / name))
+    depends = [each.split()[0] for each in run("dpkg-deb", "--field", package, "Depends").split(",")]
+    assert {"libc6", "liburing2", "libisal2"} <= set(depends)
+    assert [each for each in depends if each.endswith("-dev")] == []
+
+
+def test_settings_are_a_private_conffile_without_secrets(files):
+    assert (files / "DEBIAN/conffiles").read_text() == "/etc/firn/firnd.env\n"
+    settings = files / "etc/firn/firnd.env"
+    assert settings.stat().st_mode & 0o777 == 0o600
+    secrets = re.findall(r"^FIRN_(?:ROOT_USER|ROOT_PASSWORD|CLUSTER_KEY)=(.*)$", settings.read_text(), re.MULTILINE)
+    assert secrets == ["", "", ""]
+    unit = files / "usr/lib/systemd/system/firnd.service"
+    assert unit.read_text() == (REPOSITORY / "deploy/systemd/firnd.service").read_text()
+
+
+def test_the_man_page_and_the_completion_have_every_flag(files):
+    table = run(find_binary(), "--help-markdown")
+    flags = re.findall(r"^\| `(--[a-z0-9-]+)", table, re.MULTILINE)
+    variables = re.findall(r"\| `(FIRN_\w+)` \|", table)
+    assert len(variables) > len(flags) > 30
+    page = gzip.decompress((files / "usr/share/man/man1/firnd.1.gz").read_bytes()).decode().replace("\\-", "-")
+    assert [name for name in flags + variables if f"\\fB{name}\\fR" not in page] == []
+    completed = run("bash", "-c", 'source "$0" && _firnd "$1" -- && echo "${COMPREPLY[@]}"',
+                    files / "usr/share/bash-completion/completions/firnd", find_binary())
+    assert set(flags) <= set(completed.split())
+
+
+def test_the_sbom_lists_what_is_linked(files):
+    components = json.loads((files / "usr/share/firn/sbom.cdx.json").read_text())["components"]
+    linkage = {each["name"]: each["properties"][0]["value"] for each in components}
+    assert linkage.items() >= {"liburing2": "shared", "librocksdb-dev": "static", "libcli11-dev": "headers",
+                               "raft": "static", "rust-std": "static"}.items()
+    assert not {"libgtest-dev", "winapi", "serde_derive", "cc"} & linkage.keys()
+    locked = tomllib.loads((REPOSITORY / "metadata/raft/Cargo.lock").read_text())["package"]
+    (engine,) = [each for each in locked if each["name"] == "raft-engine"]
+    (listed,) = [each for each in components if each["name"] == "raft-engine"]
+    assert (listed["version"], listed["hashes"][0]["content"]) == (engine["version"], engine["checksum"])
+    notices = gzip.decompress((files / "usr/share/doc/firn/third-party-licenses.gz").read_bytes()).decode()
+    assert [name for name, how in linkage.items() if how != "shared" and f"=\n{name} " not in notices] == []
+    assert "Yann Collet" in notices.split("=\nlz4-sys ")[1].split("=" * 80)[0], "the C library inside the crate"
+
+
+class InstalledServer(FirnServer):
+    """Runs the installed firnd as the user firn, inside the root."""
+
+    def __init__(self, logs, system):
+        super().__init__(logs)
+        self.system = system
+
+    def command(self):
+        return inside(self.system, "/usr/bin/firnd", "--listen", f"{self.host}:{self.port}",
+                      "--data", "/var/lib/firn/data", user="firn")
+
+    def full_environment(self):
+        return ENVIRONMENT | {"FIRN_ROOT_USER": self.access_key, "FIRN_ROOT_PASSWORD": self.secret_key}
+
+
+@pytest.fixture
+def system(tmp_path, package):
+    if os.geteuid() != 0:
+        pytest.skip("chroot needs root")
+    root = tmp_path / "root"
+    try:
+        bootstrap(root, package)
+        shutil.copy(package, root / "firn.deb")
+        yield root
+    finally:
+        subprocess.run(["rm", "-rf", "--one-file-system", root], check=True)
+
+
+def test_a_fresh_system_stores_an_object_and_keeps_it_through_upgrade_and_purge(tmp_path, system):
+    def dpkg(*arguments):
+        run(*inside(system, "dpkg", *arguments), env=ENVIRONMENT)
+
+    assert list(system.glob("etc/systemd/system/*/firnd.service")) == [], "the service is not enabled"
+    server = InstalledServer(tmp_path / "logs", system)
+    body = os.urandom(3 << 20)
+    try:
+        server.start()
+        server.client().create_bucket(Bucket="lake")
+        server.client().put_object(Bucket="lake", Key="object", Body=body)
+        assert server.client().get_object(Bucket="lake", Key="object")["Body"].read() == body
+        status = run(*inside(system, "firn", "--endpoint", server.endpoint, "status", "--json", user="firn"),
+                     env=server.full_environment())
+        assert len(json.loads(status)["drives"]) == 6
+        server.stop()
+
+        settings = system / "etc/firn/firnd.env"
+        settings.write_text("FIRN_DATA=/var/lib/firn/data\n")
+        dpkg("--install", "/firn.deb")
+        assert settings.read_text() == "FIRN_DATA=/var/lib/firn/data\n"
+        dpkg("--purge", "firn")
+        assert not (system / "usr/bin/firnd").exists() and not settings.exists()
+
+        dpkg("--install", "/firn.deb")
+        server.start()
+        assert server.client().get_object(Bucket="lake", Key="object")["Body"].read() == body
+    finally:
+        server.kill()
