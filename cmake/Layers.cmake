@@ -31,9 +31,10 @@ set(ALLOW_admin              ${ALLOW_node} node gateway)
 set(ALLOW_iceberg_format     "")
 set(ALLOW_iceberg_model      iceberg_format)
 set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client objects)
+set(ALLOW_iceberg_catalog    gateway iceberg_model iceberg_pins metadata_client objects)
 
 # The programs without their `main`.
-set(ALLOW_server             ${ALLOW_admin} admin)  # tools/firnd
+set(ALLOW_server             ${ALLOW_admin} admin iceberg_catalog iceberg_pins)  # tools/firnd
 set(ALLOW_cli                config gateway node)   # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.

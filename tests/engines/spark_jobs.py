@@ -86,6 +86,22 @@ def use_catalog(spark, bucket, file_io):
     return name
 
 
+def use_firn_catalog(spark, bucket, signed):
+    """Firn's REST catalog, with OAuth2. If `signed`, the catalog signs each S3 request."""
+    name = f"firn_{bucket.replace('-', '_')}"
+    settings = {"type": "rest", "uri": f"{ENDPOINT}/_iceberg", "warehouse": bucket, "credential": f"{KEY}:{SECRET}"}
+    if signed:  # The keys are wrong on purpose: they keep the SDK from using those of the environment.
+        settings |= {"header.X-Iceberg-Access-Delegation": "remote-signing", "s3.access-key-id": "unused",
+                     "s3.secret-access-key": "unused"}
+    else:
+        settings |= {"s3.access-key-id": KEY, "s3.secret-access-key": SECRET}
+    spark.conf.set(f"spark.sql.catalog.{name}", "org.apache.iceberg.spark.SparkCatalog")
+    for key, value in settings.items():
+        spark.conf.set(f"spark.sql.catalog.{name}.{key}", value)
+    spark.sql(f"create namespace {name}.db")
+    return name
+
+
 def rows(spark, count=ROWS, first=0):
     region = functions.expr("element_at(array('eu', 'us', 'ap', 'sa'), cast(id % 4 + 1 as int))")
     return spark.range(first, first + count, 1, 4).select(
@@ -134,6 +150,30 @@ def iceberg(spark, bucket, file_io):
     expect("rows after maintenance", count(), ROWS + 8000 - 100)
     expect("ids", spark.sql(f"select count(distinct id) from {table}").collect()[0][0], ROWS + 8000 - 100)
     spark.sql(f"drop table {table} purge")
+
+
+def iceberg_rest(spark, bucket, signed):
+    """Staged creation, row-level changes in format 3, a view, a rename, expiry and a purge."""
+    catalog = use_firn_catalog(spark, bucket, signed)
+    table = f"{catalog}.db.t"
+    one = lambda query: spark.sql(query).collect()[0][0]  # noqa: E731
+    rows(spark, 4000).writeTo(f"{catalog}.db.first").partitionedBy("region").tableProperty("format-version", "3").create()
+    spark.sql(f"alter table {catalog}.db.first rename to db.t")
+    rows(spark, 1000, 4000).writeTo(table).append()
+    expect("row ids", one(f"select count(distinct _row_id) from {table}"), 5000)
+    spark.sql(f"alter table {table} set tblproperties ('write.delete.mode' = 'merge-on-read')")
+    spark.sql(f"delete from {table} where id < 100")
+    spark.sql(f"create view {catalog}.db.v as select id from {table} where region = 'eu'")
+    expect("view", one(f"select count(*) from {catalog}.db.v"), 1225)
+    call = f"call {catalog}.system"
+    spark.sql(f"{call}.rewrite_data_files(table => 'db.t', options => map('rewrite-all', 'true'))").collect()
+    expired = f"{call}.expire_snapshots(table => 'db.t', older_than => timestamp '2099-01-01 00:00:00', retain_last => 1)"
+    assert one(expired) > 0, "no data file was deleted"
+    expect("rows after maintenance", one(f"select count(distinct id) from {table}"), 4900)
+    rows(spark, 10).writeTo(f"{catalog}.db.other").create()
+    rows(spark, 20).writeTo(f"{catalog}.db.other").replace()
+    expect("replaced", one(f"select count(*) from {catalog}.db.other"), 20)
+    spark.sql(f"drop table {catalog}.db.other purge")
 
 
 def delta(spark, bucket):
@@ -188,6 +228,8 @@ JOBS = {
     "parquet-magic": lambda spark, bucket: parquet(spark, bucket, "magic"),
     "iceberg-s3fileio": lambda spark, bucket: iceberg(spark, bucket, "s3fileio"),
     "iceberg-s3a": lambda spark, bucket: iceberg(spark, bucket, "s3a"),
+    "iceberg-rest": lambda spark, bucket: iceberg_rest(spark, bucket, False),
+    "iceberg-rest-signed": lambda spark, bucket: iceberg_rest(spark, bucket, True),
     "delta-s3a": delta,
     "many-files-parquet": lambda spark, bucket: many_files(spark, bucket, "parquet"),
     "many-files-iceberg": lambda spark, bucket: many_files(spark, bucket, "iceberg"),

@@ -98,7 +98,8 @@ def finds_what_it_wrote(lake, spark, job):
     assert " error " not in lake.log_text(), lake.log_tail()
 
 
-@pytest.mark.parametrize("job", ["parquet-rename", "parquet-magic", "iceberg-s3fileio", "iceberg-s3a"])
+@pytest.mark.parametrize("job", ["parquet-rename", "parquet-magic", "iceberg-s3fileio", "iceberg-s3a", "iceberg-rest",
+                                 "iceberg-rest-signed"])
 def test_a_job_finds_what_it_wrote(lake, spark, job):
     finds_what_it_wrote(lake, spark, job)
 

@@ -17,6 +17,9 @@
 #include "firn/base/wait_on.h"
 #include "firn/cluster/map/until_led.h"
 #include "firn/gateway/server.h"
+#include "firn/iceberg/pins.h"
+#include "firn/iceberg/rest_service.h"
+#include "firn/node/background_jobs.h"
 #include "firn/node/local_machine.h"
 #include "firn/node/node.h"
 #include "firn/node/offline/access.h"
@@ -138,6 +141,7 @@ class Process final : public Server {
   Task<config::Config::Credential> known_root();
   Result<> announce_root(const config::Config::Credential& pair);
   void create_buckets();
+  void mount_catalog();
   void say_started();
 
   const config::Config config_;
@@ -149,6 +153,9 @@ class Process final : public Server {
   StatusWatch watch_;
   config::Config::Credential root_;
   std::string root_file_;
+  std::optional<iceberg::Pins> pins_;
+  std::optional<iceberg::Catalog> catalog_;
+  std::optional<iceberg::RestService> catalog_service_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
   bool stopped_ = false;
@@ -171,6 +178,7 @@ Result<> Process::open() {
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
   create_buckets();
+  mount_catalog();
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   node_.set_serving();
   watch_.start();
@@ -206,6 +214,14 @@ void Process::create_buckets() {
     log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
 }
 
+void Process::mount_catalog() {
+  pins_.emplace(runtime_, node_.store());
+  boost::asio::post(runtime_.io(0), [this] { node_.jobs().runner().add(pins_->job()); });
+  catalog_.emplace(runtime_, node_.store(), *pins_, config_.metadata_cache_bytes / 2);
+  catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region);
+  gateway_->mount(catalog_service_->mount());
+}
+
 void Process::say_started() {
   const auto& plan = node_.services().local_drives.plan();
   fmt::print("{}", banner(config_, {.first_start = plan.first_start,
@@ -223,6 +239,7 @@ void Process::stop() {
   if (node_open_) node_.leave();
   node_.state().begin_close();
   if (gateway_) gateway_->stop(config_.stop_grace);
+  if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
   if (node_open_) {
     node_.close();
     // After the drives have stopped: that is what ends a scrub.

@@ -1,0 +1,40 @@
+# The catalog's operations, and in rest/ the Iceberg REST API over them.
+firn_library(iceberg_catalog
+  SOURCES
+    backoff.h
+    caller.cpp
+    catalog.cpp
+    documents.cpp
+    documents.h
+    locations.cpp
+    locations.h
+    namespaces.cpp
+    offload.h
+    outcomes.cpp
+    outcomes.h
+    planner.cpp
+    planner.h
+    publisher.cpp
+    publisher.h
+    rest/call.cpp
+    rest/call.h
+    rest/errors.cpp
+    rest/errors.h
+    rest/handlers.h
+    rest/idempotency.cpp
+    rest/idempotency.h
+    rest/namespace_handlers.cpp
+    rest/rest_service.cpp
+    rest/signing.cpp
+    rest/table_handlers.cpp
+    turns.cpp
+    turns.h
+  HEADERS
+    include/firn/iceberg/caller.h
+    include/firn/iceberg/catalog.h
+    include/firn/iceberg/namespaces.h
+    include/firn/iceberg/rest_service.h
+  DEPS base gateway iceberg_model iceberg_pins metadata_client objects
+  LINKS pugixml::pugixml
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

@@ -1,0 +1,173 @@
+#include "firn/iceberg/catalog.h"
+
+#include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
+#include <set>
+
+#include "backoff.h"
+#include "documents.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/objects/store.h"
+#include "locations.h"
+#include "outcomes.h"
+#include "planner.h"
+#include "publisher.h"
+#include "turns.h"
+
+namespace firn::iceberg {
+
+using metadata::TableKind;
+using metadata::TableName;
+
+namespace {
+
+/// Unambiguous, because names have no control characters.
+std::string queue_key(const Caller& caller, const TableName& name) {
+  return fmt::format("{}\n{}\n{}", caller.warehouse.name, fmt::join(name.levels, "\x1f"), name.name);
+}
+
+}  // namespace
+
+bool Document::is_enabled(std::string_view name, bool by_default) const {
+  const auto value = property(name);
+  return value ? boost::algorithm::iequals(*value, "true") : by_default;
+}
+
+bool TableCommit::creates() const {
+  return kind == TableKind::table && std::ranges::any_of(*requirements, [](const json::value& requirement) {
+           const json::value* type = requirement.is_object() ? find_member(requirement.get_object(), "type") : nullptr;
+           return type && type->is_string() && type->get_string() == "assert-create";
+         });
+}
+
+struct Catalog::State {
+  State(Runtime& its_runtime, objects::Store& its_store, Pins& its_pins, std::size_t cache_bytes)
+      : runtime(its_runtime), store(its_store), pins(its_pins), documents(runtime, store, cache_bytes) {}
+
+  Planner planner(const Caller& caller) { return {runtime, store, documents, caller}; }
+
+  /// Plans and publishes until no other node gets in between.
+  template <class Request>
+  Task<std::vector<Loaded>> change(const Caller& caller, std::span<const Request> requests) {
+    std::set<std::string> keys;  // Taken in order, so that two transactions cannot deadlock.
+    for (const Request& request : requests) {
+      if (keys.insert(queue_key(caller, request.name)).second) continue;
+      co_return invalid("The transaction changes {} twice", display_name(request.name));
+    }
+    std::vector<std::unique_ptr<Turns::Turn>> held;
+    for (const std::string& key : keys) {
+      CO_TRY_LET(auto turn, co_await commits.take(key));
+      held.push_back(std::move(turn));
+    }
+    Planner planning = planner(caller);
+    for (Backoff backoff;;) {
+      std::vector<Plan> plans;
+      for (const Request& request : requests) {
+        CO_TRY_LET(Plan plan, co_await planning.plan(request));
+        plans.push_back(std::move(plan));
+      }
+      Publisher publisher(store, pins, documents, caller);
+      auto published = co_await publisher.publish(plans);
+      if (published.code() != Errc::revision_mismatch) co_return published;
+      CO_TRY(co_await backoff.wait());
+    }
+  }
+
+  template <class Request>
+  Task<Loaded> change_one(const Caller& caller, const Request& request) {
+    const std::span<const Request> one(&request, 1);
+    CO_TRY_LET(std::vector<Loaded> changed, co_await change(caller, one));
+    co_return std::move(changed.front());
+  }
+
+  Task<Loaded> load(const Caller& caller, metadata::Table row) {
+    Planner planning = planner(caller);
+    CO_TRY_LET(SharedDocument document, co_await planning.follow(row));
+    co_return Loaded{row.id, row.version, std::move(row.pointer.metadata_location), std::move(document)};
+  }
+
+  Runtime& runtime;
+  objects::Store& store;
+  Pins& pins;
+  Documents documents;
+  Turns commits;
+};
+
+Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes)
+    : state_(std::make_unique<State>(runtime, store, pins, cache_bytes)) {}
+
+Catalog::~Catalog() = default;
+
+Task<metadata::Table> Catalog::find(const Caller& caller, TableKind kind, const TableName& name) {
+  Planner planning = state_->planner(caller);
+  co_return co_await planning.find(kind, name);
+}
+
+Task<Loaded> Catalog::load(const Caller& caller, TableKind kind, const TableName& name) {
+  CO_TRY_LET(metadata::Table row, co_await find(caller, kind, name));
+  co_return co_await state_->load(caller, std::move(row));
+}
+
+Task<Loaded> Catalog::load(const Caller& caller, metadata::TableId id) {
+  const metadata::GetTableById query{caller.warehouse.id, id};
+  CO_TRY_LET(metadata::Table row, co_await state_->store.metadata().read(query));
+  if (row.state != metadata::TableState::live) co_return missing(row.kind, row.name);
+  co_return co_await state_->load(caller, std::move(row));
+}
+
+Task<Loaded> Catalog::create(const Caller& caller, const TableCreation& creation) {
+  if (!creation.staged) co_return co_await state_->change_one(caller, creation);
+  Planner planning = state_->planner(caller);
+  CO_TRY_LET(Plan plan, co_await planning.plan(creation));
+  CO_TRY(key_prefix(caller.warehouse.name, plan.after->location()));
+  co_return Loaded{.document = std::move(plan.after)};
+}
+
+Task<Loaded> Catalog::register_table(const Caller& caller, const TableRegistration& registration) {
+  return state_->change_one(caller, registration);
+}
+
+Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vector<TableCommit>& commits) {
+  if (commits.empty() || commits.size() > metadata::kTableChangesMax) {
+    co_return invalid("A transaction must change 1 to {} tables", metadata::kTableChangesMax);
+  }
+  const std::span<const TableCommit> all(commits);
+  co_return co_await state_->change(caller, all);
+}
+
+Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& source, const TableName& target) {
+  const metadata::RenameTable command{caller.warehouse.id, kind, source, target, remembered(caller)};
+  auto change = co_await state_->store.metadata().execute(command);
+  if (change.code() == Errc::no_such_namespace) co_return missing(target.levels);
+  if (change.code() == Errc::already_exists) {
+    const metadata::GetTable query{.bucket = caller.warehouse.id, .name = target};
+    const auto other = co_await state_->store.metadata().read(query);
+    co_return client_error(Errc::already_exists,
+                           fmt::format("Cannot rename {} to {}. {} already exists", display_name(source),
+                                       display_name(target), kind_name(other ? other->kind : kind)));
+  }
+  const auto revision = applied(std::move(change));
+  if (!revision) co_return naming(revision.error(), source);
+  co_return Unit{};
+}
+
+Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name, bool purge) {
+  CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
+  metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
+  if (purge) {
+    CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
+    CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
+    CO_TRY(caller.may("s3:DeleteObject", prefix));
+    command.purge = loaded.document->is_enabled("gc.enabled", true);
+  }
+  const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
+  if (!revision) co_return naming(revision.error(), name);
+  co_return Unit{};
+}
+
+Task<std::string> Catalog::location_stem(const Caller& caller, const TableName& name) {
+  Planner planning = state_->planner(caller);
+  co_return co_await planning.location_stem(name);
+}
+
+}  // namespace firn::iceberg

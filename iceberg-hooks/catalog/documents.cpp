@@ -1,0 +1,92 @@
+#include "documents.h"
+
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/read_object.h"
+#include "firn/iceberg/s3_path.h"
+#include "offload.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// The text, and a tree of about five times its size.
+std::size_t cost_bytes(const Loaded& loaded) { return 6 * loaded.document->text.size() + 1024; }
+
+}  // namespace
+
+Result<SharedDocument> Documents::share(TableMetadata table) const {
+  return share(Document{.table = std::move(table)});
+}
+
+Result<SharedDocument> Documents::share(ViewMetadata view) const { return share(Document{.view = std::move(view)}); }
+
+Result<SharedDocument> Documents::share(Document document) const {
+  TRY_LET(document.text, write_metadata_file(document.table ? document.table->json() : document.view->json()));
+  if (document.text.size() <= kInlineJsonBytesMax) return std::make_shared<const Document>(std::move(document));
+  // Freeing a large tree takes almost as long as building it.
+  return SharedDocument(new Document(std::move(document)), [&runtime = runtime_](const Document* large) {
+    boost::asio::post(runtime.blocking(), [owned = std::unique_ptr<const Document>(large)] {});
+  });
+}
+
+Task<SharedDocument> Documents::read(BucketId bucket, metadata::TableKind kind, std::string_view key) {
+  CO_TRY_LET(const std::string file, co_await read_object(store_, bucket, std::string(key), kMetadataBytesMax));
+  const auto parse = [&]() -> Result<SharedDocument> {
+    if (kind == metadata::TableKind::view) {
+      TRY_LET(ViewMetadata view, ViewMetadata::parse(file));
+      return share(std::move(view));
+    }
+    TRY_LET(TableMetadata table, TableMetadata::parse(file));
+    return share(std::move(table));
+  };
+  const bool compressed = file.starts_with('\x1f');
+  co_return co_await offload<SharedDocument>(runtime_, compressed ? kMetadataBytesMax : file.size(), parse);
+}
+
+Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const metadata::Table& row) {
+  if (SharedDocument cached = find(row)) co_return cached;
+  CO_TRY_LET(const auto turn, co_await reads_.take(to_string(row.id)));
+  if (SharedDocument cached = find(row)) co_return cached;
+
+  const std::string& location = row.pointer.metadata_location;
+  const auto key = key_in(warehouse.name, location);
+  if (!key) co_return client_error(Errc::corrupt, fmt::format("The metadata file {} is in another bucket", location));
+  auto document = co_await read(warehouse.id, row.kind, *key);
+  if (document.code() == Errc::no_such_key) {
+    co_return client_error(Errc::no_such_key, fmt::format("The metadata file does not exist: {}", location));
+  }
+  if (document.code() == Errc::invalid_argument || document.code() == Errc::entity_too_large) {
+    co_return client_error(Errc::corrupt,
+                           fmt::format("The metadata file {} is invalid. {}", location, document.error().message));
+  }
+  if (document) keep({row.id, row.version, location, *document});
+  co_return document;
+}
+
+SharedDocument Documents::find(const metadata::Table& row) {
+  const std::lock_guard lock(mutex_);
+  const auto found = by_id_.find(row.id);
+  if (found == by_id_.end() || found->second->version != row.version) return nullptr;
+  recent_.splice(recent_.begin(), recent_, found->second);
+  return found->second->document;
+}
+
+void Documents::keep(const Loaded& loaded) {
+  std::list<Loaded> evicted;  // Freed after the lock.
+  const std::lock_guard lock(mutex_);
+  const auto evict = [&](std::list<Loaded>::iterator entry) {
+    bytes_ -= cost_bytes(*entry);
+    by_id_.erase(entry->id);
+    evicted.splice(evicted.end(), recent_, entry);
+  };
+  if (const auto found = by_id_.find(loaded.id); found != by_id_.end()) {
+    if (found->second->version >= loaded.version) return;
+    evict(found->second);
+  }
+  if (cost_bytes(loaded) > bytes_max_) return;
+  by_id_[loaded.id] = recent_.insert(recent_.begin(), loaded);
+  bytes_ += cost_bytes(loaded);
+  while (bytes_ > bytes_max_) evict(std::prev(recent_.end()));
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/result.h"
+#include "firn/metadata/catalog.h"
+
+namespace firn::iceberg {
+
+/// On whose behalf, and in which warehouse, the catalog acts.
+struct Caller {
+  metadata::Bucket warehouse;
+  /// Checks an S3 action on a key of the warehouse: the catalog reads, writes and deletes only what the caller could.
+  /// May be called from any thread. Empty: everything is allowed.
+  std::function<Result<>(std::string_view action, std::string_view key)> authorize;
+  /// With a key, a change stores `outcome`, followed by a detail that its function documents. If the key is already
+  /// stored, nothing changes and the function fails with Errc::already_exists.
+  metadata::Idempotency idempotency;
+
+  Result<> may(std::string_view action, std::string_view key) const {
+    return authorize ? authorize(action, key) : Result<>();
+  }
+};
+
+/// The names joined by dots, as clients show them.
+std::string display_name(const metadata::NamespaceName& levels);
+std::string display_name(const metadata::TableName& name);
+
+/// Errc::invalid_argument for a name that the catalog cannot store.
+Result<> check_name(const metadata::NamespaceName& levels);
+Result<> check_name(const metadata::TableName& name);
+
+}  // namespace firn::iceberg

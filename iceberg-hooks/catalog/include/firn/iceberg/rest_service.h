@@ -1,0 +1,33 @@
+#pragma once
+
+#include <string>
+
+#include "firn/gateway/service.h"
+#include "firn/iceberg/catalog.h"
+
+namespace firn::iceberg {
+
+/// The Iceberg REST catalog API. See docs/tables.md.
+///
+/// Threads: any io thread, concurrently. It keeps no state of its own.
+class RestService final : public gateway::Service {
+ public:
+  /// The references must outlive the service. `region` is advertised to clients.
+  RestService(Runtime& runtime, objects::Store& store, Catalog& catalog, std::string region)
+      : runtime_(runtime), store_(store), catalog_(catalog), region_(std::move(region)) {}
+
+  /// This service at /_iceberg.
+  gateway::Mount mount();
+
+  Result<gateway::ServiceRoute> route(const gateway::ServiceRequest& request) const override;
+  Task<gateway::ServiceResponse> handle(const gateway::ServiceRequest& request,
+                                        const gateway::ServiceRoute& route) override;
+
+ private:
+  Runtime& runtime_;
+  objects::Store& store_;
+  Catalog& catalog_;
+  const std::string region_;
+};
+
+}  // namespace firn::iceberg

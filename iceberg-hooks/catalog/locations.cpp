@@ -1,0 +1,88 @@
+#include "locations.h"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+
+#include "firn/base/random_bytes.h"
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/s3_path.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// Leaves 200 of a key's 1,024 bytes for the names of the table's files.
+constexpr std::size_t kPrefixBytesMax = 824;
+/// The longest namespace, the table's name and its UUID then fit into a prefix.
+constexpr std::size_t kSegmentBytesMax = 44;
+
+/// A name as a path segment that no client needs to escape. The UUID keeps locations unique.
+std::string segment(std::string_view name) {
+  std::string plain(name.substr(0, kSegmentBytesMax));
+  std::ranges::replace_if(plain, [](unsigned char byte) { return std::isalnum(byte) == 0 && byte != '-'; }, '_');
+  return plain;
+}
+
+std::string as_directory(std::string_view path) {
+  while (path.ends_with('/')) path.remove_suffix(1);
+  return path.empty() ? std::string() : std::string(path) + '/';
+}
+
+/// The number in "00007-<uuid>.metadata.json" or "v7.metadata.json", or 0.
+std::uint32_t version_of(std::string_view file) {
+  file.remove_prefix(file.rfind('/') + 1);
+  if (file.starts_with('v')) file.remove_prefix(1);
+  std::uint32_t version = 0;
+  std::from_chars(file.data(), file.data() + file.size(), version);
+  return version;
+}
+
+}  // namespace
+
+std::string new_uuid() {
+  Uuid uuid = random_uuid();
+  uuid.bytes[6] = (uuid.bytes[6] & 0x0f) | 0x40;
+  uuid.bytes[8] = (uuid.bytes[8] & 0x3f) | 0x80;
+  std::string text = to_string(uuid);
+  for (const std::size_t position : {20, 16, 12, 8}) text.insert(position, "-");
+  return text;
+}
+
+Result<std::string> key_prefix(std::string_view warehouse, std::string_view location) {
+  const auto key = key_in(warehouse, location);
+  if (!key) return invalid("The location {} is outside the warehouse s3://{}/", location, warehouse);
+  std::string prefix = as_directory(*key);
+  if (prefix.size() > kPrefixBytesMax) return invalid("The location's path exceeds {} bytes", kPrefixBytesMax);
+  const std::string path = '/' + prefix;
+  for (const std::string_view part : {"//", "/./", "/../"}) {
+    if (path.find(part) != std::string::npos) return invalid("The location {} contains {}", location, part);
+  }
+  if (std::ranges::any_of(path, [](unsigned char byte) { return byte < ' '; })) {
+    return invalid("A location cannot contain control characters");
+  }
+  return prefix;
+}
+
+std::string default_location_stem(std::string_view warehouse, const metadata::TableName& name,
+                                  const Properties& inherited) {
+  std::string stem = fmt::format("s3://{}/", warehouse);
+  if (const auto base = inherited.find("location"); base != inherited.end() && key_in(warehouse, base->second)) {
+    stem = as_directory(base->second);
+  } else {
+    for (const std::string& level : name.levels) stem += segment(level) + '/';
+  }
+  return stem + segment(name.name) + '-';
+}
+
+Result<MetadataFile> next_metadata_file(std::string_view warehouse, const Document& document,
+                                        std::string_view previous) {
+  const auto custom = document.property("write.metadata.path");
+  const std::string directory = custom ? as_directory(*custom) : fmt::format("{}/metadata/", document.location());
+  TRY_LET(const std::string prefix, key_prefix(warehouse, directory));
+  const std::uint32_t version = previous.empty() ? 0 : version_of(previous) + 1;
+  const std::string name = fmt::format("{:05}-{}.metadata.json", version, new_uuid());
+  return MetadataFile{directory + name, prefix + name};
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,180 @@
+#include "planner.h"
+
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/namespaces.h"
+#include "firn/iceberg/s3_path.h"
+#include "firn/objects/store.h"
+#include "locations.h"
+#include "offload.h"
+#include "outcomes.h"
+
+namespace firn::iceberg {
+
+using metadata::TableKind;
+using metadata::TableName;
+
+namespace {
+
+/// Each repeat needs at least two more commits to have overtaken the read.
+constexpr int kFollowsMax = 10;
+
+UnixMs now() { return system_clock_source().now_unix_ms(); }
+
+template <class Metadata>
+Result<SharedDocument> shared(const Documents& documents, Result<Metadata> made) {
+  if (!made) return std::move(made).error();
+  return documents.share(*std::move(made));
+}
+
+/// Null if nothing changed.
+template <class Metadata>
+Result<SharedDocument> shared(const Documents& documents, Result<std::optional<Metadata>> changed) {
+  if (!changed) return std::move(changed).error();
+  if (!*changed) return SharedDocument();
+  return documents.share(**std::move(changed));
+}
+
+}  // namespace
+
+Task<Plan> Planner::plan(const TableCreation& creation) {
+  CO_TRY_LET(const auto other, co_await find_any(creation.name));
+  if (other) co_return name_taken(creation.kind, other->kind, creation.name);
+  CO_TRY_LET(const Creation values, co_await creation_values(creation.name));
+  const auto build = [&] {
+    if (creation.kind == TableKind::view) return shared(documents_, ViewMetadata::create(*creation.request, values));
+    return shared(documents_, TableMetadata::create(*creation.request, values));
+  };
+  Plan plan{.kind = creation.kind, .name = creation.name};
+  CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, creation.request_bytes, build));
+  co_return plan;
+}
+
+Task<Plan> Planner::plan(const TableRegistration& registration) {
+  Plan plan{.kind = registration.kind,
+            .name = registration.name,
+            .registers = true,
+            .file_location = registration.metadata_location};
+  CO_TRY(co_await load_namespace(store_.metadata(), caller_, plan.name.levels));
+  CO_TRY_LET(plan.row, co_await find_any(plan.name));
+  if (plan.row && (!registration.overwrite || plan.row->kind != plan.kind)) {
+    co_return name_taken(plan.kind, plan.row->kind, plan.name);
+  }
+  CO_TRY(co_await read_registered(plan));
+  if (!plan.after->table) co_return plan;
+  CO_TRY_LET(plan.guard_off, co_await has_other_format(*plan.after));
+  if (!plan.after->uuid().empty()) co_return plan;
+
+  // Early format 1 has no UUID, and clients assert one in every commit.
+  const auto assign = [&] {
+    json::array updates;
+    updates.push_back(json::object{{"action", "assign-uuid"}, {"uuid", new_uuid()}});
+    return shared(documents_, plan.after->table->apply(updates, plan.file_location, now()));
+  };
+  CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, plan.after->text.size(), assign));
+  plan.file.reset();
+  co_return plan;
+}
+
+Task<Plan> Planner::plan(const TableCommit& commit) {
+  if (commit.creates()) co_return co_await plan_staged(commit);
+  Plan plan{.kind = commit.kind, .name = commit.name};
+  CO_TRY_LET(plan.row, co_await find(commit.kind, commit.name));
+  CO_TRY_LET(plan.before, co_await follow(*plan.row));
+  const auto update = [&] { return updated(plan, commit); };
+  const std::size_t json_bytes = plan.before->text.size() + commit.request_bytes;
+  CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, json_bytes, update));
+  co_return plan;
+}
+
+Task<Plan> Planner::plan_staged(const TableCommit& commit) {
+  CO_TRY(TableMetadata::check(nullptr, *commit.requirements));
+  CO_TRY_LET(const auto other, co_await find_any(commit.name));
+  if (other && other->kind == TableKind::view) co_return name_taken(commit.kind, other->kind, commit.name);
+  if (other) {
+    co_return client_error(Errc::commit_conflict,
+                           fmt::format("Requirement failed: table already exists: {}", display_name(commit.name)));
+  }
+  CO_TRY_LET(const Creation values, co_await creation_values(commit.name));
+  const auto build = [&] { return shared(documents_, TableMetadata::create_from_updates(*commit.updates, values)); };
+  Plan plan{.name = commit.name};
+  CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, commit.request_bytes, build));
+  co_return plan;
+}
+
+Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& commit) const {
+  if (const auto& view = plan.before->view) {
+    TRY(view->check(*commit.requirements));
+    return shared(documents_, view->apply(*commit.updates, now()));
+  }
+  const TableMetadata& table = *plan.before->table;
+  TRY(TableMetadata::check(&table, *commit.requirements));
+  return shared(documents_, table.apply(*commit.updates, plan.row->pointer.metadata_location, now()));
+}
+
+Task<> Planner::read_registered(Plan& plan) {
+  const auto key = key_in(caller_.warehouse.name, plan.file_location);
+  if (!key || key->empty()) {
+    co_return invalid("The metadata file {} is outside the warehouse s3://{}/", plan.file_location,
+                      caller_.warehouse.name);
+  }
+  CO_TRY(caller_.may("s3:GetObject", *key));
+  // The pin names the version found first, so an overwrite during the read fails the registration.
+  const auto found = co_await store_.find(caller_.warehouse.id, *key);
+  if (found.code() == Errc::no_such_key) co_return invalid("The metadata file does not exist: {}", plan.file_location);
+  if (!found) co_return found.error();
+  plan.file = metadata::PinnedFile{std::string(*key), found->object.order};
+  CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key));
+  CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
+  co_return caller_.may("s3:GetObject", prefix);
+}
+
+/// Delta or Hudi writers delete the files of such a location themselves, so it gets no guard.
+Task<bool> Planner::has_other_format(const Document& document) {
+  CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, document.location()));
+  static constexpr std::array kFolders{"_delta_log/", ".hoodie/"};
+  for (const char* folder : kFolders) {
+    const metadata::ListQuery query{.bucket = caller_.warehouse.id, .prefix = prefix + folder, .max_keys = 1};
+    CO_TRY_LET(const metadata::ListPage page, co_await store_.list(query));
+    if (!page.entries.empty()) co_return true;
+  }
+  co_return false;
+}
+
+Task<metadata::Table> Planner::find(TableKind kind, const TableName& name) {
+  CO_TRY_LET(auto row, co_await find_any(name));
+  if (!row || row->kind != kind) co_return missing(kind, name);
+  co_return *std::move(row);
+}
+
+Task<std::optional<metadata::Table>> Planner::find_any(const TableName& name) {
+  const metadata::GetTable query{.bucket = caller_.warehouse.id, .name = name};
+  auto row = co_await store_.metadata().read(query);
+  if (row) co_return std::optional(*std::move(row));
+  if (row.code() == Errc::no_such_table) co_return std::optional<metadata::Table>();
+  co_return std::move(row).error();
+}
+
+Task<SharedDocument> Planner::follow(metadata::Table& row) {
+  for (int follows = 0; follows < kFollowsMax; ++follows) {
+    auto document = co_await documents_.current(caller_.warehouse, row);
+    if (document.code() != Errc::no_such_key) co_return document;
+    CO_TRY_LET(metadata::Table later, co_await find(row.kind, row.name));
+    if (later.version == row.version) co_return document;
+    row = std::move(later);
+  }
+  co_return client_error(Errc::slow_down, "The table changes faster than it can be read. Retry");
+}
+
+Task<std::string> Planner::location_stem(const TableName& name) {
+  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, name.levels));
+  co_return default_location_stem(caller_.warehouse.name, name, inherited);
+}
+
+Task<Creation> Planner::creation_values(const TableName& name) {
+  CO_TRY_LET(const std::string stem, co_await location_stem(name));
+  const std::string uuid = new_uuid();
+  co_return Creation{uuid, stem + uuid, now()};
+}
+
+}  // namespace firn::iceberg

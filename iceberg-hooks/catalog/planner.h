@@ -1,0 +1,42 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "documents.h"
+#include "firn/iceberg/catalog.h"
+#include "publisher.h"
+
+namespace firn::iceberg {
+
+/// Reads the current state of a table and works out what a request makes of it. Changes nothing.
+class Planner {
+ public:
+  Planner(Runtime& runtime, objects::Store& store, Documents& documents, const Caller& caller)
+      : runtime_(runtime), store_(store), documents_(documents), caller_(caller) {}
+
+  Task<Plan> plan(const TableCreation& creation);
+  Task<Plan> plan(const TableRegistration& registration);
+  Task<Plan> plan(const TableCommit& commit);
+
+  Task<metadata::Table> find(metadata::TableKind kind, const metadata::TableName& name);
+  /// The document of `row`. If a later commit has deleted that file, `row` moves on to the current version.
+  Task<SharedDocument> follow(metadata::Table& row);
+  /// Errc::no_such_namespace.
+  Task<std::string> location_stem(const metadata::TableName& name);
+
+ private:
+  Task<std::optional<metadata::Table>> find_any(const metadata::TableName& name);
+  Task<Creation> creation_values(const metadata::TableName& name);
+  Task<Plan> plan_staged(const TableCommit& commit);
+  Result<SharedDocument> updated(const Plan& plan, const TableCommit& commit) const;
+  Task<> read_registered(Plan& plan);
+  Task<bool> has_other_format(const Document& document);
+
+  Runtime& runtime_;
+  objects::Store& store_;
+  Documents& documents_;
+  const Caller& caller_;
+};
+
+}  // namespace firn::iceberg

@@ -1,0 +1,163 @@
+#include "publisher.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "firn/base/log.h"
+#include "firn/base/random_bytes.h"
+#include "firn/iceberg/pins.h"
+#include "firn/iceberg/s3_path.h"
+#include "firn/objects/store.h"
+#include "locations.h"
+#include "outcomes.h"
+
+namespace firn::iceberg {
+namespace {
+
+using Action = metadata::TableChange::Action;
+
+/// One delete command's worth. Files beyond it stay as orphans.
+constexpr std::size_t kExpiredFilesMax = 1000;
+
+/// The errors with which apply rejects a commit. After any other, the commit may have happened.
+constexpr auto kRejections =
+    std::to_array({Errc::revision_mismatch, Errc::precondition_failed, Errc::already_exists, Errc::no_such_namespace,
+                   Errc::no_such_table, Errc::no_such_view, Errc::location_conflict, Errc::missing_table_file});
+
+class TextBody final : public objects::BodySource {
+ public:
+  explicit TextBody(std::string_view text) : length_(text.size()), rest_(text) {}
+  std::uint64_t length_bytes() const override { return length_; }
+  Task<std::size_t> read(MutableBytes into) override {
+    const std::size_t count = rest_.copy(reinterpret_cast<char*>(into.data()), into.size());
+    rest_.remove_prefix(count);
+    co_return count;
+  }
+
+ private:
+  std::size_t length_;
+  std::string_view rest_;
+};
+
+}  // namespace
+
+Task<std::vector<Loaded>> Publisher::publish(const std::vector<Plan>& plans) {
+  const Result<metadata::Revision> revision = co_await write_and_swap(plans);
+  if (!revision) {
+    if (!maybe_applied_) (void)co_await remove(written_);
+    co_return revision.error();
+  }
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (!plans[i].after) continue;
+    results_[i].version = *revision;
+    documents_.keep(results_[i]);
+    const std::vector<std::string> expired = expired_metadata_files(plans[i]);
+    (void)co_await remove(expired);
+  }
+  co_return std::move(results_);
+}
+
+Task<metadata::Revision> Publisher::write_and_swap(const std::vector<Plan>& plans) {
+  metadata::CommitTables command{.bucket = caller_.warehouse.id};
+  for (const Plan& plan : plans) {
+    CO_TRY_LET(metadata::TableChange change, co_await prepare(plan));
+    if (plan.after) {
+      results_.push_back({change.id, metadata::kAbsent, change.pointer.metadata_location, plan.after});
+    } else {
+      results_.push_back({change.id, plan.row->version, plan.row->pointer.metadata_location, plan.before});
+    }
+    command.changes.push_back(std::move(change));
+  }
+  command.idempotency = remembered(caller_, to_string(results_.front().id));
+  auto change = co_await store_.metadata().execute(std::move(command));
+  if (change) co_return applied(std::move(change));
+
+  const Errc code = change.error().code;
+  maybe_applied_ = std::ranges::count(kRejections, code) == 0;
+  if (maybe_applied_ || code == Errc::location_conflict || code == Errc::missing_table_file) co_return change.error();
+  co_return Errc::revision_mismatch;  // Planning again finds the cause, and the table that it concerns.
+}
+
+Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
+  metadata::TableChange change{.id = plan.row ? plan.row->id : random_uuid(), .kind = plan.kind, .name = plan.name};
+  if (plan.row) change.expected_version = plan.row->version;
+  if (!plan.after) co_return change;
+
+  const std::string& warehouse = caller_.warehouse.name;
+  const std::string previous = plan.row ? plan.row->pointer.metadata_location : std::string();
+  change.action = plan.row ? Action::update : Action::create;
+  change.pointer.uuid = plan.after->uuid();
+  CO_TRY_LET(change.pointer.location, key_prefix(warehouse, plan.after->location()));
+  MetadataFile file{plan.file_location, plan.file ? plan.file->key : std::string()};
+  if (!plan.file) {
+    CO_TRY_LET(file, next_metadata_file(warehouse, *plan.after, plan.registers ? plan.file_location : previous));
+    CO_TRY(caller_.may("s3:PutObject", file.key));
+  }
+  change.pointer.metadata_location = file.location;
+
+  if (plan.registers) {
+    change.needs_pinning = plan.kind == metadata::TableKind::table;
+    change.unsettle = change.needs_pinning && plan.row;
+    change.guard_off = plan.guard_off;
+  } else if (plan.after->table) {
+    const Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr,
+                              .after = &*plan.after->table,
+                              .may_read = [this](std::string_view key) { return caller_.may("s3:GetObject", key); }};
+    CO_TRY(co_await pins_.prepare(caller_.warehouse, commit, change));
+  }
+  if (plan.file) {
+    change.pins.push_back(*plan.file);
+  } else {
+    CO_TRY_LET(metadata::PinnedFile written, co_await write(file.key, *plan.after));
+    change.pins.push_back(std::move(written));
+  }
+  if (const auto key = key_in(warehouse, previous); key && *key != file.key) change.unpin.emplace_back(*key);
+  co_return change;
+}
+
+Task<metadata::PinnedFile> Publisher::write(const std::string& key, const Document& document) {
+  objects::PutRequest request{.bucket = caller_.warehouse.id, .key = key};
+  request.attributes.content_type = "application/json";
+  TextBody body(document.text);
+  CO_TRY_LET(const objects::PutResult put, co_await store_.put(std::move(request), body));
+  written_.push_back(key);
+  co_return metadata::PinnedFile{key, put.committed.order};
+}
+
+/// The files that this commit dropped from the metadata log, if the table asks for their deletion.
+std::vector<std::string> Publisher::expired_metadata_files(const Plan& plan) const {
+  if (!plan.before || !plan.after->table ||
+      !plan.after->is_enabled("write.metadata.delete-after-commit.enabled", false) ||
+      !plan.after->is_enabled("gc.enabled", true)) {
+    return {};
+  }
+  const std::vector<std::string> log = plan.after->table->previous_metadata_files();
+  const std::set<std::string_view> kept(log.begin(), log.end());
+  std::vector<std::string> keys;
+  for (const std::string& path : plan.before->table->previous_metadata_files()) {
+    const auto key = key_in(caller_.warehouse.name, path);
+    // A registered log can name any file.
+    const bool own = key && plan.row->pointer.location && key->starts_with(*plan.row->pointer.location) &&
+                     key->ends_with(".metadata.json");
+    if (own && !kept.contains(path) && keys.size() < kExpiredFilesMax && caller_.may("s3:DeleteObject", *key)) {
+      keys.emplace_back(*key);
+    }
+  }
+  return keys;
+}
+
+/// A failure leaves orphans and nothing worse, so callers go on.
+Task<> Publisher::remove(const std::vector<std::string>& keys) {
+  if (keys.empty()) co_return Unit{};
+  std::vector<metadata::DeleteObject> objects;
+  for (const std::string& key : keys) objects.push_back({.key = key});
+  const auto removed = co_await store_.remove(caller_.warehouse.id, std::move(objects));
+  if (!removed) {
+    log::warn("cannot delete {} unused metadata files in {}: {}", keys.size(), caller_.warehouse.name,
+              to_string(removed.error().code));
+  }
+  co_return Unit{};
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "documents.h"
+#include "firn/iceberg/catalog.h"
+
+namespace firn::iceberg {
+
+/// The intended change to one table or view.
+struct Plan {
+  metadata::TableKind kind = metadata::TableKind::table;
+  metadata::TableName name;
+  std::optional<metadata::Table> row;  ///< Unset: create.
+  SharedDocument before;               ///< Null for a creation or a registration.
+  SharedDocument after;                ///< Null: the table only has to be unchanged.
+
+  bool registers = false;  ///< The table's files are pinned in the background.
+  bool guard_off = false;
+  /// Set if `after` is the content of an existing file, so that none is written.
+  std::optional<metadata::PinnedFile> file;
+  std::string file_location;
+};
+
+/// Makes one attempt to store plans atomically: pins the new files, writes the metadata files, and swaps the pointers.
+class Publisher {
+ public:
+  Publisher(objects::Store& store, Pins& pins, Documents& documents, const Caller& caller)
+      : store_(store), pins_(pins), documents_(documents), caller_(caller) {}
+
+  /// Errc::revision_mismatch if a table or a name changed since it was read: plan again.
+  Task<std::vector<Loaded>> publish(const std::vector<Plan>& plans);
+
+ private:
+  Task<metadata::Revision> write_and_swap(const std::vector<Plan>& plans);
+  Task<metadata::TableChange> prepare(const Plan& plan);
+  Task<metadata::PinnedFile> write(const std::string& key, const Document& document);
+  std::vector<std::string> expired_metadata_files(const Plan& plan) const;
+  Task<> remove(const std::vector<std::string>& keys);
+
+  objects::Store& store_;
+  Pins& pins_;
+  Documents& documents_;
+  const Caller& caller_;
+  std::vector<Loaded> results_;
+  std::vector<std::string> written_;
+  bool maybe_applied_ = false;
+};
+
+}  // namespace firn::iceberg

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "firn/gateway/service.h"
+#include "firn/iceberg/catalog.h"
+#include "firn/iceberg/json_shape.h"
+
+namespace firn::iceberg {
+
+using Response = gateway::ServiceResponse;
+
+/// One routed, authorised request, as its handler sees it.
+struct Call {
+  Runtime& runtime;
+  metadata::Client& client;
+  Catalog& catalog;
+  std::string_view region;
+  const gateway::ServiceRequest& request;
+  std::string_view action;
+
+  Caller caller;
+  metadata::TableKind kind = metadata::TableKind::table;
+  metadata::TableName name;  ///< As far as the path has it.
+  json::object body;
+
+  /// Checks the caller's right to a table that the body names.
+  Result<> authorize(std::string_view table_action, const metadata::TableName& table) const;
+};
+
+Response json_response(const json::object& body);
+inline Response no_content() { return {.status = 204}; }
+
+/// Splits a namespace from a path or a query at the unit separator, and checks it.
+Result<metadata::NamespaceName> split_namespace(std::string_view joined);
+/// The checked member "namespace" of `holder`.
+Result<metadata::NamespaceName> namespace_in(const json::object& holder);
+/// The checked TableIdentifier that is the member `name` of `holder`.
+Result<metadata::TableName> identifier_in(const json::object& holder, std::string_view name);
+
+/// Percent-encodes all but letters, digits, '-' and '_'.
+std::string encode_name(std::string_view name);
+/// The name that the authoriser sees: "level.level/table", each part encoded.
+std::string resource_name(const metadata::TableName& name);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,13 @@
+#pragma once
+
+#include "firn/gateway/service.h"
+
+namespace firn::iceberg::rest {
+
+/// The specification's error response.
+gateway::ServiceResponse error_response(const gateway::ServiceError& failure);
+
+/// Whether a request that failed so changed nothing and would fail alike if repeated at once.
+bool is_final(Errc code);
+
+}  // namespace firn::iceberg::rest

@@ -1,0 +1,130 @@
+#include <charconv>
+
+#include "firn/base/digest.h"
+#include "firn/base/try.h"
+#include "firn/iceberg/namespaces.h"
+#include "rest/handlers.h"
+
+namespace firn::iceberg::rest {
+namespace {
+
+/// Bounds the response to a client that does not page.
+constexpr std::size_t kUnpagedNamesMax = 100'000;
+
+Properties properties_in(const json::object& holder, std::string_view name) {
+  Properties properties;
+  for (const auto& entry : child(holder, name)) properties.emplace(entry.key(), entry.value().as_string());
+  return properties;
+}
+
+Response namespace_response(const metadata::NamespaceName& levels, const Properties& properties) {
+  json::object values;
+  for (const auto& [name, value] : properties) values[name] = value;
+  return json_response({{"namespace", json::array(levels.begin(), levels.end())}, {"properties", std::move(values)}});
+}
+
+/// A page token is the last name of the previous page, in hexadecimal.
+Result<> read_paging(const gateway::ServiceRequest& request, NameQuery& query) {
+  const std::string* token = request.parameter("pageToken");
+  if (token && (token->size() > 2 * metadata::kCatalogNameBytesMax || !from_hex(*token, query.start_after))) {
+    return invalid("Invalid pageToken");
+  }
+  const std::string* size = request.parameter("pageSize");
+  if (!size) return {};
+  std::uint32_t limit = 0;
+  const char* end = size->data() + size->size();
+  if (std::from_chars(size->data(), end, limit).ptr != end || limit == 0) return invalid("Invalid pageSize");
+  if (token) query.limit = std::min(limit, query.limit);
+  return {};
+}
+
+json::value list_entry(const NameQuery& query, const std::string& name) {
+  json::array levels(query.parent.begin(), query.parent.end());
+  if (query.kind) return json::object{{"namespace", std::move(levels)}, {"name", name}};
+  levels.emplace_back(name);
+  return levels;
+}
+
+/// Without a pageToken, even an empty one, the specification asks for all names at once.
+Task<Response> list(Call& call, NameQuery& query, std::string_view member) {
+  CO_TRY(read_paging(call.request, query));
+  const bool paged = call.request.parameter("pageToken") != nullptr;
+  json::array entries;
+  bool more = true;
+  while (more) {
+    if (entries.size() >= kUnpagedNamesMax) co_return invalid("More than {} names: use pageToken", kUnpagedNamesMax);
+    CO_TRY_LET(const auto page, co_await list_names(call.client, call.caller, query));
+    for (const std::string& name : page.rows) entries.push_back(list_entry(query, name));
+    more = page.truncated;
+    if (more) query.start_after = page.rows.back();
+    if (paged) break;
+  }
+  json::object body;
+  body[member] = std::move(entries);
+  body["next-page-token"] = more ? json::value(to_hex(query.start_after)) : json::value();
+  co_return json_response(body);
+}
+
+}  // namespace
+
+Task<Response> list_namespaces(Call& call) {
+  NameQuery query;
+  if (const std::string* parent = call.request.parameter("parent"); parent && !parent->empty()) {
+    CO_TRY_LET(query.parent, split_namespace(*parent));
+  }
+  co_return co_await list(call, query, "namespaces");
+}
+
+Task<Response> list_tables(Call& call) {
+  NameQuery query{.parent = call.name.levels, .kind = call.kind};
+  co_return co_await list(call, query, "identifiers");
+}
+
+Task<Response> create_namespace(Call& call) {
+  CO_TRY_LET(call.name.levels, namespace_in(call.body));
+  CO_TRY(call.authorize(call.action, call.name));
+  const Properties properties = properties_in(call.body, "properties");
+  CO_TRY(co_await iceberg::create_namespace(call.client, call.caller, call.name.levels, properties));
+  co_return namespace_response(call.name.levels, properties);
+}
+
+Task<Response> replay_create_namespace(Call& call, std::string_view) {
+  CO_TRY_LET(const auto levels, namespace_in(call.body));
+  co_return namespace_response(levels, properties_in(call.body, "properties"));
+}
+
+Task<Response> load_namespace(Call& call) {
+  CO_TRY_LET(const Properties properties, co_await iceberg::load_namespace(call.client, call.caller, call.name.levels));
+  co_return namespace_response(call.name.levels, properties);
+}
+
+Task<Response> namespace_exists(Call& call) {
+  CO_TRY(co_await iceberg::load_namespace(call.client, call.caller, call.name.levels));
+  co_return no_content();
+}
+
+Task<Response> update_properties(Call& call) {
+  PropertyChanges changes{.updates = properties_in(call.body, "updates")};
+  for (const json::value& name : items(call.body, "removals")) changes.removals.emplace_back(name.as_string());
+  CO_TRY_LET(const std::string existed, co_await update_namespace(call.client, call.caller, call.name.levels, changes));
+  co_return co_await replay_update_properties(call, existed);
+}
+
+Task<Response> replay_update_properties(Call& call, std::string_view detail) {
+  json::array updated, removed, missing;
+  for (const auto& entry : child(call.body, "updates")) updated.emplace_back(entry.key());
+  const json::array& removals = items(call.body, "removals");
+  for (std::size_t i = 0; i < removals.size(); ++i) (detail.at(i) == '1' ? removed : missing).push_back(removals[i]);
+  json::object body;
+  body["updated"] = std::move(updated);
+  body["removed"] = std::move(removed);
+  body["missing"] = std::move(missing);
+  co_return json_response(body);
+}
+
+Task<Response> drop_namespace(Call& call) {
+  CO_TRY(co_await iceberg::drop_namespace(call.client, call.caller, call.name.levels));
+  co_return no_content();
+}
+
+}  // namespace firn::iceberg::rest

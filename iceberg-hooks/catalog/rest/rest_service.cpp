@@ -1,0 +1,236 @@
+#include "firn/iceberg/rest_service.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+
+#include "firn/base/try.h"
+#include "firn/gateway/client_auth.h"
+#include "firn/iceberg/s3_path.h"
+#include "firn/objects/store.h"
+#include "offload.h"
+#include "rest/errors.h"
+#include "rest/handlers.h"
+#include "rest/idempotency.h"
+
+namespace firn::iceberg {
+namespace rest {
+namespace {
+
+/// The members of a request body that are checked before its handler runs, and its size limit.
+struct Body {
+  std::size_t bytes_max = 0;
+  std::span<const Member> members;
+};
+
+constexpr std::size_t kSmallBytes = 1 << 20;
+/// A DeleteObjects body with 1,000 keys of the greatest length fits.
+constexpr std::size_t kSignBytes = 2 << 20;
+constexpr std::size_t kLargeBytes = gateway::kServiceBodyBytesMax;
+
+constexpr Member kNamespaceMembers[] = {{"properties", Shape::string_map, kOptional}};
+constexpr Member kPropertyMembers[] = {{"updates", Shape::string_map, kOptional},
+                                       {"removals", Shape::string_list, kOptional}};
+constexpr Member kCreateMembers[] = {{"name", Shape::string}, {"stage-create", Shape::boolean, kOptional}};
+constexpr Member kRegisterMembers[] = {
+    {"name", Shape::string}, {"metadata-location", Shape::string}, {"overwrite", Shape::boolean, kOptional}};
+constexpr Member kTransactionMembers[] = {{"table-changes", Shape::object_list}};
+constexpr Member kReportMembers[] = {{"report-type", Shape::string}};
+constexpr Member kSignMembers[] = {{"method", Shape::string},          {"uri", Shape::string},
+                                   {"region", Shape::string},          {"headers", Shape::object},
+                                   {"body", Shape::string, kOptional}, {"provider", Shape::string, kOptional}};
+
+struct Route {
+  std::string_view method;
+  std::string_view path;       ///< As the specification writes it, which `endpoints` repeats.
+  std::string_view operation;  ///< The label in metrics and the access log.
+  std::string_view action;     ///< Empty for the token route, which checks a secret itself.
+  Handler handler;
+  Body body = {};
+  Replay replay = nullptr;  ///< Set if the route honours Idempotency-Key.
+};
+
+Task<Response> get_config(Call& call);
+Task<Response> get_token(Call& call) { co_return gateway::token_response(call.request); }
+Task<Response> replay_no_content(Call&, std::string_view) { co_return no_content(); }
+
+// clang-format off
+constexpr auto kRoutes = std::to_array<Route>({
+    {"GET", "/v1/config", "IcebergGetConfig", "s3tables:GetTableBucket", get_config},
+    {"POST", "/v1/oauth/tokens", "IcebergGetToken", "", get_token, {gateway::kTokenRequestBytesMax}},
+
+    {"GET", "/v1/{prefix}/namespaces", "IcebergListNamespaces", "s3tables:ListNamespaces", list_namespaces},
+    {"POST", "/v1/{prefix}/namespaces", "IcebergCreateNamespace",
+     "s3tables:CreateNamespace", create_namespace, {kSmallBytes, kNamespaceMembers}, replay_create_namespace},
+    {"GET", "/v1/{prefix}/namespaces/{namespace}", "IcebergLoadNamespace", "s3tables:GetNamespace", load_namespace},
+    {"HEAD", "/v1/{prefix}/namespaces/{namespace}", "IcebergNamespaceExists", "s3tables:GetNamespace", namespace_exists},
+    {"DELETE", "/v1/{prefix}/namespaces/{namespace}", "IcebergDropNamespace",
+     "s3tables:DeleteNamespace", drop_namespace, {}, replay_no_content},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/properties", "IcebergUpdateNamespace",
+     "s3tables:UpdateNamespace", update_properties, {kSmallBytes, kPropertyMembers}, replay_update_properties},
+
+    {"GET", "/v1/{prefix}/namespaces/{namespace}/tables", "IcebergListTables", "s3tables:ListTables", list_tables},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/tables", "IcebergCreateTable",
+     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/register", "IcebergRegisterTable",
+     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table},
+    {"GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergLoadTable",
+     "s3tables:GetTableMetadataLocation", load_table},
+    {"HEAD", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergTableExists",
+     "s3tables:GetTable", table_exists},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergCommitTable",
+     "s3tables:UpdateTableMetadataLocation", commit_table, {kLargeBytes}, replay_table},
+    {"DELETE", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergDropTable",
+     "s3tables:DeleteTable", drop_table, {}, replay_no_content},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics", "IcebergReportMetrics",
+     "s3tables:GetTable", report_metrics, {kSmallBytes, kReportMembers}},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", "IcebergSignRequest",
+     "s3tables:GetTableData", sign_request, {kSignBytes, kSignMembers}},
+    {"POST", "/v1/{prefix}/tables/rename", "IcebergRenameTable",
+     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content},
+    {"POST", "/v1/{prefix}/transactions/commit", "IcebergCommitTransaction",
+     "s3tables:UpdateTableMetadataLocation", commit_transaction, {kLargeBytes, kTransactionMembers}, replay_no_content},
+
+    {"GET", "/v1/{prefix}/namespaces/{namespace}/views", "IcebergListViews", "s3tables:ListTables", list_tables},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/views", "IcebergCreateView",
+     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/register-view", "IcebergRegisterView",
+     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table},
+    {"GET", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergLoadView",
+     "s3tables:GetTableMetadataLocation", load_table},
+    {"HEAD", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergViewExists", "s3tables:GetTable", table_exists},
+    {"POST", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergCommitView",
+     "s3tables:UpdateTableMetadataLocation", commit_table, {kLargeBytes}, replay_table},
+    {"DELETE", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergDropView",
+     "s3tables:DeleteTable", drop_table, {}, replay_no_content},
+    {"POST", "/v1/{prefix}/views/rename", "IcebergRenameView",
+     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content},
+});
+// clang-format on
+
+/// The values of a path's placeholders.
+struct PathValues {
+  std::string_view warehouse;
+  std::optional<std::string_view> levels;
+  std::optional<std::string_view> name;
+};
+
+std::optional<PathValues> match(std::string_view pattern, const std::vector<std::string>& segments) {
+  PathValues values;
+  for (const std::string& segment : segments) {
+    if (pattern.empty()) return std::nullopt;
+    const std::string_view part = pattern.substr(1, pattern.find('/', 1) - 1);
+    pattern.remove_prefix(part.size() + 1);
+    if (part == "{prefix}") {
+      values.warehouse = segment;
+    } else if (part == "{namespace}") {
+      values.levels = segment;
+    } else if (part.starts_with('{')) {
+      values.name = segment;
+    } else if (part != segment) {
+      return std::nullopt;
+    }
+  }
+  return pattern.empty() ? std::optional(values) : std::nullopt;
+}
+
+Result<metadata::TableName> name_in(const PathValues& values) {
+  metadata::TableName name{.name = std::string(values.name.value_or(""))};
+  if (!values.levels) return name;
+  TRY_LET(name.levels, split_namespace(*values.levels));
+  if (values.name) TRY(check_name(name));
+  return name;
+}
+
+/// The bucket that a configuration request asks for, as "name" or "s3://name".
+Result<std::string> requested_warehouse(const gateway::ServiceRequest& request) {
+  const std::string* warehouse = request.parameter("warehouse");
+  if (!warehouse || warehouse->empty()) return invalid("Set the catalog property warehouse to the name of a bucket");
+  const auto path = parse_s3_path(*warehouse);
+  if (path && !path->key.empty()) return invalid("A warehouse is a whole bucket: use s3://{}", path->bucket);
+  return path ? std::string(path->bucket) : *warehouse;
+}
+
+bool is_visible(char byte) { return byte > ' ' && byte <= '~'; }
+
+/// The client's own settings take precedence over `defaults`.
+Response config_response(const Call& call) {
+  json::object defaults{{"s3.path-style-access", "true"}, {"s3.region", call.region}, {"client.region", call.region}};
+  if (const std::string* host = call.request.header("host"); host && std::ranges::all_of(*host, is_visible)) {
+    const std::string* forwarded = call.request.header("x-forwarded-proto");
+    const bool secure = call.request.tls || (forwarded && *forwarded == "https");
+    defaults["s3.endpoint"] = fmt::format("{}://{}", secure ? "https" : "http", *host);
+  }
+  json::array endpoints;
+  for (const Route& route : kRoutes) endpoints.emplace_back(fmt::format("{} {}", route.method, route.path));
+  return json_response({{"defaults", std::move(defaults)},
+                        {"overrides", json::object{{"prefix", call.caller.warehouse.name}}},
+                        {"endpoints", std::move(endpoints)},
+                        {"idempotency-key-lifetime", "PT12H"}});  // Outcomes are kept for a day.
+}
+
+Task<Response> get_config(Call& call) {
+  const metadata::ListNamespaces probe{.bucket = call.caller.warehouse.id, .limit = 1};
+  CO_TRY(co_await call.client.read(probe));  // Fails below feature level 2.
+  co_return config_response(call);
+}
+
+Result<json::object> parse_body(const Route& route, std::string_view text) {
+  TRY_LET(json::object body, parse_json_object(text));
+  for (const Member& member : route.body.members) TRY(check_shape(body, "request", {member}));
+  return body;
+}
+
+}  // namespace
+}  // namespace rest
+
+gateway::Mount RestService::mount() {
+  return {"/_iceberg", gateway::Authentication::bearer_or_sigv4, this, rest::error_response};
+}
+
+Result<gateway::ServiceRoute> RestService::route(const gateway::ServiceRequest& request) const {
+  bool path_exists = false;
+  for (std::size_t index = 0; index < rest::kRoutes.size(); ++index) {
+    const rest::Route& route = rest::kRoutes[index];
+    const auto values = rest::match(route.path, request.segments);
+    path_exists |= values.has_value();
+    if (!values || route.method != request.method) continue;
+    gateway::ServiceRoute found{.operation = route.operation,
+                                .action = route.action,
+                                .bucket = std::string(values->warehouse),
+                                .body_bytes_max = route.body.bytes_max,
+                                .is_public = route.action.empty(),
+                                .index = index};
+    TRY_LET(const metadata::TableName name, rest::name_in(*values));
+    found.name = resource_name(name);
+    if (route.handler == rest::get_config) {
+      TRY_LET(found.bucket, rest::requested_warehouse(request));
+    }
+    return found;
+  }
+  if (path_exists) return Errc::method_not_allowed;
+  return client_error(Errc::not_implemented, "The catalog does not serve this path. /v1/config lists its endpoints");
+}
+
+Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest& request,
+                                                   const gateway::ServiceRoute& route) {
+  const rest::Route& row = rest::kRoutes[route.index];
+  Call call{runtime_, store_.metadata(), catalog_, region_, request, row.action};
+  if (route.is_public) co_return co_await row.handler(call);
+
+  CO_TRY_LET(call.caller.warehouse, co_await store_.find_bucket(route.bucket));
+  call.caller.authorize = [&](std::string_view action, std::string_view key) {
+    return request.authorize(action, {route.bucket, key});
+  };
+  if (row.path.find("view") != std::string_view::npos) call.kind = metadata::TableKind::view;
+  CO_TRY_LET(call.name, rest::name_in(*rest::match(row.path, request.segments)));
+  if (row.body.bytes_max > 0) {
+    const auto parse = [&] { return rest::parse_body(row, request.body); };
+    CO_TRY_LET(call.body, co_await offload<json::object>(runtime_, request.body.size(), parse));
+  }
+  const std::string* key = request.header("idempotency-key");
+  if (key && row.replay) co_return co_await rest::run_once(call, *key, row.handler, row.replay);
+  co_return co_await row.handler(call);
+}
+
+}  // namespace firn::iceberg
