@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firn/cluster/membership/release_gate.h"
+
 namespace firn::server {
 namespace {
 
@@ -271,6 +273,20 @@ TEST(Hello, RefusesWhatIsNone) {
   for (const auto* text : {"", "{", "[]", "{}", "{\"release\":\"1\"}", "{\"release\":1,\"node\":-1}"}) {
     EXPECT_EQ(decode_hello(text).code(), Errc::corrupt) << text;
   }
+}
+
+TEST(ReleaseGate, ExcludesTheFirstReleaseAtLevelTwoUntilTheNodeIsUpgraded) {
+  ReleaseGate gate;
+  const Hello old{.release = 1, .node = NodeId{2}};
+  gate.set_feature_level(1);
+  EXPECT_TRUE(gate.admit(old));
+  EXPECT_TRUE(gate.accepts(old.node));
+  gate.set_feature_level(2);
+  EXPECT_FALSE(gate.accepts(old.node));
+  EXPECT_TRUE(gate.accepts(NodeId{3}));
+  EXPECT_EQ(gate.admit(old).code(), Errc::unsupported_version);
+  EXPECT_TRUE(gate.admit(Hello{.node = old.node}));
+  EXPECT_TRUE(gate.accepts(old.node));
 }
 
 TEST(Hello, RefusesAReleaseMoreThanOneApart) {

@@ -14,8 +14,8 @@ firn_test(metadata_apply_test
 
 firn_test(metadata_typed_test
   SOURCES catalog_test.cpp entries_test.cpp guard_test.cpp test_cluster.cpp test_cluster.h typed_cluster_test.cpp
-    typed_machine.h
-  SUPPORT metadata_test_support
+    typed_format_test.cpp typed_machine.h
+  SUPPORT gateway_fakes metadata_test_support
   PRIVATE_OF metadata)
 
 firn_test(metadata_unreadable_test
