@@ -137,6 +137,7 @@ std::vector<Hello> Cluster::newcomers() const {
   std::vector<Hello> all;
   const std::lock_guard lock(mutex_);
   for (const auto& [node, hello] : asked_) {
+    if (!releases_.accepts(node)) continue;  // It asked before the feature level was raised.
     const bool fits = !hello.shape || *hello.shape == shape_;
     const bool foreign = (hello.cluster != Uuid{} && hello.cluster != cluster_) ||
                          (!hello.formatted.empty() && hello.formatted_for != cluster_);

@@ -70,7 +70,15 @@ Task<> GroupsNode::transfer_leadership(NodeId to) {
 }
 
 Task<> GroupsNode::raise_level() {
-  for (auto node = nodes_.rbegin(); node != nodes_.rend(); ++node) CO_TRY(co_await (*node)->raise_level());
+  for (auto node = nodes_.rbegin(); node != nodes_.rend(); ++node) {
+    const Result<> raised = co_await (*node)->raise_level();
+    if (raised) continue;
+    // Even the first group may have been raised if its outcome is unknown. The status shows only group 0's level.
+    co_return Error{
+        .code = raised.error().code,
+        .detail = raised.error().detail,
+        .message = "The feature level may be partly raised. Run `firn raise-level` again, and do not roll back."};
+  }
   co_return Unit{};
 }
 
