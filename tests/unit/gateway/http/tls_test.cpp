@@ -165,7 +165,7 @@ TEST_F(TlsTest, CutsAClientThatNeverShakesHands) {
   ASSERT_TRUE(later.send(get("/b/3")));
   ASSERT_EQ(later.receive()->status, 200);
 
-  server_->clock().advance(kHandshakeDeadline - std::chrono::seconds(1));
+  server_->clock().advance(limits::kHandshakeDeadline - std::chrono::seconds(1));
   server_->sweep();
   ASSERT_TRUE(later.send(get("/b/3")));
   ASSERT_EQ(later.receive()->status, 200);
