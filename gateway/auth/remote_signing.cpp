@@ -15,6 +15,7 @@
 #include "http/limits.h"
 #include "http/target.h"
 #include "s3/authorization.h"
+#include "s3/control_tags.h"
 #include "s3/copy_source.h"
 #include "s3/header_value.h"
 #include "s3/timestamps.h"
@@ -106,7 +107,7 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   Request request{.method = boost::beast::http::string_to_verb(sent.method), .query = sent.query};
   const std::string_view host_bucket = bucket_of_host(url.host, *caller.domains);
   if (auto path = decode_path(sent.raw_path, host_bucket, request.bucket, request.key); !path) return path.error();
-  // The paths of admin routes and mounts begin with invalid bucket names.
+  // The paths of admin routes and of all mounts but S3 Control begin with invalid bucket names.
   if (request.method == Verb::unknown || !objects::check_bucket_name(request.bucket)) {
     return invalid("Only S3 requests to a bucket can be signed.");
   }
@@ -115,6 +116,7 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   const Fields& with_query = *hoisted ? **hoisted : sent.headers;
   const std::optional<Fields> combined = with_combined_lines(with_query);
   request.headers = combined ? &*combined : &with_query;
+  if (is_s3_control_request(request)) return invalid("S3 Control requests cannot be signed.");
   request.identity = caller.identity;
   request.authorizer = caller.authorizer;
   const Operation& operation = route(request.method, scope_of(request), request.query, *request.headers);

@@ -128,6 +128,8 @@ TEST_F(ClientAuth, SignsNothingButS3RequestsOfAuthorisedCallers) {
         "/bucket/k", "http://u@h/bucket/k", "http:///bucket/k", "http://h/bucket/k\n"}) {
     EXPECT_EQ(sign("GET", uri).code(), Errc::invalid_argument) << uri;
   }
+  const std::string untag = "https://bucket.s3.test/v20180820/tags/arn:aws:s3:::other?tagKeys=a";
+  EXPECT_EQ(sign("DELETE", untag, {{"X-Amz-Account-Id", "1"}}).code(), Errc::invalid_argument);
   EXPECT_EQ(sign("GET\n/x", "http://h/bucket/k").code(), Errc::invalid_argument);
   EXPECT_EQ(sign("GET", "http://h/bucket/k", {{"x-amz-a", "1\nx-amz-b:2"}}).code(), Errc::invalid_argument);
   EXPECT_EQ(sign("GET", "http://h/bucket/k", {{"a", std::string(100'000, 'x')}}).code(), Errc::invalid_argument);
