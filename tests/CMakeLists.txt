@@ -15,6 +15,7 @@ if(FIRN_TESTS)
   endforeach()
   add_subdirectory(unit/iceberg_format)
   add_subdirectory(unit/iceberg_model)
+  add_subdirectory(unit/iceberg_catalog)
   add_subdirectory(unit/iceberg_pins)
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()

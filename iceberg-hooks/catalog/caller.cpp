@@ -1,6 +1,7 @@
 #include "firn/iceberg/caller.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,5 +1,8 @@
 #include "firn/iceberg/catalog.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 #include <set>

@@ -1,0 +1,1 @@
+firn_test(iceberg_catalog_test SOURCES catalog_parts_test.cpp PRIVATE_OF iceberg_catalog)
