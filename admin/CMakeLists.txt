@@ -1,20 +1,40 @@
 # The admin API and the node's status.
 firn_library(admin
   SOURCES
-    admin.cpp
-    admin_growth.cpp
-    admin_jobs.cpp
-    admin_status.cpp
-    admin_status.h
+    admin_api.cpp
     cluster_probe.cpp
-    jobs.cpp
+    on_demand_jobs.cpp
+    on_demand_jobs.h
+    route.cpp
+    route.h
+    route_table.cpp
+    route_table.h
+    routes/backup.cpp
+    routes/decommission.cpp
+    routes/drives.cpp
+    routes/feature_level.cpp
+    routes/feature_level.h
+    routes/job_runs.cpp
+    routes/scrub.cpp
+    routes/status.cpp
+    routes/usage.cpp
+    routes/verify.cpp
+    status/drives.cpp
+    status/drives.h
+    status/membership.cpp
+    status/membership.h
+    status/rebalance.cpp
+    status/rebalance.h
+    status/repair.cpp
+    status/repair.h
+    status/status.cpp
+    status/status.h
     status_metrics.cpp
     status_watch.cpp
   HEADERS
-    include/firn/admin/admin.h
+    include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
     include/firn/admin/count_schedule.h
-    include/firn/admin/jobs.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
   DEPS base config gateway metadata metadata_client volume_client placement maintenance cluster node

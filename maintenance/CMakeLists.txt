@@ -12,11 +12,13 @@ firn_library(maintenance
     repairer.cpp
     repairer.h
     unreadable_objects.cpp
+    verify.cpp
   HEADERS
     include/firn/maintenance/fsck.h
     include/firn/maintenance/maintenance.h
     include/firn/maintenance/owed_shards.h
     include/firn/maintenance/unreadable_objects.h
+    include/firn/maintenance/verify.h
   DEPS base erasure metadata_client volume_client placement jobs
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

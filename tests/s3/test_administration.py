@@ -253,7 +253,7 @@ def test_only_one_scrub_runs_and_a_stop_ends_it(own, firn, rng):
             slow.communicate()
             slow = firn.start("scrub", "--rate", "1")
         said = firn.run("scrub")
-    assert "running already" in said.stderr
+    assert "already running" in said.stderr
     assert own.stop() == 0
     assert slow.wait(30) == 1
     slow.communicate()
@@ -273,7 +273,7 @@ def test_verify_finds_a_damaged_shard_and_it_is_repaired(own, firn, rng):
     damage(own, [4])
     verified = firn.json("verify", code=3)
     assert (verified["problems"], verified["extents"]["damaged"], verified["extents"]["unreadable"]) == (1, 1, 0)
-    assert "shards 4 bad" in verified["extents"]["details"][0]
+    assert "shards 4 corrupt" in verified["extents"]["details"][0]
     firn.status_when(lambda s: s["repair"]["extents_repaired"] == 1 and below(s) == 0)
     assert firn.json("verify")["problems"] == 0
 
@@ -286,7 +286,7 @@ def test_verify_finds_an_object_whose_data_is_gone(own, firn, rng):
     lost = unreadable(own, "abc")
     assert lost["count"] == 1 and verified["unreadable_objects"] == lost
     shown = firn.run("verify")
-    assert shown.returncode == 3 and "1 unreadable" in shown.stdout and "shards 0 2 5 bad" in shown.stdout
+    assert shown.returncode == 3 and "1 unreadable" in shown.stdout and "shards 0 2 5 corrupt" in shown.stdout
     assert f"1 object partly or fully unreadable:\n  {lost['names'][0]}\n" in shown.stdout
     assert below(firn.json("status")) == 1
 
@@ -410,7 +410,7 @@ def backed_up(own, firn, rng):
     file = own.root / "backup.firn"
     assert firn.json("metadata", "backup", "backup.firn") == {"file": str(file), "bytes": file.stat().st_size}
     assert file.stat().st_mode & 0o777 == 0o600, "it holds the root credential and small objects"
-    assert "is there already" in firn.refused("metadata", "backup", file)
+    assert "already exists" in firn.refused("metadata", "backup", file)
     put(own, {"later": rng.randbytes(LARGE)})
     # The drives get to know a newer epoch of their set than the backup has, and one is not the one that it names.
     lose(own, 2)

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "banner.h"
-#include "firn/admin/admin.h"
+#include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
 #include "firn/admin/status_watch.h"
 #include "firn/base/clock.h"
@@ -149,7 +149,7 @@ class Process final : public Server {
   Runtime runtime_;
   Node node_;
   NodeHealth health_;
-  Admin admin_;
+  AdminApi admin_;
   StatusWatch watch_;
   config::Config::Credential root_;
   std::string root_file_;

@@ -1,8 +1,9 @@
-#include "admin_status.h"
-
 #include <gtest/gtest.h>
 
 #include "firn/placement/map_change.h"
+#include "routes/feature_level.h"
+#include "status/drives.h"
+#include "status/repair.h"
 
 namespace firn::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "firn/admin/jobs.h"
+#include "on_demand_jobs.h"
 
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -9,24 +9,24 @@
 
 namespace firn::server {
 
-Jobs::Jobs(Runtime& runtime) : runtime_(runtime), gate_(runtime.io(0).get_executor()) {}
+OnDemandJobs::OnDemandJobs(Runtime& runtime) : runtime_(runtime), gate_(runtime.io(0).get_executor()) {}
 
-Result<std::uint64_t> Jobs::start(const std::string& name, Work work) {
+Result<boost::json::object> OnDemandJobs::start(const std::string& name, Work work) {
   auto& runs = jobs_[name];
   if (!runs.empty() && runs.back().state == "running") {
-    return client_error(Errc::conditional_request_conflict, name + " is running already");
+    return client_error(Errc::conditional_request_conflict, name + " is already running");
   }
-  if (!gate_.enter()) return error(Errc::cancelled, "stopping");
+  if (!gate_.enter()) return error(Errc::cancelled, "the server is shutting down");
   if (runs.size() == kKept) runs.pop_front();
   runs.push_back({.run = ++runs_});
   boost::asio::co_spawn(runtime_.io(0), carry_out(name, std::move(work)),
                         boost::asio::detached);  // close() waits at the gate.
-  return runs_;
+  return state(name, runs_);
 }
 
-boost::asio::awaitable<void> Jobs::carry_out(std::string name, Work work) {
+boost::asio::awaitable<void> OnDemandJobs::carry_out(std::string name, Work work) {
   const Gate::Pass pass(gate_);
-  auto result = co_await work();
+  auto result = co_await std::move(work);
   Job& job = jobs_[name].back();
   if (result) {
     job.result = *std::move(result);
@@ -37,10 +37,10 @@ boost::asio::awaitable<void> Jobs::carry_out(std::string name, Work work) {
   job.error = std::string(to_string(failure.code)) + (failure.detail.empty() ? "" : ": " + failure.detail);
   if (!failure.message.empty()) job.error = failure.message;
   job.state = "failed";
-  log::warn("{}: {}", name, job.error);
+  log::warn("{} failed: {}", name, job.error);
 }
 
-boost::json::object Jobs::state(const std::string& name, std::optional<std::uint64_t> run) const {
+boost::json::object OnDemandJobs::state(const std::string& name, std::optional<std::uint64_t> run) const {
   const boost::json::object never{{"job", name}, {"state", "never"}};
   const auto found = jobs_.find(name);
   if (found == jobs_.end() || found->second.empty()) return never;

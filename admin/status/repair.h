@@ -1,22 +1,21 @@
 #pragma once
 
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string_view>
 
 #include "firn/base/ids.h"
-#include "firn/cluster/membership/hello.h"
+#include "firn/maintenance/maintenance.h"
 #include "firn/metadata/unreadable.h"
 #include "firn/volume/cluster_map.h"
 
 namespace firn::server {
 
-/// Whether some set takes a new extent: enough of its drives are in, and none of those is full.
-bool has_room(const volume::ClusterMap& map, const std::set<DriveIndex>& full);
+struct NodeServices;
 
-/// Extents on the list of missing shards.
+/// The extents in the repair queue.
 struct Owed {
   std::uint64_t extents = 0;
   std::uint64_t bytes = 0;
@@ -29,22 +28,26 @@ struct Owed {
   void add(const volume::ClusterMap& map, const metadata::DegradedExtent& extent);
 };
 
-/// What metadata alone can tell: nothing while nobody leads it.
+/// Counts from the metadata. They need a leader.
 struct Shortfall {
   std::uint64_t objects = 0;  ///< Below full redundancy.
   Owed owed;
   metadata::UnreadableCount unreadable = {};
 };
 
-/// Of repair that is not at work. What was written before a drive went out is on no list, and waits for it all the
-/// same.
+/// The state of repair while it is not running. Objects written before a drive went out are not in the queue, but also
+/// wait for that drive.
 std::string_view state_of_repair(const Shortfall& shortfall);
 
 /// The `objects_unreadable` fields of the status and of a scrub result. They are null if the count failed.
 void add_unreadable(boost::json::object& json, const Result<metadata::UnreadableCount>& count);
 
-/// Whether all other nodes know what this one knows. Errc::invalid_request, with a message for people, when one runs an
-/// older release or does not say which.
-Result<> check_releases(const std::map<NodeId, Result<Hello>>& others);
+Task<Shortfall> count_shortfall(const NodeServices& node);
+
+/// The `repair` field of the status. The counts are null if `counted` is an error.
+boost::json::object repair_status(const objects::Repair::Progress& progress, const Result<Shortfall>& counted);
+
+/// Adds `missing_shards` to each drive of a `drives` field.
+void add_missing_shards(boost::json::array& drives, const Owed& owed);
 
 }  // namespace firn::server

@@ -3,7 +3,6 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,16 +13,17 @@
 
 namespace firn::server {
 
-/// Work that takes longer than a request: started by one, asked about by others.
+/// Jobs that one admin request starts and later requests poll, such as a scrub. Periodic work is in jobs::Runner.
 ///
 /// Threads: io thread 0. Memory: the results of the last `kKept` runs of each name.
-class Jobs {
+class OnDemandJobs {
  public:
-  using Work = std::function<Task<boost::json::object>()>;
+  using Work = Task<boost::json::object>;
 
-  explicit Jobs(Runtime& runtime);
-  /// The number of this run. Errc::conditional_request_conflict while one of that name runs.
-  Result<std::uint64_t> start(const std::string& name, Work work);
+  explicit OnDemandJobs(Runtime& runtime);
+  /// Returns the `state` of the new run. Errc::conditional_request_conflict if a job of that name is running; `work` is
+  /// then never started.
+  Result<boost::json::object> start(const std::string& name, Work work);
   /// {"state": "never" | "running" | "done" | "failed", "run": …, "result": …, "error": …} of that run, else of the
   /// last. "never" when there is none, or it is too long ago.
   boost::json::object state(const std::string& name, std::optional<std::uint64_t> run) const;

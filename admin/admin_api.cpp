@@ -1,0 +1,50 @@
+#include "firn/admin/admin_api.h"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "firn/node/node.h"
+#include "on_demand_jobs.h"
+#include "route_table.h"
+
+namespace firn::server {
+namespace {
+
+Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, gateway::AdminRequest message) {
+  auto match = find_route(message.method, message.path);
+  if (!match) {
+    co_return client_error(Errc::not_implemented,
+                           "Unknown admin request: " + message.method + " " + message.path + ".");
+  }
+  const RouteRequest request{std::move(message), std::move(match->path)};
+  const RouteContext context{node, jobs, request};
+  CO_TRY_LET(const auto content, co_await match->route->handler(context));
+  co_return gateway::AdminReply{match->route->status, boost::json::serialize(content) + "\n"};
+}
+
+}  // namespace
+
+AdminApi::AdminApi(Node& node) : node_(node), jobs_(std::make_unique<OnDemandJobs>(node.runtime())) {}
+
+AdminApi::~AdminApi() = default;
+
+std::string_view AdminApi::action(std::string_view method, std::string_view path) const {
+  const auto match = find_route(method, path);
+  return match ? match->route->action : AdminHandler::action(method, path);
+}
+
+Task<gateway::AdminReply> AdminApi::handle(gateway::AdminRequest request) {
+  // Jobs, drives and the cluster map belong to io thread 0.
+  auto reply = co_await boost::asio::co_spawn(node_.runtime().io(0), dispatch(node_, *jobs_, std::move(request)),
+                                              boost::asio::use_awaitable);
+  if (reply || reply.error().detail.empty()) co_return reply;
+  Error failure = reply.error();
+  failure.message = describe_failure(failure);
+  co_return failure;
+}
+
+boost::asio::awaitable<void> AdminApi::close() { return jobs_->close(); }
+
+}  // namespace firn::server

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/ids.h"
+#include "firn/base/result.h"
+#include "firn/gateway/admin.h"
+
+// What the handlers of the admin routes share.
+
+namespace firn::server {
+
+/// The segments of a path that matched the placeholders of a route.
+struct PathValues {
+  std::uint16_t id = 0;  ///< "{id}" matches a number from 1 to 65535.
+  std::string name;      ///< "{name}" matches any segment that is not empty.
+};
+
+/// Matches `path` against a pattern such as "drives/{id}/drain". A pattern has each placeholder at most once.
+std::optional<PathValues> match_path(std::string_view pattern, std::string_view path);
+
+struct RouteRequest {
+  gateway::AdminRequest http;
+  PathValues path;
+};
+
+/// Errc::invalid_argument unless `text` is a decimal number. The message calls it `name`.
+Result<std::uint64_t> parse_number(std::string_view text, std::string_view name);
+
+/// Errc::invalid_argument unless the query parameter is an absolute path.
+Result<std::filesystem::path> absolute_path(const RouteRequest& request, std::string_view parameter);
+
+/// The text of an error for administrators. Unlike that for S3 clients, it may name hosts and paths.
+std::string describe_failure(const Error& failure);
+
+// The API counts drives from 1.
+constexpr std::uint64_t drive_number(DriveIndex drive) { return drive.value + std::uint64_t{1}; }
+constexpr DriveIndex drive_index(std::uint64_t number) { return {static_cast<std::uint16_t>(number - 1)}; }
+
+}  // namespace firn::server

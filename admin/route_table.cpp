@@ -1,0 +1,87 @@
+#include "route_table.h"
+
+#include <tuple>
+#include <utility>
+
+#include "firn/node/background_jobs.h"
+#include "firn/node/node.h"
+#include "status/status.h"
+
+namespace firn::server {
+
+// The handlers, each defined in a file under routes/. A handler takes any of the parts that `call` lists, in any order.
+using JsonTask = Task<boost::json::object>;
+JsonTask get_status(Node&);
+JsonTask get_usage(const RouteRequest&, metadata::Client&);
+JsonTask get_job_run(const RouteRequest&, OnDemandJobs&);
+JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, objects::Repair&);
+JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
+JsonTask start_fsck(OnDemandJobs&, const NodeServices&, objects::Repair&);
+JsonTask start_backup(const RouteRequest&, OnDemandJobs&, metadata::Node&);
+Task<> add_drive(const RouteRequest&, DriveChanges&);
+Task<> replace_drive(const RouteRequest&, DriveChanges&);
+Task<> drain_drive(const RouteRequest&, Controller*);
+Task<> retire_drive(const RouteRequest&, Controller*);
+Task<> drain_node(const RouteRequest&, Controller*);
+Task<> retire_node(const RouteRequest&, Controller*);
+Task<> raise_level(metadata::Node&, Cluster*);
+
+namespace {
+
+/// Passes each parameter the part of its type. The pointers are null on a standalone server.
+template <class Returned, class... Parameters>
+Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
+  Node& node = context.node;
+  const NodeServices& services = node.services();
+  const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
+                   objects::Store&, objects::Repair&, DriveChanges&, Controller*, Cluster*>
+      parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
+            node.jobs().repair(), node.drive_changes(), node.controller(), node.cluster());
+  return handler(std::get<Parameters>(parts)...);
+}
+
+/// Responds with the handler's result.
+template <auto handler>
+JsonTask respond(const RouteContext& context) {
+  return call(handler, context);
+}
+
+/// Responds with the node's status after the handler has succeeded.
+template <auto handler>
+JsonTask then_status(const RouteContext& context) {
+  CO_TRY(co_await call(handler, context));
+  co_return co_await node_status(context.node);
+}
+
+constexpr unsigned kAccepted = 202;
+
+constexpr Route kRoutes[]{
+    {"GET", "status", "firn:GetStatus", respond<get_status>},
+    {"GET", "usage", "firn:GetUsage", respond<get_usage>},
+    {"GET", "jobs/{name}", "firn:GetJob", respond<get_job_run>},
+    {"POST", "jobs/scrub", "firn:Scrub", respond<start_scrub>, kAccepted},
+    {"POST", "jobs/verify", "firn:Verify", respond<start_verify>, kAccepted},
+    {"POST", "jobs/fsck", "firn:Fsck", respond<start_fsck>, kAccepted},
+    {"POST", "jobs/backup", "firn:BackupMetadata", respond<start_backup>, kAccepted},
+    {"POST", "drives", "firn:AddDrive", then_status<add_drive>},
+    {"POST", "drives/{name}/take", "firn:ReplaceDrive", then_status<replace_drive>},  // 400 for an invalid number.
+    {"POST", "drives/{id}/drain", "firn:DrainDrive", then_status<drain_drive>},
+    {"POST", "drives/{id}/retire", "firn:RetireDrive", then_status<retire_drive>},
+    {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
+    {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
+    {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
+};
+
+}  // namespace
+
+std::span<const Route> admin_routes() { return kRoutes; }
+
+std::optional<RouteMatch> find_route(std::string_view method, std::string_view path) {
+  for (const Route& route : kRoutes) {
+    if (route.method != method) continue;
+    if (auto values = match_path(route.path, path)) return RouteMatch{&route, *std::move(values)};
+  }
+  return std::nullopt;
+}
+
+}  // namespace firn::server

@@ -1,0 +1,51 @@
+// Draining and retiring drives and nodes.
+#include "firn/base/refusal.h"
+#include "firn/node/controller.h"
+#include "route.h"
+
+namespace firn::server {
+namespace {
+
+Leaving drive_of(const RouteRequest& request) {
+  Leaving target;
+  target.drives.push_back(drive_index(request.path.id));
+  return target;
+}
+
+Leaving node_of(const RouteRequest& request) {
+  Leaving target;
+  target.node = NodeId{request.path.id};
+  return target;
+}
+
+Task<> drain(const RouteRequest& request, Controller* controller, Leaving target) {
+  if (controller == nullptr) co_return denial("Draining requires a cluster. This is a standalone server.");
+  const bool undo = request.http.parameter("undo") == "1";
+  co_return co_await controller->drain(std::move(target), undo);
+}
+
+Task<> retire(const RouteRequest& request, Controller* controller, Leaving target) {
+  if (controller == nullptr) co_return denial("Retiring requires a cluster. This is a standalone server.");
+  target.accept_loss = request.http.parameter("accept-loss") == "1";
+  co_return co_await controller->retire(std::move(target));
+}
+
+}  // namespace
+
+Task<> drain_drive(const RouteRequest& request, Controller* controller) {
+  return drain(request, controller, drive_of(request));
+}
+
+Task<> retire_drive(const RouteRequest& request, Controller* controller) {
+  return retire(request, controller, drive_of(request));
+}
+
+Task<> drain_node(const RouteRequest& request, Controller* controller) {
+  return drain(request, controller, node_of(request));
+}
+
+Task<> retire_node(const RouteRequest& request, Controller* controller) {
+  return retire(request, controller, node_of(request));
+}
+
+}  // namespace firn::server

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+#include "firn/metadata/node.h"
+#include "firn/volume/cluster_map.h"
+
+// The `nodes`, `metadata` and `metadata_groups` fields of the status. On io thread 0.
+
+namespace firn::server {
+
+class Cluster;
+
+boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map);
+boost::json::object metadata_status(const metadata::Node::Status& status);
+boost::json::array groups_status(metadata::Node& node);
+
+}  // namespace firn::server

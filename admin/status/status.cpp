@@ -1,0 +1,67 @@
+#include "status/status.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "firn/config/config.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/node.h"
+#include "route.h"
+#include "status/drives.h"
+#include "status/membership.h"
+#include "status/rebalance.h"
+#include "status/repair.h"
+
+namespace firn::server {
+namespace {
+
+/// Adds the failing repairs of the other nodes. A node notices only on its next pass that an extent has left the queue.
+void total_failing_repairs(boost::json::object& status, const Result<Shortfall>& counted) {
+  auto& failing = status["repair"].as_object()["extents_failing"].as_uint64();
+  if (const auto* const growth = status.if_contains("growth")) {
+    failing += growth->at("extents_failing_on_peers").as_uint64();
+  }
+  if (counted) failing = std::min(failing, counted->owed.extents);
+}
+
+}  // namespace
+
+Task<boost::json::object> node_status(Node& node) {
+  const NodeServices& services = node.services();
+  const auto map = services.volumes.map();
+  const auto counted = co_await count_shortfall(services);
+  CO_TRY_LET(auto drives, co_await drives_status(services));
+  std::optional<boost::json::object> growth;
+  if (node.cluster() != nullptr) {
+    CO_TRY_LET(growth, co_await rebalance_status(node, drives));
+  }
+  if (counted) add_missing_shards(drives, counted->owed);
+  const bool room = has_room(*map, full_drives(drives));
+  boost::json::object status{{"cluster", to_string(map->cluster)},
+                             {"erasure", config::to_string(services.local_drives.plan().shape)},
+                             {"map_version", map->version},
+                             {"write_quorum", node.ready() && node.write_quorum()},
+                             {"room", room},
+                             {"io_backend", services.local_drives.disk().backend()},
+                             {"objects_below_full_redundancy", nullptr},
+                             {"repair", repair_status(node.jobs().repair().progress(), counted)},
+                             {"drives", std::move(drives)},
+                             {"sets", sets_status(*map)},
+                             {"metadata", metadata_status(services.metadata_node.status())}};
+  if (counted) {
+    status["objects_below_full_redundancy"] = counted->objects;
+    add_unreadable(status, counted->unreadable);
+  } else {
+    add_unreadable(status, counted.error());
+    status["why_unknown"] = describe_failure(counted.error());
+  }
+  if (growth) {
+    status["growth"] = *std::move(growth);
+    status["nodes"] = nodes_status(*node.cluster(), services.metadata_node, *map);
+    status["metadata_groups"] = groups_status(services.metadata_node);
+  }
+  total_failing_repairs(status, counted);
+  co_return status;
+}
+
+}  // namespace firn::server

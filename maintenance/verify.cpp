@@ -1,0 +1,89 @@
+#include "firn/maintenance/verify.h"
+
+#include <bit>
+#include <utility>
+
+#include "firn/maintenance/unreadable_objects.h"
+
+namespace firn::server {
+namespace {
+
+/// Extents listed at once; each is read whole, so the list is no cost.
+constexpr std::size_t kBatch = 100;
+
+struct Clients {
+  metadata::Client& metadata;
+  volume::Client& volumes;
+};
+
+std::string describe_damage(const metadata::DegradedExtent& extent, erasure::ShardMask bad, int shards) {
+  std::string text = "extent " + to_string(extent.extent) + " of set " + std::to_string(extent.set.value) + ": ";
+  text += std::popcount(bad) == shards ? "all shards" : "shards";
+  for (int shard = 0; shard < shards && std::popcount(bad) != shards; ++shard) {
+    if ((bad >> shard & 1U) != 0) text += " " + std::to_string(shard);
+  }
+  return text + " corrupt or missing";
+}
+
+/// The shards that are bad; none when nobody needs the extent any more.
+Task<erasure::ShardMask> bad_shards(const Clients& clients, const metadata::DegradedExtent& extent, int shards) {
+  const volume::ExtentPart part{extent.extent, extent.set, extent.extent_bytes, {0, extent.extent_bytes}};
+  const auto bad = co_await clients.volumes.verify(part);
+  if (bad.code() != Errc::not_found) co_return bad;
+  std::vector<ExtentId> asked(1, extent.extent);
+  CO_TRY_LET(const auto needed, co_await clients.metadata.needed(std::move(asked)));
+  co_return needed[0] ? (erasure::ShardMask{1} << shards) - 1 : 0;
+}
+
+/// One extent's shards against each other. What is bad is recorded, so that repair does it. A drive that is out is
+/// counted by that: recording its shards too would rebuild all of it when it comes back.
+Task<> verify_extent(const Clients& clients, metadata::DegradedExtent extent, ExtentsVerified& verified) {
+  const auto map = clients.volumes.map();
+  const auto* set = map->find_set(extent.set);
+  if (set == nullptr) co_return error(Errc::internal, "an extent of a set that is not in the map");
+  const int shards = set->shape.total();
+  CO_TRY_LET(const auto bad, co_await bad_shards(clients, extent, shards));
+  ++verified.extents;
+  verified.bytes += extent.extent_bytes;
+  const erasure::ShardMask out = map->shards_out(*set);
+  const erasure::ShardMask damaged = bad & ~out;
+  verified.short_of_a_drive += out != 0 ? 1 : 0;
+  if (shards - std::popcount(bad) < set->shape.data) {
+    ++verified.unreadable;
+    if (verified.unreadable_extents.size() < kUnreadableExtentsMax) {
+      verified.unreadable_extents.push_back(extent.extent);
+    }
+  } else if (damaged != 0) {
+    ++verified.damaged;
+  }
+  if (damaged == 0) co_return Unit{};
+  if (verified.details.size() < kDetailsMax) verified.details.emplace_back(describe_damage(extent, damaged, shards));
+  extent.missing = damaged;
+  std::vector<metadata::DegradedExtent> one;
+  one.push_back(extent);
+  co_return co_await clients.metadata.mark_missing(std::move(one));
+}
+
+}  // namespace
+
+Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client& volumes,
+                                     std::function<bool()> closing) {
+  const Clients clients{metadata, volumes};
+  ExtentsVerified verified;
+  const auto map = volumes.map();
+  for (const auto& [id, set] : map->sets) {
+    ExtentId after;
+    for (;;) {
+      CO_TRY_LET(const auto extents, co_await metadata.list_extents(id, after, kBatch));
+      for (const auto& extent : extents) {
+        if (closing()) co_return error(Errc::cancelled, "stopping");
+        CO_TRY(co_await verify_extent(clients, extent, verified));
+        after = extent.extent;
+      }
+      if (extents.size() < kBatch) break;
+    }
+  }
+  co_return verified;
+}
+
+}  // namespace firn::server
