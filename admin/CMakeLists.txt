@@ -9,6 +9,7 @@ firn_library(admin
     route.h
     route_table.cpp
     route_table.h
+    routes/background_jobs.cpp
     routes/backup.cpp
     routes/decommission.cpp
     routes/drives.cpp
@@ -37,6 +38,6 @@ firn_library(admin
     include/firn/admin/count_schedule.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
-  DEPS base config gateway metadata metadata_client volume_client placement maintenance cluster node
+  DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -13,6 +13,7 @@ namespace firn::server {
 using JsonTask = Task<boost::json::object>;
 JsonTask get_status(Node&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
+JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
 JsonTask get_job_run(const RouteRequest&, OnDemandJobs&);
 JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
@@ -34,9 +35,9 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;
   const NodeServices& services = node.services();
   const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
-                   objects::Store&, objects::Repair&, DriveChanges&, Controller*, Cluster*>
+                   objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
-            node.jobs().repair(), node.drive_changes(), node.controller(), node.cluster());
+            node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster());
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -58,6 +59,7 @@ constexpr unsigned kAccepted = 202;
 constexpr Route kRoutes[]{
     {"GET", "status", "firn:GetStatus", respond<get_status>},
     {"GET", "usage", "firn:GetUsage", respond<get_usage>},
+    {"GET", "jobs", "firn:ListJobs", respond<list_background_jobs>},
     {"GET", "jobs/{name}", "firn:GetJob", respond<get_job_run>},
     {"POST", "jobs/scrub", "firn:Scrub", respond<start_scrub>, kAccepted},
     {"POST", "jobs/verify", "firn:Verify", respond<start_verify>, kAccepted},

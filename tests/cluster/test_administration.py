@@ -32,6 +32,23 @@ def test_scrub_reads_the_drives_of_every_node_and_names_one_that_does_not_answer
     assert [row["node"] for row in found["drives"] if row["damaged"]] == [4]
 
 
+def test_jobs_lists_the_jobs_of_every_node_and_names_an_unreachable_one(make_cluster):
+    cluster = make_cluster().start()
+    firn = Firn(cluster.nodes[0])
+
+    def nodes_running(name, *flags, code=0):
+        jobs = firn.json("jobs", *flags, code=code)["jobs"]
+        return [job["node"] for job in jobs if job["name"] == name and job["state"] != "standby"]
+
+    assert nodes_running("repair") == [1, 2, 3, 4]
+    assert nodes_running("repair", "--local") == [1]
+    cluster.wait_until(lambda: len(nodes_running("reclaim")) == 1, 60)
+
+    cluster.nodes[2].kill()
+    assert nodes_running("repair", code=1) == [1, 2, 4]
+    assert "Could not query node 3: no response from" in firn.run("jobs").stdout
+
+
 def test_status_tells_what_is_known_when_most_voters_are_lost(make_cluster):
     cluster = make_cluster().start()
     left, *lost = [cluster.nodes[number - 1] for number in cluster.voters()]

@@ -17,6 +17,7 @@ firn_library(cli
     commands/decommission.cpp
     commands/drives.cpp
     commands/force_membership.cpp
+    commands/jobs.cpp
     commands/manual.cpp
     commands/raise_level.cpp
     commands/scrub.cpp

@@ -5,7 +5,7 @@
 namespace firn::cli {
 
 // Each is defined in a file under commands/.
-extern const Command kStatus, kUsage, kScrub, kVerify, kFsck;
+extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kCompletion, kManual;
@@ -14,11 +14,30 @@ namespace {
 
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
 
+// clang-format off
 constexpr std::array kCommands{
-    &kStatus,     &kUsage,           &kScrub,         &kVerify,     &kFsck,       &kReplaceDrive, &kAddDrive,
-    &kDrainDrive, &kRetireDrive,     &kDrainNode,     &kRetireNode, &kRaiseLevel, &kMetadata,     &kBackup,
-    &kRestore,    &kForceMembership, &kBecomeCluster, &kCompletion, &kManual,
+    &kStatus,
+    &kUsage,
+    &kJobs,
+    &kScrub,
+    &kVerify,
+    &kFsck,
+    &kReplaceDrive,
+    &kAddDrive,
+    &kDrainDrive,
+    &kRetireDrive,
+    &kDrainNode,
+    &kRetireNode,
+    &kRaiseLevel,
+    &kMetadata,
+    &kBackup,
+    &kRestore,
+    &kForceMembership,
+    &kBecomeCluster,
+    &kCompletion,
+    &kManual,
 };
+// clang-format on
 
 using enum Option::Kind;
 

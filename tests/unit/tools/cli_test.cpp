@@ -225,6 +225,23 @@ TEST(AReport, HasTheExitCodeOfItsFindings) {
   EXPECT_EQ(render({"fsck"}, object{{"problems", 1}}).exit_code, ExitCode::damage_found);
 }
 
+TEST(AReport, OfJobsShowsStandbyOnlyIfNoNodeRunsTheJob) {
+  const object last{{"result", "failed"}, {"reason", "no leader"}, {"finished_unix_ms", 1'000}};
+  const array jobs{object{{"name", "reclaim"}, {"node", 1}, {"state", "standby"}},
+                   object{{"name", "sweep"}, {"node", 1}, {"state", "standby"}},
+                   object{{"name", "reclaim"},
+                          {"node", 2},
+                          {"state", "backoff"},
+                          {"runs", 7},
+                          {"failures", 3},
+                          {"last_run", last},
+                          {"next_run_unix_ms", 9'000}}};
+  EXPECT_EQ(render({"jobs"}, {{"jobs", jobs}, {"now_unix_ms", 4'000}}).text,
+            "JOB      NODE  GROUP  STATE    RUNS  FAILURES  LAST RUN       NEXT RUN      RESULT\n"
+            "reclaim     2      -  backoff     7         3  3 seconds ago  in 5 seconds  failed: no leader\n"
+            "sweep       1      -  standby     0         0  -              -             -\n");
+}
+
 TEST(ATable, AlignsItsColumns) {
   Table table({"NAME", "SIZE", ""}, {1});
   table.add({"a", "10", "x"});
