@@ -84,35 +84,35 @@ Task<jobs::Outcome> OrphanSweeper::step(jobs::Run& run) {
       log::warn("cannot renew the write leases: {} {}", to_string(renewed.error().code), renewed.error().detail);
   }
   const auto map = context_.volumes.map();
-  std::size_t failed = 0;
+  Result<> result;
   for (GroupId group; map && group.value < context_.metadata.groups(); ++group.value) {
-    const std::size_t failed_in_group = co_await sweep_group(*map, group);
-    failed = std::max(failed, failed_in_group);
+    auto swept = co_await sweep_group(*map, group);
+    if (result) result = std::move(swept);
   }
-  if (failed > 0) co_return error(Errc::drive_out, std::to_string(failed) + " drives could not be swept; see the log");
+  CO_TRY(std::move(result));
   if (removed_ == 0) co_return jobs::Outcome{jobs::Outcome::Kind::idle, "no orphans found"};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, "removed " + std::to_string(removed_) + " orphans from drives"};
 }
 
-boost::asio::awaitable<std::size_t> OrphanSweeper::sweep_group(const volume::ClusterMap& map, GroupId group) {
+Task<> OrphanSweeper::sweep_group(const volume::ClusterMap& map, GroupId group) {
   const LeaseId end = context_.first_open_lease(group);
   const LeaseId ahead = context_.first_open_lease_heard ? context_.first_open_lease_heard(group) : end;
   jobs::Progress walks{.done = group.value * map.drives.size(),
                        .total = context_.metadata.groups() * map.drives.size()};
   run_->set_progress(walks);
-  std::size_t failed = 0;
+  Result<> result;
   for (const auto& [drive, entry] : map.drives) {
     if (run_->stopping()) break;
     auto swept = co_await sweep({drive, group}, end);
     if (swept && ahead > end) swept = co_await sweep_ahead({drive, group}, ahead);
     if (!swept && swept.error().code != Errc::cancelled) {
       log::warn("orphan sweep of {}: {} {}", spelled(drive), to_string(swept.error().code), swept.error().detail);
-      ++failed;
+      if (result) result = error(swept.error().code, spelled(drive) + " could not be swept");
     }
     ++walks.done;
     run_->set_progress(walks);
   }
-  co_return failed;
+  co_return result;
 }
 
 std::shared_ptr<volume::DriveService> OrphanSweeper::find_in(DriveIndex drive) const {

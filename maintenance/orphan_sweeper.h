@@ -46,8 +46,8 @@ class OrphanSweeper {
   };
   using Walk = std::pair<DriveIndex, metadata::GroupId>;
   Task<jobs::Outcome> step(jobs::Run& run);
-  /// Sweeps all drives for one metadata group, and returns how many of them failed.
-  boost::asio::awaitable<std::size_t> sweep_group(const volume::ClusterMap& map, metadata::GroupId group);
+  /// Sweeps all drives for one metadata group, also after one has failed. Returns the first failure.
+  Task<> sweep_group(const volume::ClusterMap& map, metadata::GroupId group);
   /// Null unless it is in.
   std::shared_ptr<volume::DriveService> find_in(DriveIndex drive) const;
   Task<> sweep(Walk walk, LeaseId end);

@@ -74,7 +74,7 @@ Task<jobs::Outcome> Repairer::step(jobs::Run& run) {
     const std::string count = std::to_string(repaired_ - repaired_before_step_);
     co_return jobs::Outcome{jobs::Outcome::Kind::worked, "repaired " + count + " extents"};
   }
-  if (failing_ > 0) co_return error(Errc::corrupt, std::to_string(failing_) + " extents could not be repaired");
+  if (failing_ > 0) co_return error(last_failure_, std::to_string(failing_) + " extents could not be repaired");
   co_return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to repair on this node"};
 }
 
@@ -196,6 +196,7 @@ boost::asio::awaitable<bool> Repairer::repair_or_warn(metadata::DegradedExtent e
     if (failed_in_step_.size() < kReportsMax) failed_in_step_.insert(extent.extent);
     failing_ = std::max<std::uint64_t>(failing_, failed_in_step_.size());  // A step can take days.
     ++failed_;
+    last_failure_ = repaired.error().code;
     log::warn("repair of extent {}: {} {}", to_string(extent.extent), to_string(repaired.error().code),
               repaired.error().detail);
   }

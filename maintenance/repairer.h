@@ -98,6 +98,7 @@ class Repairer final : public Repair {
   std::set<ExtentId> failed_in_step_;  ///< At most `kReportsMax`.
   std::atomic<std::uint64_t> failing_{0}, pending_{0};
   RateMeter repaired_bytes_;
+  Errc last_failure_ = Errc::internal;  ///< Of the latest repair that failed.
   std::uint64_t repaired_before_step_ = 0;
   jobs::Run* run_ = nullptr;  ///< Of the current step.
 };

@@ -133,6 +133,18 @@ TEST_F(SweepingWithoutANode, LooksAgainAtAllSinceThenWhenItIsBack) {
   EXPECT_EQ(records(late.id), 0U);
 }
 
+TEST_F(Sweeping, ForgetsItsProgressWhenAnotherNodeHasLed) {
+  start();
+  ASSERT_TRUE(eventually([&] { return swept(); }));
+  const auto left = orphan(extent_id(3, 1), 100'000);
+  boost::asio::post(cluster.runtime().io(0), [this] { runner.set_cluster_leader(false); });
+  for (int drive = 0; drive < 6; ++drive) {  // The other leader asks for a full sweep.
+    ASSERT_TRUE(cluster.run(metadata.put_config("sweep/" + std::to_string(drive), "")));
+  }
+  boost::asio::post(cluster.runtime().io(0), [this] { runner.set_cluster_leader(true); });
+  EXPECT_TRUE(eventually([&] { return records(left.id) == 0; }));
+}
+
 TEST_F(Sweeping, BeginsWhereTheLastWalkEnded) {
   for (int drive = 0; drive < 6; ++drive) {
     (void)cluster.run(metadata.put_config("sweep/" + std::to_string(drive), "50"));
