@@ -30,7 +30,10 @@ SCHEMA = Schema(
     NestedField(5, "ratio", DoubleType()),
 )
 SPEC = PartitionSpec(
-    *(PartitionField(field.field_id, 998 + field.field_id, IdentityTransform(), field.name) for field in SCHEMA.fields[1:])
+    *(
+        PartitionField(field.field_id, 998 + field.field_id, IdentityTransform(), field.name)
+        for field in SCHEMA.fields[1:]
+    )
 )
 DAY = (datetime.date(2026, 1, 1) - datetime.date(1970, 1, 1)).days
 PARTITIONS = [
