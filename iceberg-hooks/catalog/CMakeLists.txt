@@ -35,6 +35,5 @@ firn_library(iceberg_catalog
     include/firn/iceberg/namespaces.h
     include/firn/iceberg/rest_service.h
   DEPS base gateway iceberg_model iceberg_pins metadata_client objects
-  LINKS pugixml::pugixml
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

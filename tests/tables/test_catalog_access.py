@@ -85,23 +85,25 @@ def test_requests_within_the_table_are_signed(sign):
     assert send("GET", sign("GET", "/{}/t/data/a%20b")).status_code == 404
 
 
-def test_requests_beyond_the_table_are_not_signed(sign):
+@pytest.mark.parametrize("table", ["t", "absent"])
+def test_requests_outside_the_location_are_signed(sign, table):
+    """Engines need this for write.data.path, for a staged table with its own location, and after a drop."""
+    assert send("PUT", sign("PUT", "/{}/elsewhere/a", table=table), b"rows").status_code == 200
+    assert send("GET", sign("GET", "/{}/elsewhere/a", table=table)).content == b"rows"
+    assert send("DELETE", sign("DELETE", "/{}/elsewhere/a", table=table)).status_code == 204
+
+
+def test_requests_beyond_the_objects_of_the_warehouse_are_not_signed(sign):
     for request in [
-        ("GET", "/{}/t2/x"),
-        ("GET", "/{}/t"),
         ("GET", "/other/t/x"),
+        ("GET", "/other?list-type=2"),
+        ("POST", "/other?delete"),
         ("DELETE", "/{}"),
-        ("GET", "/{}?list-type=2"),
-        ("GET", "/{}?list-type=2&prefix=t"),
-        ("PUT", "/{}/t/x", {"x-amz-copy-source": "/{}/secret"}),
+        ("PUT", "/{}"),
         ("PUT", "/{}/t/x", {"x-amz-copy-source": "/other/t/x"}),
-        ("POST", "/{}?delete"),
     ]:
         assert failure(sign(*request)) == (403, "ForbiddenException"), request
-    for body in (deletion("t/x", "secret"), deletion("t/<!-- -->x"), "<Delete>"):
-        assert sign("POST", "/{}?delete", body=body).status_code == 403, body
     assert sign("GET", "/firn/admin/v1/status").status_code == 400
-    assert sign("GET", "/{}/t/x", table="absent").status_code == 403
 
 
 def test_a_signed_deletion_cannot_be_given_other_keys(sign, s3, warehouse):
