@@ -10,6 +10,7 @@
 #include "backoff.h"
 #include "documents.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/pins.h"
 #include "firn/objects/store.h"
 #include "locations.h"
 #include "outcomes.h"
@@ -127,7 +128,10 @@ Task<Loaded> Catalog::create(const Caller& caller, const TableCreation& creation
 }
 
 Task<Loaded> Catalog::register_table(const Caller& caller, const TableRegistration& registration) {
-  return state_->change_one(caller, registration);
+  CO_TRY_LET(Loaded loaded, co_await state_->change_one(caller, registration));
+  // The table is registered either way. The job `table-pins` retries and logs a failure.
+  if (loaded.document->table) (void)co_await state_->pins.pin_registered(caller.warehouse.id, loaded.id);
+  co_return loaded;
 }
 
 Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vector<TableCommit>& commits) {
@@ -156,21 +160,23 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
 
 Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name, bool purge) {
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
-  metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
-  if (purge) {
-    CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
-    CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
-    CO_TRY(caller.may("s3:DeleteObject", prefix));
-    command.purge = loaded.document->is_enabled("gc.enabled", true);
-  }
-  const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
-  if (!revision) co_return naming(revision.error(), name);
-  co_return Unit{};
-}
-
-Task<std::string> Catalog::location_stem(const Caller& caller, const TableName& name) {
   Planner planning = state_->planner(caller);
-  co_return co_await planning.location_stem(name);
+  for (Backoff backoff;;) {
+    metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
+    if (purge) {
+      CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
+      CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
+      CO_TRY(caller.may("s3:DeleteObject", prefix));
+      CO_TRY_LET(const bool shared, co_await planning.has_other_format(*loaded.document));
+      command.purge = !shared && loaded.document->is_enabled("gc.enabled", true);
+      command.expected_id = loaded.id;
+      command.expected_version = loaded.version;
+    }
+    const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
+    if (revision) co_return Unit{};
+    if (revision.code() != Errc::revision_mismatch) co_return naming(revision.error(), name);
+    CO_TRY(co_await backoff.wait());
+  }
 }
 
 }  // namespace firn::iceberg

@@ -129,7 +129,6 @@ Task<> Planner::read_registered(Plan& plan) {
   co_return caller_.may("s3:GetObject", prefix);
 }
 
-/// Delta or Hudi writers delete the files of such a location themselves, so it gets no guard.
 Task<bool> Planner::has_other_format(const Document& document) {
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, document.location()));
   static constexpr std::array kFolders{"_delta_log/", ".hoodie/"};
@@ -166,13 +165,9 @@ Task<SharedDocument> Planner::follow(metadata::Table& row) {
   co_return client_error(Errc::slow_down, "The table changes faster than it can be read. Retry");
 }
 
-Task<std::string> Planner::location_stem(const TableName& name) {
-  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, name.levels));
-  co_return default_location_stem(caller_.warehouse.name, name, inherited);
-}
-
 Task<Creation> Planner::creation_values(const TableName& name) {
-  CO_TRY_LET(const std::string stem, co_await location_stem(name));
+  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, name.levels));
+  const std::string stem = default_location_stem(caller_.warehouse.name, name, inherited);
   const std::string uuid = new_uuid();
   co_return Creation{uuid, stem + uuid, now()};
 }

@@ -22,8 +22,9 @@ class Planner {
   Task<metadata::Table> find(metadata::TableKind kind, const metadata::TableName& name);
   /// The document of `row`. If a later commit has deleted that file, `row` moves on to the current version.
   Task<SharedDocument> follow(metadata::Table& row);
-  /// Errc::no_such_namespace.
-  Task<std::string> location_stem(const metadata::TableName& name);
+  /// Whether the table's location also holds a Delta or Hudi table. Those writers need the files and delete them
+  /// themselves, so such a location gets neither a guard nor a purge.
+  Task<bool> has_other_format(const Document& document);
 
  private:
   Task<std::optional<metadata::Table>> find_any(const metadata::TableName& name);
@@ -31,7 +32,6 @@ class Planner {
   Task<Plan> plan_staged(const TableCommit& commit);
   Result<SharedDocument> updated(const Plan& plan, const TableCommit& commit) const;
   Task<> read_registered(Plan& plan);
-  Task<bool> has_other_format(const Document& document);
 
   Runtime& runtime_;
   objects::Store& store_;

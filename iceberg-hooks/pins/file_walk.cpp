@@ -7,12 +7,18 @@
 namespace firn::iceberg {
 namespace {
 
-/// Engines merge manifests at about a hundred. This bounds the memory for one list.
+/// Engines merge manifests at about a hundred. These bound the memory for one list.
 constexpr std::size_t kManifestsPerListMax = 200'000;
+constexpr std::size_t kKeyBytesPerListMax = 32 << 20;
 /// The longest string that needs no allocation: 120 bits.
 constexpr std::size_t kDigestBytes = 15;
 
-Task<> append(std::vector<NamedFile>& all, std::vector<NamedFile> batch) {
+Task<> append(std::vector<NamedFile>& all, std::size_t& key_bytes, std::vector<NamedFile> batch) {
+  for (const NamedFile& file : batch) key_bytes += file.key.size();
+  if (key_bytes > kKeyBytesPerListMax) {
+    co_return client_error(Errc::invalid_argument,
+                           fmt::format("The keys in a manifest list exceed {} MiB.", kKeyBytesPerListMax >> 20));
+  }
   if (all.size() + batch.size() > kManifestsPerListMax) {
     co_return client_error(Errc::invalid_argument,
                            fmt::format("A manifest list names more than {} manifests.", kManifestsPerListMax));
@@ -58,7 +64,8 @@ Task<FileWalk::Manifests> FileWalk::manifests_of(const SnapshotFiles& snapshot) 
   const auto list = files_.key_of(snapshot.manifest_list);
   if (!list || snapshot.encrypted) co_return manifests;
   const std::string key(*list);
-  const WarehouseFiles::Batch collect = std::bind_front(append, std::ref(manifests.files));
+  std::size_t key_bytes = 0;
+  const WarehouseFiles::Batch collect = std::bind_front(append, std::ref(manifests.files), std::ref(key_bytes));
   CO_TRY_LET(manifests.list_order, co_await files_.read(Kind::manifest_list, key, collect));
   co_return manifests;
 }

@@ -1,6 +1,7 @@
 #include "pending_tables.h"
 
 #include "firn/base/log.h"
+#include "release.h"
 
 namespace firn::iceberg {
 namespace {
@@ -45,25 +46,30 @@ void PendingSchedule::end_pass() {
 
 Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
                                        jobs::Run& run) {
-  std::size_t completed = 0, failed = 0;
-  metadata::ListPendingTables query{.scope = metadata::group_scope(run.group())};
-  for (bool more = true; more;) {
-    const auto page = co_await context.metadata().read(query);
-    if (page.code() == Errc::feature_level_required) break;
-    if (!page) co_return page.error();
-    more = page->truncated;
-    for (const metadata::Table& table : page->rows) {
-      query.after_bucket = table.bucket;
-      query.after_id = table.id;
-      if (!schedule.is_due(table, std::chrono::steady_clock::now())) continue;
-      const auto released = co_await queue.await(table.bucket, table.id, ReleaseQueue::TimePoint::max());
-      if (run.stopping() || context.stopping) co_return jobs::Outcome{};
-      completed += released.has_value();
-      if (released) continue;
-      ++failed;
-      schedule.record_failure(table, std::chrono::steady_clock::now());
-      log::warn("cannot update the pins of table {} ({}): {}: {}", table.name.name, table.pointer.metadata_location,
-                to_string(released.error().code), released.error().detail);
+  std::size_t completed = 0, failed = 0, postponed = 0;
+  // Registered tables come first, because their files have no guard yet.
+  for (const bool registered : {true, false}) {
+    metadata::ListPendingTables query{.scope = metadata::group_scope(run.group())};
+    for (bool more = registered || postponed != 0; more;) {
+      const auto page = co_await context.metadata().read(query);
+      if (page.code() == Errc::feature_level_required) break;
+      if (!page) co_return page.error();
+      more = page->truncated;
+      for (const metadata::Table& table : page->rows) {
+        query.after_bucket = table.bucket;
+        query.after_id = table.id;
+        postponed += !awaits_pinning(table);
+        if (awaits_pinning(table) != registered || !schedule.is_due(table, std::chrono::steady_clock::now())) continue;
+        const auto released = co_await queue.await(table.bucket, table.id, ReleaseQueue::Priority::background,
+                                                   ReleaseQueue::TimePoint::max());
+        if (run.stopping() || context.stopping) co_return jobs::Outcome{};
+        completed += released.has_value();
+        if (released) continue;
+        ++failed;
+        schedule.record_failure(table, std::chrono::steady_clock::now());
+        log::warn("cannot update the pins of table {} ({}): {}: {}", table.name.name, table.pointer.metadata_location,
+                  to_string(released.error().code), released.error().detail);
+      }
     }
   }
   schedule.end_pass();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -29,6 +30,7 @@ class PinBatches {
     // Pinning twice is harmless, so an unknown outcome is safe to retry. It must not look like an unknown commit.
     if (table.code() == Errc::ambiguous) co_return error(Errc::slow_down, table.error().detail);
     if (!table) co_return table.error();
+    if (command_.skip_missing) CO_TRY(co_await count_skipped());
     command_.files.clear();
     if (!first_releases_) first_releases_ = table->releases;
     last_unsettled_ = table->unsettled;
@@ -40,12 +42,23 @@ class PinBatches {
   /// The table's `releases` after the first command; nothing if none was sent.
   std::optional<metadata::Revision> first_releases() const { return first_releases_; }
   metadata::Revision last_unsettled() const { return last_unsettled_; }
+  /// How often `skip_missing` skipped a file.
+  std::size_t skipped() const { return skipped_; }
 
  private:
+  Task<> count_skipped() {
+    metadata::GetPins query{.bucket = command_.bucket};
+    for (const metadata::PinnedFile& file : command_.files) query.keys.push_back(file.key);
+    CO_TRY_LET(const auto pins, co_await client_.read(query));
+    for (const auto& owners : pins) skipped_ += std::ranges::count(owners, command_.id) == 0;
+    co_return Unit{};
+  }
+
   metadata::Client& client_;
   metadata::PinFiles command_;
   std::optional<metadata::Revision> first_releases_;
   metadata::Revision last_unsettled_ = metadata::kAbsent;
+  std::size_t skipped_ = 0;
 };
 
 }  // namespace firn::iceberg

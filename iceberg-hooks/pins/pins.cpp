@@ -22,7 +22,7 @@ struct Pins::State final : objects::PinReleaser {
       const auto table = co_await context.metadata().read(by_id);
       if (!table && table.code() != Errc::no_such_table) co_return table.error();
       if (!table || table->state == metadata::TableState::dropped || table->guard_off || !table->is_pending()) continue;
-      const auto began = co_await queue.await(wait.bucket, id, wait.deadline);
+      const auto began = co_await queue.await(wait.bucket, id, ReleaseQueue::Priority::write, wait.deadline);
       // A damaged table releases nothing, so its pins stand. The background job logs the damage.
       if (!began && !is_damage(began.error())) co_return began.error();
       if (began && *began < wait.since) conclusive = false;
@@ -46,11 +46,18 @@ Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, me
   co_return co_await prepare_commit(files, commit, change);
 }
 
+Task<> Pins::pin_registered(BucketId warehouse, metadata::TableId id) {
+  constexpr std::chrono::seconds kWaitMax{5};
+  const auto deadline = std::chrono::steady_clock::now() + kWaitMax;
+  CO_TRY(co_await state_->queue.await(warehouse, id, ReleaseQueue::Priority::registration, deadline));
+  co_return Unit{};
+}
+
 jobs::Job Pins::job() {
   const auto step = [state = state_.get()](jobs::Run& run) {
     return release_due_tables(state->context, state->queue, state->schedules.at(run.group().value), run);
   };
-  // The interval is the time for which a registered table may stay unprotected. An idle step is one small read.
+  // An idle step is one small read.
   return {.name = "table-pins",
           .scope = jobs::Scope::group_leader,
           .interval = std::chrono::seconds(3),

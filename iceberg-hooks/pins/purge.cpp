@@ -1,28 +1,64 @@
 #include "purge.h"
 
+#include <set>
+
 #include "file_walk.h"
+#include "release.h"
 
 namespace firn::iceberg {
 namespace {
 
 using metadata::Table;
 
-/// A table that was just registered in the same place may need files that it has not pinned yet.
-Task<> check_no_registration(PinContext& context, const Table& dropped) {
-  const std::string& location = *dropped.pointer.location;
-  metadata::ListPendingTables query{.scope = dropped.bucket};
-  while (true) {
-    CO_TRY_LET(const auto page, co_await context.metadata().read(query));
-    for (const Table& other : page.rows) {
-      if (other.state != metadata::TableState::live || other.fully_pinned || !other.pointer.location) continue;
-      if (location.starts_with(*other.pointer.location) || other.pointer.location->starts_with(location)) {
-        co_return error(Errc::slow_down, "the purge waits until a table registered at its location is pinned");
-      }
-    }
-    if (!page.truncated) co_return Unit{};
-    query.after_bucket = page.rows.back().bucket;
-    query.after_id = page.rows.back().id;
+/// Tables registered before the drop are always covered. This bounds how late a purge notices a later registration.
+constexpr std::chrono::seconds kCheckReuseMax{1};
+
+/// A registered table at any location may name the dropped table's files, so pin it first. A damaged one never becomes
+/// fully pinned, and is walked once per version. Purges share the result, because it lists all pending tables.
+Task<> pin_registered_tables(PinContext& context, const Table& dropped) {
+  const RegistrationCheck& last = context.registration_check;
+  if (last.bucket == dropped.bucket && last.began_after >= dropped.version &&
+      std::chrono::steady_clock::now() - last.ended < kCheckReuseMax) {
+    co_return Unit{};
   }
+  RegistrationCheck check{.bucket = dropped.bucket, .began_after = dropped.version};
+  if (last.bucket == dropped.bucket) check.began_after = std::max(check.began_after, last.began_after);
+  metadata::ListPendingTables query{.scope = dropped.bucket};
+  for (bool more = true; more;) {
+    CO_TRY_LET(const auto page, co_await context.metadata().read(query));
+    more = page.truncated;
+    for (const Table& other : page.rows) {
+      query.after_bucket = other.bucket;
+      query.after_id = other.id;
+      if (!awaits_pinning(other)) continue;
+      const auto walked = last.damaged.find(other.id);
+      // The files may have been restored since a walk that preceded the drop.
+      if (walked == last.damaged.end() || walked->second != other.version || last.began_after < dropped.version) {
+        const Result<> pinned = co_await release_table(context, other.bucket, other.id);
+        if (pinned) continue;
+        if (!is_damage(pinned.error())) co_return pinned;
+      }
+      check.damaged[other.id] = other.version;
+    }
+  }
+  check.ended = std::chrono::steady_clock::now();
+  context.registration_check = std::move(check);
+  co_return Unit{};
+}
+
+/// The tables in `pins` that are not dropped.
+Task<std::set<metadata::TableId>> remaining_owners(PinContext& context, const Table& dropped,
+                                                   const metadata::GetPins::Response& pins) {
+  std::set<metadata::TableId> owners, remaining;
+  for (const auto& ids : pins) owners.insert(ids.begin(), ids.end());
+  owners.erase(dropped.id);
+  for (const metadata::TableId& id : owners) {
+    const metadata::GetTableById query{dropped.bucket, id};
+    const auto owner = co_await context.metadata().read(query);
+    if (!owner && owner.code() != Errc::no_such_table) co_return owner.error();
+    if (owner && owner->state != metadata::TableState::dropped) remaining.insert(id);
+  }
+  co_return remaining;
 }
 
 Task<> purge_reported(PinContext& context, const Table& dropped, std::vector<metadata::PinnedFile> files) {
@@ -37,14 +73,15 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
   const auto& location = dropped.pointer.location;
   std::erase_if(keys, [&](const std::string& key) { return !location || !key.starts_with(*location); });
   if (keys.empty()) co_return Unit{};
-  CO_TRY(co_await check_no_registration(context, dropped));
+  CO_TRY(co_await pin_registered_tables(context, dropped));
 
   // The delete itself spares files that a guarded table pins. This also spares those of tables without a guard.
   const metadata::GetPins query{dropped.bucket, keys};
   CO_TRY_LET(const auto pins, co_await context.metadata().read(query));
+  CO_TRY_LET(const auto owners, co_await remaining_owners(context, dropped, pins));
   std::vector<metadata::DeleteObject> deletes;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (std::ranges::any_of(pins[i], [&](const metadata::TableId& id) { return id != dropped.id; })) continue;
+    if (std::ranges::any_of(pins[i], [&](const metadata::TableId& id) { return owners.contains(id); })) continue;
     const auto found = co_await context.store.find(dropped.bucket, keys[i]);
     if (!found && found.code() != Errc::no_such_key) co_return found.error();
     if (!found || found->object.modified_ms > dropped.modified_ms) continue;
@@ -64,11 +101,16 @@ Task<> purge_unpinned_files(PinContext& context, const Table& dropped) {
   FileWalk walk(*files, std::bind_front(purge_reported, std::ref(context), std::cref(dropped)),
                 {.tolerate_damage = true});
   if (!dropped.fully_pinned) CO_TRY(co_await walk.visit_all(*roots));
+  std::vector<std::string> keys;
   for (const std::string& path : roots->previous_metadata) {
+    const auto key = files->key_of(path);
     // The log of a registered table can name any file.
-    if (path.find(".metadata.json") != std::string::npos) CO_TRY(co_await walk.visit_path(path));
+    if (key && key->find(".metadata.json") != std::string_view::npos) keys.emplace_back(*key);
+    if (keys.size() < metadata::kPinFilesMax) continue;
+    CO_TRY(co_await purge_files(context, dropped, keys));
+    keys.clear();
   }
-  co_return Unit{};
+  co_return co_await purge_files(context, dropped, std::move(keys));
 }
 
 }  // namespace firn::iceberg

@@ -8,7 +8,7 @@
 namespace firn::iceberg {
 
 /// Deletes those of `keys` (at most kPinFilesMax) that belong to the dropped table alone: they lie below its location,
-/// no other table pins them, and they were not written after the drop.
+/// only dropped tables pin them, and they were not written after the drop. Pins the bucket's registered tables first.
 Task<> purge_files(PinContext& context, const metadata::Table& dropped, std::vector<std::string> keys);
 
 /// Purges the dropped table's files that have no pin: its previous metadata files and, if it was dropped before it was

@@ -3,6 +3,7 @@
 #include <random>
 
 #include "file_walk.h"
+#include "firn/base/log.h"
 #include "pin_batches.h"
 #include "purge.h"
 #include "reachable_set.h"
@@ -54,6 +55,10 @@ Task<> pin_registered(const WarehouseFiles& files, Table& table) {
     CO_TRY_LET(const TableRoots roots, co_await files.read_roots(table.pointer.metadata_location));
     CO_TRY(co_await walk.visit_all(roots));
     CO_TRY(co_await batches.flush());
+    if (attempt == 0 && batches.skipped() != 0) {
+      log::warn("registered table {} ({}) names missing files: {} skipped", table.name.name,
+                table.pointer.metadata_location, batches.skipped());
+    }
     if (walk.damage()) co_return *walk.damage();
     const metadata::ReleaseFiles complete{
         .bucket = table.bucket, .id = table.id, .version = table.version, .fully_pinned = true};

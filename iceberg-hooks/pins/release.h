@@ -4,6 +4,11 @@
 
 namespace firn::iceberg {
 
+/// Whether the table was registered and its files are not all guarded yet.
+inline bool awaits_pinning(const metadata::Table& table) {
+  return table.state == metadata::TableState::live && !table.fully_pinned;
+}
+
 /// Brings one table's pins in line with its metadata.
 ///
 /// A live table gets its missing pins, if it was registered, and loses the pins of files that it no longer reaches.

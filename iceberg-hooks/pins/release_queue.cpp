@@ -10,10 +10,6 @@ namespace {
 
 namespace asio = boost::asio;
 
-/// Bounds the memory of releases, and leaves most Avro slots to commits.
-constexpr std::size_t kRunningReleasesMax = 4;
-/// Background work has no deadline. It leaves room for the releases that requests wait for.
-constexpr std::size_t kBackgroundReleasesMax = 2;
 constexpr std::chrono::milliseconds kAdmissionPause{20};
 
 Error timed_out() {
@@ -25,12 +21,14 @@ Error timed_out() {
 ReleaseQueue::ReleaseQueue(PinContext& context)
     : context_(context), home_(context.runtime.io(0).get_executor()), gate_(home_) {}
 
-Task<ReleaseQueue::TimePoint> ReleaseQueue::await(BucketId bucket, metadata::TableId id, TimePoint deadline) {
-  return asio::co_spawn(home_, await_at_home(bucket, id, deadline), asio::use_awaitable);
+Task<ReleaseQueue::TimePoint> ReleaseQueue::await(BucketId bucket, metadata::TableId id, Priority priority,
+                                                  TimePoint deadline) {
+  return asio::co_spawn(home_, await_at_home(bucket, id, priority, deadline), asio::use_awaitable);
 }
 
-Task<ReleaseQueue::TimePoint> ReleaseQueue::await_at_home(BucketId bucket, metadata::TableId id, TimePoint deadline) {
-  const std::size_t running_max = deadline == TimePoint::max() ? kBackgroundReleasesMax : kRunningReleasesMax;
+Task<ReleaseQueue::TimePoint> ReleaseQueue::await_at_home(BucketId bucket, metadata::TableId id, Priority priority,
+                                                          TimePoint deadline) {
+  const auto running_max = static_cast<std::size_t>(priority);
   while (true) {
     CO_TRY(context_.check_running());
     if (std::chrono::steady_clock::now() >= deadline) co_return timed_out();

@@ -18,12 +18,15 @@ namespace firn::iceberg {
 class ReleaseQueue {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
+  /// The value is the number of running releases at which a new one must wait. The largest bounds the memory of
+  /// releases, and leaves most Avro slots to commits.
+  enum class Priority : std::uint8_t { background = 2, registration = 3, write = 4 };
 
   explicit ReleaseQueue(PinContext& context);
 
   /// Joins the table's running release or starts one, and waits for it. Returns when that release began, or its error.
   /// Errc::slow_down at the deadline.
-  Task<TimePoint> await(BucketId bucket, metadata::TableId id, TimePoint deadline);
+  Task<TimePoint> await(BucketId bucket, metadata::TableId id, Priority priority, TimePoint deadline);
   /// Waits for the running releases, which end early once the context is stopping.
   Task<> stop();
 
@@ -34,7 +37,7 @@ class ReleaseQueue {
     std::list<boost::asio::steady_timer> waiters;
   };
 
-  Task<TimePoint> await_at_home(BucketId bucket, metadata::TableId id, TimePoint deadline);
+  Task<TimePoint> await_at_home(BucketId bucket, metadata::TableId id, Priority priority, TimePoint deadline);
   boost::asio::awaitable<void> run(BucketId bucket, metadata::TableId id, Gate::Pass pass);
   Task<> close();
 

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,12 +17,21 @@
 
 namespace firn::iceberg {
 
+/// The last time that a purge had the registered tables of a bucket pinned (purge.cpp).
+struct RegistrationCheck {
+  BucketId bucket;
+  metadata::Revision began_after = metadata::kAbsent;
+  std::chrono::steady_clock::time_point ended;
+  std::map<metadata::TableId, metadata::Revision> damaged;  ///< Walked in full at that version.
+};
+
 /// What all pin work on one node shares.
 struct PinContext {
   Runtime& runtime;
   objects::Store& store;
   std::atomic<bool> stopping = false;
   std::atomic<unsigned> open_avro_files = 0;
+  RegistrationCheck registration_check;  ///< Only for releases, which all run on one thread.
 
   metadata::Client& metadata() const { return store.metadata(); }
   /// Errc::cancelled once the node is stopping.

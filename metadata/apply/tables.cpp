@@ -60,6 +60,23 @@ Result<> move_pointer(Context& context, Table& table, const TablePointer& pointe
   return {};
 }
 
+/// A purge deletes files that have no pin, and a registered table has none at first. Reads each pending table.
+Result<> check_no_purge(const Reader& state, BucketId bucket, std::string_view location) {
+  const std::string prefix = kPendingRows.key(bucket);
+  const std::string end = end_of_prefix(prefix);
+  const auto cursor = state.scan(kPendingRows.family, prefix, end);
+  for (; cursor->valid(); cursor->next()) {
+    TRY_LET(const auto other, kTableRows.get<Table>(state, bucket, ScopedRows::suffix_of(cursor->key())));
+    if (!other || !other->purge || !other->pointer.location) continue;
+    const std::string& purged = *other->pointer.location;
+    if (location.starts_with(purged) || purged.starts_with(location)) {
+      return client_error(Errc::location_conflict,
+                          "The location overlaps that of a dropped table that is being purged: " + purged);
+    }
+  }
+  return cursor->status();
+}
+
 /// The row that `change` starts from, after its comparisons. For `create` it has its name already.
 Result<Table> begin_change(Context& context, BucketId bucket, const TableChange& change) {
   TRY_LET(std::optional<Table> table, query::load_table(context.state, bucket, change.id));
@@ -86,6 +103,9 @@ Result<> change_table(Context& context, BucketId bucket, const TableChange& chan
   TRY(check_form(change));
   TRY_LET(Table table, begin_change(context, bucket, change));
   if (change.action == Action::check) return {};
+  if (change.needs_pinning && change.pointer.location) {
+    TRY(check_no_purge(context.state, bucket, *change.pointer.location));
+  }
   TRY(move_pointer(context, table, change.pointer));
   TRY(remove_pins(context, table, change.unpin));
   TRY(add_pins(context, table, change.pins, false));
@@ -125,6 +145,9 @@ Result<> rename_table(Context& context, const RenameTable& rename) {
 
 Result<> drop_table(Context& context, const DropTable& drop) {
   TRY_LET(Table table, find_named(context, drop.bucket, drop.kind, drop.name));
+  if (drop.expected_version != kAbsent && (table.id != drop.expected_id || table.version != drop.expected_version)) {
+    return error(Errc::revision_mismatch, "the name has another table or version");
+  }
   kNameRows.erase(context.state, drop.bucket, name_suffix(drop.kind, drop.name));
   if (table.pointer.location) kLocationRows.erase(context.state, drop.bucket, *table.pointer.location);
   table.state = TableState::dropped;

@@ -57,6 +57,38 @@ TEST_F(Catalog, KeepsNamespacesAndWarehousesThatAreNotEmpty) {
   EXPECT_TRUE(machine.state.rows(Family::buckets).empty());
 }
 
+TEST_F(Catalog, DropsOnlyTheTableAndVersionThatTheCallerChecked) {
+  const Revision version = execute(CommitTables{bucket, {creation(1, "t"), creation(2, "u")}}).value().revision;
+  DropTable drop{
+      .bucket = bucket, .name = named("t"), .purge = true, .expected_id = id(1), .expected_version = version};
+  ASSERT_TRUE(execute(RenameTable{.bucket = bucket, .source = named("t"), .target = named("old")}));
+  ASSERT_TRUE(execute(RenameTable{.bucket = bucket, .source = named("u"), .target = named("t")}));
+  EXPECT_EQ(execute(drop).code(), Errc::revision_mismatch);
+
+  drop.expected_id = id(2);
+  const Revision later = commit(update(2)).value().revision;
+  EXPECT_EQ(execute(drop).code(), Errc::revision_mismatch);
+  drop.expected_version = later;
+  EXPECT_TRUE(execute(drop));
+}
+
+TEST_F(Catalog, RejectsARegistrationWhereAPurgeIsPending) {
+  ASSERT_TRUE(create_at(1, "a/b/"));
+  const Revision dropped = execute(DropTable{.bucket = bucket, .name = named("t1"), .purge = true}).value().revision;
+  const auto register_at = [this](std::uint8_t number, const char* location) {
+    TableChange change = creation(number, "t" + std::to_string(number));
+    change.pointer.location = location;
+    change.needs_pinning = true;
+    return commit(change);
+  };
+  for (const char* location : {"a/", "a/b/", "a/b/c/"}) {
+    EXPECT_EQ(register_at(2, location).code(), Errc::location_conflict) << location;
+  }
+  EXPECT_TRUE(register_at(2, "a/bc/"));
+  ASSERT_TRUE(execute(ReleaseFiles{.bucket = bucket, .id = id(1), .version = dropped, .forget = true}));
+  EXPECT_TRUE(register_at(3, "a/b/"));
+}
+
 TEST_F(Catalog, SharesNamesBetweenTablesAndViews) {
   TableChange view = creation(1, "v");
   view.kind = TableKind::view;

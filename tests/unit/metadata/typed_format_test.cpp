@@ -90,12 +90,19 @@ TEST_F(TypedFormat, OfTableCommandsIsStable) {
       "1a060a0161120174"
       "22021200"
       "2a060a016b12016f");
-  EXPECT_EQ(
-      logged(DropTable{.bucket = bucket, .kind = TableKind::view, .name = name, .purge = true, .idempotency = once}),
-      "7:08071001"
-      "1a060a0161120174"
-      "2001"
-      "2a060a016b12016f");
+  EXPECT_EQ(logged(DropTable{.bucket = bucket,
+                             .kind = TableKind::view,
+                             .name = name,
+                             .purge = true,
+                             .idempotency = once,
+                             .expected_id = id,
+                             .expected_version = 3}),
+            "7:08071001"
+            "1a060a0161120174"
+            "2001"
+            "2a060a016b12016f"
+            "32" +
+                id_hex + "3803");
   EXPECT_EQ(logged(ConfigureTable{.bucket = bucket, .id = id, .guard_off = true, .policy = "p"}),
             "8:080712" + id_hex + "1801220170");
   EXPECT_EQ(logged(PinFiles{

@@ -137,8 +137,9 @@ struct TableChange {
   std::optional<Revision> expected_releases;
   /// Settles the table if this still is its `unsettled`. Compared before `unsettle` takes effect.
   Revision settles = kAbsent;
-  bool needs_pinning = false;  ///< Clears `fully_pinned`: existing files are pinned later.
-  bool guard_off = false;      ///< For `create`.
+  /// Clears `fully_pinned`: existing files are pinned later. The location must not overlap that of a pending purge.
+  bool needs_pinning = false;
+  bool guard_off = false;  ///< For `create`.
 };
 
 /// Makes all changes or none. With no changes it only stores the idempotency outcome.
@@ -164,7 +165,7 @@ struct RenameTable {
 };
 
 /// Frees the name and the location at once. The row stays, as `dropped`, if it has pins or `purge` is set.
-/// Errc::no_such_table or no_such_view.
+/// Errc::no_such_table or no_such_view; revision_mismatch (the name has another id or version).
 struct DropTable {
   using Response = CatalogChange;
   BucketId bucket;
@@ -172,6 +173,8 @@ struct DropTable {
   TableName name;
   bool purge = false;
   Idempotency idempotency;
+  TableId expected_id;
+  Revision expected_version = kAbsent;  ///< kAbsent: neither id nor version is compared.
 };
 
 /// Changes the members that are set. `version` stays. Errc::no_such_table.

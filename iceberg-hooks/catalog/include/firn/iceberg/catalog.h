@@ -103,11 +103,9 @@ class Catalog {
 
   Task<> rename(const Caller& caller, metadata::TableKind kind, const metadata::TableName& source,
                 const metadata::TableName& target);
-  /// With `purge` the table's files are deleted in the background, unless its property gc.enabled is false.
+  /// With `purge` the table's files are deleted in the background, unless its property gc.enabled is false or its
+  /// location also holds a Delta or Hudi table.
   Task<> drop(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name, bool purge);
-
-  /// The default location of a new table, up to the table's UUID.
-  Task<std::string> location_stem(const Caller& caller, const metadata::TableName& name);
 
  private:
   struct State;

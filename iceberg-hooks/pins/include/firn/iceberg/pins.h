@@ -37,6 +37,10 @@ class Pins {
   /// Errc::missing_table_file or invalid_argument (a malformed manifest), with a message for the client.
   Task<> prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change);
 
+  /// Starts pinning a table that was just registered, and waits a few seconds for it. After an error, including
+  /// Errc::slow_down at the deadline, the work continues in the background.
+  Task<> pin_registered(BucketId warehouse, metadata::TableId id);
+
   /// The background job that pins registered tables, releases unreachable files, and cleans up after dropped tables.
   /// This object must outlive the runner's last step.
   jobs::Job job();
