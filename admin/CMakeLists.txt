@@ -18,6 +18,7 @@ firn_library(admin
     routes/job_runs.cpp
     routes/scrub.cpp
     routes/status.cpp
+    routes/table_guard.cpp
     routes/usage.cpp
     routes/verify.cpp
     status/drives.cpp

@@ -19,6 +19,7 @@ JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, ob
 JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_fsck(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_backup(const RouteRequest&, OnDemandJobs&, metadata::Node&);
+JsonTask set_table_guard(const RouteRequest&, metadata::Client&);
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -72,6 +73,7 @@ constexpr Route kRoutes[]{
     {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
+    {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
 };
 
 }  // namespace

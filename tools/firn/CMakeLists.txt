@@ -24,6 +24,7 @@ firn_library(cli
     commands/scrub.h
     commands/status.cpp
     commands/status.h
+    commands/table_guard.cpp
     commands/usage.cpp
     commands/verify.cpp
     help.cpp

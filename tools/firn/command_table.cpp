@@ -8,11 +8,13 @@ namespace firn::cli {
 extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
+extern const Command kTableGuard;
 extern const Command kCompletion, kManual;
 
 namespace {
 
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
+constexpr Command kTable{.name = "table", .summary = "Administer Iceberg tables."};
 
 // clang-format off
 constexpr std::array kCommands{
@@ -34,7 +36,7 @@ constexpr std::array kCommands{
     &kRestore,
     &kForceMembership,
     &kBecomeCluster,
-    &kCompletion,
+    &kTable, &kTableGuard, &kCompletion,
     &kManual,
 };
 // clang-format on
