@@ -60,7 +60,8 @@ def multipart(table, wire, key):
     etag = table.s3.upload_part(
         Bucket=table.bucket, Key=key, UploadId=upload, PartNumber=1, Body=b"other"
     )["ETag"]
-    body = f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
+    part = f"<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>"
+    body = f"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>"
     return wire.post(
         f"/{table.bucket}/{key}", body=body.encode(), query=[("uploadId", upload)]
     )
