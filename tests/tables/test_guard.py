@@ -7,6 +7,7 @@ import uuid
 
 import botocore.exceptions
 import pytest
+
 from harness.catalog import SCHEMA, Rest, failure
 from harness.firn import Firn
 from harness.table_files import HandmadeTable
