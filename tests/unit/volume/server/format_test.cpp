@@ -212,7 +212,7 @@ TEST(Parsers, ReturnTheOriginalHeaderOrAnError) {
     EXPECT_FALSE(parse_footer(some.first(std::min(some.size(), kPageBytes)), segment_identity()));
     EXPECT_FALSE(parse_identity_file(some));
     EXPECT_FALSE(parse_epochs_file(some, Uuid{}));
-    EXPECT_FALSE(parse_clean_file(some, Uuid{}));
+    EXPECT_EQ(parse_clean_file(some, Uuid{}), DriveEnd::unknown);
     const auto row = as_text(some.first(std::min<std::size_t>(some.size(), random() % 64)));
     EXPECT_FALSE(parse_record_row(row));
     EXPECT_FALSE(parse_segment_row(row));
