@@ -118,7 +118,8 @@ TEST(ExtentRead, GoesOnInSmallPiecesWhileOthersHoldTheBudget) {
   ASSERT_TRUE(cluster.run(drop(*std::move(stalled))));
   const auto before = total_reads(cluster);
   EXPECT_EQ(*cluster.get(*written), bytes);
-  EXPECT_LE(total_reads(cluster) - before, 12U) << "one read for each chunk: the budget is free again";
+  // One read for each of 12 chunks, and hedged reads on a busy machine. Small pieces would take over 128.
+  EXPECT_LE(total_reads(cluster) - before, 24U) << "the budget is free again";
 }
 
 TEST(ExtentRead, SaysThatAnExtentIsGone) {
