@@ -195,7 +195,6 @@ firn_library(metadata
     rows/scoped.h
     rows/seal.cpp
     rows/seal.h
-    rows/try.h
     server/backup.cpp
     server/backup.h
     server/backup_repair.cpp

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "command.pb.h"
+#include "firn/base/try.h"
 #include "firn/metadata/groups.h"
 #include "rows/keys.h"
 #include "rows/proto_codec.h"
 #include "rows/seal.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "apply/applier.h"
 #include "apply/sets.h"
+#include "firn/base/try.h"
 #include "rows/keys.h"
 #include "rows/seal.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

@@ -2,10 +2,10 @@
 
 #include <tuple>
 
+#include "firn/base/try.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/seal.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

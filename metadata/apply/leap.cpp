@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "apply/sets.h"
+#include "firn/base/try.h"
 #include "firn/metadata/groups.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/seal.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "firn/base/await_descriptor.h"
 #include "firn/base/file_space.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "query/query.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -5,9 +5,9 @@
 #include "apply/leap.h"
 #include "files/crash_point.h"
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "groups/agree.h"
 #include "groups/on_drives.h"
-#include "rows/try.h"
 #include "server/cluster_node.h"
 #include "server/stopped_log.h"
 

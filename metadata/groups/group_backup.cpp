@@ -8,10 +8,10 @@
 #include <memory>
 #include <string>
 
+#include "firn/base/try.h"
 #include "groups/groups_node.h"
 #include "groups/on_drives.h"
 #include "query/query.h"
-#include "rows/try.h"
 #include "server/backup.h"
 
 namespace firn::metadata {

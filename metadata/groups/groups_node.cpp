@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "groups/on_drives.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

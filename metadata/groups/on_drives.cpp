@@ -5,8 +5,8 @@
 #include <system_error>
 
 #include "files/posix_file.h"
+#include "firn/base/try.h"
 #include "log/log_set.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -2,9 +2,9 @@
 #include <map>
 
 #include "files/crash_point.h"
+#include "firn/base/try.h"
 #include "log/log_reader.h"
 #include "log/single_node_log.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

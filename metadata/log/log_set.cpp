@@ -10,7 +10,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
 #include "log/log_set.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -8,8 +8,8 @@
 #include <system_error>
 
 #include "files/posix_file.h"
+#include "firn/base/try.h"
 #include "log/log_directory.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

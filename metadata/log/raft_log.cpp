@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "log/raft_entry.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

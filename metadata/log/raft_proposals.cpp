@@ -1,9 +1,9 @@
 #include <algorithm>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "log/raft_entry.h"
 #include "log/raft_log.h"
-#include "rows/try.h"
 
 // What becomes of a proposal: docs/decisions/0006-proposals-are-settled-by-fences.md.
 namespace firn::metadata {

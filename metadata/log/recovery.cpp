@@ -5,8 +5,8 @@
 #include <set>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "log/log_reader.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

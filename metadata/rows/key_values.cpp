@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::metadata {
 

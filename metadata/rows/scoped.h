@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/base/try.h"
 #include "firn/metadata/catalog.h"
 #include "rows/rows.h"
-#include "rows/try.h"
 
 /// The rows of feature level 2: docs/formats/metadata-keys.md.
 namespace firn::metadata {

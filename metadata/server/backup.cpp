@@ -13,11 +13,11 @@
 #include "command/command.h"
 #include "files/posix_file.h"
 #include "firn/base/buffer.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/rows.h"
-#include "rows/try.h"
 #include "server/backup_repair.h"
 
 namespace firn::metadata {

@@ -5,11 +5,11 @@
 #include <algorithm>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "groups/group_backup.h"
 #include "groups/groups_node.h"
 #include "groups/on_drives.h"
 #include "rows/bytes.h"
-#include "rows/try.h"
 #include "server/cluster_message.h"
 
 namespace firn::metadata {

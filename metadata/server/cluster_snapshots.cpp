@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "firn/base/log.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 #include "server/cluster_node.h"
 
 // How a node that is too far behind gets the state: docs/formats/raft-log.md.

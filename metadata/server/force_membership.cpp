@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "apply/leap.h"
+#include "firn/base/try.h"
 #include "firn/metadata/node.h"
 #include "groups/force_groups.h"
 #include "groups/on_drives.h"
-#include "rows/try.h"
 #include "server/membership.h"
 #include "server/stopped_log.h"
 

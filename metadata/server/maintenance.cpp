@@ -5,7 +5,7 @@
 #include "files/crash_point.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::metadata {
 namespace {

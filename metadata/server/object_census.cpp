@@ -1,10 +1,10 @@
 #include "server/object_census.h"
 
+#include "firn/base/try.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/record.h"
 #include "rows/rows.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

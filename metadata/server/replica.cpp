@@ -2,8 +2,8 @@
 
 #include "files/crash_point.h"
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "query/query.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 

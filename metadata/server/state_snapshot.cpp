@@ -5,9 +5,9 @@
 #include "files/crash_point.h"
 #include "files/posix_file.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

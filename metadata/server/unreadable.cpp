@@ -1,7 +1,7 @@
 #include "firn/metadata/unreadable.h"
 
+#include "firn/base/try.h"
 #include "query/unreadable.h"
-#include "rows/try.h"
 #include "server/local_node.h"
 
 namespace firn::metadata {

@@ -2,7 +2,7 @@
 
 #include "files/crash_point.h"
 #include "files/posix_file.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 #include "store/state_mirror.h"
 
 namespace firn::metadata {

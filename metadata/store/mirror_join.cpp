@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "files/crash_point.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 #include "store/state_mirror.h"
 
 namespace firn::metadata {

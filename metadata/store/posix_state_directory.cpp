@@ -4,8 +4,8 @@
 #include <system_error>
 
 #include "files/posix_file.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
-#include "rows/try.h"
 #include "store/state_directory.h"
 
 namespace firn::metadata {

@@ -9,10 +9,10 @@
 #include <limits>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "rows/keys.h"
 #include "rows/rows.h"
 #include "rows/seal.h"
-#include "rows/try.h"
 #include "store/rocks_options.h"
 
 namespace firn::metadata {

@@ -8,9 +8,9 @@
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
-#include "rows/try.h"
 
 namespace firn::metadata {
 namespace {

@@ -8,7 +8,7 @@
 #include "files/posix_file.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::metadata {
 namespace {

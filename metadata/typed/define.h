@@ -3,8 +3,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/metadata/wire.h"
-#include "rows/try.h"
 #include "typed/table.h"
 
 /// Defines typed commands and queries. Each also needs its row in table.cpp.

@@ -4,7 +4,7 @@
 
 #include "apply/leap.h"
 #include "firn/base/assert.h"
-#include "rows/try.h"
+#include "firn/base/try.h"
 
 namespace firn::simulation {
 

@@ -13,9 +13,9 @@
 
 #include "files/posix_file.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
-#include "rows/try.h"
 #include "store/mirror_file_system.h"
 #include "store/rocks_store.h"
 #include "store/state_guard.h"

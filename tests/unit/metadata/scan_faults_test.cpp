@@ -7,9 +7,9 @@
 #include <mutex>
 #include <set>
 
+#include "firn/base/try.h"
 #include "machine.h"
 #include "rows/keys.h"
-#include "rows/try.h"
 #include "server/backup.h"
 #include "store/mirror_file_system.h"
 #include "store/rocks_store.h"
