@@ -28,7 +28,7 @@ SMOKE = {
     "drained drive": "cluster/test_growth.py::test_a_drained_drive_is_empty_and_may_go",
     "lost metadata": "cluster/test_last_resorts.py::test_a_backup_brings_a_cluster_back_whose_metadata_is_gone",
     "the page on faults": "fault/test_page.py",
-    "engine job": "engines/test_spark.py::test_a_job_finds_what_it_wrote[iceberg-s3fileio]",
+    "engine job": "engines/test_spark.py::test_a_job_finds_what_it_wrote[iceberg-rest]",
 }
 SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
 
