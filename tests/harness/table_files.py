@@ -32,7 +32,7 @@ def written_by(write):
 
 
 class HandmadeTable:
-    """The table db.NAME at s3://BUCKET/NAME. Methods take and return keys; a name with a leading slash or a scheme is a path."""
+    """The table db.NAME at s3://BUCKET/NAME. Methods take keys, or paths that have a leading slash or a scheme."""
 
     def __init__(self, server, bucket, name="t", scheme="s3"):
         self.bucket, self.name, self.scheme = bucket, name, scheme
