@@ -1,5 +1,7 @@
 #include "commit_pins.h"
 
+#include <map>
+#include <set>
 #include <unordered_set>
 
 #include "file_walk.h"
@@ -27,9 +29,9 @@ Difference compare(const Pins::Commit& commit) {
   TableRoots after = roots_of(*commit.after);
   Difference difference{.removes = removes_roots(before, after)};
 
-  std::unordered_map<std::int64_t, const SnapshotFiles*> known;
+  std::map<std::int64_t, const SnapshotFiles*> known;
   for (const SnapshotFiles& snapshot : before.snapshots) known[snapshot.id] = &snapshot;
-  std::unordered_set<std::int64_t> parents;
+  std::set<std::int64_t> parents;
   for (SnapshotFiles& snapshot : after.snapshots) {
     if (const auto old = known.find(snapshot.id); old != known.end() && same_files(*old->second, snapshot)) continue;
     const auto parent = snapshot.parent_id ? known.find(*snapshot.parent_id) : known.end();

@@ -29,6 +29,10 @@ class PinBatches {
     const auto table = co_await client_.execute(command_);
     // Pinning twice is harmless, so an unknown outcome is safe to retry. It must not look like an unknown commit.
     if (table.code() == Errc::ambiguous) co_return error(Errc::slow_down, table.error().detail);
+    // A registration that hits a limit has unpinned valid files. A purge must not take that for a damaged table.
+    if (command_.skip_missing && table.code() == Errc::invalid_argument) {
+      co_return error(Errc::slow_down, table.error().message);
+    }
     if (!table) co_return table.error();
     if (command_.skip_missing) CO_TRY(co_await count_skipped());
     command_.files.clear();

@@ -36,7 +36,10 @@ Task<> pin_registered_tables(PinContext& context, const Table& dropped) {
       if (walked == last.damaged.end() || walked->second != other.version || last.began_after < dropped.version) {
         const Result<> pinned = co_await release_table(context, other.bucket, other.id);
         if (pinned) continue;
-        if (!is_damage(pinned.error())) co_return pinned;
+        if (!is_damage(pinned.error())) {
+          const std::string& why = pinned.error().detail;
+          co_return error(pinned.error().code, fmt::format("cannot pin table {} first: {}", other.name.name, why));
+        }
       }
       check.damaged[other.id] = other.version;
     }

@@ -4,6 +4,7 @@
 
 #include "file_walk.h"
 #include "firn/base/log.h"
+#include "firn/objects/names.h"
 #include "pin_batches.h"
 #include "purge.h"
 #include "reachable_set.h"
@@ -28,6 +29,8 @@ Task<Table> load_table(PinContext& context, BucketId bucket, metadata::TableId i
 Error outdated(std::string why) { return error(Errc::revision_mismatch, std::move(why)); }
 
 Task<> pin_any_version(PinBatches& batches, std::vector<metadata::PinnedFile> files) {
+  // No object has such a key, and apply would reject the whole command.
+  std::erase_if(files, [](const metadata::PinnedFile& file) { return file.key.size() > objects::kKeyBytesMax; });
   for (metadata::PinnedFile& file : files) file.order.reset();
   return batches.add(std::move(files));
 }

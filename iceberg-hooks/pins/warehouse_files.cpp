@@ -18,10 +18,13 @@ constexpr int kOpenAttemptsMax = 3;
 
 bool is_valid_key(std::string_view key) { return !key.empty() && key.size() <= objects::kKeyBytesMax; }
 
-/// Names the file if the error is that it does not exist.
+/// Names the file if the error is that it does not exist or is too large.
 Error name_file(Error failure, std::string_view key) {
   if (failure.code == Errc::no_such_key) {
     return client_error(Errc::missing_table_file, fmt::format("The table file {} does not exist.", key));
+  }
+  if (failure.code == Errc::entity_too_large) {
+    return client_error(Errc::invalid_argument, fmt::format("The table file {} is too large.", key));
   }
   return failure;
 }

@@ -1,5 +1,6 @@
 """A purge deletes no file that another table needs, and a registration pins its files at once."""
 
+import json
 import time
 
 import pytest
@@ -105,3 +106,26 @@ def test_a_manifest_list_with_too_many_key_bytes_is_rejected(server, warehouse):
     manifest[0] = table.path(table.put("t/" + "m" * 1000, read(table, table.key(manifest.manifest_path))))
     response = table.send(table.snapshot_updates(*[manifest] * 34_000)[1])
     assert failure(response)[0] == 400 and "32 MiB" in response.text
+
+
+def test_a_purge_spares_the_files_of_a_clone_that_names_an_overlong_path(server, warehouse):
+    source, shared, source_manifest = filled(server, warehouse, "source")
+    clone = HandmadeTable(server, warehouse, "clone").create()
+    clone.commit(clone.manifest([shared]))
+    document = json.loads(read(clone, clone.metadata_file()))
+    clone.drop()
+    document["statistics"] = [{"snapshot-id": clone.head, "statistics-path": clone.path("x" * 5000),
+                               "file-size-in-bytes": 4, "file-footer-size-in-bytes": 4, "blob-metadata": []}]
+    assert register(clone, clone.put("clone/metadata/edited.metadata.json", json.dumps(document))).status_code == 200
+    source.drop(purge=True)
+
+    wait_until(lambda: source_manifest not in source.keys())
+    assert shared in source.keys()
+
+
+def test_a_commit_with_too_many_schema_updates_is_rejected(server, warehouse):
+    table = HandmadeTable(server, warehouse).create()
+    update = {"action": "set-current-schema", "schema-id": 0}
+    table.update(*[update] * 256)
+    response = table.send([update] * 257)
+    assert failure(response)[0] == 400 and "at most 256" in response.text
