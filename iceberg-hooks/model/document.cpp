@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
-#include <unordered_set>
+#include <set>
 
 #include "firn/base/try.h"
 
@@ -49,7 +49,7 @@ Result<std::int64_t> next_id(const json::array& list, std::string_view id_name, 
 }
 
 Result<> check_unique_ids(const json::array& list, std::string_view id_name) {
-  std::unordered_set<std::int64_t> seen;
+  std::set<std::int64_t> seen;
   for (const json::value& item : list) {
     const std::int64_t id = number(item.as_object(), id_name);
     if (!seen.insert(id).second) return invalid("Duplicate {}: {}", id_name, id);

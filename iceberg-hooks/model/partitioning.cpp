@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
 
 #include "document.h"
@@ -87,14 +88,21 @@ bool same_partition_field(const json::value& one, const json::value& other) {
   return same_transform(one.as_object(), other.as_object()) && one.at("name") == other.at("name");
 }
 
-/// The id that an earlier spec gave to the same transform of the same column.
-std::optional<std::int64_t> earlier_field_id(const json::array& specs, const json::object& field) {
+using TransformKey = std::pair<std::optional<std::int64_t>, std::string_view>;
+
+TransformKey transform_key(const json::object& field) {
+  return {optional_number(field, "source-id"), text(field, "transform")};
+}
+
+/// The id that the earliest spec gave to each transform of a column. The keys point into `specs`.
+std::map<TransformKey, std::int64_t> earlier_field_ids(const json::array& specs) {
+  std::map<TransformKey, std::int64_t> ids;
   for (const json::value& spec : specs) {
-    for (const json::value& other : items(spec.as_object(), "fields")) {
-      if (same_transform(field, other.as_object())) return number(other.as_object(), "field-id");
+    for (const json::value& field : items(spec.as_object(), "fields")) {
+      ids.try_emplace(transform_key(field.as_object()), number(field.as_object(), "field-id"));
     }
   }
-  return std::nullopt;
+  return ids;
 }
 
 }  // namespace
@@ -163,10 +171,13 @@ Result<std::int64_t> add_spec_to(json::object& table, json::object spec) {
   const bool sequential = number(table, "format-version") == 1;
   std::int64_t last_id = number(table, "last-partition-id");
   std::int64_t position_id = kFirstPartitionFieldId;
+  const auto earlier = earlier_field_ids(specs);
   for (json::value& item : fields) {
     json::object& field = item.as_object();
     if (!field.contains("field-id")) {
-      field["field-id"] = sequential ? position_id : earlier_field_id(specs, field).value_or(last_id + 1);
+      const auto same = earlier.find(transform_key(field));
+      const std::int64_t reused_or_new = same != earlier.end() ? same->second : last_id + 1;
+      field["field-id"] = sequential ? position_id : reused_or_new;
     }
     const std::int64_t id = number(field, "field-id");
     if (sequential && id != position_id) return invalid("Format 1 needs sequential partition field ids");

@@ -1,7 +1,7 @@
 #include "table_document.h"
 
 #include <algorithm>
-#include <unordered_set>
+#include <set>
 
 #include "document.h"
 #include "firn/base/try.h"
@@ -89,7 +89,7 @@ Result<> check_selected(const json::object& table, std::string_view list, std::s
 Result<> normalize_history(json::object& table) {
   TRY(normalize_each(table, "snapshots", normalize_snapshot));
   const std::int64_t last_sequence = optional_number(table, "last-sequence-number").value_or(0);
-  std::unordered_set<std::int64_t> ids;
+  std::set<std::int64_t> ids;
   for (const json::value& item : items(table, "snapshots")) {
     const std::int64_t id = number(item.as_object(), "snapshot-id");
     if (!ids.insert(id).second) return invalid("Duplicate snapshot-id: {}", id);

@@ -14,14 +14,20 @@ namespace {
 
 /// Java rejects metadata whose logs run backwards by more than this.
 constexpr UnixMs kClockSkewMaxMs = 60'000;
+/// Each of these updates reads a whole schema or all partition specs.
+constexpr std::size_t kLayoutUpdatesMax = 256;
 
-void remove_by_id(json::array& list, std::string_view id_name, const std::unordered_set<std::int64_t>& ids) {
+bool changes_layout(std::string_view action) {
+  return action.ends_with("-schema") || action.ends_with("-spec") || action.ends_with("-sort-order");
+}
+
+void remove_by_id(json::array& list, std::string_view id_name, const std::set<std::int64_t>& ids) {
   remove_items(list, [&](const json::object& item) { return ids.contains(number(item, id_name)); });
 }
 
-Result<std::unordered_set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
+Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
   TRY(check_shape(update, text(update, "action"), {{name, Shape::int64_list}}));
-  std::unordered_set<std::int64_t> ids;
+  std::set<std::int64_t> ids;
   for (const json::value& id : items(update, name)) ids.insert(id.as_int64());
   return ids;
 }
@@ -54,10 +60,14 @@ TableEditor::TableEditor(json::object& table, UnixMs now)
 
 Result<> TableEditor::apply(const json::array& updates) {
   std::size_t counted = 0;
+  std::size_t layout_updates = 0;
   for (const json::value& update : updates) {
     TRY_LET(const std::string_view action, action_of(update));
     if (action != "remove-snapshots" && ++counted > kUpdatesMax) {
       return invalid("A commit may have at most {} updates", kUpdatesMax);
+    }
+    if (changes_layout(action) && ++layout_updates > kLayoutUpdatesMax) {
+      return invalid("A commit may have at most {} updates of schemas, specs and sort orders", kLayoutUpdatesMax);
     }
     TRY(apply_one(action, update.get_object()));
   }

@@ -2,8 +2,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string_view>
-#include <unordered_set>
 
 #include "firn/base/clock.h"
 #include "firn/iceberg/json_shape.h"
@@ -55,9 +55,10 @@ class TableEditor {
   std::optional<std::int64_t> last_schema_;
   std::optional<std::int64_t> last_spec_;
   std::optional<std::int64_t> last_order_;
-  std::unordered_set<std::int64_t> snapshots_;  // Those that the table has now.
-  std::unordered_set<std::int64_t> added_;
-  std::unordered_set<std::int64_t> removed_;  // They stay in the document until `finish`.
+  // Ordered sets, because clients choose the ids and could make them collide in a hash table.
+  std::set<std::int64_t> snapshots_;  // Those that the table has now.
+  std::set<std::int64_t> added_;
+  std::set<std::int64_t> removed_;  // They stay in the document until `finish`.
 };
 
 }  // namespace firn::iceberg

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
-#include <unordered_set>
+#include <set>
 
 #include "document.h"
 #include "firn/base/try.h"
@@ -236,7 +236,7 @@ std::vector<std::string> TableMetadata::previous_metadata_files() const {
 std::string TableMetadata::serialize() const { return json::serialize(document_); }
 
 std::string TableMetadata::serialize_referenced() const {
-  std::unordered_set<std::int64_t> named;
+  std::set<std::int64_t> named;
   for (const auto& ref : child(document_, "refs")) named.insert(number(ref.value().as_object(), "snapshot-id"));
   json::object reduced;
   for (const auto& member : document_) {

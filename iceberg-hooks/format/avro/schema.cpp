@@ -141,7 +141,8 @@ class Parser {
       record.depth = std::max(record.depth, field.type->depth + 1);
       record.fields.push_back(std::move(field));
     }
-    if (zero_width > Schema::kZeroWidthFieldsMax) return invalid("a record has too many empty fields");
+    zero_width_fields_ += zero_width;
+    if (zero_width_fields_ > Schema::kZeroWidthFieldsMax) return invalid("it has too many empty fields");
     record.zero_width = zero_width == record.fields.size();
     return Unit{};
   }
@@ -167,6 +168,7 @@ class Parser {
   std::deque<Type>& types_;
   Schema::Definitions definitions_;
   std::map<std::string, std::size_t, std::less<>> named_;  // Indexes into types_.
+  std::size_t zero_width_fields_ = 0;                      // In all records so far.
   std::size_t oldest_used_ = kNone;                        // The first named type that the current field refers to.
 };
 
