@@ -1,5 +1,7 @@
 #include "file_walk.h"
 
+#include <fmt/format.h>
+
 #include <unordered_set>
 
 #include "firn/base/digest.h"

@@ -1,5 +1,7 @@
 #include "purge.h"
 
+#include <fmt/format.h>
+
 #include <set>
 
 #include "file_walk.h"

@@ -1,5 +1,7 @@
 #include "firn/iceberg/read_object.h"
 
+#include <fmt/format.h>
+
 #include "warehouse_files.h"
 
 namespace firn::iceberg {
