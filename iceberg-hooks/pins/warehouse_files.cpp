@@ -1,6 +1,9 @@
 #include "warehouse_files.h"
 
+#include <fmt/format.h>
+
 #include <boost/asio/redirect_error.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "firn/base/try.h"
 #include "firn/iceberg/manifest.h"
