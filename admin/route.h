@@ -10,7 +10,7 @@
 #include "firn/base/result.h"
 #include "firn/gateway/admin.h"
 
-// What the handlers of the admin routes share.
+// Types and functions shared by the handlers of the admin routes.
 
 namespace firn::server {
 

@@ -8,7 +8,7 @@ namespace firn::iceberg {
 namespace {
 
 constexpr std::size_t kPropertyBytesMax = 64 << 10;
-/// Of a namespace's properties, and of the removals in one request.
+/// Limits a namespace's properties, and the removals in one request.
 constexpr std::size_t kPropertiesMax = 4096;
 
 Result<metadata::NameValues> stored_form(const Properties& properties) {

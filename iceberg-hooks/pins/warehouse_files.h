@@ -25,7 +25,7 @@ struct RegistrationCheck {
   std::map<metadata::TableId, metadata::Revision> damaged;  ///< Walked in full at that version.
 };
 
-/// What all pin work on one node shares.
+/// State shared by all pin work on one node.
 struct PinContext {
   Runtime& runtime;
   objects::Store& store;

@@ -6,7 +6,7 @@
 #include "apply/entries.h"
 #include "query/catalog.h"
 
-/// What the catalog's commands share.
+/// Functions shared by the catalog's commands.
 namespace firn::metadata {
 
 // namespaces.cpp

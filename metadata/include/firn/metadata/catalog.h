@@ -17,14 +17,14 @@ namespace firn::metadata {
 using NamespaceName = std::vector<std::string>;
 inline constexpr std::size_t kNamespaceLevelsMax = 16;
 inline constexpr std::size_t kCatalogNameBytesMax = 255;
-/// Of a namespace's properties, and of a table's policy.
+/// Limits a namespace's properties and a table's policy.
 inline constexpr std::size_t kCatalogValueBytesMax = 128 << 10;
-/// Of each location, uuid and object key.
+/// Limits each location, uuid and object key.
 inline constexpr std::size_t kCatalogPathBytesMax = 4096;
 inline constexpr std::size_t kTableChangesMax = 100;
-/// Of `pins` and of `unpin` in one TableChange. A larger commit pins ahead with PinFiles.
+/// Limits `pins` and `unpin` in one TableChange. A larger commit pins ahead with PinFiles.
 inline constexpr std::size_t kCommitFilesMax = 128;
-/// Of PinFiles, ReleaseFiles and GetPins.
+/// Limits the files in PinFiles, ReleaseFiles and GetPins.
 inline constexpr std::size_t kPinFilesMax = 1000;
 inline constexpr std::size_t kIdempotencyKeyBytesMax = 256;
 inline constexpr std::size_t kOutcomeBytesMax = 16 << 10;
