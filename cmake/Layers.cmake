@@ -32,6 +32,23 @@ set(ALLOW_iceberg_format     "")
 set(ALLOW_iceberg_model      iceberg_format)
 set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client objects)
 set(ALLOW_iceberg_catalog    gateway iceberg_model iceberg_pins metadata_client objects)
+set(TABLE_JOBS               iceberg_access iceberg_format iceberg_model iceberg_pins metadata_client objects)
+set(ALLOW_iceberg_access     iceberg_format iceberg_model iceberg_pins metadata_client objects)
+
+set(ALLOW_iceberg_parquet    "")
+set(ALLOW_iceberg_stitch     ${TABLE_JOBS} iceberg_parquet)
+
+set(ALLOW_iceberg_tasks      iceberg_format)
+set(ALLOW_iceberg_worker     ${TABLE_JOBS} iceberg_tasks)
+
+set(ALLOW_iceberg_compaction ${TABLE_JOBS} iceberg_stitch iceberg_tasks iceberg_worker)
+
+set(ALLOW_iceberg_cleanup    ${TABLE_JOBS})
+
+set(ALLOW_outbound           "")
+set(ALLOW_iceberg_remote     ${TABLE_JOBS} outbound)
+
+set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_remote jobs)
 
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin iceberg_catalog iceberg_pins)  # tools/firnd

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/manifest.h"
+#include "firn/iceberg/manifest_list.h"
+#include "firn/iceberg/table_job.h"
+
+/// Reads and writes a table's files, by path, for a job. Avro is decoded on the blocking pool, and its CPU time is
+/// charged to the job.
+///
+/// Errors: Errc::unprocessable, with a reason for operators that names the file, if it is outside the job's bucket,
+/// missing, encrypted or malformed. Any other error is the store's, and a later run may succeed.
+namespace firn::iceberg {
+
+/// The key of `path` in the job's bucket. A view into `path`.
+Result<std::string_view> key_of(const TableJob& job, std::string_view path);
+
+/// The manifests of a snapshot, from its manifest list or, in format 1, from the snapshot itself.
+Task<std::vector<ManifestFile>> read_manifest_list(const TableJob& job, const SnapshotFiles& snapshot,
+                                                   Projection projection);
+
+/// Passes all entries of a manifest to `batch`, including deleted ones, at most 1,000 at a time. The file may turn out
+/// malformed after some batches. Returns its layout with Projection::all, and a default one otherwise.
+Task<ManifestLayout> read_manifest(const TableJob& job, const ManifestFile& manifest, Projection projection,
+                                   const std::function<Task<>(std::vector<ManifestEntry>)>& batch);
+
+/// Stores a new object. Errc::precondition_failed if it exists.
+Task<> write_file(const TableJob& job, std::string_view path, std::string bytes);
+/// Deletes files that the job wrote and that no commit has named. Failures are logged: the files are then orphans.
+Task<> discard_files(const TableJob& job, std::vector<std::string> paths);
+
+}  // namespace firn::iceberg

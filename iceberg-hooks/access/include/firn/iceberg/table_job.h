@@ -1,0 +1,68 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/clock.h"
+#include "firn/base/result.h"
+#include "firn/iceberg/table_access.h"
+#include "firn/metadata/client.h"
+#include "firn/metadata/entries.h"
+
+namespace firn {
+class Runtime;
+namespace objects {
+class Store;
+}
+}  // namespace firn
+
+namespace firn::iceberg {
+
+/// The scheduler as a running job sees it.
+class JobControl {
+ public:
+  virtual ~JobControl() = default;
+  /// Call between batches. Sleeps as long as the CPU budget requires. Errc::cancelled or stale_attempt: return at once.
+  virtual Task<> checkpoint() = 0;
+  /// Counts CPU time against the budget.
+  virtual void charge(std::chrono::nanoseconds cpu) = 0;
+  /// `unit` is a plural noun, such as "files". `total` is 0 if unknown.
+  virtual void set_progress(std::uint64_t done, std::uint64_t total, std::string_view unit) = 0;
+};
+
+/// One run of a maintenance job on one table. The scheduler runs one job of a table at a time, and none on a table
+/// that is not fully pinned or whose location holds a Delta or Hudi table. A former attempt may still be running on a
+/// node that was cut off, so every step must be safe beside a repeat of itself.
+///
+/// Threads: one coroutine on an io thread. CPU-heavy work belongs on the blocking pool.
+struct TableJob {
+  Runtime& runtime;
+  objects::Store& store;
+  Clock& clock;
+  TableAccess& table;
+  JobControl& control;
+  metadata::Bucket bucket;  ///< Holds the table's location. A job reads and writes no other bucket.
+  bool dry_run = false;     ///< Report what would happen, and write nothing.
+  bool manual = false;      ///< Requested by an administrator: thresholds and quiet periods do not apply.
+  /// For metadata commands in the bucket's group. Unset for a table of a remote catalog.
+  std::optional<metadata::EntryFence> fence = {};
+};
+
+/// The result of a job that did not fail.
+struct JobReport {
+  bool changed = false;  ///< In a dry run: it would have.
+  /// One sentence for operators, also if nothing was done: "No partition has 5 small files."
+  std::string reason;
+  /// In snake case, such as `files_removed`. The names appear in JSON and in metrics, so they must not change.
+  std::map<std::string, std::uint64_t> counts;
+  /// The number of files that were left alone, by reason. At most 20 reasons.
+  std::map<std::string, std::uint64_t> skipped;
+  /// When the job has more to do even if no commit follows.
+  std::optional<UnixMs> due_again;
+};
+
+}  // namespace firn::iceberg

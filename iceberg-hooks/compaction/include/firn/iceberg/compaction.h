@@ -1,0 +1,37 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/table_job.h"
+#include "firn/iceberg/worker_options.h"
+
+namespace firn::iceberg {
+
+enum class CompactionMethod : std::uint8_t {
+  automatic,  ///< Stitches files with large row groups, and rewrites the others.
+  rewrite,    ///< Never stitches, and also rewrites stitched files that have small row groups.
+};
+
+struct CompactionOptions {
+  /// Unset: the table property `write.target-file-size-bytes`, or 256 MiB.
+  std::optional<std::uint64_t> target_file_bytes;
+  /// An automatic run starts when a partition has this many small files or delete files.
+  std::uint32_t min_input_files = 10;
+  /// An automatic run leaves a partition alone for this long after position deletes or overwrites.
+  std::chrono::milliseconds quiet_period = std::chrono::minutes(15);
+  CompactionMethod method = CompactionMethod::automatic;
+  WorkerOptions worker;
+};
+
+/// Compacts the data files, delete files and manifests of the main branch. Cheap if nothing is due.
+Task<JobReport> compact(const TableJob& job, const CompactionOptions& options);
+
+/// File counts and sizes of the current snapshot, what an automatic run would compact, and why not the rest. Reads
+/// only manifests.
+Task<boost::json::object> describe_files(const TableJob& job, const CompactionOptions& options);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/manifest.h"
+#include "firn/iceberg/table_job.h"
+
+namespace firn::iceberg {
+
+/// A stitched object refers to at most this many pieces of its inputs.
+inline constexpr std::uint32_t kStitchSlicesMax = 512;
+
+struct StitchProbe {
+  /// Why the file cannot be stitched, or empty. A rewrite may still work.
+  std::string obstacle;
+  /// Files can be stitched together only if this digest of schema, writer and column orders is equal.
+  std::string shape;
+  std::uint32_t row_groups = 0;
+  std::uint32_t slices = 0;        ///< Counts towards kStitchSlicesMax.
+  std::uint64_t footer_bytes = 0;  ///< With the offset indexes.
+};
+
+/// Reads the footer of a Parquet data file. A malformed file gives an obstacle, not an error.
+Task<StitchProbe> probe_for_stitch(const TableJob& job, const TableMetadata& table, const ManifestEntry& input);
+
+/// Stores at `output_path` a Parquet file with all rows of `inputs`, in order, by reference to their bytes. Keeps row
+/// lineage in format 3. Reads the output's footer back and checks it against the inputs. The result has merged
+/// statistics and the partition of the first input. The caller has made sure that no equality delete applies.
+/// Errc::unprocessable, with a reason for operators, if these inputs cannot be stitched. No object is left on error.
+Task<DataFile> stitch(const TableJob& job, const TableMetadata& table, std::span<const ManifestEntry> inputs,
+                      const std::string& output_path);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/iceberg/worker_tasks.h"
+
+namespace firn::iceberg {
+
+/// Consecutive rows of one input.
+struct RowRun {
+  std::uint32_t input = 0;
+  std::int64_t first = 0, count = 0;
+};
+
+/// Takes the output's rows in order, and joins adjacent runs.
+class RowMapWriter {
+ public:
+  void add(RowRun run);
+  RowMap finish();
+
+ private:
+  RowRun open_;
+  std::string encoded_;
+};
+
+/// Returns the runs in the output's order. `map` must outlive it.
+class RowMapReader {
+ public:
+  explicit RowMapReader(const RowMap& map) : rest_(map.encoded) {}
+  /// Nothing at the end, or if the map is malformed.
+  std::optional<RowRun> next();
+  /// Whether the whole map was read.
+  bool finished() const { return rest_.empty(); }
+
+ private:
+  std::string_view rest_;
+};
+
+}  // namespace firn::iceberg
