@@ -1,0 +1,71 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/base/clock.h"
+#include "firn/base/result.h"
+#include "firn/iceberg/table_access.h"
+#include "firn/metadata/catalog.h"
+#include "firn/metadata/client.h"
+
+namespace firn {
+class Runtime;
+namespace objects {
+class Store;
+}
+}  // namespace firn
+
+namespace firn::iceberg {
+
+struct RemoteCatalog {
+  std::string name;
+  /// Random. A catalog that is removed and added again gets another id, so state kept under the old one is stale.
+  std::string id;
+  std::string url;
+  std::string warehouse;  ///< May be empty.
+  UnixMs added_ms = 0;
+};
+
+/// A table of a remote catalog whose files are in this store.
+struct RemoteTable {
+  std::unique_ptr<TableAccess> access;  ///< Must not outlive the RemoteCatalogs.
+  TableVersion version;                 ///< As loaded by `open`.
+  metadata::Bucket bucket;              ///< Holds the table's location.
+};
+
+/// The other Iceberg REST catalogs whose tables Firn maintains. See docs/decisions/0045.
+///
+/// Threads: callable from any io thread. No call waits for a catalog other than the one it names.
+/// Errors: every error has a `message` for operators, without secrets. Errc::not_found: no such catalog.
+/// Errc::io_error: the catalog is unreachable or its response is invalid. Errc::access_denied: it rejects the
+/// credentials. Cancelling the calling coroutine aborts its request.
+class RemoteCatalogs {
+ public:
+  /// The arguments must outlive this object, and all calls must have returned before it is destroyed.
+  RemoteCatalogs(Runtime& runtime, objects::Store& store);
+  ~RemoteCatalogs();
+
+  /// In name order. Reads only Firn's metadata.
+  Task<std::vector<RemoteCatalog>> list();
+  /// Resolves the first part of CATALOG/NAMESPACE.TABLE. Errc::not_found means that `name` can only be a warehouse.
+  /// Reads only Firn's metadata.
+  Task<RemoteCatalog> find(std::string_view name);
+
+  /// The tables of all namespaces, including those whose files are elsewhere.
+  Task<std::vector<metadata::TableName>> list_tables(std::string_view catalog);
+  /// The table's current metadata location, which changes with every commit. Cheaper than `open`, for polling.
+  /// Errc::no_such_table.
+  Task<std::string> poll(std::string_view catalog, const metadata::TableName& table);
+  /// Loads a table. Errc::no_such_table. Errc::unprocessable, with the reason, if Firn must not maintain it: its files
+  /// are not in this store, or its location overlaps a table of the built-in catalog.
+  Task<RemoteTable> open(std::string_view catalog, const metadata::TableName& table);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::iceberg
