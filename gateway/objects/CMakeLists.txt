@@ -7,6 +7,7 @@ firn_library(objects
     src/body_writer.cpp
     src/body_writer.h
     src/checksum.cpp
+    src/compose.cpp
     src/copy.cpp
     src/extent_ids.cpp
     src/extent_ids.h
@@ -31,9 +32,11 @@ firn_library(objects
     include/firn/objects/body.h
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
+    include/firn/objects/compose.h
     include/firn/objects/names.h
     include/firn/objects/pin_releaser.h
     include/firn/objects/store.h
+    include/firn/objects/text_body.h
   DEPS base hash metadata_client volume_client
   PCH
     <algorithm> <array> <chrono> <cstdint> <functional> <memory> <mutex> <optional> <span> <string> <string_view>

@@ -9,6 +9,7 @@
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/objects/store.h"
+#include "firn/objects/text_body.h"
 #include "locations.h"
 #include "outcomes.h"
 
@@ -24,21 +25,6 @@ constexpr std::size_t kExpiredFilesMax = 1000;
 constexpr auto kRejections =
     std::to_array({Errc::revision_mismatch, Errc::precondition_failed, Errc::already_exists, Errc::no_such_namespace,
                    Errc::no_such_table, Errc::no_such_view, Errc::location_conflict, Errc::missing_table_file});
-
-class TextBody final : public objects::BodySource {
- public:
-  explicit TextBody(std::string_view text) : length_(text.size()), rest_(text) {}
-  std::uint64_t length_bytes() const override { return length_; }
-  Task<std::size_t> read(MutableBytes into) override {
-    const std::size_t count = rest_.copy(reinterpret_cast<char*>(into.data()), into.size());
-    rest_.remove_prefix(count);
-    co_return count;
-  }
-
- private:
-  std::size_t length_;
-  std::string_view rest_;
-};
 
 }  // namespace
 
@@ -119,7 +105,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
 Task<metadata::PinnedFile> Publisher::write(const std::string& key, const Document& document) {
   objects::PutRequest request{.bucket = caller_.warehouse.id, .key = key};
   request.attributes.content_type = "application/json";
-  TextBody body(document.text);
+  objects::TextBody body(document.text);
   CO_TRY_LET(const objects::PutResult put, co_await store_.put(std::move(request), body));
   written_.push_back(key);
   co_return metadata::PinnedFile{key, put.committed.order};

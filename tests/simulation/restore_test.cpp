@@ -10,6 +10,7 @@
 #include "apply/leap.h"
 #include "cluster.h"
 #include "firn/cluster/rebalance/leaving.h"
+#include "firn/objects/text_body.h"
 #include "firn/placement/map_lookup.h"
 #include "query/query.h"
 #include "world.h"
@@ -29,21 +30,6 @@ struct Plan {
   Change change;
   bool backup_during_change = false;
   bool nodes_return_late = false;  ///< Added nodes start only after the reconciliation has stopped waiting for them.
-};
-
-class Text final : public objects::BodySource {
- public:
-  explicit Text(std::string_view bytes) : length_(bytes.size()), rest_(bytes) {}
-  std::uint64_t length_bytes() const override { return length_; }
-  Task<std::size_t> read(MutableBytes into) override {
-    const std::size_t count = rest_.copy(reinterpret_cast<char*>(into.data()), into.size());
-    rest_.remove_prefix(count);
-    co_return count;
-  }
-
- private:
-  const std::size_t length_;
-  std::string_view rest_;
 };
 
 class RestoreRun {
@@ -99,7 +85,7 @@ class RestoreRun {
       const std::string key = prefix + std::to_string(i);
       std::string bytes(cluster_.random.between(1'000, 20'000), '\0');
       for (char& byte : bytes) byte = static_cast<char>(cluster_.random.next());
-      Text body(bytes);
+      objects::TextBody body(bytes);
       objects::PutRequest request{.bucket = Clients::bucket(), .key = key};
       const auto stored = co_await any().store().put(std::move(request), body);
       if (stored) bodies_[key] = bytes;

@@ -23,6 +23,7 @@ class ExtentIds;
 class OpenReads;
 class PinReleaser;
 struct BodyPlace;
+struct ComposeRequest;
 
 /// What the client says the bytes must turn out to be, and which checksum to keep.
 struct Integrity {
@@ -151,6 +152,9 @@ class Store {
   /// By reference: no byte moves. They are written anew between buckets of two metadata groups, and where the copy
   /// would refer to too many pieces. A source that changes meanwhile is read again, a few times.
   Task<CopyResult> copy(CopyRequest request);
+  /// Creates an object from ranges of others, by reference, and new bytes (compose.h). It has one part and no checksum.
+  /// Errc::precondition_failed if the key exists; source_changed if a source's bytes are gone; entity_too_large.
+  Task<metadata::Committed> compose(ComposeRequest request);
   Task<metadata::Committed> rename(metadata::RenameObject rename);
   Task<std::vector<metadata::Deleted>> remove(BucketId bucket, std::vector<metadata::DeleteObject> keys);
   Task<> put_tags(BucketId bucket, std::string key, metadata::NameValues tags);
