@@ -1,0 +1,248 @@
+"""Reads an Iceberg table as the specification says, independent of Firn's code and of any engine."""
+
+import dataclasses
+import functools
+import hashlib
+import http.client
+import struct
+import zlib
+
+import pyarrow
+import pyarrow.parquet
+import pyroaring
+
+from harness import avro_files, sigv4
+from harness.catalog import Rest, table_path
+from harness.manifest_schemas import DATA, DELETED, EQUALITY_DELETES, POSITION_DELETES
+
+FILE_PATH_ID, POSITION_ID = 2147483546, 2147483545
+ROW_ID, LAST_UPDATED_ID = 2147483540, 2147483539
+VECTOR_MAGIC = bytes.fromhex("d1d33964")
+
+
+class Unavailable(Exception):
+    """The server returned 5xx."""
+
+
+class Objects:
+    """GET and PUT by path over one connection, at a fraction of an SDK's cost. Not for several threads."""
+
+    def __init__(self, server):
+        self.wire, self.connection = server.wire(), None
+
+    def send(self, method, path, body=b""):
+        target = sigv4.quote_path("/" + path.split("://", 1)[1])
+        for reused in (self.connection is not None, False):
+            headers = {"host": self.wire.host}
+            self.wire.signer.authorize(method, target, [], headers, hashlib.sha256(body).hexdigest())
+            self.connection = self.connection or self.wire.connect()
+            try:
+                self.connection.request(method, target, body, headers)
+                response = self.connection.getresponse()
+                content = response.read()
+                break
+            except (OSError, http.client.HTTPException):
+                self.connection = None
+                if not reused:
+                    raise
+        if response.status >= 500:
+            raise Unavailable(f"{method} {path}: {response.status}")
+        assert response.status == 200, f"{method} {path}: {response.status} {content[:300]}"
+        return content
+
+    def get(self, path):
+        return self.send("GET", path)
+
+    def put(self, path, body):
+        self.send("PUT", path, body)
+
+
+@dataclasses.dataclass
+class File:
+    """A manifest entry after inheritance. `fields` is its data_file record."""
+
+    fields: dict
+    spec_id: int
+    snapshot_id: int | None = None
+    sequence_number: int | None = None
+    file_sequence_number: int | None = None
+
+    @property
+    def path(self):
+        return self.fields["file_path"]
+
+    @property
+    def content(self):
+        return self.fields.get("content", DATA)
+
+    @property
+    def partition(self):
+        return self.spec_id, tuple(self.fields["partition"].values())
+
+    @property
+    def identity(self):
+        """One Puffin file may hold several deletion vectors."""
+        return self.path, self.fields.get("content_offset")
+
+    @property
+    def is_vector(self):
+        return self.fields["file_format"].upper() == "PUFFIN"
+
+
+@dataclasses.dataclass
+class Row:
+    values: dict  # By field id. A column that the file lacks is absent.
+    file: File
+    position: int
+    row_id: int | None
+    last_updated: int | None
+
+
+class TableReader:
+    """The table db.NAME. Projects top-level columns only. Files are immutable, so their contents are cached."""
+
+    def __init__(self, server, warehouse, name="t"):
+        self.warehouse, self.name = warehouse, name
+        self.full_name = f"{warehouse}/db.{name}"
+        self.metadata = None
+        self.avro = functools.lru_cache(4096)(lambda path: avro_files.read_file(self.objects.get(path))[1])
+        self.columns = functools.lru_cache(4096)(self.read_columns)
+        self.connect(server)
+
+    def connect(self, server):
+        self.objects, self.rest = Objects(server), Rest(server, self.warehouse)
+
+    def refresh(self):
+        response = self.rest.send("GET", table_path(self.name))
+        if response.status_code >= 500:
+            raise Unavailable(response.text)
+        assert response.status_code == 200, response.text
+        self.metadata = response.json()["metadata"]
+        return self
+
+    def current(self, members, key, wanted):
+        return next(member for member in self.metadata[members] if member[key] == self.metadata[wanted])
+
+    @property
+    def schema(self):
+        return self.current("schemas", "schema-id", "current-schema-id")
+
+    def snapshot(self, ref="main"):
+        """By the name of a ref or by id, as of the last refresh. None if there is none."""
+        wanted = self.metadata.get("refs", {}).get(ref, {}).get("snapshot-id") if isinstance(ref, str) else ref
+        return next((each for each in self.metadata.get("snapshots", []) if each["snapshot-id"] == wanted), None)
+
+    def manifests(self, snapshot):
+        return self.avro(snapshot["manifest-list"]) if snapshot else []
+
+    def live_files(self, manifest):
+        files, next_row_id = [], manifest.get("first_row_id")
+        for entry in self.avro(manifest["manifest_path"]):
+            if entry["status"] == DELETED:
+                continue
+            fields = entry["data_file"]
+            if next_row_id is not None and fields.get("first_row_id") is None:
+                fields = fields | {"first_row_id": next_row_id}
+                next_row_id += fields["record_count"]
+            inherited = manifest.get("sequence_number", 0)
+            numbers = [entry.get(name) for name in ("sequence_number", "file_sequence_number")]
+            numbers = [inherited if number is None else number for number in numbers]
+            snapshot_id = entry["snapshot_id"] or manifest["added_snapshot_id"]
+            files.append(File(fields, manifest["partition_spec_id"], snapshot_id, *numbers))
+        return files
+
+    def files_at(self, snapshot):
+        return [file for manifest in self.manifests(snapshot) for file in self.live_files(manifest)]
+
+    def files(self, content=None):
+        """The live files of the main branch now."""
+        return [file for file in self.files_at(self.refresh().snapshot()) if content in (None, file.content)]
+
+    def reachable(self):
+        """The paths that the snapshots of the last refresh need."""
+        snapshots = self.metadata.get("snapshots", [])
+        manifests = {each["manifest_path"]: each for snapshot in snapshots for each in self.manifests(snapshot)}
+        paths = {snapshot["manifest-list"] for snapshot in snapshots} | set(manifests)
+        return paths | {file.path for manifest in manifests.values() for file in self.live_files(manifest)}
+
+    def read_columns(self, path, size):
+        content = self.objects.get(path)
+        assert len(content) == size, f"{path} has {len(content)} bytes, and its manifest says {size}"
+        table = pyarrow.parquet.ParquetFile(pyarrow.BufferReader(content)).read(use_threads=False)
+        ids = [int(field.metadata[b"PARQUET:field_id"]) for field in table.schema]
+        columns = [column.to_pylist() for column in table.columns]
+        return [dict(zip(ids, values, strict=True)) for values in zip(*columns, strict=True)]
+
+    def records(self, file):
+        records = self.columns(file.path, file.fields["file_size_in_bytes"])
+        assert len(records) == file.fields["record_count"], file.path
+        return records
+
+    def vector(self, file):
+        blob = self.objects.get(file.path)[file.fields["content_offset"] :][: file.fields["content_size_in_bytes"]]
+        assert struct.unpack(">I", blob[:4])[0] == len(blob) - 8 and blob[4:8] == VECTOR_MAGIC
+        assert struct.unpack(">I", blob[-4:])[0] == zlib.crc32(blob[4:-4])
+        positions = set(pyroaring.BitMap64.deserialize(blob[8:-4]))
+        assert len(positions) == file.fields["record_count"], file.path
+        return positions
+
+    def deleted_positions(self, data, deletes):
+        deletes = [
+            file
+            for file in deletes
+            if file.content == POSITION_DELETES
+            and file.partition == data.partition
+            and file.sequence_number >= data.sequence_number
+            and file.fields.get("referenced_data_file") in (None, data.path)
+        ]
+        if vectors := [file for file in deletes if file.is_vector]:
+            assert len(vectors) == 1, f"{data.path} has {len(vectors)} deletion vectors"
+            return self.vector(vectors[0])
+        return {row[POSITION_ID] for file in deletes for row in self.records(file) if row[FILE_PATH_ID] == data.path}
+
+    def deleted_keys(self, deletes):
+        """{partition, or None if global: {key columns: {key: its highest sequence number}}}"""
+        index = {}
+        for file in (file for file in deletes if file.content == EQUALITY_DELETES):
+            ids = tuple(file.fields["equality_ids"])
+            keys = index.setdefault(file.partition if file.fields["partition"] else None, {}).setdefault(ids, {})
+            for row in self.records(file):
+                key = tuple(row[field_id] for field_id in ids)
+                keys[key] = max(keys.get(key, 0), file.sequence_number)
+        return index
+
+    def scan(self, snapshot):
+        """The rows of a snapshot, with their places and lineage."""
+        files = self.files_at(snapshot)
+        assert len({file.identity for file in files}) == len(files), "a file is listed twice"
+        deletes = [file for file in files if file.content != DATA]
+        index, rows = self.deleted_keys(deletes), []
+        for file in (file for file in files if file.content == DATA):
+            positions, first = self.deleted_positions(file, deletes), file.fields.get("first_row_id")
+            key_sets = [*index.get(None, {}).items(), *index.get(file.partition, {}).items()]
+            for position, values in enumerate(self.records(file)):
+                if position in positions or any(
+                    keys.get(tuple(map(values.get, ids)), 0) > file.sequence_number for ids, keys in key_sets
+                ):
+                    continue
+                row = Row(values, file, position, values.get(ROW_ID), values.get(LAST_UPDATED_ID))
+                if first is not None and row.row_id is None:
+                    row.row_id = first + position
+                if first is not None and row.last_updated is None:
+                    row.last_updated = file.sequence_number
+                rows.append(row)
+        return rows
+
+    def named(self, row):
+        return {field["name"]: row.values.get(field["id"]) for field in self.schema["fields"]}
+
+    def rows(self, ref="main"):
+        """The rows now, as dicts by column name, in a canonical order."""
+        return sorted((self.named(row) for row in self.scan(self.refresh().snapshot(ref))), key=repr)
+
+    def lineage(self):
+        """{row id: (last updated sequence number, row)} of the main branch now."""
+        rows = self.scan(self.refresh().snapshot())
+        by_id = {row.row_id: (row.last_updated, self.named(row)) for row in rows}
+        assert len(by_id) == len(rows), "row ids repeat"
+        return by_id
