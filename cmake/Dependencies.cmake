@@ -39,6 +39,7 @@ endfunction()
 firn_find_library(Uring::uring liburing.h LIBRARY uring)
 firn_find_library(Isal::isal isa-l/erasure_code.h LIBRARY isal)
 firn_find_library(xxHash::xxhash xxhash.h LIBRARY xxhash)
+firn_find_library(Roaring::roaring roaring/roaring.h LIBRARY roaring)
 # RocksDB's archive, not its shared library: from that one, each comparison of two keys asks for its thread's counters by a
 # call. An archive names nothing of what it needs.
 firn_find_library(RocksDB::rocksdb rocksdb/db.h LIBRARY librocksdb.a)
@@ -82,5 +83,5 @@ endif()
 add_library(xxHash::headers INTERFACE IMPORTED GLOBAL)
 
 # Asio and Beast, compiled once. Every target of ours links it (cmake/Layers.cmake).
-add_library(firn_boost_asio STATIC ${CMAKE_SOURCE_DIR}/cmake/boost_asio.cpp)
+add_library(firn_boost_asio STATIC ${CMAKE_SOURCE_DIR}/cmake/boost_asio.cpp ${CMAKE_SOURCE_DIR}/cmake/boost_asio_ssl.cpp)
 target_link_libraries(firn_boost_asio PUBLIC Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

@@ -46,7 +46,7 @@ require() {
   exit 1
 }
 
-build_programs() { cmake --preset release -DFIRN_TESTS=ON >&2 && build_preset release firnd firn; }
+build_programs() { cmake --preset release -DFIRN_TESTS=ON >&2 && build_preset release firnd firn firn-table-worker; }
 
 prepare_programs() {
   begin_results

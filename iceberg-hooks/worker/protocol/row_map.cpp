@@ -1,0 +1,53 @@
+#include "firn/iceberg/row_map.h"
+
+#include <limits>
+#include <utility>
+
+#include "varint.h"
+
+// A run is three unsigned varints: input, first row, count.
+namespace firn::iceberg {
+
+void RowMapWriter::add(RowRun run) {
+  if (run.count <= 0) return;
+  if (open_.count > 0 && run.input == open_.input && run.first == open_.first + open_.count) {
+    open_.count += run.count;
+    return;
+  }
+  encoded_ = finish().encoded;
+  open_ = run;
+}
+
+RowMap RowMapWriter::finish() {
+  if (open_.count > 0) {
+    append_varint(encoded_, open_.input);
+    append_varint(encoded_, static_cast<std::uint64_t>(open_.first));
+    append_varint(encoded_, static_cast<std::uint64_t>(open_.count));
+  }
+  open_ = {};
+  return RowMap{std::exchange(encoded_, {})};
+}
+
+std::optional<RowRun> RowMapReader::next() {
+  constexpr std::uint64_t kRowsMax = std::uint64_t{1} << 61;  // Sums of two cannot overflow.
+  std::string_view rest = rest_;
+  const auto input = take_varint(rest);
+  const auto first = take_varint(rest);
+  const auto count = take_varint(rest);
+  if (!input || !first || !count) return std::nullopt;
+  if (*input > std::numeric_limits<std::uint32_t>::max() || *first > kRowsMax || *count == 0 || *count > kRowsMax) {
+    return std::nullopt;
+  }
+  rest_ = rest;
+  return RowRun{static_cast<std::uint32_t>(*input), static_cast<std::int64_t>(*first),
+                static_cast<std::int64_t>(*count)};
+}
+
+RowMap concatenated_rows(std::span<const std::int64_t> input_rows) {
+  RowMapWriter writer;
+  std::uint32_t input = 0;
+  for (const std::int64_t rows : input_rows) writer.add({input++, 0, rows});
+  return writer.finish();
+}
+
+}  // namespace firn::iceberg
