@@ -19,7 +19,6 @@ firn_library(config
     src/paths.cpp
     src/paths.h
     src/quantities.cpp
-    src/quantities.h
     src/sources.cpp
     src/sources.h
     src/text.cpp
@@ -32,6 +31,7 @@ firn_library(config
   HEADERS
     include/firn/config/config.h
     include/firn/config/ellipses.h
+    include/firn/config/quantities.h
     include/firn/config/settings.h
   DEPS base erasure
   LINKS CLI11::CLI11 yaml-cpp::yaml-cpp)

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/config/ellipses.h"
 #include "firn/config/settings.h"
 #include "literal.h"
@@ -249,7 +250,8 @@ Result<> take_resources(const Values& values, Config& config) {
   config.given = {.write_memory = given(values, Key::write_memory).has_value(),
                   .metadata_cache = given(values, Key::metadata_cache).has_value(),
                   .body_cache = given(values, Key::body_cache).has_value(),
-                  .connections_max = given(values, Key::connections_max).has_value()};
+                  .connections_max = given(values, Key::connections_max).has_value(),
+                  .table_worker_memory = given(values, Key::table_worker_memory).has_value()};
   const auto backend = to_lower(text_of(values, Key::io_backend));
   if (backend == "io_uring") {
     config.io_backend = Config::IoBackend::io_uring;
@@ -258,6 +260,25 @@ Result<> take_resources(const Values& values, Config& config) {
   } else if (backend != "auto") {
     return bad_value(values, Key::io_backend, "must be auto, io_uring or threads, not \"" + backend + "\"");
   }
+  return {};
+}
+
+Result<> take_tables(const Values& values, Config& config) {
+  constexpr std::uint64_t kDelayMax = 86'400, kJobsMax = 64, kWorkerMemoryMin = 64ULL << 20;
+  const auto mode = to_lower(text_of(values, Key::table_maintenance));
+  if (mode != "auto" && mode != "manual") {
+    return bad_value(values, Key::table_maintenance, "must be auto or manual, not \"" + mode + "\"");
+  }
+  TRY_LET(const auto delay, bounded(values, Key::table_delay, 0, kDelayMax));
+  TRY_LET(const auto jobs, bounded(values, Key::table_jobs, 1, kJobsMax));
+  TRY_LET(const auto cpu, bounded(values, Key::table_cpu, 1, 100 * kJobsMax));
+  TRY_LET(const auto memory, bounded(values, Key::table_worker_memory, kWorkerMemoryMin, UINT64_MAX));
+  config.tables = {.automatic = mode == "auto",
+                   .delay = std::chrono::seconds(delay),
+                   .jobs_max = static_cast<std::uint32_t>(jobs),
+                   .cpu_percent = static_cast<std::uint32_t>(cpu),
+                   .worker_path = text_of(values, Key::table_worker),
+                   .worker_memory_bytes = memory};
   return {};
 }
 
@@ -315,7 +336,7 @@ Result<Config> understand(const Values& values) {
   Config config;
   for (const auto take :
        {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level, take_sizes,
-        take_resources, take_cluster, take_parity, take_default_buckets, take_server_url}) {
+        take_resources, take_tables, take_cluster, take_parity, take_default_buckets, take_server_url}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;

@@ -5,9 +5,9 @@
 #include <system_error>
 #include <utility>
 
+#include "firn/config/quantities.h"
 #include "nodes.h"
 #include "paths.h"
-#include "quantities.h"
 #include "text.h"
 
 namespace firn::config {

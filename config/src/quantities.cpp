@@ -1,4 +1,4 @@
-#include "quantities.h"
+#include "firn/config/quantities.h"
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "quantities.h"
+#include "firn/config/quantities.h"
 #include "text.h"
 
 namespace firn::config {

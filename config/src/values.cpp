@@ -1,6 +1,6 @@
 #include "values.h"
 
-#include "quantities.h"
+#include "firn/config/quantities.h"
 #include "text.h"
 
 namespace firn::config {

@@ -94,8 +94,8 @@ void fit_threads(Config& config, const ResourceLimits& limits, ResourcePlan& pla
   if (limits.mappable_bytes != kUnlimited) plan.thread_stack_bytes = kSmallStackBytes;
 }
 
-/// The shares add up to some 40 %, and reach the defaults at 4 GiB. The rest is for connections, buffer caches, drive
-/// indexes and malloc's overhead.
+/// The shares add up to some 40 %, and reach the defaults at 4 GiB. Table workers get another 25 %. The rest is for
+/// connections, buffer caches, drive indexes and malloc's overhead.
 void fit_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
   bool lowered = false;
   const auto fit = [&lowered](std::uint64_t& value, std::uint64_t share, std::uint64_t least) {
@@ -107,6 +107,8 @@ void fit_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
   if (!config.given.metadata_cache) fit(config.metadata_cache_bytes, memory / 16, 4 * kMiB);
   if (!config.given.body_cache) fit(config.body_cache_bytes, memory / 16, 0);
   if (!config.given.connections_max) fit(config.connections_max, memory / kMemoryPerConnection, 256);
+  Config::Tables& tables = config.tables;
+  if (!config.given.table_worker_memory) fit(tables.worker_memory_bytes, memory / 4 / tables.jobs_max, 128 * kMiB);
   fit(plan.read_memory_bytes, memory / 16, 8 * kMiB);
   fit(plan.memtable_bytes, memory / 16 / groups_of(config), 4 * kMiB);
   if (config.cluster) {
@@ -116,9 +118,10 @@ void fit_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
   if (lowered) {
     plan.notes.push_back(fmt::format(
         "{} MiB of memory available: write memory {} MiB, read memory {} MiB, metadata cache {} MiB, body cache {} "
-        "MiB, at most {} connections",
+        "MiB, at most {} connections, table worker {} MiB",
         memory / kMiB, config.write_memory_bytes / kMiB, plan.read_memory_bytes / kMiB,
-        config.metadata_cache_bytes / kMiB, config.body_cache_bytes / kMiB, config.connections_max));
+        config.metadata_cache_bytes / kMiB, config.body_cache_bytes / kMiB, config.connections_max,
+        tables.worker_memory_bytes / kMiB));
   }
   const std::uint64_t budgets_mib =
       config.write_memory_bytes / kMiB + config.metadata_cache_bytes / kMiB + config.body_cache_bytes / kMiB;
@@ -127,6 +130,13 @@ void fit_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
         fmt::format("write-memory, metadata-cache and body-cache add up to {} MiB, and {} MiB of memory are available: "
                     "the process may run out of memory. Lower these settings or raise the limit",
                     budgets_mib, memory / kMiB));
+  }
+  const std::uint64_t workers_mib = tables.worker_memory_bytes / kMiB * tables.jobs_max;
+  if (workers_mib > memory / kMiB / 2) {
+    plan.warnings.push_back(
+        fmt::format("table workers may use {} MiB, and {} MiB of memory are available: compaction may run out of "
+                    "memory. Lower table-jobs or table-worker-memory, or raise the limit",
+                    workers_mib, memory / kMiB));
   }
 }
 

@@ -7,8 +7,8 @@
 
 #include "firn/base/assert.h"
 #include "firn/config/config.h"
+#include "firn/config/quantities.h"
 #include "src/env_file.h"
-#include "src/quantities.h"
 #include "src/sources.h"
 #include "src/text.h"
 #include "src/values.h"  // "values.h" alone is glibc's.

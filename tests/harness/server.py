@@ -106,6 +106,9 @@ class FirnServer:
         kept = {n: v for n, v in os.environ.items() if not n.startswith(("FIRN_", "MINIO_", "AWS_"))}
         if self.access_key:
             kept |= {"FIRN_ROOT_USER": self.access_key, "FIRN_ROOT_PASSWORD": self.secret_key}
+        # Automatic compaction would change tables under a test. An empty value selects firnd's default.
+        if self.binary == find_binary():
+            kept["FIRN_TABLE_MAINTENANCE"] = "manual"
         return kept | self.environment
 
     def start(self, seconds=120):

@@ -4,9 +4,9 @@
 
 #include <map>
 
+#include "firn/config/quantities.h"
 #include "src/env_file.h"
 #include "src/paths.h"
-#include "src/quantities.h"
 #include "src/text.h"
 
 namespace firn::config {

@@ -55,6 +55,7 @@ struct Config {
   /// Which sizes the operator set. The others are defaults, which the server lowers to fit its resource limits.
   struct Given {
     bool write_memory = false, metadata_cache = false, body_cache = false, connections_max = false;
+    bool table_worker_memory = false;
   };
   Given given;
   enum class IoBackend : std::uint8_t { automatic, io_uring, threads };
@@ -65,6 +66,17 @@ struct Config {
   std::chrono::seconds rebuild_after{0};
   std::uint64_t repair_bytes_per_second = 0;
   std::uint64_t move_bytes_per_second = 0;
+
+  /// Table maintenance on this node.
+  struct Tables {
+    bool automatic = true;
+    std::chrono::seconds delay{0};
+    std::uint32_t jobs_max = 1;
+    std::uint32_t cpu_percent = 0;
+    std::string worker_path;  ///< Empty: found relative to firnd.
+    std::uint64_t worker_memory_bytes = 0;
+  };
+  Tables tables;
 
   /// One of the list that every node is given.
   struct Node {

@@ -67,6 +67,12 @@ enum class Key : std::uint8_t {
   quiet,
   log_json,
   anonymous,
+  table_maintenance,
+  table_delay,
+  table_jobs,
+  table_cpu,
+  table_worker,
+  table_worker_memory,
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
@@ -176,6 +182,20 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Write the log and the startup banner as one JSON object per line."},
     {Key::anonymous, Kind::boolean, "anonymous", "FIRN_ANONYMOUS", "", "anonymous", "", "false",
      "Omit the access key from the startup banner."},
+    {Key::table_maintenance, Kind::text, "table-maintenance", "FIRN_TABLE_MAINTENANCE", "", "table_maintenance", "MODE",
+     "auto",
+     "With auto, this node runs compaction and the table policies by itself. With manual, it runs only requested "
+     "jobs."},
+    {Key::table_delay, Kind::seconds, "table-delay", "FIRN_TABLE_DELAY", "", "table_delay", "DURATION", "20",
+     "Time from a commit to the check whether the table needs maintenance. Commits within it share one check."},
+    {Key::table_jobs, Kind::number, "table-jobs", "FIRN_TABLE_JOBS", "", "table_jobs", "COUNT", "1",
+     "Maximum number of table maintenance jobs that this node runs at a time."},
+    {Key::table_cpu, Kind::number, "table-cpu", "FIRN_TABLE_CPU", "", "table_cpu", "PERCENT", "50",
+     "CPU budget of this node's table maintenance jobs together, in percent of one core."},
+    {Key::table_worker, Kind::path, "table-worker", "FIRN_TABLE_WORKER", "", "table_worker", "FILE", "",
+     "Path of the program that rewrites table files. By default firn-table-worker is found relative to firnd."},
+    {Key::table_worker_memory, Kind::bytes, "table-worker-memory", "FIRN_TABLE_WORKER_MEMORY", "",
+     "table_worker_memory", "BYTES", "512MiB", "Memory limit of each table worker process. A job has at most one."},
 }};
 
 namespace detail {
