@@ -1,5 +1,6 @@
 """Avro container files, independent of Firn's codec. Records are dicts, and unions are a null and one other type."""
 
+import functools
 import io
 import json
 import struct
@@ -11,6 +12,7 @@ HEADER = {"type": "map", "values": "bytes"}
 FLOATS = {"float": struct.Struct("<f"), "double": struct.Struct("<d")}
 
 
+@functools.lru_cache(4096)
 def encode_long(value):
     value = (value << 1) ^ (value >> 63)
     encoded = bytearray()
@@ -115,12 +117,17 @@ class Writer:
         return b"".join(parts)
 
 
+@functools.lru_cache(64)
+def decoder_of(schema_text):
+    return decoder(json.loads(schema_text))
+
+
 def read_file(content):
     """The properties and the records of a file."""
     source = io.BytesIO(content)
     assert source.read(4) == MAGIC
     properties = {name: value.decode() for name, value in decoder(HEADER)(source).items()}
-    sync, decode, records = source.read(16), decoder(json.loads(properties["avro.schema"])), []
+    sync, decode, records = source.read(16), decoder_of(properties["avro.schema"]), []
     codec = properties.get("avro.codec", "null")
     assert codec in ("null", "deflate"), codec
     while source.tell() < len(content):

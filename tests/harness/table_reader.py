@@ -3,8 +3,9 @@
 import dataclasses
 import functools
 import hashlib
-import http.client
+import json
 import struct
+import urllib.parse
 import zlib
 
 import pyarrow
@@ -24,30 +25,53 @@ class Unavailable(Exception):
     """The server returned 5xx."""
 
 
+class Missing(AssertionError):
+    """A file does not exist."""
+
+
 class Objects:
-    """GET and PUT by path over one connection, at a fraction of an SDK's cost. Not for several threads."""
+    """Requests over one connection, at a fraction of the CPU time of an SDK or http.client. Not for several threads."""
 
     def __init__(self, server):
-        self.wire, self.connection = server.wire(), None
+        self.wire, self.stream = server.wire(), None
+
+    def exchange(self, request):
+        if not self.stream:
+            connection = self.wire.connect()
+            connection.connect()
+            with connection.sock as socket:
+                self.stream = socket.makefile("rwb")
+        self.stream.write(request)
+        self.stream.flush()
+        head = list(iter(lambda: self.stream.readline().strip().lower(), b""))
+        length = next((int(line[15:]) for line in head if line.startswith(b"content-length:")), None)
+        if length is None or len(body := self.stream.read(length)) < length:
+            raise ConnectionError("the response is incomplete")
+        return int(head[0].split()[1]), body
+
+    def request(self, method, target, headers, body=b""):
+        """The status and body. Only an idempotent request is repeated on a new connection."""
+        lines = [f"{name}: {value}" for name, value in (headers | {"content-length": len(body)}).items()]
+        request = "\r\n".join([f"{method} {target} HTTP/1.1", *lines, "", ""]).encode() + body
+        for may_repeat in (self.stream is not None and method != "POST", False):
+            try:
+                status, content = self.exchange(request)
+                break
+            except OSError:
+                self.stream = None
+                if not may_repeat:
+                    raise
+        if status >= 500:
+            raise Unavailable(f"{method} {target}: {status} {content[:300]}")
+        return status, content
 
     def send(self, method, path, body=b""):
-        target = sigv4.quote_path("/" + path.split("://", 1)[1])
-        for reused in (self.connection is not None, False):
-            headers = {"host": self.wire.host}
-            self.wire.signer.authorize(method, target, [], headers, hashlib.sha256(body).hexdigest())
-            self.connection = self.connection or self.wire.connect()
-            try:
-                self.connection.request(method, target, body, headers)
-                response = self.connection.getresponse()
-                content = response.read()
-                break
-            except (OSError, http.client.HTTPException):
-                self.connection = None
-                if not reused:
-                    raise
-        if response.status >= 500:
-            raise Unavailable(f"{method} {path}: {response.status}")
-        assert response.status == 200, f"{method} {path}: {response.status} {content[:300]}"
+        target, headers = sigv4.quote_path("/" + path.split("://", 1)[1]), {"host": self.wire.host}
+        self.wire.signer.authorize(method, target, [], headers, hashlib.sha256(body).hexdigest())
+        status, content = self.request(method, target, headers, body)
+        if status == 404:
+            raise Missing(path)
+        assert status == 200, f"{method} {path}: {status} {content[:300]}"
         return content
 
     def get(self, path):
@@ -112,12 +136,19 @@ class TableReader:
     def connect(self, server):
         self.objects, self.rest = Objects(server), Rest(server, self.warehouse)
 
+    def send(self, method, request=None):
+        """A request for the table in the catalog. Keeps the metadata of a successful response."""
+        target = urllib.parse.urlsplit(f"{self.rest.base}/{self.rest.warehouse}/{table_path(self.name)}")
+        headers = {"host": target.netloc, "authorization": self.rest.session.headers["Authorization"]}
+        body = json.dumps(request).encode() if request else b""
+        status, content = self.objects.request(method, target.path, headers, body)
+        if status == 200:
+            self.metadata = json.loads(content)["metadata"]
+        return status, content
+
     def refresh(self):
-        response = self.rest.send("GET", table_path(self.name))
-        if response.status_code >= 500:
-            raise Unavailable(response.text)
-        assert response.status_code == 200, response.text
-        self.metadata = response.json()["metadata"]
+        status, content = self.send("GET")
+        assert status == 200, content
         return self
 
     def current(self, members, key, wanted):

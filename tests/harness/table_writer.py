@@ -14,9 +14,8 @@ import pyarrow.parquet
 import pyroaring
 
 from harness import avro_files, manifest_schemas
-from harness.catalog import table_path
 from harness.manifest_schemas import ADDED, DATA, DELETED, EQUALITY_DELETES, EXISTING, POSITION_DELETES
-from harness.table_reader import FILE_PATH_ID, POSITION_ID, VECTOR_MAGIC, File, TableReader, Unavailable
+from harness.table_reader import FILE_PATH_ID, POSITION_ID, VECTOR_MAGIC, File, Missing, TableReader
 
 ARROW_TYPES = {
     "int": pyarrow.int32(),
@@ -278,13 +277,12 @@ class TableWriter(TableReader):
         raise Conflict(f"lost {attempts} attempts")
 
     def update(self, *updates, requirements=()):
-        response = self.rest.send("POST", table_path(self.name), {"requirements": requirements, "updates": updates})
-        if response.status_code == 409:
-            raise Conflict(response.text)
-        if response.status_code >= 500:
-            raise Unavailable(response.text)
-        assert response.status_code == 200, response.text
-        self.metadata = response.json()["metadata"]
+        status, content = self.send("POST", {"requirements": requirements, "updates": updates})
+        if status == 409:
+            raise Conflict(content.decode())
+        if status == 400 and b"does not exist" in content:
+            raise Missing(content.decode())
+        assert status == 200, content
 
     def set_columns(self, columns):
         """Makes a new schema current. A new column needs an id above `last-column-id`."""
