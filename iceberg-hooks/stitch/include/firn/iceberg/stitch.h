@@ -10,8 +10,10 @@
 
 namespace firn::iceberg {
 
-/// A stitched object refers to at most this many pieces of its inputs.
-inline constexpr std::uint32_t kStitchSlicesMax = 512;
+/// A stitched object refers to at most this many pieces of its inputs, and to its own tail.
+inline constexpr std::uint32_t kStitchSlicesMax = 511;
+/// The inputs of one stitch have at most this many `footer_bytes`, so that engines accept the output's footer.
+inline constexpr std::uint64_t kStitchFooterBytesMax = 8 << 20;
 
 struct StitchProbe {
   /// Why the file cannot be stitched, or empty. A rewrite may still work.
@@ -20,7 +22,7 @@ struct StitchProbe {
   std::string shape;
   std::uint32_t row_groups = 0;
   std::uint32_t slices = 0;        ///< Counts towards kStitchSlicesMax.
-  std::uint64_t footer_bytes = 0;  ///< With the offset indexes.
+  std::uint64_t footer_bytes = 0;  ///< With page indexes and lineage. Counts towards kStitchFooterBytesMax.
 };
 
 /// Reads the footer of a Parquet data file. A malformed file gives an obstacle, not an error.
