@@ -7,11 +7,11 @@ firn_library(iceberg_pins
     pending_tables.cpp
     pending_tables.h
     pin_batches.h
+    pin_owners.cpp
     pins.cpp
     purge.cpp
     purge.h
     reachable_set.cpp
-    reachable_set.h
     read_object.cpp
     release.cpp
     release.h
@@ -21,7 +21,10 @@ firn_library(iceberg_pins
     warehouse_files.cpp
     warehouse_files.h
   HEADERS
+    include/firn/iceberg/pause.h
+    include/firn/iceberg/pin_owners.h
     include/firn/iceberg/pins.h
+    include/firn/iceberg/reachable_set.h
     include/firn/iceberg/read_object.h
     include/firn/iceberg/s3_path.h
   DEPS base hash iceberg_format iceberg_model jobs metadata_client objects

@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <set>
-
 #include "file_walk.h"
+#include "firn/iceberg/pin_owners.h"
 #include "release.h"
 
 namespace firn::iceberg {
@@ -51,21 +50,6 @@ Task<> pin_registered_tables(PinContext& context, const Table& dropped) {
   co_return Unit{};
 }
 
-/// The tables in `pins` that are not dropped.
-Task<std::set<metadata::TableId>> remaining_owners(PinContext& context, const Table& dropped,
-                                                   const metadata::GetPins::Response& pins) {
-  std::set<metadata::TableId> owners, remaining;
-  for (const auto& ids : pins) owners.insert(ids.begin(), ids.end());
-  owners.erase(dropped.id);
-  for (const metadata::TableId& id : owners) {
-    const metadata::GetTableById query{dropped.bucket, id};
-    const auto owner = co_await context.metadata().read(query);
-    if (!owner && owner.code() != Errc::no_such_table) co_return owner.error();
-    if (owner && owner->state != metadata::TableState::dropped) remaining.insert(id);
-  }
-  co_return remaining;
-}
-
 Task<> purge_reported(PinContext& context, const Table& dropped, std::vector<metadata::PinnedFile> files) {
   std::vector<std::string> keys;
   for (metadata::PinnedFile& file : files) keys.push_back(std::move(file.key));
@@ -82,11 +66,10 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
 
   // The delete itself spares files that a guarded table pins. This also spares those of tables without a guard.
   const metadata::GetPins query{dropped.bucket, keys};
-  CO_TRY_LET(const auto pins, co_await context.metadata().read(query));
-  CO_TRY_LET(const auto owners, co_await remaining_owners(context, dropped, pins));
+  CO_TRY_LET(const std::vector<bool> shared, co_await find_pinned(context.metadata(), query, dropped.id));
   std::vector<metadata::DeleteObject> deletes;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (std::ranges::any_of(pins[i], [&](const metadata::TableId& id) { return owners.contains(id); })) continue;
+    if (shared[i]) continue;
     const auto found = co_await context.store.find(dropped.bucket, keys[i]);
     if (!found && found.code() != Errc::no_such_key) co_return found.error();
     if (!found || found->object.modified_ms > dropped.modified_ms) continue;

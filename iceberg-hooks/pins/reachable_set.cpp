@@ -1,4 +1,4 @@
-#include "reachable_set.h"
+#include "firn/iceberg/reachable_set.h"
 
 #include <algorithm>
 
@@ -32,6 +32,11 @@ bool ReachableSet::excludes(std::string_view key) const {
   FIRN_ASSERT(sorted_ == hashes_.size());
   const std::uint64_t hash = xxh3(as_bytes(key), seed_);
   return hash >= first_ && hash <= last_ && !std::ranges::binary_search(hashes_, hash);
+}
+
+bool ReachableSet::covers(std::string_view key) const {
+  const std::uint64_t hash = xxh3(as_bytes(key), seed_);
+  return hash >= first_ && hash <= last_;
 }
 
 std::optional<ReachableSet> ReachableSet::next() const {

@@ -4,10 +4,10 @@
 
 #include "file_walk.h"
 #include "firn/base/log.h"
+#include "firn/iceberg/reachable_set.h"
 #include "firn/objects/names.h"
 #include "pin_batches.h"
 #include "purge.h"
-#include "reachable_set.h"
 
 namespace firn::iceberg {
 namespace {

@@ -114,12 +114,16 @@ Task<> pause(std::chrono::steady_clock::duration duration) {
   co_return Unit{};
 }
 
-Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key) {
+Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,
+                             std::optional<ByteRange> range) {
   if (!is_valid_key(key)) co_return Errc::no_such_key;
   for (int attempt = 1;; ++attempt) {
     CO_TRY_LET(metadata::FoundObject found, co_await store.find_with_bodies(bucket, key));
     OpenObject object{std::make_unique<metadata::FoundObject>(std::move(found))};
-    CO_TRY_LET(object.reader, store.read(*object.found, {0, object.found->object.size_bytes}));
+    const std::uint64_t size = object.found->object.size_bytes;
+    const std::uint64_t offset = range ? std::min(range->offset, size) : 0;
+    const std::uint64_t length = range ? std::min(range->length, size - offset) : size;
+    CO_TRY_LET(object.reader, store.read(*object.found, {offset, length}));
     const Result<> prepared = co_await object.reader->prepare();
     if (prepared) co_return object;
     if (prepared.code() != Errc::not_found || attempt == kOpenAttemptsMax) co_return prepared.error();

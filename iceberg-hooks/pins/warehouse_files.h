@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "firn/base/runtime.h"
+#include "firn/iceberg/pause.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
@@ -38,15 +39,13 @@ struct PinContext {
   Result<> check_running() const;
 };
 
-/// Waits on the caller's executor.
-Task<> pause(std::chrono::steady_clock::duration duration);
-
 struct OpenObject {
   std::unique_ptr<metadata::FoundObject> found;  ///< Outlives the reader.
   std::unique_ptr<objects::ObjectReader> reader;
 };
-/// Opens the current version of an object for reading from its start. Errc::no_such_key.
-Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key);
+/// Opens the current version of an object for reading `range`, as far as the object has it. Errc::no_such_key.
+Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,
+                             std::optional<ByteRange> range = std::nullopt);
 
 /// The paths that a metadata file names.
 struct TableRoots {

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
+#include "firn/iceberg/reachable_set.h"
 #include "firn/iceberg/s3_path.h"
 #include "pending_tables.h"
-#include "reachable_set.h"
 
 namespace firn::iceberg {
 namespace {

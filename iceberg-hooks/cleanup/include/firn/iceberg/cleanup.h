@@ -3,11 +3,17 @@
 #include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "firn/base/result.h"
 #include "firn/iceberg/table_job.h"
 
+/// Snapshot expiry, orphan removal and the trash (docs/decisions/0044).
+///
+/// A table from which nothing may be removed gets a report with the reason, not an error.
 namespace firn::iceberg {
 
 struct ExpiryOptions {
@@ -17,8 +23,15 @@ struct ExpiryOptions {
   std::optional<std::uint32_t> retain_last;
 };
 
-/// Removes expired snapshots and refs, and moves the files that only they reached into the trash.
+/// Removes expired snapshots and refs, and moves the files that only they reached into the trash. Without the guard,
+/// a run a day later moves them.
 Task<JobReport> expire_snapshots(const TableJob& job, const ExpiryOptions& options);
+/// Moves the files of earlier expiries that are due, and expires nothing. Sets `due_again` while others wait.
+Task<JobReport> finish_expiry(const TableJob& job);
+
+/// A writer is expected to commit within this time of writing or reading a file. It is the shortest threshold for
+/// orphans, and the delay of an expiry's files without the guard.
+inline constexpr std::chrono::milliseconds kWriterGracePeriod = std::chrono::hours(24);
 
 struct OrphanOptions {
   std::chrono::milliseconds older_than = std::chrono::hours(72);
@@ -27,6 +40,7 @@ struct OrphanOptions {
 };
 
 /// Moves files in the table's location that no retained snapshot reaches into the trash.
+/// Errc::invalid_argument if `older_than` is under a day, unless the run is manual and the table has the guard.
 Task<JobReport> remove_orphans(const TableJob& job, const OrphanOptions& options);
 
 /// Deletes the table's files that have been in the trash for longer than `older_than`.
@@ -35,5 +49,18 @@ Task<JobReport> empty_trash(const TableJob& job, std::chrono::milliseconds older
 Task<JobReport> restore_trash(const TableJob& job);
 /// The number, size and age of the table's files in the trash.
 Task<boost::json::object> describe_trash(const TableJob& job);
+
+/// The trash of all tables in one bucket.
+struct TrashBucket {
+  objects::Store& store;
+  Clock& clock;
+  BucketId id;
+  std::function<Task<>()> checkpoint;  ///< Called between batches. An error ends the work.
+};
+/// The UUIDs, in lower case, of the tables that have anything in the trash.
+Task<std::vector<std::string>> list_trash_owners(const TrashBucket& bucket);
+/// As `empty_trash`, for a table that no longer exists.
+Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uuid,
+                                      std::chrono::milliseconds older_than);
 
 }  // namespace firn::iceberg

@@ -15,4 +15,7 @@ namespace firn::iceberg {
 /// Reads one version of an object completely. Errc::no_such_key; entity_too_large above `bytes_max`.
 Task<std::string> read_object(objects::Store& store, BucketId bucket, std::string key, std::uint64_t bytes_max);
 
+/// Reads the part of `range` that the object has. Errc::no_such_key.
+Task<std::string> read_object_part(objects::Store& store, BucketId bucket, std::string key, ByteRange range);
+
 }  // namespace firn::iceberg

@@ -25,6 +25,8 @@ class ReachableSet {
   void sort();
   /// True only if the key is in this set's range and was not added.
   bool excludes(std::string_view key) const;
+  /// Whether the key is in this set's range.
+  bool covers(std::string_view key) const;
   /// An empty set for the hashes above this one's range; nothing after the last range.
   std::optional<ReachableSet> next() const;
 

@@ -1,0 +1,27 @@
+# Snapshot expiry, orphan removal and the trash.
+firn_library(iceberg_cleanup
+  SOURCES
+    expiry.cpp
+    expiry_records.cpp
+    expiry_records.h
+    foreign_files.cpp
+    foreign_files.h
+    live_files.cpp
+    live_files.h
+    orphans.cpp
+    retention.cpp
+    retention.h
+    snapshot_walk.cpp
+    snapshot_walk.h
+    table_scope.cpp
+    table_scope.h
+    trash.cpp
+    trash_layout.cpp
+    trash_layout.h
+    trash_mover.cpp
+    trash_mover.h
+  HEADERS
+    include/firn/iceberg/cleanup.h
+  DEPS base iceberg_access iceberg_format iceberg_model iceberg_pins metadata_client objects
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

@@ -1,0 +1,124 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "expiry_records.h"
+#include "firn/iceberg/cleanup.h"
+#include "foreign_files.h"
+#include "trash_layout.h"
+#include "trash_mover.h"
+
+namespace firn::iceberg {
+namespace cleanup {
+namespace {
+
+/// As in Spark: a name that begins with a dot or an underscore, unless it is a partition. Checkpoints are kept so.
+bool is_hidden(std::string_view path) {
+  while (!path.empty()) {
+    const std::string_view name = path.substr(0, path.find('/'));
+    const bool partition = name.size() < path.size() && name.find('=') != std::string_view::npos;
+    if (!partition && (name.starts_with('.') || name.starts_with('_'))) return true;
+    path.remove_prefix(std::min(path.size(), name.size() + 1));
+  }
+  return false;
+}
+
+/// One run.
+class OrphanRemoval {
+ public:
+  OrphanRemoval(const TableJob& job, const OrphanOptions& options) : job_(job), options_(options) {
+    report_.counts = {{"files_trashed", 0}, {"bytes_trashed", 0}};
+  }
+
+  Task<> run() {
+    CO_TRY_LET(const TableVersion version, co_await job_.table.load());
+    CO_TRY_LET(scope_, co_await scope_of(job_, *version.metadata));
+    if (!options_.exclusive_location && (!job_.table.id() || scope_.prefix.empty())) {
+      obstacle_ = fmt::format("{}. If the location holds only this table, use --exclusive-location.",
+                              job_.table.id() ? "The location is a whole bucket" : "The table is in another catalog");
+    }
+    CO_TRY(check_threshold());
+    CO_TRY_LET(const auto foreign, co_await find_foreign_file(job_, scope_));
+    if (foreign) obstacle_ = fmt::format("The location holds a file of another table: {}", *foreign);
+
+    LiveFiles live(job_, scope_);
+    if (!scope_.guarded) {
+      CO_TRY_LET(std::vector<ExpiryRecord> records, co_await load_records(job_, scope_));
+      for (ExpiryRecord& record : records) {
+        if (now_ - record.time < kWriterGracePeriod.count()) live.keep(std::move(record.roots));
+      }
+    }
+    TrashMover mover(job_, scope_, live, report_, {job_.dry_run || !obstacle_.empty(), modified_max()});
+    const metadata::ListQuery query{.bucket = job_.bucket.id, .prefix = scope_.prefix};
+    const auto scan = std::bind_front(&OrphanRemoval::scan_page, this, std::cref(live), std::ref(mover));
+    for (bool more = true; more; more = live.next_pass()) {
+      CO_TRY(co_await live.refresh());
+      CO_TRY(co_await for_each_page(job_.store, query, scan));
+      CO_TRY(co_await mover.flush());
+    }
+    co_return Unit{};
+  }
+
+  JobReport report() {
+    auto& counts = report_.counts;
+    counts["orphan_files"] = counts["files_trashed"];
+    counts["orphan_bytes"] = counts["bytes_trashed"];
+    const std::string orphans = counted(counts["orphan_files"], "orphan file");
+    if (!report_.changed) {
+      report_.reason = "No orphan file is older than the threshold.";
+    } else if (!obstacle_.empty()) {
+      counts["files_trashed"] = counts["bytes_trashed"] = 0;
+      report_.changed = false;
+      report_.reason = fmt::format("Found {} and removed none. {}", orphans, obstacle_);
+    } else {
+      report_.reason = fmt::format("{} {} to the trash.", job_.dry_run ? "Would move" : "Moved", orphans);
+    }
+    return std::move(report_);
+  }
+
+ private:
+  UnixMs modified_max() const { return now_ - options_.older_than.count(); }
+
+  Result<> check_threshold() const {
+    const bool harmless = job_.dry_run || !obstacle_.empty() || (job_.manual && scope_.guarded);
+    if (harmless || options_.older_than >= kWriterGracePeriod) return Unit{};
+    return client_error(Errc::invalid_argument,
+                        "Orphan files must be at least 24 hours old, because a writer may still commit younger files. "
+                        "Only a manual run on a guarded table of the built-in catalog can use a shorter threshold.");
+  }
+
+  Task<> scan_page(const LiveFiles& live, TrashMover& mover, metadata::ListPage page) {
+    CO_TRY(co_await job_.control.checkpoint());
+    for (metadata::ListEntry& file : page.entries) {
+      const std::string_view key = file.key;
+      if (key.ends_with('/') || key.starts_with(kTrashRoot) || !live.is_unreachable(key)) continue;
+      if (is_hidden(key.substr(scope_.prefix.size())) || key.ends_with("/version-hint.text")) {
+        ++report_.skipped["hidden file or version hint"];
+      } else if (file.modified_ms > modified_max()) {
+        ++report_.skipped["younger than the threshold"];
+      } else {
+        CO_TRY(co_await mover.add(std::move(file.key)));
+      }
+    }
+    co_return Unit{};
+  }
+
+  const TableJob& job_;
+  const OrphanOptions& options_;
+  UnixMs now_ = job_.clock.now_unix_ms();
+  TableScope scope_;
+  std::string obstacle_;  // Why orphans are only reported.
+  JobReport report_;
+};
+
+}  // namespace
+}  // namespace cleanup
+
+Task<JobReport> remove_orphans(const TableJob& job, const OrphanOptions& options) {
+  cleanup::OrphanRemoval removal(job, options);
+  const Result<> result = co_await removal.run();
+  co_return cleanup::conclude(removal.report(), result);
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,74 @@
+#include "table_scope.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+#include "firn/iceberg/s3_path.h"
+#include "firn/metadata/catalog.h"
+#include "firn/objects/store.h"
+#include "trash_layout.h"
+
+namespace firn::iceberg::cleanup {
+namespace {
+
+std::string to_lower(std::string_view text) {
+  std::string lower(text);
+  std::ranges::transform(lower, lower.begin(), [](unsigned char byte) { return std::tolower(byte); });
+  return lower;
+}
+
+}  // namespace
+
+Error refusal(std::string reason) { return client_error(Errc::unprocessable, std::move(reason)); }
+
+Result<std::string> uuid_of(const TableMetadata& table) {
+  if (table.uuid().empty()) return refusal("The table has no UUID.");
+  return to_lower(table.uuid());
+}
+
+Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
+  // Java reads every value but "true" as false.
+  if (to_lower(table.property("gc.enabled").value_or("true")) != "true") {
+    co_return refusal("The table property gc.enabled is false.");
+  }
+  TableScope scope;
+  CO_TRY_LET(scope.uuid, uuid_of(table));
+  const auto location = key_in(job.bucket.name, table.location());
+  if (!location) co_return refusal(fmt::format("The table's location is outside the bucket {}.", job.bucket.name));
+  if (!location->empty()) scope.prefix = std::string(*location) + '/';
+  if (scope.prefix.starts_with(kTrashRoot)) co_return refusal("The table's location is in the trash.");
+  if (const auto id = job.table.id()) {
+    const metadata::GetTableById query{job.bucket.id, *id};
+    CO_TRY_LET(const metadata::Table row, co_await job.store.metadata().read(query));
+    if (!row.fully_pinned) co_return refusal("The table's files are not all pinned yet.");
+    scope.guarded = !row.guard_off;
+  }
+  co_return scope;
+}
+
+Result<JobReport> conclude(JobReport report, const Result<>& result) {
+  if (result) return report;
+  if (result.code() != Errc::unprocessable) return result.error();
+  const std::string done = report.changed ? report.reason + " Stopped. " : "Nothing was removed. ";
+  report.reason = done + result.error().message;
+  return report;
+}
+
+std::string counted(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+Task<> for_each_page(objects::Store& store, metadata::ListQuery query, std::function<Task<>(metadata::ListPage)> page) {
+  for (bool more = true; more;) {
+    CO_TRY_LET(metadata::ListPage listed, co_await store.list(query));
+    more = listed.truncated;
+    query.start_after = listed.next;
+    CO_TRY(co_await page(std::move(listed)));
+  }
+  co_return Unit{};
+}
+
+}  // namespace firn::iceberg::cleanup

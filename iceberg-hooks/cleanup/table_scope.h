@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/table_job.h"
+
+/// Throughout this library, Errc::unprocessable means that nothing may be removed, and its message says why.
+namespace firn::iceberg::cleanup {
+
+/// Where a job may remove files.
+struct TableScope {
+  std::string uuid;    ///< In lower case.
+  std::string prefix;  ///< The table's location as a key prefix: empty, or ending in '/'.
+  /// The store rejects the move of a live file, and the catalog rejects a commit that names a moved file.
+  bool guarded = false;
+};
+
+Error refusal(std::string reason);
+
+/// The table's UUID in lower case. Errc::unprocessable if it has none.
+Result<std::string> uuid_of(const TableMetadata& table);
+/// Errc::unprocessable if the table's properties or location forbid all removal.
+Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table);
+
+/// Completes the report of a run that ended with `result`. A refusal becomes part of the reason.
+Result<JobReport> conclude(JobReport report, const Result<>& result);
+/// "1 file", "2 files".
+std::string counted(std::uint64_t count, std::string_view noun);
+
+/// Passes each page of a listing to `page`.
+Task<> for_each_page(objects::Store& store, metadata::ListQuery query, std::function<Task<>(metadata::ListPage)> page);
+
+}  // namespace firn::iceberg::cleanup

@@ -1,0 +1,328 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "firn/base/gather.h"
+#include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/read_object.h"
+#include "firn/metadata/catalog.h"
+#include "firn/objects/names.h"
+#include "firn/objects/store.h"
+#include "live_files.h"
+#include "trash_layout.h"
+#include "trash_mover.h"
+
+namespace firn::iceberg {
+namespace cleanup {
+namespace {
+
+/// The files that were moved at one time.
+struct Folder {
+  std::string prefix;
+  UnixMs time = 0;
+
+  bool has_long_keys() const { return prefix.ends_with(kLongKeysSuffix); }
+};
+
+struct TrashedFile {
+  metadata::ListEntry entry;
+  std::string original_key;  ///< Empty if it is lost.
+};
+using FileVisitor = std::function<Task<>(std::vector<TrashedFile>)>;
+
+TrashBucket bucket_of(const TableJob& job) {
+  return {job.store, job.clock, job.bucket.id, std::bind_front(&JobControl::checkpoint, &job.control)};
+}
+
+Task<> append_prefixes(std::vector<std::string>& all, metadata::ListPage page) {
+  all.insert(all.end(), page.common_prefixes.begin(), page.common_prefixes.end());
+  co_return Unit{};
+}
+
+Task<std::vector<std::string>> list_prefixes(const TrashBucket& bucket, std::string prefix) {
+  std::vector<std::string> prefixes;
+  const metadata::ListQuery query{.bucket = bucket.id, .prefix = std::move(prefix), .delimiter = "/"};
+  CO_TRY(co_await for_each_page(bucket.store, query, std::bind_front(append_prefixes, std::ref(prefixes))));
+  co_return prefixes;
+}
+
+/// Oldest first.
+Task<std::vector<Folder>> list_folders(const TrashBucket& bucket, std::string_view uuid) {
+  const std::string root = trash_prefix(uuid);
+  CO_TRY_LET(const std::vector<std::string> prefixes, co_await list_prefixes(bucket, root));
+  std::vector<Folder> folders;
+  for (const std::string& prefix : prefixes) {
+    if (const auto time = parse_stamp(prefix.substr(root.size()))) folders.push_back({prefix, *time});
+  }
+  co_return folders;
+}
+
+Task<bool> exists(const TrashBucket& bucket, std::string_view key) {
+  const auto found = co_await bucket.store.find(bucket.id, key);
+  if (!found && found.code() != Errc::no_such_key) co_return found.error();
+  co_return found.has_value();
+}
+
+Task<> visit_page(const TrashBucket& bucket, const Folder& folder, const FileVisitor& visit, metadata::ListPage page) {
+  CO_TRY(co_await bucket.checkpoint());
+  std::vector<TrashedFile> files;
+  for (metadata::ListEntry& entry : page.entries) {
+    std::string key = entry.key.substr(folder.prefix.size());
+    if (folder.has_long_keys()) {
+      if (key.ends_with(kKeyFileSuffix)) continue;
+      const std::string key_file = entry.key + std::string(kKeyFileSuffix);
+      const auto stored = co_await read_object(bucket.store, bucket.id, key_file, objects::kKeyBytesMax);
+      if (!stored && stored.code() != Errc::no_such_key && stored.code() != Errc::entity_too_large) {
+        co_return stored.error();
+      }
+      key = stored && long_key_name(*stored) == key ? *stored : std::string();
+    }
+    files.push_back({std::move(entry), std::move(key)});
+  }
+  co_return co_await visit(std::move(files));
+}
+
+Task<> visit_folder(const TrashBucket& bucket, const Folder& folder, const FileVisitor& visit) {
+  const metadata::ListQuery query{.bucket = bucket.id, .prefix = folder.prefix};
+  const auto page = std::bind_front(visit_page, std::cref(bucket), std::cref(folder), std::cref(visit));
+  co_return co_await for_each_page(bucket.store, query, page);
+}
+
+/// Deletes key files whose file is gone.
+Task<> delete_key_files_of(const TrashBucket& bucket, metadata::ListPage page) {
+  std::vector<metadata::DeleteObject> unused;
+  for (const metadata::ListEntry& entry : page.entries) {
+    if (!entry.key.ends_with(kKeyFileSuffix)) continue;
+    const std::string file = entry.key.substr(0, entry.key.size() - kKeyFileSuffix.size());
+    CO_TRY_LET(const bool used, co_await exists(bucket, file));
+    if (!used) unused.push_back({.key = entry.key});
+  }
+  if (!unused.empty()) CO_TRY(co_await bucket.store.remove(bucket.id, std::move(unused)));
+  co_return Unit{};
+}
+
+Task<> delete_key_files(const TrashBucket& bucket, const Folder& folder) {
+  if (!folder.has_long_keys()) co_return Unit{};
+  const metadata::ListQuery query{.bucket = bucket.id, .prefix = folder.prefix};
+  co_return co_await for_each_page(bucket.store, query, std::bind_front(delete_key_files_of, std::cref(bucket)));
+}
+
+Task<> delete_records_of(const TrashBucket& bucket, UnixMs time_max, metadata::ListPage page) {
+  std::vector<metadata::DeleteObject> old;
+  for (const metadata::ListEntry& entry : page.entries) {
+    if (entry.modified_ms <= time_max) old.push_back({.key = entry.key});
+  }
+  if (!old.empty()) CO_TRY(co_await bucket.store.remove(bucket.id, std::move(old)));
+  co_return Unit{};
+}
+
+/// Abandons the expiries up to `time_max` whose files have not been moved.
+Task<> delete_records(const TrashBucket& bucket, std::string_view uuid, UnixMs time_max) {
+  const metadata::ListQuery query{.bucket = bucket.id, .prefix = trash_prefix(uuid) + std::string(kPendingFolder)};
+  const auto page = std::bind_front(delete_records_of, std::cref(bucket), time_max);
+  co_return co_await for_each_page(bucket.store, query, page);
+}
+
+/// Deletes the old part of one table's trash.
+class Emptying {
+ public:
+  Emptying(const TrashBucket& bucket, bool dry_run) : bucket_(bucket), dry_run_(dry_run) {
+    report_.counts = {{"files_deleted", 0}, {"bytes_deleted", 0}};
+  }
+
+  /// `live` is null for a table that no longer exists.
+  Task<> run(std::string_view uuid, std::chrono::milliseconds older_than, LiveFiles* live) {
+    CO_TRY_LET(std::vector<Folder> folders, co_await list_folders(bucket_, uuid));
+    const UnixMs time_max = bucket_.clock.now_unix_ms() - older_than.count();
+    const auto young = std::ranges::find_if(folders, [&](const Folder& folder) { return folder.time > time_max; });
+    if (young != folders.end()) report_.due_again = young->time + older_than.count();
+    folders.erase(young, folders.end());
+    const FileVisitor visit = std::bind_front(&Emptying::delete_files, this, live);
+    for (bool more = !folders.empty(); more; more = live && live->next_pass()) {
+      for (const Folder& folder : folders) {
+        CO_TRY(co_await visit_folder(bucket_, folder, visit));
+        if (!dry_run_) CO_TRY(co_await delete_key_files(bucket_, folder));
+      }
+    }
+    co_return Unit{};
+  }
+
+  JobReport report() {
+    const std::string files = counted(report_.counts["files_deleted"], "file");
+    report_.reason = report_.changed
+                         ? fmt::format("{} {} from the trash.", dry_run_ ? "Would delete" : "Deleted", files)
+                         : "No file in the trash is due for deletion.";
+    if (report_.skipped.contains(kNeeded))
+      report_.reason += " The table needs files that are in the trash: restore them.";
+    return std::move(report_);
+  }
+
+ private:
+  static constexpr const char* kNeeded = "missing from the table";
+
+  /// A table names a trashed file after a late commit to another catalog, or if old metadata was registered.
+  Task<bool> may_delete(const LiveFiles& live, const TrashedFile& file) {
+    if (!live.is_live(file.original_key)) co_return live.is_unreachable(file.original_key);
+    CO_TRY_LET(const bool replaced, co_await exists(bucket_, file.original_key));
+    if (!replaced) ++report_.skipped[kNeeded];
+    co_return replaced;
+  }
+
+  Task<> delete_files(LiveFiles* live, std::vector<TrashedFile> files) {
+    if (live) CO_TRY(co_await live->refresh());
+    std::vector<metadata::DeleteObject> keys;
+    std::vector<std::uint64_t> sizes;
+    for (const TrashedFile& file : files) {
+      if (live) {
+        CO_TRY_LET(const bool deletes, co_await may_delete(*live, file));
+        if (!deletes) continue;
+      }
+      keys.push_back({.key = file.entry.key});
+      sizes.push_back(file.entry.size_bytes);
+    }
+    std::vector<metadata::Deleted> results(keys.size(), {.existed = true});
+    if (!dry_run_ && !keys.empty()) {
+      CO_TRY_LET(results, co_await bucket_.store.remove(bucket_.id, std::move(keys)));
+    }
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      if (results[i].failure) ++report_.skipped["live in a table"];
+      if (!results[i].existed) continue;
+      report_.changed = true;
+      ++report_.counts["files_deleted"];
+      report_.counts["bytes_deleted"] += sizes[i];
+    }
+    co_return Unit{};
+  }
+
+  const TrashBucket& bucket_;
+  bool dry_run_;
+  JobReport report_;
+};
+
+Task<> empty_table_trash(const TableJob& job, Emptying& emptying, std::chrono::milliseconds older_than) {
+  CO_TRY_LET(const TableVersion version, co_await job.table.load());
+  CO_TRY_LET(const TableScope scope, co_await scope_of(job, *version.metadata));
+  LiveFiles live(job, scope);
+  co_return co_await emptying.run(scope.uuid, older_than, &live);
+}
+
+Task<> restore_file(const TableJob& job, const TrashBucket& bucket, const TrashedFile& file) {
+  if (file.original_key.empty()) co_return Errc::not_found;
+  if (job.dry_run) {
+    CO_TRY_LET(const bool taken, co_await exists(bucket, file.original_key));
+    co_return taken ? Result<>(Errc::precondition_failed) : Result<>();
+  }
+  metadata::RenameObject rename{.bucket = bucket.id, .source_key = file.entry.key, .key = file.original_key};
+  rename.conditions.if_none_match = "*";
+  CO_TRY(co_await job.store.rename(std::move(rename)));
+  co_return Unit{};
+}
+
+Task<> restore_files(const TableJob& job, const TrashBucket& bucket, JobReport& report,
+                     std::vector<TrashedFile> files) {
+  for (std::size_t first = 0; first < files.size(); first += kConcurrentRenames) {
+    metadata::PinFiles pin{.bucket = bucket.id, .skip_missing = true, .fence = job.fence};
+    std::vector<Task<>> restores;
+    for (std::size_t i = first; i < std::min(files.size(), first + kConcurrentRenames); ++i) {
+      restores.push_back(restore_file(job, bucket, files[i]));
+    }
+    const auto results = co_await gather(job.runtime, std::move(restores));
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      if (results[i]) {
+        report.changed = true;
+        ++report.counts["files_restored"];
+        report.counts["bytes_restored"] += files[first + i].entry.size_bytes;
+        pin.files.push_back({files[first + i].original_key});
+      } else if (results[i].code() == Errc::precondition_failed) {
+        ++report.skipped["another object has the key"];
+      } else if (results[i].code() == Errc::not_found) {
+        ++report.skipped["the original key is lost"];
+      } else if (results[i].code() != Errc::no_such_key) {
+        co_return results[i];
+      }
+    }
+    job.control.set_progress(report.counts["files_restored"], 0, "files");
+    if (job.dry_run || pin.files.empty() || !job.table.id()) continue;
+    // A registration skips missing files, so a live file may come back without a pin. A release removes the others.
+    pin.id = *job.table.id();
+    CO_TRY(co_await job.store.metadata().execute(std::move(pin)));
+  }
+  co_return Unit{};
+}
+
+Task<> add_sizes(std::uint64_t& count, std::uint64_t& bytes, std::vector<TrashedFile> files) {
+  count += files.size();
+  for (const TrashedFile& file : files) bytes += file.entry.size_bytes;
+  co_return Unit{};
+}
+
+}  // namespace
+}  // namespace cleanup
+
+Task<JobReport> empty_trash(const TableJob& job, std::chrono::milliseconds older_than) {
+  const TrashBucket bucket = cleanup::bucket_of(job);
+  cleanup::Emptying emptying(bucket, job.dry_run);
+  const Result<> result = co_await cleanup::empty_table_trash(job, emptying, older_than);
+  co_return cleanup::conclude(emptying.report(), result);
+}
+
+Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uuid,
+                                      std::chrono::milliseconds older_than) {
+  cleanup::Emptying emptying(bucket, false);
+  CO_TRY(co_await emptying.run(uuid, older_than, nullptr));
+  CO_TRY(co_await cleanup::delete_records(bucket, uuid, bucket.clock.now_unix_ms() - older_than.count()));
+  co_return emptying.report();
+}
+
+Task<std::vector<std::string>> list_trash_owners(const TrashBucket& bucket) {
+  CO_TRY_LET(std::vector<std::string> owners,
+             co_await cleanup::list_prefixes(bucket, std::string(cleanup::kTrashRoot)));
+  for (std::string& owner : owners) {
+    owner.erase(0, cleanup::kTrashRoot.size());
+    owner.pop_back();
+  }
+  co_return owners;
+}
+
+Task<JobReport> restore_trash(const TableJob& job) {
+  const TrashBucket bucket = cleanup::bucket_of(job);
+  CO_TRY_LET(const TableVersion version, co_await job.table.load());
+  CO_TRY_LET(const std::string uuid, cleanup::uuid_of(*version.metadata));
+  if (!job.dry_run) CO_TRY(co_await cleanup::delete_records(bucket, uuid, std::numeric_limits<UnixMs>::max()));
+  CO_TRY_LET(const std::vector<cleanup::Folder> folders, co_await cleanup::list_folders(bucket, uuid));
+  JobReport report;
+  report.counts = {{"files_restored", 0}, {"bytes_restored", 0}};
+  const cleanup::FileVisitor visit =
+      std::bind_front(cleanup::restore_files, std::cref(job), std::cref(bucket), std::ref(report));
+  // If a key was removed twice, its later content returns.
+  for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
+    CO_TRY(co_await cleanup::visit_folder(bucket, *folder, visit));
+    if (!job.dry_run) CO_TRY(co_await cleanup::delete_key_files(bucket, *folder));
+  }
+  report.reason = fmt::format("{} {} from the trash.", job.dry_run ? "Would restore" : "Restored",
+                              cleanup::counted(report.counts["files_restored"], "file"));
+  co_return report;
+}
+
+Task<boost::json::object> describe_trash(const TableJob& job) {
+  const TrashBucket bucket = cleanup::bucket_of(job);
+  CO_TRY_LET(const TableVersion version, co_await job.table.load());
+  CO_TRY_LET(const std::string uuid, cleanup::uuid_of(*version.metadata));
+  CO_TRY_LET(const std::vector<cleanup::Folder> folders, co_await cleanup::list_folders(bucket, uuid));
+  std::uint64_t files = 0, bytes = 0;
+  const cleanup::FileVisitor visit = std::bind_front(cleanup::add_sizes, std::ref(files), std::ref(bytes));
+  for (const cleanup::Folder& folder : folders) CO_TRY(co_await cleanup::visit_folder(bucket, folder, visit));
+  boost::json::object description;
+  description["location"] = fmt::format("s3://{}/{}", job.bucket.name, cleanup::trash_prefix(uuid));
+  description["files"] = files;
+  description["bytes"] = bytes;
+  if (!folders.empty()) {
+    description["oldest_ms"] = folders.front().time;
+    description["newest_ms"] = folders.back().time;
+  }
+  co_return description;
+}
+
+}  // namespace firn::iceberg

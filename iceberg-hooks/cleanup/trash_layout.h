@@ -1,0 +1,38 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/clock.h"
+
+/// The keys of the trash, below `.firn-trash/<table uuid>/`:
+///
+///   <time>/<key>                        a file that was moved at that time
+///   <time>-long/<SHA-256 of key>        the same, if the first form would be too long a key
+///   <time>-long/<SHA-256 of key>.key    its original key
+///   pending/<time>-<random>.json        an expiry whose files are not moved yet
+namespace firn::iceberg::cleanup {
+
+/// Hadoop, Hive and Spark skip names that begin with a dot.
+inline constexpr std::string_view kTrashRoot = ".firn-trash/";
+inline constexpr std::string_view kPendingFolder = "pending/";
+inline constexpr std::string_view kLongKeysSuffix = "-long/";
+inline constexpr std::string_view kKeyFileSuffix = ".key";
+
+std::string trash_prefix(std::string_view uuid);
+
+/// As in 20260131T235959.999Z, so that keys sort by time.
+std::string format_stamp(UnixMs time);
+/// Reads the time at the start of `name`.
+std::optional<UnixMs> parse_stamp(std::string_view name);
+
+struct TrashKey {
+  std::string key;
+  bool needs_key_file = false;
+};
+TrashKey trash_key(std::string_view uuid, UnixMs time, std::string_view key);
+/// The name of a long key in its folder.
+std::string long_key_name(std::string_view key);
+
+}  // namespace firn::iceberg::cleanup
