@@ -1,0 +1,39 @@
+if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/../deletes)
+  return()  # These sources need PositionDeletes to link.
+endif()
+target_sources(firn-table-worker PRIVATE
+  batch.cpp
+  batch.h
+  conversion.cpp
+  conversion.h
+  equality_deletes.cpp
+  equality_deletes.h
+  field.h
+  file_schema.cpp
+  file_schema.h
+  keys.cpp
+  keys.h
+  leaf_reader.cpp
+  leaf_reader.h
+  metrics.cpp
+  metrics.h
+  output.cpp
+  output.h
+  output_schema.cpp
+  output_schema.h
+  physical_type.h
+  projection.cpp
+  projection.h
+  rewrite.cpp
+  scan.cpp
+  scan.h
+  sorted_run.cpp
+  sorted_run.h
+  sorter.cpp
+  sorter.h
+  table.cpp
+  table.h
+  values.cpp
+  values.h
+  write_options.cpp
+  write_options.h)

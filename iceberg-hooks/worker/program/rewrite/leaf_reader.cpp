@@ -1,0 +1,139 @@
+#include "leaf_reader.h"
+
+#include <parquet/metadata.h>
+
+#include <algorithm>
+#include <span>
+
+#include "physical_type.h"
+
+namespace firn::iceberg::worker::rewriting {
+namespace {
+
+using arrow::Status;
+using Physical = parquet::Type;
+
+constexpr std::int64_t kLevelsPerStep = 1024;
+/// A row is copied several times on its way to the output.
+constexpr std::size_t kCellBytesMax = 32 << 20;
+constexpr std::string_view kRequired = "is required but has no value in some rows";
+
+}  // namespace
+
+LeafReader::LeafReader(const Leaf& leaf, const LeafSource& source, parquet::RowGroupReader& group)
+    : leaf_(leaf), source_(source), levels_left_(group.metadata()->num_rows()), buffer_(Column::of(leaf)) {
+  if (source.column >= 0) {
+    reader_ = group.Column(source.column);
+    physical_ = reader_->type();
+    physical_width_ = physical_ == Physical::FIXED_LEN_BYTE_ARRAY ? reader_->descr()->type_length()
+                                                                  : parquet::GetTypeByteSize(physical_);
+    levels_left_ = group.metadata()->ColumnChunk(source.column)->num_values();
+  }
+  const auto step = static_cast<std::size_t>(std::clamp<std::int64_t>(levels_left_, 1, kLevelsPerStep));
+  definitions_.resize(step);
+  repetitions_.resize(step);
+  if (reader_) values_.resize(step);
+}
+
+arrow::Result<std::size_t> LeafReader::fill(std::size_t rows, std::size_t bytes) {
+  const bool plain = source_.conversion && source_.conversion->source == Conversion::Source::same &&
+                     !buffer_.repeated && physical_ != Physical::BYTE_ARRAY &&
+                     physical_ != Physical::FIXED_LEN_BYTE_ARRAY;
+  while (complete_rows() == 0 || (complete_rows() < rows && buffer_.size_bytes() < bytes)) {
+    if (next_.level == end_.level) {
+      if (levels_left_ <= 0) break;
+      ARROW_RETURN_NOT_OK(decode(buffer_.repeated ? kLevelsPerStep : rows - complete_rows()));
+    }
+    ARROW_RETURN_NOT_OK(plain ? copy_decoded() : convert_decoded(bytes));
+    if (buffer_.size_bytes() > bytes + kCellBytesMax) return invalid("has more than 32 MiB in one row");
+  }
+  return complete_rows();
+}
+
+Column LeafReader::take(std::size_t rows) {
+  started_rows_ -= rows;
+  return buffer_.take_rows(rows);
+}
+
+std::size_t LeafReader::complete_rows() const {
+  const bool may_continue = buffer_.repeated && started_rows_ > 0 && (levels_left_ > 0 || next_.level < end_.level);
+  return started_rows_ - may_continue;
+}
+
+Status LeafReader::decode(std::size_t levels) {
+  std::int64_t count = std::min<std::int64_t>(levels_left_, std::min(levels, definitions_.size())), values = 0;
+  if (reader_) {
+    const std::int16_t highest = reader_->descr()->max_definition_level();
+    std::int16_t* definitions = highest > 0 ? definitions_.data() : nullptr;
+    std::int16_t* repetitions = reader_->descr()->max_repetition_level() > 0 ? repetitions_.data() : nullptr;
+    visit_physical(physical_, [&]<class T>(T*) {
+      count = static_cast<parquet::TypedColumnReader<T>&>(*reader_).ReadBatch(
+          count, definitions, repetitions, reinterpret_cast<typename T::c_type*>(values_.data()), &values);
+    });
+    if (count <= 0) return invalid("has fewer values than the footer says");
+    const auto decoded = std::span(definitions_).first(count);
+    const auto [low, high] = std::ranges::minmax(decoded);
+    if (low < 0 || high > highest || std::ranges::count(decoded, highest) != values) return invalid("is malformed");
+  }
+  levels_left_ -= count;
+  next_ = {};
+  end_ = {static_cast<std::uint32_t>(count), static_cast<std::uint32_t>(values)};
+  return Status::OK();
+}
+
+std::string_view LeafReader::decoded_value(std::size_t index) const {
+  if (physical_ == Physical::BYTE_ARRAY) return {reinterpret_cast<const char*>(values_[index].ptr), values_[index].len};
+  if (physical_ == Physical::FIXED_LEN_BYTE_ARRAY) {
+    return {reinterpret_cast<const char*>(reinterpret_cast<const parquet::FLBA*>(values_.data())[index].ptr),
+            physical_width_};
+  }
+  return {reinterpret_cast<const char*>(values_.data()) + index * physical_width_, physical_width_};
+}
+
+/// The fast path for numbers that need no conversion and are not repeated.
+Status LeafReader::copy_decoded() {
+  const auto levels = std::span(definitions_).first(end_.level);
+  const std::size_t start = buffer_.definitions.size();
+  buffer_.definitions.resize(start + levels.size());
+  const auto added = std::span(buffer_.definitions).subspan(start);
+  std::ranges::transform(levels, added.begin(), [&](std::int16_t level) { return source_.definitions[level]; });
+  if (std::ranges::count(added, LeafSource::kNotAllowed) > 0) return invalid(kRequired);
+  buffer_.bytes.append(reinterpret_cast<const char*>(values_.data()), end_.value * physical_width_);
+  started_rows_ += end_.level;
+  next_ = end_;
+  return Status::OK();
+}
+
+/// Stops early once the buffer has `bytes` of values, because a small dictionary page can expand without bound.
+Status LeafReader::convert_decoded(std::size_t bytes) {
+  while (next_.level < end_.level) {
+    const std::int16_t stored = definitions_[next_.level], repetition = repetitions_[next_.level];
+    ++next_.level;
+    if (static_cast<std::size_t>(repetition) >= source_.repeats_from.size())
+      continue;  // A list that the leaf is not in.
+    if (repetition > 0 && std::min(stored, previous_definition_) < source_.repeats_from[repetition]) {
+      return invalid("is malformed");
+    }
+    previous_definition_ = stored;
+    const std::int16_t definition = source_.definitions[stored];
+    if (definition == LeafSource::kNotAllowed) return invalid(kRequired);
+    started_rows_ += repetition == 0;
+    buffer_.definitions.push_back(definition);
+    if (buffer_.repeated) buffer_.repetitions.push_back(repetition);
+    if (definition != buffer_.definition_max) continue;
+    if (!source_.conversion) {
+      buffer_.bytes += source_.constant;
+    } else if (!source_.conversion->apply(leaf_.type, decoded_value(next_.value++), buffer_.bytes)) {
+      return invalid("has a value that " + leaf_.type.name + " cannot represent exactly");
+    }
+    buffer_.end_value();
+    if (buffer_.bytes.size() >= bytes) break;
+  }
+  return Status::OK();
+}
+
+Status LeafReader::invalid(std::string_view problem) const {
+  return Status::Invalid("column '", leaf_.name, "' ", problem);
+}
+
+}  // namespace firn::iceberg::worker::rewriting

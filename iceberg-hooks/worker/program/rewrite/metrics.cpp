@@ -1,0 +1,201 @@
+#include "metrics.h"
+
+#include <arrow/util/utf8.h>
+
+#include <algorithm>
+#include <bit>
+#include <cctype>
+#include <charconv>
+#include <cmath>
+#include <limits>
+#include <set>
+#include <string_view>
+#include <type_traits>
+
+#include "values.h"
+
+namespace firn::iceberg::worker::rewriting {
+namespace {
+
+using Mode = std::optional<std::size_t>;
+
+constexpr std::size_t kDefaultLength = 16;
+constexpr std::size_t kDefaultColumns = 100;
+/// Also limits the mode `full`, so that a huge value does not end up in a manifest.
+constexpr std::size_t kLengthMax = 4096;
+
+std::optional<std::size_t> parse_size(std::string_view text) {
+  std::size_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+/// As in Java, an invalid mode is ignored.
+Mode mode_of(const Properties& properties, const std::string& name, Mode fallback) {
+  const auto property = properties.find("write.metadata.metrics." + name);
+  if (property == properties.end()) return fallback;
+  std::string text = property->second;
+  for (char& letter : text) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  if (text == "none") return std::nullopt;
+  if (text == "counts") return 0;
+  if (text == "full") return kLengthMax;
+  if (!text.starts_with("truncate(") || !text.ends_with(')')) return fallback;
+  const std::size_t length = parse_size(text.substr(9, text.size() - 10)).value_or(0);
+  return length > 0 ? std::min(length, kLengthMax) : fallback;
+}
+
+/// Selects the first columns: a struct's own primitive fields come before those nested in it.
+void select_first(const Field& field, std::size_t limit, std::set<std::int32_t>& ids) {
+  for (const Field& child : field.children) {
+    const bool lineage = child.id == kRowId || child.id == kLastUpdatedSequenceNumber;
+    if (child.children.empty() && !child.hidden && !lineage && ids.size() < limit) ids.insert(child.id);
+  }
+  for (const Field& child : field.children) select_first(child, limit, ids);
+}
+
+std::vector<Mode> column_modes(const Table& table) {
+  const auto limit = table.properties.find("write.metadata.metrics.max-inferred-column-defaults");
+  const bool limited = limit != table.properties.end();
+  std::set<std::int32_t> first{};
+  select_first(table.root, limited ? parse_size(limit->second).value_or(kDefaultColumns) : kDefaultColumns, first);
+  first.insert({kRowId, kLastUpdatedSequenceNumber});
+  const bool configured = table.properties.contains("write.metadata.metrics.default");
+  const Mode usual = mode_of(table.properties, "default", kDefaultLength);
+
+  std::vector<Mode> modes;
+  for (const Leaf& leaf : table.leaves) {
+    Mode mode = configured || first.contains(leaf.id) ? usual : std::nullopt;
+    const bool sorted = std::ranges::any_of(table.sort_order, [&](const KeyField& key) {
+      return key.column == modes.size() && key.transform.name != Transform::Name::bucket &&
+             key.transform.name != Transform::Name::always_null;
+    });
+    if (sorted && mode.value_or(0) == 0) mode = kDefaultLength;
+    modes.push_back(leaf.hidden ? std::nullopt : mode_of(table.properties, "column." + leaf.name, mode));
+  }
+  return modes;
+}
+
+/// Orders floating-point numbers with -0.0 before 0.0. Nothing for NaN.
+template <class Real, class Bits>
+std::optional<Bits> real_order(std::string_view stored) {
+  if (std::isnan(load<Real>(stored))) return std::nullopt;
+  const auto bits = load<Bits>(stored);
+  return bits < 0 ? bits ^ std::numeric_limits<Bits>::max() : bits;
+}
+
+bool is_utf8(std::string_view text) {
+  arrow::util::InitializeUTF8();
+  return arrow::util::ValidateUTF8(text);
+}
+
+/// The lowest text of no more code points that is above all text that starts with `prefix`, which is valid UTF-8.
+std::optional<std::string> next_text(std::string prefix) {
+  while (!prefix.empty()) {
+    std::size_t start = prefix.size() - 1;
+    while ((prefix[start] & 0xC0) == 0x80) --start;
+    const std::size_t size = prefix.size() - start;
+    std::uint32_t code = static_cast<unsigned char>(prefix[start]) & (size == 1 ? 0x7F : 0x7F >> size);
+    for (std::size_t i = 1; i < size; ++i) code = code << 6 | (prefix[start + i] & 0x3F);
+    prefix.resize(start);
+    if (code == 0x10FFFF) continue;
+    code = code == 0xD7FF ? 0xE000 : code + 1;  // Surrogates are not characters.
+    const int trailing = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    prefix.push_back(static_cast<char>(trailing == 0 ? code : 0xFF80U >> trailing | code >> (6 * trailing)));
+    for (int i = trailing; i-- > 0;) prefix.push_back(static_cast<char>(0x80 | (code >> (6 * i) & 0x3F)));
+    return prefix;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> next_bytes(std::string prefix) {
+  while (prefix.ends_with('\xFF')) prefix.pop_back();
+  if (prefix.empty()) return std::nullopt;
+  ++reinterpret_cast<unsigned char&>(prefix.back());
+  return prefix;
+}
+
+/// Nothing if there is no valid bound of that length.
+std::optional<std::string> serialize_bound(const Type& type, std::string_view stored, std::size_t length, bool upper) {
+  if (type.kind == Kind::decimal) return shortest_big_endian(load_integral(type, stored));
+  if (type.kind != Kind::string && type.kind != Kind::binary) return std::string(stored);
+  const bool text = type.kind == Kind::string;
+  std::string prefix(text ? first_code_points(stored, length) : stored.substr(0, length));
+  if (text && !is_utf8(prefix)) return std::nullopt;
+  if (!upper || prefix.size() == stored.size()) return prefix;
+  return text ? next_text(std::move(prefix)) : next_bytes(std::move(prefix));
+}
+
+}  // namespace
+
+/// `order` maps a stored value to something comparable, or to nothing for NaN.
+template <class Order>
+void Metrics::ColumnMetrics::extend(const Column& column, const Order& order) {
+  std::invoke_result_t<Order, std::string_view> low, high;
+  std::string_view low_value, high_value;
+  for (std::size_t i = 0, count = column.values(); i < count; ++i) {
+    const std::string_view value = column.value(i);
+    const auto rank = order(value);
+    nans += !rank;
+    if (!rank) continue;
+    if (!low || *rank < *low) low = rank, low_value = value;
+    if (!high || *rank > *high) high = rank, high_value = value;
+  }
+  // This prefix is longer than any bound, so it shows that the value was longer too.
+  const std::size_t kept = column.width != 0 ? column.width : 4 * (kLengthMax + 1);
+  if (low && (!lowest || low < order(*lowest))) lowest = low_value.substr(0, kept);
+  if (high && (!highest || high > order(*highest))) highest = high_value.substr(0, kept);
+}
+
+void Metrics::ColumnMetrics::add(const Type& type, const Column& column) {
+  values += std::ssize(column.definitions);
+  nulls += static_cast<std::int64_t>(column.definitions.size() - column.values());
+  if (type.kind == Kind::float32) return extend(column, real_order<float, std::int32_t>);
+  if (type.kind == Kind::float64) return extend(column, real_order<double, std::int64_t>);
+  if (length == 0U) return;
+  if (is_integral(type)) {
+    return extend(column, [&](std::string_view stored) { return std::optional(load_integral(type, stored)); });
+  }
+  extend(column, [](std::string_view stored) { return std::optional(stored); });
+  for (std::size_t at = 0; type.kind == Kind::uuid && at < column.bytes.size(); at += 16) {
+    uuid_signs |= 1U << ((column.bytes[at] & 0x80) >> 6 | (column.bytes[at + 8] & 0x80) >> 7);
+  }
+}
+
+Metrics::Metrics(const Table& table) : table_(table) {
+  for (const Mode& mode : column_modes(table)) columns_.push_back({mode});
+}
+
+void Metrics::add(const Batch& batch) {
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    if (columns_[i].length && !batch.columns[i].repeated) columns_[i].add(table_.leaves[i].type, batch.columns[i]);
+  }
+}
+
+void Metrics::describe(std::span<const std::int64_t> column_bytes, DataFile& file) const {
+  for (auto* counts : {&file.column_sizes, &file.value_counts, &file.null_value_counts, &file.nan_value_counts}) {
+    counts->emplace();
+  }
+  file.lower_bounds.emplace();
+  file.upper_bounds.emplace();
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const ColumnMetrics& column = columns_[i];
+    const Leaf& leaf = table_.leaves[i];
+    if (column.length) file.column_sizes->emplace_back(leaf.id, column_bytes[i]);
+    if (!column.length || leaf.repetition_max > 0) continue;
+    file.value_counts->emplace_back(leaf.id, column.values);
+    file.null_value_counts->emplace_back(leaf.id, column.nulls);
+    if (leaf.type.kind == Kind::float32 || leaf.type.kind == Kind::float64) {
+      file.nan_value_counts->emplace_back(leaf.id, column.nans);
+    }
+    // Java compares the halves of a UUID as signed numbers, and other engines as bytes. Bounds must hold for both.
+    if (column.length == 0U || !column.lowest || std::popcount(column.uuid_signs) > 1) continue;
+    if (auto bound = serialize_bound(leaf.type, *column.lowest, *column.length, false)) {
+      file.lower_bounds->emplace_back(leaf.id, std::move(*bound));
+    }
+    if (auto bound = serialize_bound(leaf.type, *column.highest, *column.length, true)) {
+      file.upper_bounds->emplace_back(leaf.id, std::move(*bound));
+    }
+  }
+}
+
+}  // namespace firn::iceberg::worker::rewriting

@@ -1,0 +1,178 @@
+#include "output.h"
+
+#include <arrow/memory_pool.h>
+#include <parquet/column_writer.h>
+#include <parquet/file_writer.h>
+#include <parquet/metadata.h>
+
+#include <algorithm>
+#include <bit>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "metrics.h"
+#include "output_schema.h"
+#include "physical_type.h"
+#include "write_options.h"
+
+namespace firn::iceberg::worker::rewriting {
+namespace {
+
+using arrow::Status;
+
+/// The first rows decide which columns get a dictionary.
+constexpr std::size_t kSampleRows = 20'000, kSampleBytes = 8 << 20;
+
+/// Whether a dictionary and its indexes are smaller than the plain values. Arrow's writer does not check that.
+bool dictionary_pays(std::span<const Batch> sample, std::size_t leaf) {
+  std::vector<std::pair<std::size_t, std::size_t>> values;  // Hash and size.
+  std::size_t plain_bytes = 0, dictionary_bytes = 0;
+  for (const Batch& batch : sample) {
+    const Column& column = batch.columns[leaf];
+    for (std::size_t i = 0, count = column.values(); i < count; ++i) {
+      const std::string_view value = column.value(i);
+      plain_bytes +=
+          values.emplace_back(std::hash<std::string_view>{}(value), value.size() + (column.width == 0 ? 4 : 0)).second;
+    }
+  }
+  const std::size_t count = values.size();
+  std::ranges::sort(values);
+  values.erase(std::unique(values.begin(), values.end()), values.end());
+  for (const auto& [hash, size] : values) dictionary_bytes += size;
+  return dictionary_bytes + count * std::bit_width(values.size()) / 8 <= plain_bytes;
+}
+
+template <class T>
+void write_column(const Column& column, parquet::TypedColumnWriter<T>& writer) {
+  using Value = typename T::c_type;
+  const auto write = [&](const Value* values) {
+    writer.WriteBatch(std::ssize(column.definitions), column.definition_max > 0 ? column.definitions.data() : nullptr,
+                      column.repeated ? column.repetitions.data() : nullptr, values);
+  };
+  if constexpr (std::is_same_v<Value, parquet::ByteArray> || std::is_same_v<Value, parquet::FLBA>) {
+    std::vector<Value> values(column.values());
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      const std::string_view value = column.value(i);
+      values[i].ptr = reinterpret_cast<const std::uint8_t*>(value.data());
+      if constexpr (std::is_same_v<Value, parquet::ByteArray>) values[i].len = static_cast<std::uint32_t>(value.size());
+    }
+    write(values.data());
+  } else {
+    write(reinterpret_cast<const Value*>(column.bytes.data()));
+  }
+}
+
+}  // namespace
+
+struct Output::State {
+  State(Host& task_host, const Table& table, Limits task_limits)
+      : host(task_host), limits(task_limits), metrics(table) {}
+
+  Status open() {
+    for (int i = 0; i < schema.num_columns(); ++i) {
+      if (options.dictionary_optional[i] && !dictionary_pays(sample, i)) {
+        options.parquet.disable_dictionary(schema.Column(i)->path());
+      }
+    }
+    ARROW_ASSIGN_OR_RAISE(sink, host.create_output());
+    writer = parquet::ParquetFileWriter::Open(sink, root, options.parquet.memory_pool(&pool)->build());
+    for (const Batch& batch : std::exchange(sample, {})) append(batch);
+    return Status::OK();
+  }
+
+  void append(const Batch& batch) {
+    if (!group) {
+      group = writer->AppendBufferedRowGroup();
+      group_rows = 0;
+      memory_at_start = pool.bytes_allocated();
+    }
+    for (int i = 0; i < schema.num_columns(); ++i) {
+      parquet::ColumnWriter& column = *group->column(i);
+      visit_physical(column.type(), [&]<class T>(T*) {
+        write_column(batch.columns[i], static_cast<parquet::TypedColumnWriter<T>&>(column));
+      });
+    }
+    group_rows += std::ssize(batch.origins);
+    const auto open_pages = group->estimated_buffered_stats();
+    const std::int64_t bytes = group->total_compressed_bytes() + group->total_compressed_bytes_written() +
+                               open_pages.value_bytes + open_pages.dict_bytes;
+    if (bytes >= options.row_group_bytes || group_rows >= options.row_group_rows ||
+        pool.bytes_allocated() - memory_at_start >= limits.memory_bytes) {
+      std::exchange(group, nullptr)->Close();
+    }
+  }
+
+  DataFile describe(std::int64_t size_bytes) const {
+    const auto footer = writer->metadata();
+    DataFile file{.format = "PARQUET", .record_count = footer->num_rows(), .size_bytes = size_bytes};
+    std::vector<std::int64_t> column_bytes(schema.num_columns());
+    file.split_offsets.emplace();
+    for (int i = 0; i < footer->num_row_groups(); ++i) {
+      const auto row_group = footer->RowGroup(i);
+      const auto first = row_group->ColumnChunk(0);
+      file.split_offsets->push_back(first->has_dictionary_page() ? first->dictionary_page_offset()
+                                                                 : first->data_page_offset());
+      for (int j = 0; j < schema.num_columns(); ++j)
+        column_bytes[j] += row_group->ColumnChunk(j)->total_compressed_size();
+    }
+    metrics.describe(column_bytes, file);
+    return file;
+  }
+
+  Host& host;
+  Limits limits;
+  Metrics metrics;
+  arrow::ProxyMemoryPool pool{arrow::system_memory_pool()};
+  std::shared_ptr<parquet::schema::GroupNode> root;
+  parquet::SchemaDescriptor schema;
+  WriteOptions options;
+
+  std::vector<Batch> sample;  ///< The rows until the file is opened.
+  std::size_t sample_rows = 0, sample_bytes = 0;
+
+  std::shared_ptr<arrow::io::OutputStream> sink;
+  std::unique_ptr<parquet::ParquetFileWriter> writer;
+  parquet::RowGroupWriter* group = nullptr;
+  std::int64_t group_rows = 0, memory_at_start = 0;
+};
+
+Output::Output(std::unique_ptr<State> state) : state_(std::move(state)) {}
+Output::Output(Output&&) noexcept = default;
+Output::~Output() = default;
+
+arrow::Result<Output> Output::create(Host& host, const Table& table, Limits limits) {
+  auto state = std::make_unique<State>(host, table, limits);
+  state->root = output_schema(table.root);
+  state->schema.Init(state->root);
+  ARROW_ASSIGN_OR_RAISE(state->options, WriteOptions::read(table, state->schema, limits.rows));
+  return Output(std::move(state));
+}
+
+Status Output::write(Batch batch) {
+  State& state = *state_;
+  state.metrics.add(batch);
+  if (state.writer) {
+    state.append(batch);
+    return Status::OK();
+  }
+  state.sample_rows += batch.rows();
+  state.sample_bytes += batch.memory_bytes();
+  state.sample.push_back(std::move(batch));
+  return state.sample_rows < kSampleRows && state.sample_bytes < kSampleBytes ? Status::OK() : state.open();
+}
+
+arrow::Result<std::optional<DataFile>> Output::finish() {
+  State& state = *state_;
+  if (state.sample_rows == 0) return std::optional<DataFile>();
+  if (!state.writer) ARROW_RETURN_NOT_OK(state.open());
+  state.writer->Close();
+  ARROW_ASSIGN_OR_RAISE(const std::int64_t size_bytes, state.sink->Tell());
+  ARROW_RETURN_NOT_OK(state.sink->Close());
+  return std::optional(state.describe(size_bytes));
+}
+
+}  // namespace firn::iceberg::worker::rewriting

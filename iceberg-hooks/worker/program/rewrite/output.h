@@ -1,0 +1,42 @@
+#pragma once
+
+#include <arrow/result.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "batch.h"
+#include "firn/iceberg/manifest.h"
+#include "host.h"
+#include "table.h"
+
+namespace firn::iceberg::worker::rewriting {
+
+/// Writes the task's Parquet file. Parquet's library reports errors by exceptions.
+///
+/// Memory: a row group ends early when its buffers reach `Limits::memory_bytes`. They can briefly need three times
+/// that.
+class Output {
+ public:
+  struct Limits {
+    std::int64_t rows = 0;
+    std::int64_t memory_bytes = 0;
+  };
+
+  /// `host` and `table` must outlive the output.
+  static arrow::Result<Output> create(Host& host, const Table& table, Limits limits);
+  Output(Output&&) noexcept;
+  ~Output();
+
+  arrow::Status write(Batch batch);
+  /// Makes the file durable, and returns its format, size and statistics. No file is created if there were no rows.
+  arrow::Result<std::optional<DataFile>> finish();
+
+ private:
+  struct State;
+  explicit Output(std::unique_ptr<State> state);
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::iceberg::worker::rewriting

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <arrow/status.h>
+
+#include <cstddef>
+#include <span>
+
+#include "batch.h"
+#include "firn/iceberg/manifest.h"
+#include "host.h"
+#include "table.h"
+
+namespace firn::iceberg::worker::rewriting {
+
+/// Reads all leaves of the table from a data file, and checks its row count and page checksums. The batches' origins
+/// are positions in the file. Errors name the file.
+///
+/// Memory: a few MiB for a batch, and one page and dictionary for each column.
+arrow::Status scan_rows(Host& host, const Table& table, const DataFile& file, const BatchSink& sink);
+
+/// Likewise reads the leaves with these indexes from an equality delete file, which must store them.
+arrow::Status scan_keys(Host& host, const Table& table, const DataFile& file, std::span<const std::size_t> leaves,
+                        const BatchSink& sink);
+
+}  // namespace firn::iceberg::worker::rewriting
