@@ -17,6 +17,7 @@ if(FIRN_TESTS)
   add_subdirectory(unit/iceberg_model)
   add_subdirectory(unit/iceberg_catalog)
   add_subdirectory(unit/iceberg_pins)
+  add_subdirectory(unit/iceberg_stitch)
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()
 if(FIRN_FUZZ)

@@ -13,6 +13,8 @@ firn_fuzzer(fuzz_metadata_command
   PRIVATE_OF metadata)
 firn_fuzzer(fuzz_metadata_log SOURCES metadata_log.cpp PRIVATE_OF metadata)
 firn_fuzzer(fuzz_metadata_rows SOURCES metadata_rows.cpp PRIVATE_OF metadata)
+firn_fuzzer(fuzz_parquet_footer SOURCES parquet_footer.cpp PRIVATE_OF iceberg_stitch)
+target_include_directories(fuzz_parquet_footer PRIVATE ../unit/iceberg_stitch)
 firn_fuzzer(fuzz_pem SOURCES pem.cpp PRIVATE_OF base)
 firn_fuzzer(fuzz_raft_entry SOURCES raft_entry.cpp PRIVATE_OF metadata)
 firn_fuzzer(fuzz_segment SOURCES segment.cpp pages.h PRIVATE_OF volume)

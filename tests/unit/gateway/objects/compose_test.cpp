@@ -7,8 +7,8 @@ namespace {
 
 class StoreCompose : public StoreFixture {
  protected:
-  metadata::FoundObject stored(const std::string& key, const std::string& text) {
-    EXPECT_TRUE(put(key, text));
+  metadata::FoundObject stored(const std::string& key, const std::string& body) {
+    EXPECT_TRUE(put(key, body));
     return run(store.find_with_bodies(bucket, key)).value();
   }
   Result<metadata::Committed> compose(std::vector<objects::ComposeSource> sources, std::string tail) {
