@@ -64,15 +64,18 @@ Result<std::string> key_prefix(std::string_view warehouse, std::string_view loca
   return prefix;
 }
 
+std::string default_namespace_location(std::string_view warehouse, const metadata::NamespaceName& levels) {
+  std::string location = fmt::format("s3://{}", warehouse);
+  for (const std::string& level : levels) location += '/' + segment(level);
+  return location;
+}
+
 std::string default_location_stem(std::string_view warehouse, const metadata::TableName& name,
                                   const Properties& inherited) {
-  std::string stem = fmt::format("s3://{}/", warehouse);
-  if (const auto base = inherited.find("location"); base != inherited.end() && key_in(warehouse, base->second)) {
-    stem = as_directory(base->second);
-  } else {
-    for (const std::string& level : name.levels) stem += segment(level) + '/';
-  }
-  return stem + segment(name.name) + '-';
+  const auto base = inherited.find("location");
+  const bool chosen = base != inherited.end() && key_in(warehouse, base->second);
+  const std::string parent = chosen ? base->second : default_namespace_location(warehouse, name.levels);
+  return as_directory(parent) + segment(name.name) + '-';
 }
 
 Result<MetadataFile> next_metadata_file(std::string_view warehouse, const Document& document,

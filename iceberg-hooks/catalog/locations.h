@@ -17,6 +17,9 @@ std::string new_uuid();
 /// Errc::invalid_argument if `location` is outside the warehouse or has a segment that clients would rewrite.
 Result<std::string> key_prefix(std::string_view warehouse, std::string_view location);
 
+/// The parent of a namespace's tables, unless its property `location` names another.
+std::string default_namespace_location(std::string_view warehouse, const metadata::NamespaceName& levels);
+
 /// The default location of a table, up to its UUID. `inherited` are the properties of its namespace.
 std::string default_location_stem(std::string_view warehouse, const metadata::TableName& name,
                                   const Properties& inherited);

@@ -53,11 +53,21 @@ def test_namespaces_nest(rest):
     path = "namespaces/a%1Fb%2Fc.d%1F%C3%A9"
     changed = rest.ok("POST", f"{path}/properties", {"updates": {"x": "1"}, "removals": ["owner", "other"]})
     assert changed == {"updated": ["x"], "removed": ["owner"], "missing": ["other"]}
-    assert rest.ok("GET", path)["properties"] == {"x": "1"}
+    assert rest.ok("GET", path)["properties"] == {"x": "1", "location": f"s3://{rest.warehouse}/a/b_c_d/__"}
     assert rest.send("POST", f"{path}/properties", {"updates": {"x": "1"}, "removals": ["x"]}).status_code == 422
     assert failure(rest.send("DELETE", "namespaces/a")) == (409, "NamespaceNotEmptyException")
     rest.ok("DELETE", path)
     assert failure(rest.send("GET", path)) == (404, "NoSuchNamespaceException")
+
+
+def test_a_namespace_reports_the_location_of_its_tables(rest):
+    """Trino cannot create a table in a namespace that has no location."""
+    default, chosen = (f"s3://{rest.warehouse}/{folder}" for folder in ("db", "chosen"))
+    assert rest.ok("GET", "namespaces/db")["properties"] == {"location": default}
+    assert rest.create_table("a")["metadata"]["location"].startswith(f"{default}/a-")
+    rest.ok("POST", "namespaces/db/properties", {"updates": {"location": chosen}})
+    assert rest.ok("GET", "namespaces/db")["properties"] == {"location": chosen}
+    assert rest.create_table("b")["metadata"]["location"].startswith(f"{chosen}/b-")
 
 
 def test_listings_page_only_when_asked(rest):

@@ -3,6 +3,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/namespaces.h"
+#include "locations.h"
 #include "rest/handlers.h"
 
 namespace firn::iceberg::rest {
@@ -94,7 +95,9 @@ Task<Response> replay_create_namespace(Call& call, std::string_view) {
 }
 
 Task<Response> load_namespace(Call& call) {
-  CO_TRY_LET(const Properties properties, co_await iceberg::load_namespace(call.client, call.caller, call.name.levels));
+  CO_TRY_LET(Properties properties, co_await iceberg::load_namespace(call.client, call.caller, call.name.levels));
+  // Without a location, Trino creates a table unstaged and then rejects the table's location as not empty.
+  properties.emplace("location", default_namespace_location(call.caller.warehouse.name, call.name.levels));
   co_return namespace_response(call.name.levels, properties);
 }
 
