@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import functools
+import hashlib
 import importlib
 import os
 import pathlib
@@ -13,14 +14,24 @@ import tempfile
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "firn"
 REQUIREMENTS = pathlib.Path(__file__).with_name("requirements.txt")
+PIP_INSTALL = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries", "5",
+               "--use-pep517", "--cache-dir", CACHE / "pip"]
 
 
 @functools.cache
 def install_python_packages():
     """Installs requirements.txt into the running environment. pip makes no request if it is already satisfied."""
-    subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries", "5",
-                    "--use-pep517", "--cache-dir", CACHE / "pip", "-r", REQUIREMENTS], check=True)
+    subprocess.run([*PIP_INSTALL, "-r", REQUIREMENTS], check=True)
     importlib.invalidate_caches()
+
+
+def python_packages(requirements):
+    """A directory for PYTHONPATH with packages that must not replace those of the running environment."""
+    directory = CACHE / f"python-{hashlib.sha256(repr((sys.version_info[:2], requirements)).encode()).hexdigest()[:16]}"
+    if not directory.exists():
+        with staged(directory) as staging:
+            subprocess.run([*PIP_INSTALL, "--no-deps", "--no-compile", "--target", staging, *requirements], check=True)
+    return directory
 
 
 @contextlib.contextmanager

@@ -8,7 +8,6 @@ import pathlib
 import pytest
 
 from engines.leader_failure import kill_leader_during, non_voter, objects
-from engines.trino_server import TrinoServer
 from harness.tables import REGIONS
 
 pytestmark = pytest.mark.engines
@@ -16,16 +15,6 @@ pytestmark = pytest.mark.engines
 BUCKET = "lake"
 PARTITIONING = {"iceberg": "partitioning", "delta_lake": "partitioned_by", "hive": "partitioned_by"}
 CONNECTORS = list(PARTITIONING)
-
-
-@pytest.fixture(scope="session")
-def trino_server(tmp_path_factory):
-    server = TrinoServer(tmp_path_factory.mktemp("trino"))
-    try:
-        server.start()
-        yield server
-    finally:
-        server.kill()
 
 
 @pytest.fixture

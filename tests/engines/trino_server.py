@@ -6,7 +6,7 @@ import time
 
 import requests
 
-from engines import downloads, jars
+from engines import downloads, jars, jvm
 from harness.server import free_port
 
 VERSION = 476
@@ -20,8 +20,7 @@ FILE_METASTORE = {
 START_SECONDS_MAX = 900
 QUERY_SECONDS_MAX = 900
 
-# The serial collector and the first-tier compiler cost the least CPU on short runs.
-JVM_FLAGS = ["-Xms1g", "-Xmx3g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=256m",
+JVM_FLAGS = ["-Xms1g", "-Xmx3g", "-XX:ReservedCodeCacheSize=256m",
              "-XX:+ExitOnOutOfMemoryError", "-XX:+EnableDynamicAgentLoading", "-Djdk.attach.allowAttachSelf=true",
              "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow", "-Dfile.encoding=UTF-8"]
 
@@ -54,8 +53,11 @@ def catalog_properties(connector, server, bucket):
 
 
 class TrinoServer:
-    def __init__(self, folder):
+    """A benchmark should pass other `jvm_flags`: the default ones limit the JIT."""
+
+    def __init__(self, folder, jvm_flags=jvm.SHORT_RUN_FLAGS):
         self.folder = folder
+        self.jvm_flags = jvm_flags
         self.port = free_port()
         self.log_path = folder / "trino.log"
         self.process = None
@@ -67,8 +69,8 @@ class TrinoServer:
         home = install()
         config = self.folder / "config.properties"
         config.write_text("".join(f"{name}={value}\n" for name, value in self.properties(home).items()))
-        command = [downloads.java(JAVA_VERSION), *JVM_FLAGS, f"-Djava.io.tmpdir={self.folder}", f"-Dconfig={config}",
-                   "-cp", home / "lib" / "*", "io.trino.server.TrinoServer"]
+        command = [downloads.java(JAVA_VERSION), *JVM_FLAGS, *self.jvm_flags, f"-Djava.io.tmpdir={self.folder}",
+                   f"-Dconfig={config}", "-cp", home / "lib" / "*", "io.trino.server.TrinoServer"]
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,
                                             env={"AWS_EC2_METADATA_DISABLED": "true", "LANG": "C.UTF-8"})
@@ -105,6 +107,9 @@ class TrinoServer:
             self.process.kill()
             self.process.wait()
 
+    def cpu_seconds(self):
+        return jvm.cpu_seconds(self.process.pid)
+
     def log_tail(self, lines=60):
         return "\n".join(self.log_path.read_text(errors="replace").splitlines()[-lines:])
 
@@ -119,11 +124,17 @@ class TrinoServer:
     def create_catalog(self, connector, server, bucket):
         """Returns the name of a new catalog that reaches `bucket` through `server`."""
         name = f"{connector}_{server.port}"
-        properties = catalog_properties(connector, server, bucket)
+        self.add_catalog(name, connector, catalog_properties(connector, server, bucket))
+        return name
+
+    def attach(self, catalog):
+        """Adds a RestCatalog under its name."""
+        self.add_catalog(catalog.name, "iceberg", catalog.trino_properties())
+
+    def add_catalog(self, name, connector, properties):
         assignments = ", ".join(f"\"{key}\" = '{value}'" for key, value in properties.items())
         self.query(f"create catalog {name} using {connector} with ({assignments})")
         self.catalogs.append(name)
-        return name
 
     def drop_catalogs(self):
         while self.catalogs:

@@ -1,0 +1,83 @@
+"""Engines that start once per run, when a test first needs them."""
+
+import uuid
+
+import pytest
+
+from engines import table_engines
+from engines.embedded_engines import ClickHouse, DuckDb
+from engines.flink_sql import FlinkSql
+from engines.rest_catalog import firn_catalog
+from engines.spark_sql import SparkSql
+from engines.trino_server import TrinoServer
+
+
+def running(engine_class, tmp_path_factory):
+    engine = engine_class(tmp_path_factory.mktemp(engine_class.__name__))
+    yield engine
+    engine.stop()
+
+
+@pytest.fixture(scope="session")
+def trino_server(tmp_path_factory):
+    server = TrinoServer(tmp_path_factory.mktemp("trino"))
+    try:
+        server.start()
+        yield server
+    finally:
+        server.kill()
+
+
+@pytest.fixture(scope="session")
+def spark_sql(tmp_path_factory):
+    yield from running(SparkSql, tmp_path_factory)
+
+
+@pytest.fixture(scope="session")
+def flink_sql(tmp_path_factory):
+    yield from running(FlinkSql, tmp_path_factory)
+
+
+@pytest.fixture(scope="session")
+def duckdb(tmp_path_factory):
+    yield from running(DuckDb, tmp_path_factory)
+
+
+@pytest.fixture(scope="session")
+def clickhouse(tmp_path_factory):
+    yield from running(ClickHouse, tmp_path_factory)
+
+
+@pytest.fixture(scope="session")
+def attach_engines(spark_sql, trino_server, duckdb):
+    """Attaches a catalog to the four engines, and fills it with the source tables."""
+
+    def attach(catalog):
+        pyiceberg = table_engines.PyIceberg(catalog)
+        pyiceberg.create_sources()
+        return {
+            "spark": table_engines.Spark(spark_sql, catalog),
+            "trino": table_engines.Trino(trino_server, catalog),
+            "duckdb": table_engines.DuckDb(duckdb, catalog),
+            "pyiceberg": pyiceberg,
+        }
+
+    return attach
+
+
+@pytest.fixture(scope="module")
+def own_catalog(server, s3):
+    """Firn's catalog for a new bucket."""
+    bucket = f"lake-{uuid.uuid4().hex[:8]}"
+    s3.create_bucket(Bucket=bucket)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+        yield firn_catalog(server, bucket)
+
+
+@pytest.fixture(scope="module")
+def all_engines(attach_engines, own_catalog, flink_sql, clickhouse):
+    return attach_engines(own_catalog) | {
+        "flink": table_engines.SqlEngine(flink_sql, own_catalog),
+        "clickhouse": table_engines.ClickHouse(clickhouse, own_catalog),
+    }

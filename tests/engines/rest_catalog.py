@@ -1,0 +1,63 @@
+"""The address of an Iceberg REST catalog whose files are in Firn, in the form that each engine takes."""
+
+import dataclasses
+
+from harness.catalog import catalog_uri
+from harness.server import FirnServer
+
+REGION = "us-east-1"
+
+
+@dataclasses.dataclass(frozen=True)
+class RestCatalog:
+    name: str  # Engines attach the catalog under this name.
+    uri: str
+    warehouse: str
+    storage: FirnServer
+    oauth: bool = False  # Whether the catalog takes the S3 keys as OAuth2 client credentials.
+
+    @property
+    def credential(self) -> str:
+        return f"{self.storage.access_key}:{self.storage.secret_key}"
+
+    @property
+    def token_uri(self) -> str:
+        return f"{self.uri}/v1/oauth/tokens"
+
+    def client_properties(self) -> dict[str, str]:
+        """For Iceberg's Java library and for PyIceberg."""
+        properties = {
+            "uri": self.uri,
+            "warehouse": self.warehouse,
+            "client.region": REGION,
+            "s3.endpoint": self.storage.endpoint,
+            "s3.path-style-access": "true",
+            "s3.access-key-id": self.storage.access_key,
+            "s3.secret-access-key": self.storage.secret_key,
+        }
+        return properties | ({"credential": self.credential, "oauth2-server-uri": self.token_uri} if self.oauth else {})
+
+    def java_properties(self) -> dict[str, str]:
+        """The table cache is off, so that an engine sees other engines' commits at once."""
+        return self.client_properties() | {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "cache-enabled": "false"}
+
+    def trino_properties(self) -> dict[str, str]:
+        properties = {
+            "iceberg.catalog.type": "rest",
+            "iceberg.rest-catalog.uri": self.uri,
+            "iceberg.rest-catalog.warehouse": self.warehouse,
+            "fs.native-s3.enabled": "true",
+            "s3.endpoint": self.storage.endpoint,
+            "s3.region": REGION,
+            "s3.path-style-access": "true",
+            "s3.aws-access-key": self.storage.access_key,
+            "s3.aws-secret-key": self.storage.secret_key,
+        }
+        oauth = {"iceberg.rest-catalog.security": "OAUTH2", "iceberg.rest-catalog.oauth2.credential": self.credential}
+        return properties | (oauth if self.oauth else {})
+
+
+def firn_catalog(server: FirnServer, bucket: str) -> RestCatalog:
+    """Firn's own catalog for an existing bucket."""
+    name = f"{bucket.replace('-', '_')}_{server.port}"
+    return RestCatalog(name, catalog_uri(server), bucket, server, oauth=True)
