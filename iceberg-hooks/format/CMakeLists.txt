@@ -13,10 +13,12 @@ firn_library(iceberg_format
     manifest/partition.cpp
     manifest/partition.h
     manifest/records.h
+    puffin.cpp
   HEADERS
     include/firn/iceberg/compression.h
     include/firn/iceberg/manifest.h
     include/firn/iceberg/manifest_list.h
+    include/firn/iceberg/puffin.h
   DEPS base
   LINKS Snappy::snappy ZLIB::ZLIB ZSTD::zstd
   PUBLIC_LINKS Boost::json

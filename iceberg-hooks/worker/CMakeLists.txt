@@ -1,13 +1,39 @@
 # The tasks and messages that firnd and the worker share.
 firn_library(iceberg_tasks
   SOURCES
+    protocol/frame.cpp
+    protocol/payload.cpp
     protocol/row_map.cpp
     protocol/varint.h
   HEADERS
     protocol/include/firn/iceberg/row_map.h
+    protocol/include/firn/iceberg/worker_protocol.h
     protocol/include/firn/iceberg/worker_tasks.h
   INCLUDE_DIR protocol/include
   DEPS base iceberg_format
+  LINKS xxHash::xxhash
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)
+
+# The side of firnd: starts the worker and serves its reads and writes.
+firn_library(iceberg_worker
+  SOURCES
+    client/child.cpp
+    client/child.h
+    client/process.cpp
+    client/process.h
+    client/results.cpp
+    client/results.h
+    client/task_files.cpp
+    client/task_files.h
+    client/task_output.cpp
+    client/task_output.h
+    client/worker.cpp
+  HEADERS
+    client/include/firn/iceberg/worker.h
+    client/include/firn/iceberg/worker_options.h
+  INCLUDE_DIR client/include
+  DEPS base iceberg_access iceberg_format iceberg_tasks metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 
@@ -18,10 +44,23 @@ endif()
 # The only target that may link Arrow.
 firn_tool(firn-table-worker
   SOURCES
+    program/channel.cpp
+    program/channel.h
+    program/deletes/carry.cpp
+    program/deletes/carry.h
+    program/deletes/delete_files.cpp
+    program/deletes/delete_files.h
+    program/deletes/position_deletes.cpp
+    program/deletes/references.cpp
+    program/deletes/references.h
+    program/deletes/row_set.cpp
+    program/deletes/row_set.h
     program/host.h
     program/main.cpp
     program/position_deletes.h
     program/rewrite.h
+    program/server_host.cpp
+    program/server_host.h
   DEPS base iceberg_format iceberg_tasks
   LINKS Arrow::arrow Arrow::compute Arrow::parquet Boost::json Roaring::roaring xxHash::headers
   PCH
@@ -37,4 +76,5 @@ set_target_properties(firn-table-worker PROPERTIES
 set_source_files_properties(program/main.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/program/rewrite/CMakeLists.txt)
   add_subdirectory(program/rewrite)
+  set_property(SOURCE program/main.cpp APPEND PROPERTY COMPILE_DEFINITIONS FIRN_REWRITE)
 endif()

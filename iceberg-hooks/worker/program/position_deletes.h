@@ -24,6 +24,8 @@ class PositionDeletes {
 
   /// The deleted positions of input number `input` in [first, first + count), ascending.
   std::vector<std::int64_t> in_range(std::size_t input, std::int64_t first, std::int64_t count) const;
+  /// Whether this deletes every row that `other` deletes. Both must have the same inputs.
+  bool contains_all(const PositionDeletes& other) const;
 
  private:
   struct State;

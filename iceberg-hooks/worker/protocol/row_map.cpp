@@ -43,6 +43,16 @@ std::optional<RowRun> RowMapReader::next() {
                 static_cast<std::int64_t>(*count)};
 }
 
+std::optional<std::int64_t> mapped_rows(const RowMap& map, std::span<const TaskInput> inputs) {
+  RowMapReader reader(map);
+  std::int64_t rows = 0;
+  while (const auto run = reader.next()) {
+    if (run->input >= inputs.size() || run->first + run->count > inputs[run->input].file.record_count) return {};
+    if (__builtin_add_overflow(rows, run->count, &rows)) return {};
+  }
+  return reader.finished() ? std::optional(rows) : std::nullopt;
+}
+
 RowMap concatenated_rows(std::span<const std::int64_t> input_rows) {
   RowMapWriter writer;
   std::uint32_t input = 0;

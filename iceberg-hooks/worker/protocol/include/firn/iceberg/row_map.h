@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -38,5 +39,8 @@ class RowMapReader {
  private:
   std::string_view rest_;
 };
+
+/// The number of rows in the output. Nothing if the map is malformed or names a row that the inputs do not have.
+std::optional<std::int64_t> mapped_rows(const RowMap& map, std::span<const TaskInput> inputs);
 
 }  // namespace firn::iceberg

@@ -26,7 +26,7 @@ RowMap concatenated_rows(std::span<const std::int64_t> input_rows);
 /// Column statistics are not sent to the worker, so the caller may drop them from `file`.
 struct TaskInput {
   DataFile file;
-  std::int64_t sequence_number = 0;       ///< The data sequence number.
+  std::int64_t sequence_number = 0;  ///< The data sequence number.
   std::int64_t file_sequence_number = 0;
 };
 
@@ -58,9 +58,11 @@ struct CarryTask {
   RowMap rows;
   std::string data_path;  ///< The output of the rewrite or stitch.
   std::string output_path;
+  std::vector<TaskInput> applied;  ///< The position deletes that the rewrite applied. Checked against `deletes`.
 };
 struct Carried {
   std::optional<DataFile> file;  ///< Has the inputs' partition. Nothing if no row of the output is deleted.
+  bool restores_rows = false;    ///< `applied` deletes a row that `deletes` does not. No file is written then.
 };
 
 /// Lists the data files that position delete files name.
@@ -68,7 +70,8 @@ struct ReferencesTask {
   std::vector<DataFile> deletes;
 };
 struct References {
-  /// By the path of the delete file. A file that names more than 10,000 data files is left out.
+  /// By the path of the delete file. A file that names more than 10,000 data files is left out, and so are the files
+  /// that would take the result beyond 200,000 paths.
   std::map<std::string, std::vector<std::string>> data_paths;
 };
 

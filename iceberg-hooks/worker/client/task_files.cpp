@@ -1,0 +1,81 @@
+#include "task_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/iceberg/table_files.h"
+#include "firn/objects/store.h"
+#include "process.h"
+
+namespace firn::iceberg {
+namespace {
+
+constexpr std::size_t kOpenFilesMax = 16;
+constexpr int kAttemptsMax = 3;
+
+Error bad_file(const std::string& path, std::string_view problem) {
+  return client_error(Errc::unprocessable, fmt::format("The file {} {}.", path, problem));
+}
+
+}  // namespace
+
+void TaskFiles::allow(const DataFile& file) {
+  Expected& expected = allowed_[file.path];
+  // Engines locate a deletion vector by its offset alone, so a wrong file size goes unnoticed there.
+  if (!file.content_offset) expected.size_bytes = file.size_bytes;
+}
+
+Task<std::string> TaskFiles::read(const protocol::ReadRequest& request) {
+  if (!allowed_.contains(request.path)) co_return protocol_violation("read of a file that the task does not name");
+  if (request.offset < 0 || request.length < 0 || std::cmp_greater(request.length, protocol::kChunkBytesMax)) {
+    co_return protocol_violation("invalid range");
+  }
+  for (int attempt = 1;; ++attempt) {
+    CO_TRY(co_await open(request.path));
+    auto bytes = co_await read_open(request);
+    if (bytes.code() != Errc::not_found || attempt == kAttemptsMax) co_return bytes;
+    open_.pop_front();  // An extent is gone: the record is stale.
+  }
+}
+
+Task<> TaskFiles::open(const std::string& path) {
+  if (const auto cached = std::ranges::find(open_, path, &Open::path); cached != open_.end()) {
+    open_.splice(open_.begin(), open_, cached);
+    co_return Unit{};
+  }
+  CO_TRY_LET(const std::string_view key, key_of(job_, path));
+  auto found = co_await job_.store.find_with_bodies(job_.bucket.id, key);
+  if (found.code() == Errc::no_such_key) co_return bad_file(path, "does not exist");
+  if (!found) co_return found.error();
+  const metadata::Object& object = found->object;
+  Expected& expected = allowed_.at(path);
+  if (expected.size_bytes && std::cmp_not_equal(*expected.size_bytes, object.size_bytes)) {
+    co_return bad_file(path,
+                       fmt::format("has {} bytes, but its manifest says {}", object.size_bytes, *expected.size_bytes));
+  }
+  if (!expected.etag.empty() && expected.etag != object.etag) co_return bad_file(path, "changed while it was read");
+  expected.etag = object.etag;
+  if (open_.size() == kOpenFilesMax) open_.pop_back();
+  open_.push_front({path, *std::move(found)});
+  co_return Unit{};
+}
+
+Task<std::string> TaskFiles::read_open(const protocol::ReadRequest& request) {
+  const metadata::FoundObject& found = open_.front().found;
+  const std::uint64_t offset = std::min<std::uint64_t>(request.offset, found.object.size_bytes);
+  const ByteRange range{offset, std::min<std::uint64_t>(request.length, found.object.size_bytes - offset)};
+  std::string bytes;
+  if (range.length == 0) co_return bytes;
+  bytes.reserve(range.length);
+  CO_TRY_LET(const auto reader, job_.store.read(found, range));
+  while (bytes.size() < range.length) {
+    CO_TRY_LET(const ByteView run, co_await reader->next());
+    if (run.empty()) co_return error(Errc::internal, "a read ended before its range");
+    bytes += as_text(run);
+  }
+  co_return bytes;
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/table_job.h"
+#include "firn/metadata/client.h"
+
+namespace firn::iceberg {
+
+/// Stores a file of unknown length as a new object: with one PUT if it is small, otherwise as a multipart upload.
+///
+/// Threads: one coroutine. Memory: one part of 8 to 12 MiB. Durability: the object is durable when `close` returns.
+class TaskOutput {
+ public:
+  TaskOutput(const TableJob& job, std::string path) : job_(job), path_(std::move(path)) {}
+
+  Task<> append(std::string_view bytes);
+  /// Errc::precondition_failed if an object has the path.
+  Task<> close();
+  /// Removes the upload and the object, whichever exist. Failures are logged.
+  Task<> discard();
+
+  const std::string& path() const { return path_; }
+  std::int64_t size_bytes() const { return size_bytes_; }
+  bool closed() const { return closed_; }
+
+ private:
+  Task<> store_part();
+  Task<> complete_upload();
+
+  const TableJob& job_;
+  const std::string path_;
+  std::string buffer_;
+  std::int64_t size_bytes_ = 0;
+  std::string key_;
+  std::optional<metadata::Upload> upload_;
+  std::vector<metadata::CompletedPart> parts_;
+  bool may_exist_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace firn::iceberg

@@ -1,0 +1,128 @@
+#include "firn/iceberg/worker.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "firn/base/metrics.h"
+#include "firn/base/try.h"
+#include "firn/iceberg/charged.h"
+#include "firn/iceberg/worker_protocol.h"
+#include "process.h"
+#include "results.h"
+#include "task_files.h"
+#include "task_output.h"
+
+namespace firn::iceberg {
+namespace {
+
+using protocol::Kind;
+
+/// The server's side of one task.
+struct Exchange {
+  Exchange(const TableJob& job, Kind task_kind, std::string output_path)
+      : kind(task_kind), files(job), output(job, std::move(output_path)) {}
+
+  void allow(const std::vector<TaskInput>& inputs) {
+    for (const TaskInput& input : inputs) files.allow(input.file);
+  }
+
+  Kind kind;
+  TaskFiles files;
+  TaskOutput output;
+};
+
+Task<> serve_request(WorkerProcess& process, Exchange& exchange, const WorkerMessage& message) {
+  TaskOutput& output = exchange.output;
+  if (message.kind == Kind::read) {
+    const auto request = protocol::decode<protocol::ReadRequest>(message.payload);
+    if (!request) co_return protocol_violation(request.error().message);
+    CO_TRY_LET(const std::string bytes, co_await exchange.files.read(*request));
+    co_return co_await process.send(Kind::data, bytes);
+  }
+  const bool writable = !output.path().empty() && !output.closed();
+  if (message.kind == Kind::write && writable) co_return co_await output.append(message.payload);
+  if (message.kind != Kind::close || !writable) co_return protocol_violation("unexpected message");
+  CO_TRY(co_await output.close());
+  exchange.files.allow({.path = output.path(), .size_bytes = output.size_bytes()});
+  co_return co_await process.send(Kind::stored, {});
+}
+
+template <class Outcome>
+bool keeps_output(const Outcome& outcome) {
+  return outcome.file.has_value();
+}
+bool keeps_output(const References&) { return false; }
+
+}  // namespace
+
+struct Worker::State {
+  const TableJob& job;
+  WorkerOptions options;
+  std::unique_ptr<WorkerProcess> process;
+
+  /// Sends the task and serves the worker's requests. Returns the encoded result.
+  Task<std::string> converse(Exchange& exchange, std::string task) {
+    if (!process) {
+      CO_TRY_LET(process, co_await WorkerProcess::start(job.runtime, job.control, options));
+    }
+    CO_TRY(co_await process->send(exchange.kind, task));
+    task = std::string();
+    while (true) {
+      CO_TRY_LET(WorkerMessage message, co_await process->receive());
+      if (message.kind == Kind::result) co_return std::move(message.payload);
+      if (message.kind == Kind::failure) co_return client_error(Errc::unprocessable, printable(message.payload));
+      CO_TRY(co_await serve_request(*process, exchange, message));
+    }
+  }
+
+  template <class Outcome, class Request>
+  Task<Outcome> run(Exchange& exchange, const Request& task) {
+    static Counter& failures = metrics().counter("firn_table_worker_failures_total", "Table worker tasks that failed");
+    const auto payload = co_await converse(exchange, protocol::encode(task));
+    const std::function<Result<Outcome>()> decode = [&]() -> Result<Outcome> {
+      if (!payload) return payload.error();
+      auto decoded = protocol::decode<Outcome>(*payload);
+      if (!decoded) return protocol_violation(decoded.error().message);
+      const TaskOutput& output = exchange.output;
+      TRY(check_result(task, *decoded, output.closed() ? std::optional(output.size_bytes()) : std::nullopt));
+      return decoded;
+    };
+    Result<Outcome> outcome = co_await run_charged(job, decode);
+    if (!outcome) {
+      process.reset();
+      if (outcome.code() != Errc::cancelled && outcome.code() != Errc::stale_attempt) failures.add();
+    }
+    if (!outcome || !keeps_output(*outcome)) CO_TRY(co_await exchange.output.discard());
+    co_return outcome;
+  }
+};
+
+Worker::Worker(const TableJob& job, WorkerOptions options)
+    : state_(std::make_unique<State>(State{job, std::move(options), nullptr})) {}
+
+Worker::~Worker() = default;
+
+Task<Rewritten> Worker::rewrite(const RewriteTask& task) {
+  Exchange exchange(state_->job, Kind::rewrite, task.output_path);
+  exchange.allow(task.inputs);
+  exchange.allow(task.deletes);
+  co_return co_await state_->run<Rewritten>(exchange, task);
+}
+
+Task<Carried> Worker::carry(const CarryTask& task) {
+  Exchange exchange(state_->job, Kind::carry, task.output_path);
+  exchange.allow(task.deletes);
+  exchange.allow(task.applied);
+  co_return co_await state_->run<Carried>(exchange, task);
+}
+
+Task<References> Worker::references(const ReferencesTask& task) {
+  Exchange exchange(state_->job, Kind::references, "");
+  for (const DataFile& file : task.deletes) exchange.files.allow(file);
+  co_return co_await state_->run<References>(exchange, task);
+}
+
+}  // namespace firn::iceberg
