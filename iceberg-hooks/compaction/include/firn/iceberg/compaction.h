@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "firn/base/result.h"
@@ -25,6 +26,8 @@ struct CompactionOptions {
   std::chrono::milliseconds quiet_period = std::chrono::minutes(15);
   CompactionMethod method = CompactionMethod::automatic;
   WorkerOptions worker;
+  /// Asked after each commit, if set. True: return now, with `due_again` if work is left.
+  std::function<bool()> should_yield;
 };
 
 /// Compacts the data files, delete files and manifests of the main branch. Cheap if nothing is due.

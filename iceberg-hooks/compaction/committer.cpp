@@ -1,0 +1,249 @@
+#include "committer.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include "file_names.h"
+#include "firn/base/log.h"
+#include "firn/base/random_bytes.h"
+#include "firn/iceberg/charged.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/table_files.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+/// Each lost attempt means that a writer committed within the few milliseconds that a rebase takes.
+constexpr int kAttemptsMax = 50;
+constexpr int kUnknownOutcomesMax = 3;
+/// After a slower rebase the head has probably moved, so the table is loaded again before a commit is sent.
+constexpr std::chrono::milliseconds kFreshRebase{250};
+
+constexpr auto kCountsFromSummary = std::to_array<std::pair<const char*, const char*>>({
+    {"files_removed", "deleted-data-files"},
+    {"files_added", "added-data-files"},
+    {"bytes_removed", "removed-files-size"},
+    {"bytes_added", "added-files-size"},
+    {"delete_files_removed", "removed-delete-files"},
+    {"delete_files_added", "added-delete-files"},
+    {"manifests_removed", "manifests-replaced"},
+    {"manifests_added", "manifests-created"},
+});
+
+std::int64_t new_snapshot_id() { return static_cast<std::int64_t>(id_of(to_string(random_uuid())).low >> 1 | 1); }
+
+}  // namespace
+
+Committer::Committer(Context& context, Batch& batch)
+    : context_(context),
+      batch_(batch),
+      snapshot_id_(new_snapshot_id()),
+      dropped_columns_(dropped_columns(batch.start->table())),
+      editor_(context, written_) {
+  for (const Output& output : batch.outputs) {
+    if (output.file) written_.insert(output.file->path);
+  }
+}
+
+Task<> Committer::commit() {
+  const TableJob& job = context_.job;
+  const bool has_outputs = !batch_.outputs.empty();
+  bool reloaded = false;
+  std::optional<std::int64_t> last_head;
+  for (int attempt = 0;; ++attempt) {
+    CO_TRY(co_await job.control.checkpoint());
+    const auto started = job.clock.steady_now();
+    CO_TRY_LET(const auto view, co_await context_.inventory.refresh());
+    if (in_doubt_ && has_landed(*view)) break;
+    // Once the head has moved, the commit can no longer happen. Nessie reports every lost race as unknown.
+    const auto head = view->table().current_snapshot_id();
+    if (std::exchange(last_head, head) != head) unknown_outcomes_ = 0;
+    if (unknown_outcomes_ == kUnknownOutcomesMax) {
+      co_return client_error(Errc::ambiguous, "The catalog did not say whether the commit succeeded.");
+    }
+    if (attempt == kAttemptsMax) co_return client_error(Errc::commit_conflict, "Writers won every attempt to commit.");
+    CO_TRY(co_await rebase(*view));
+    if (!view->head() || (has_outputs && batch_.outputs.empty())) co_return Unit{};
+
+    const std::function<Result<SnapshotChange>()> describe = [&] { return describe_change(*view); };
+    CO_TRY_LET(SnapshotChange change, co_await run_charged(job, describe));
+    CO_TRY_LET(std::vector<std::string> paths, co_await editor_.write(*view, change));
+    if (change.manifests_created == 0) co_return Unit{};
+    reloaded = !reloaded && job.clock.steady_now() - started > kFreshRebase;
+    if (reloaded) continue;
+    CO_TRY_LET(const bool committed, co_await send(*view, change, std::move(paths)));
+    if (committed) break;
+  }
+  count_commit();
+  co_return Unit{};
+}
+
+bool Committer::is_valid(const Output& output, const View& view) const {
+  const View& start = *batch_.start;
+  const TableMetadata& table = view.table();
+  if (table.format_version() != start.table().format_version() || table.location() != start.table().location()) {
+    return false;
+  }
+  if (table.format_version() > 1 && next_sequence_number(table) <= start.sequence_number()) return false;
+  if (!output.stitched && returned_to_earlier_schema(start.table(), table)) return false;
+  const auto is_live = [&](const LiveFile* file) { return view.has(*file) && !view.is_listed_twice(file->id); };
+  if (!std::ranges::all_of(output.inputs, is_live)) return false;
+  // A rollback may have brought back rows that the output does not have.
+  if (!std::ranges::all_of(output.applied_equality, [&](const LiveFile* file) { return view.has(*file); }))
+    return false;
+  // An equality delete that applies to the inputs would miss the output if it is too old or its key was dropped.
+  const auto is_dropped = [&](std::int32_t column) { return !output.stitched && dropped_columns_.contains(column); };
+  for (const Files* list : {&view.partition(output.inputs.front()->partition).equality, &view.global_deletes()}) {
+    for (const LiveFile* deletes : *list) {
+      const bool is_later = deletes->sequence_number > output.sequence_number;
+      if (is_later ? std::ranges::none_of(deletes->equality_ids, is_dropped) : start.has(*deletes)) continue;
+      const auto hit = [&](const LiveFile* input) { return view.applies(*deletes, *input); };
+      if (std::ranges::any_of(output.inputs, hit)) return false;
+    }
+  }
+  return true;
+}
+
+Task<> Committer::rebase(const View& view) {
+  std::vector<std::optional<Files>> positions;  // Nothing for an output that is invalid.
+  const std::function<Result<>()> validate = [&] {
+    for (const Output& output : batch_.outputs) {
+      positions.emplace_back();
+      if (is_valid(output, view)) positions.back() = view.position_deletes_for(output.inputs);
+    }
+    return Unit{};
+  };
+  CO_TRY(co_await run_charged(context_.job, validate));
+  std::vector<Output> outputs = std::exchange(batch_.outputs, {});
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    bool keep = positions[i].has_value();
+    if (keep && ids_of(*positions[i]) != outputs[i].accounted) {
+      CO_TRY_LET(keep, co_await carry_deletes(outputs[i], *positions[i], view));
+    }
+    if (keep) {
+      batch_.outputs.push_back(std::move(outputs[i]));
+    } else {
+      ++context_.report.counts["outputs_discarded"];
+    }
+  }
+  co_return Unit{};
+}
+
+Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const View& view) {
+  if (std::ranges::any_of(deletes, [](const LiveFile* file) { return file->obstacle != Obstacle::none; })) {
+    co_return false;
+  }
+  CO_TRY_LET(const auto entries,
+             co_await context_.inventory.entries_of(deletes, std::numeric_limits<std::int64_t>::max()));
+  CarryTask task;
+  task.format_version = view.table().format_version();
+  task.inputs = task_inputs(output.inputs, batch_.entries);
+  task.deletes = task_inputs(deletes, entries);
+  // Writers replace delete files by supersets, but a rollback does not. Only their contents can tell.
+  if (!std::ranges::all_of(output.applied_positions, [&](const LiveFile* file) { return view.has(*file); })) {
+    task.applied = task_inputs(output.applied_positions, batch_.entries);
+  }
+  task.data_path = output.file ? output.file->path : std::string();
+  task.output_path = new_deletes_path(view.table());
+  task.rows = std::move(output.rows);
+  auto carried = co_await context_.worker.carry(task);
+  output.rows = std::move(task.rows);
+  if (carried.code() == Errc::unprocessable) {
+    log::warn("table {}: cannot carry deletes over to a compacted file: {}", context_.job.table.name(),
+              carried.error().message);
+    // The next plan rewrites these inputs, which finds the file at fault.
+    for (const LiveFile* input : output.inputs) context_.unstitchable.insert(input->id);
+    co_return false;
+  }
+  if (!carried) co_return carried.error();
+  if (carried->file) written_.insert(carried->file->path = task.output_path);
+  output.carried = std::move(carried->file);
+  output.accounted = ids_of(deletes);
+  co_return !carried->restores_rows;
+}
+
+SnapshotChange Committer::describe_change(const View& view) {
+  SnapshotChange change{.snapshot_id = snapshot_id_};
+  std::int64_t oldest_output = std::numeric_limits<std::int64_t>::max();
+  IdSet inputs;
+  for (const Output& output : batch_.outputs) {
+    const LiveFile* first = output.inputs.front();
+    oldest_output = std::min(oldest_output, output.sequence_number);
+    for (const LiveFile* input : output.inputs) inputs.insert(input->id);
+    for (const auto* file : {&output.file, &output.carried}) {
+      if (!*file) continue;
+      change.added.push_back({**file, first, output.sequence_number});
+      change.added.back().file.partition = batch_.entries.at(first->id).file.partition;
+    }
+  }
+
+  for (const LiveFile* deletes : view.delete_files()) {
+    if (deletes->kind == FileKind::equality_deletes) {
+      if (deletes->sequence_number > oldest_output) continue;                    // It may apply to an output.
+      if (first_dangling_ && !first_dangling_->contains(deletes->id)) continue;  // Retries stay cheap.
+    }
+    if (view.is_dangling(*deletes, inputs)) change.removed.insert(deletes->id);
+  }
+  if (!first_dangling_) first_dangling_ = change.removed;
+  change.removed.merge(inputs);
+  return change;
+}
+
+Task<bool> Committer::send(const View& view, const SnapshotChange& change, std::vector<std::string> paths) {
+  const TableJob& job = context_.job;
+  const std::function<Result<Summary>()> count = [&] { return summarize(view, change); };
+  CO_TRY_LET(sent_summary_, co_await run_charged(job, count));
+  const json::array requirements = commit_requirements(view);
+  const json::array updates = commit_updates(view, change, sent_summary_, job.clock.now_unix_ms());
+  for (const AddedFile& added : change.added) paths.push_back(added.file.path);
+
+  const auto result = co_await job.table.commit(requirements, updates);
+  // A proxy or a remote catalog may repeat a commit that succeeded, and pass on the error of the repeat.
+  if (result || result.code() == Errc::ambiguous || !job.table.id()) {
+    named_.insert(paths.begin(), paths.end());
+    in_doubt_ = true;
+  }
+  if (result) co_return true;
+  if (result.code() == Errc::ambiguous) {
+    ++unknown_outcomes_;
+  } else if (result.code() == Errc::commit_conflict) {
+    ++context_.report.counts["commit_conflicts"];
+  } else if (!in_doubt_ || result.code() == Errc::cancelled || result.code() == Errc::stale_attempt) {
+    co_return result.error();
+  } else {
+    const auto current = co_await context_.inventory.refresh();
+    if (current && has_landed(**current)) co_return true;
+    co_return result.error();
+  }
+  co_return false;
+}
+
+bool Committer::has_landed(const View& view) const {
+  const auto is_ours = [&](const json::value& each) { return number(each.as_object(), "snapshot-id") == snapshot_id_; };
+  const auto is_live = [&](const Output& output) { return output.file && view.find(id_of(*output.file)); };
+  const auto is_named = [&](const auto& manifest) { return named_.contains(manifest->file.path); };
+  return std::ranges::any_of(items(view.table().json(), "snapshots"), is_ours) ||
+         std::ranges::any_of(batch_.outputs, is_live) || std::ranges::any_of(view.manifests(), is_named);
+}
+
+void Committer::count_commit() {
+  auto& counts = context_.report.counts;
+  for (const auto& [name, field] : kCountsFromSummary) counts[name] += static_cast<std::uint64_t>(sent_summary_[field]);
+  for (const Output& output : batch_.outputs) {
+    counts[output.stitched ? "files_stitched" : "files_rewritten"] += output.inputs.size();
+  }
+  ++counts["commits"];
+  context_.report.changed = true;
+}
+
+Task<> Committer::clean_up() {
+  std::vector<std::string> unused;
+  std::ranges::set_difference(written_, named_, std::back_inserter(unused));
+  co_return co_await discard_files(context_.job, std::move(unused));
+}
+
+}  // namespace firn::iceberg::compaction

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "batch.h"
+#include "manifest_editor.h"
+#include "snapshot_change.h"
+
+namespace firn::iceberg::compaction {
+
+/// Commits one batch as a `replace` snapshot, which also drops unused delete files and merges manifests. It compares
+/// the files of the batch's start with the current ones, and never relies on the ancestry of snapshots.
+///
+/// Threads: the job's coroutine.
+class Committer {
+ public:
+  Committer(Context& context, Batch& batch);
+
+  /// Leaves in the batch the outputs that were committed. Others conflicted with a writer, and their inputs stay.
+  /// Adds to the job's counts.
+  Task<> commit();
+  /// Deletes the batch's files that no commit can have named. Call it once, whatever `commit` returned.
+  Task<> clean_up();
+
+ private:
+  Task<> rebase(const View& view);
+  bool is_valid(const Output& output, const View& view) const;
+  /// False if the position deletes on the inputs cannot be moved to the output.
+  Task<bool> carry_deletes(Output& output, const Files& deletes, const View& view);
+  SnapshotChange describe_change(const View& view);
+  /// False if the catalog reported a conflict or an unknown outcome.
+  Task<bool> send(const View& view, const SnapshotChange& change, std::vector<std::string> paths);
+  bool has_landed(const View& view) const;
+  void count_commit();
+
+  Context& context_;
+  Batch& batch_;
+  std::int64_t snapshot_id_;
+  std::set<std::int64_t> dropped_columns_;  // At the start. A rewrite leaves them out.
+  std::set<std::string> written_;
+  std::set<std::string> named_;  // By a commit that succeeded or may have.
+  ManifestEditor editor_;
+  std::optional<IdSet> first_dangling_;
+  Summary sent_summary_;
+  bool in_doubt_ = false;
+  int unknown_outcomes_ = 0;
+};
+
+}  // namespace firn::iceberg::compaction

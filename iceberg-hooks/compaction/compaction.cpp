@@ -1,0 +1,223 @@
+#include "firn/iceberg/compaction.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "committer.h"
+#include "firn/iceberg/charged.h"
+#include "output_writer.h"
+#include "planner.h"
+#include "wording.h"
+
+namespace firn::iceberg {
+namespace compaction {
+namespace {
+
+/// Outputs that turn out small, conflicts and bad files call for another plan.
+constexpr int kPassesMax = 8;
+constexpr UnixMs kResumeMs = 60'000;
+
+/// One commit holds about 20 s of rewriting. A lost job repeats no more, and the memory for entries and row maps is
+/// bounded.
+constexpr std::int64_t kBatchCostMax = 512 << 20;
+constexpr std::size_t kBatchOutputsMax = 1000;
+constexpr std::size_t kBatchInputsMax = 20'000;
+
+std::int64_t cost_of(const LiveFile& file, const Limits& limits) {
+  constexpr std::int64_t kSortedRowCost = 64;
+  constexpr std::int64_t kStitchDiscount = 4;
+  if (limits.sort) return std::max(file.size_bytes, file.records * kSortedRowCost);
+  return limits.stitch && file.size_bytes >= kStitchedRowGroupBytesMin ? file.size_bytes / kStitchDiscount
+                                                                       : file.size_bytes;
+}
+
+std::span<const Bin> first_batch(std::span<const Bin> bins, const Limits& limits) {
+  std::size_t count = 0;
+  std::size_t inputs = 0;
+  std::int64_t cost = 0;
+  while (count < std::min(bins.size(), kBatchOutputsMax) && inputs < kBatchInputsMax && cost < kBatchCostMax) {
+    for (const Input& input : bins[count]) {
+      cost += input.must_rewrite && !limits.sort ? input.file->size_bytes : cost_of(*input.file, limits);
+    }
+    inputs += bins[count++].size();
+  }
+  return bins.first(count);
+}
+
+std::size_t count_inputs(std::span<const Bin> bins) {
+  std::size_t count = 0;
+  for (const Bin& bin : bins) count += bin.size();
+  return count;
+}
+
+class Run {
+ public:
+  Run(const TableJob& job, const CompactionOptions& options)
+      : job_(job),
+        options_(options),
+        worker_(job, options.worker),
+        inventory_(job, &worker_),
+        notes_(TableNotes::load(job)),
+        context_{job, worker_, inventory_, notes_, report_} {
+    for (const char* name : {"files_removed", "files_added", "files_stitched", "files_rewritten", "bytes_removed",
+                             "bytes_added", "delete_files_removed", "delete_files_added", "manifests_removed",
+                             "manifests_added", "commits", "commit_conflicts", "outputs_discarded"}) {
+      report_.counts[name] = 0;
+    }
+    if (job.manual && !job.dry_run) notes_.failed.clear();
+  }
+
+  Task<JobReport> run() {
+    const auto done = co_await run_passes();
+    if (!job_.dry_run) notes_.save(job_);
+    if (!done && done.code() != Errc::unprocessable) co_return done.error();
+    if (!done) {
+      report_.reason = done.error().message;
+      report_.skipped = {{report_.reason, 1}};
+    } else if (report_.changed && !job_.dry_run) {
+      report_.reason = describe_result();
+    }
+    co_return std::move(report_);
+  }
+
+ private:
+  Task<> run_passes() {
+    CO_TRY_LET(first_view_, co_await inventory_.refresh());
+    view_ = first_view_;
+    for (int pass = 0;; ++pass) {
+      const auto planned_view = view_;  // The plan points into it.
+      CO_TRY_LET(const Plan plan, co_await plan_pass(pass));
+      if (!plan.due()) co_return Unit{};
+      if (job_.dry_run) co_return co_await predict(plan);
+      if (yields()) co_return Unit{};
+      const auto progress_before = progress();
+      if (pass < kPassesMax) CO_TRY(co_await execute(plan));
+      if (progress() != progress_before) continue;
+      if (!report_.changed) report_.reason = "No file could be compacted; writers changed them, or a task failed.";
+      if (pass == kPassesMax) report_.due_again = job_.clock.now_unix_ms() + kResumeMs;
+      co_return Unit{};
+    }
+  }
+
+  /// Call only when work is left.
+  bool yields() {
+    if (!report_.changed || !options_.should_yield || !options_.should_yield()) return false;
+    report_.due_again = job_.clock.now_unix_ms();
+    return true;
+  }
+
+  /// Grows with everything that can change the next plan.
+  std::uint64_t progress() const {
+    return report_.counts.at("commits") + report_.counts.at("outputs_discarded") + notes_.failed.size();
+  }
+
+  Task<Plan> plan_pass(int pass) {
+    PlanRequest request{*view_, options_, notes_, job_.manual, job_.clock.now_unix_ms()};
+    if (pass > 0) {
+      request.in_scope = [this](const LiveFile& file) {
+        return first_view_->find(file.id) || outputs_.contains(file.id);
+      };
+    }
+    const std::function<Result<Plan>()> work = [&] { return make_plan(request); };
+    CO_TRY_LET(Plan plan, co_await run_charged(job_, work));
+    if (!job_.manual) notes_.held_since = plan.held_since;
+    report_.reason = plan.reason;
+    report_.skipped = plan.skipped;
+    report_.due_again = plan.due_again;
+    co_return plan;
+  }
+
+  Task<> execute(const Plan& plan) {
+    const std::size_t total = count_inputs(plan.bins);
+    for (std::span<const Bin> rest = plan.bins; !rest.empty();) {
+      if (yields()) co_return Unit{};
+      job_.control.set_progress(total - count_inputs(rest), total, "files");
+      const std::span<const Bin> bins = first_batch(rest, plan.limits);
+      rest = rest.subspan(bins.size());
+      CO_TRY(co_await run_batch(bins, plan.limits));
+    }
+    job_.control.set_progress(total, total, "files");
+    if (plan.metadata_due && !report_.changed && report_.counts.at("outputs_discarded") == 0) {
+      CO_TRY(co_await run_batch(std::span<const Bin>(), plan.limits));
+    }
+    co_return Unit{};
+  }
+
+  Task<> run_batch(std::span<const Bin> bins, const Limits& limits) {
+    Batch batch;
+    batch.start = view_;
+    OutputWriter writer(context_, limits, batch);
+    Result<> result = co_await writer.write(bins);
+    Committer committer(context_, batch);
+    if (result && (bins.empty() || !batch.outputs.empty())) result = co_await committer.commit();
+    const auto cleaned = co_await committer.clean_up();
+    CO_TRY(result);
+    CO_TRY(cleaned);
+    for (const Output& output : batch.outputs) {
+      if (output.file) outputs_.insert(id_of(*output.file));
+    }
+    CO_TRY_LET(view_, co_await inventory_.refresh());
+    co_return Unit{};
+  }
+
+  /// Counts what the plan would remove. The sizes of outputs and the choice of method are not known yet.
+  Task<> predict(const Plan& plan) {
+    const std::function<Result<>()> count = [&] {
+      IdSet inputs;
+      for (const Bin& bin : plan.bins) {
+        for (const Input& input : bin) {
+          inputs.insert(input.file->id);
+          report_.counts["bytes_removed"] += static_cast<std::uint64_t>(input.file->size_bytes);
+        }
+      }
+      report_.counts["files_removed"] = inputs.size();
+      report_.counts["files_added"] = plan.bins.size();
+      report_.counts["manifests_removed"] = plan.mergeable_manifests;
+      for (const LiveFile* deletes : view_->delete_files()) {
+        report_.counts["delete_files_removed"] += view_->is_dangling(*deletes, inputs);
+      }
+      return Unit{};
+    };
+    report_.changed = true;
+    co_return co_await run_charged(job_, count);
+  }
+
+  std::string describe_result() const {
+    const auto& counts = report_.counts;
+    const std::string deletes = counted(counts.at("delete_files_removed"), "delete file");
+    if (counts.at("files_removed") == 0) {
+      return fmt::format("Removed {} and replaced {} with {}.", deletes,
+                         counted(counts.at("manifests_removed"), "manifest"), counts.at("manifests_added"));
+    }
+    // An output of one pass may be an input of the next.
+    const auto merged_again = static_cast<std::uint64_t>(
+        std::ranges::count_if(outputs_, [this](const Id& id) { return view_->find(id) == nullptr; }));
+    const std::uint64_t again = std::min({merged_again, counts.at("files_removed"), counts.at("files_added")});
+    return fmt::format("Compacted {} into {}{}.", counted(counts.at("files_removed") - again, "file"),
+                       counts.at("files_added") - again,
+                       counts.at("delete_files_removed") > 0 ? " and removed " + deletes : "");
+  }
+
+  const TableJob& job_;
+  const CompactionOptions& options_;
+  Worker worker_;
+  Inventory inventory_;
+  TableNotes notes_;
+  JobReport report_;
+  Context context_;
+  std::shared_ptr<const View> first_view_, view_;
+  IdSet outputs_;
+};
+
+}  // namespace
+}  // namespace compaction
+
+Task<JobReport> compact(const TableJob& job, const CompactionOptions& options) {
+  compaction::Run run(job, options);
+  co_return co_await run.run();
+}
+
+}  // namespace firn::iceberg

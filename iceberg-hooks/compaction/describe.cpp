@@ -1,0 +1,70 @@
+#include <array>
+#include <cstdint>
+
+#include "firn/iceberg/charged.h"
+#include "firn/iceberg/compaction.h"
+#include "firn/iceberg/json_shape.h"
+#include "inventory.h"
+#include "planner.h"
+
+namespace firn::iceberg {
+namespace compaction {
+namespace {
+
+json::object describe(const View& view, const Plan& plan) {
+  std::array<std::int64_t, 4> files{};  // By FileKind.
+  std::int64_t data_bytes = 0;
+  std::int64_t delete_bytes = 0;
+  std::int64_t records = 0;
+  std::int64_t small_files = 0;
+  for (const auto& manifest : view.manifests()) {
+    for (const LiveFile& file : manifest->files) {
+      ++files.at(static_cast<std::size_t>(file.kind));
+      (file.kind == FileKind::data ? data_bytes : delete_bytes) += file.size_bytes;
+      if (file.kind != FileKind::data) continue;
+      records += file.records;
+      small_files += plan.limits.is_small(file);
+    }
+  }
+  std::size_t due_files = 0;
+  for (const Bin& bin : plan.bins) due_files += bin.size();
+  const auto [data, equality, positions, vectors] = files;
+  json::object description{{"snapshot_id", nullptr},
+                           {"data_files", data},
+                           {"data_bytes", data_bytes},
+                           {"records", records},
+                           {"small_files", small_files},
+                           {"position_delete_files", positions},
+                           {"deletion_vectors", vectors},
+                           {"equality_delete_files", equality},
+                           {"delete_bytes", delete_bytes},
+                           {"manifests", view.manifests().size()},
+                           {"partitions", view.partition_ids().size()},
+                           {"target_file_bytes", plan.limits.bytes},
+                           {"due", plan.due()},
+                           {"due_files", due_files},
+                           {"reason", plan.reason}};
+  if (view.head()) description["snapshot_id"] = number(*view.head(), "snapshot-id");
+  json::object& skipped = description["skipped"].emplace_object();
+  for (const auto& [reason, count] : plan.skipped) skipped[reason] = count;
+  if (plan.due_again) description["due_again"] = *plan.due_again;
+  return description;
+}
+
+}  // namespace
+}  // namespace compaction
+
+Task<json::object> describe_files(const TableJob& job, const CompactionOptions& options) {
+  compaction::Inventory inventory(job, nullptr);
+  const auto view = co_await inventory.refresh();
+  if (!view && view.code() != Errc::unprocessable) co_return view.error();
+  const std::function<Result<json::object>()> work = [&] {
+    if (!view) return json::object{{"due", false}, {"reason", view.error().message}};
+    const auto notes = compaction::TableNotes::load(job);
+    return compaction::describe(**view,
+                                compaction::make_plan({**view, options, notes, false, job.clock.now_unix_ms()}));
+  };
+  co_return co_await run_charged(job, work);
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/table_job.h"
+#include "firn/iceberg/worker.h"
+#include "indexer.h"
+#include "view.h"
+
+namespace firn::iceberg::compaction {
+
+/// Follows the head of a table's main branch. It reads only the manifests that neither it nor an earlier job on this
+/// node has indexed.
+///
+/// Threads: the job's coroutine. Memory: about 250 bytes for each live file, and up to 32 MiB of complete entries.
+/// Errors: Errc::unprocessable, with a reason for operators, if the manifests cannot be used.
+class Inventory {
+ public:
+  /// Without a worker, position delete files that name several data files stay unscoped.
+  Inventory(const TableJob& job, Worker* worker) : job_(job), worker_(worker) {}
+
+  /// Loads the table.
+  Task<std::shared_ptr<const View>> refresh();
+
+  using Visitor = std::function<Result<>(const LiveFile&, const ManifestEntry&)>;
+  /// Calls `visit` for each live entry, on the blocking pool unless there are few.
+  Task<> for_each_entry(const ManifestIndex& manifest, const Visitor& visit);
+  /// The complete entries of `files`. Only data files of at least `statistics_from_bytes` keep their statistics.
+  Task<IdMap<ManifestEntry>> entries_of(std::span<const LiveFile* const> files, std::int64_t statistics_from_bytes);
+
+ private:
+  struct Scan;
+  struct KeptEntries {
+    std::vector<ManifestEntry> live;
+    std::size_t bytes = 0;
+    bool complete = true;
+  };
+
+  Task<> index_all(Scan& scan, ManifestContent content);
+  Task<std::shared_ptr<const ManifestIndex>> build_index(const Scan& scan, const ManifestFile& manifest);
+  Task<> add_batch(Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch);
+  Task<> resolve_scopes(const Indexer& indexer, ManifestIndex& index);
+  void adopt(std::shared_ptr<const View> view);
+
+  const TableJob& job_;
+  Worker* worker_;
+  std::shared_ptr<const View> view_;
+  std::unordered_map<std::string, std::shared_ptr<const ManifestIndex>> indexes_;  // Of `view_`, by key.
+  std::unordered_map<std::string, KeptEntries> kept_;                              // By the index's key.
+  std::size_t kept_bytes_ = 0;
+  std::size_t reference_failures_ = 0;
+};
+
+}  // namespace firn::iceberg::compaction

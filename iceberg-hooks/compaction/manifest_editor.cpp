@@ -1,0 +1,156 @@
+#include "manifest_editor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <unordered_set>
+#include <utility>
+
+#include "file_names.h"
+#include "firn/base/try.h"
+#include "firn/iceberg/charged.h"
+#include "firn/iceberg/table_files.h"
+#include "manifest_groups.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+Error unwritable(const Error& failure) {
+  if (failure.code != Errc::invalid_argument && failure.code != Errc::corrupt) return failure;
+  return client_error(Errc::unprocessable, fmt::format("The manifests cannot be rewritten: {}.", failure.message));
+}
+
+Result<> add_new_files(ManifestWriter& writer, const std::vector<const AddedFile*>& files,
+                       const SnapshotChange& change) {
+  for (const AddedFile* added : files) {
+    ManifestEntry entry{.status = EntryStatus::added, .snapshot_id = change.snapshot_id, .file = added->file};
+    entry.file.first_row_id.reset();
+    entry.file.unknown.clear();
+    // Equality deletes that were committed during the job keep applying, because their number is higher.
+    if (entry.file.content == FileContent::data) entry.sequence_number = added->sequence_number;
+    TRY(writer.add(entry));
+  }
+  return Unit{};
+}
+
+}  // namespace
+
+std::vector<ManifestEditor::Part> ManifestEditor::divide(const View& view, const SnapshotChange& change) {
+  if (!first_selection_) {
+    first_selection_.emplace();
+    for (const auto& each : select_manifests(view, change.removed, context_.job.manual)) {
+      first_selection_->insert(each->key);
+    }
+  }
+  // Manifests that appeared since the first attempt do not disturb its groups.
+  Manifests first;
+  Manifests later;
+  for (const auto& manifest : view.manifests()) {
+    if (first_selection_->contains(manifest->key)) {
+      first.push_back(manifest);
+    } else if (loses_files(*manifest, change.removed)) {
+      later.push_back(manifest);
+    }
+  }
+  std::vector<Part> parts;
+  std::map<std::tuple<ManifestContent, std::int32_t, std::string>, std::size_t> places;
+  for (const AddedFile& added : change.added) {
+    const ManifestIndex* model = added.sibling->manifest;
+    const auto content = added.file.content == FileContent::data ? ManifestContent::data : ManifestContent::deletes;
+    const auto [place, is_new] =
+        places.try_emplace({content, model->file.partition_spec_id, model->layout.partition}, parts.size());
+    if (is_new) parts.push_back({.model = model, .content = content});
+    parts[place->second].added.push_back(&added);
+  }
+  for (const Manifests* selected : {&first, &later}) {
+    for (Manifests& group : group_manifests(*selected)) {
+      const ManifestIndex* model = group.front().get();
+      if (group.size() == 1 && !loses_files(*model, change.removed)) continue;
+      parts.push_back({.model = model, .content = model->file.content, .sources = std::move(group)});
+    }
+  }
+  for (Part& part : parts) {
+    std::string description;
+    for (const AddedFile* added : part.added) description += added->file.path;
+    for (const auto& source : part.sources) {
+      description += source->key;
+      for (const LiveFile& file : source->files) description += change.removed.contains(file.id) ? '-' : '=';
+    }
+    part.id = id_of(fmt::format("{} {}", view.table().format_version(), description));
+  }
+  return parts;
+}
+
+Task<> ManifestEditor::store(const std::string& path, std::string bytes) {
+  written_.insert(path);
+  co_return co_await write_file(context_.job, path, std::move(bytes));
+}
+
+Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotChange& change, const Part& part) {
+  std::unique_ptr<ManifestWriter> writer;
+  const std::function<Result<>()> start = [&]() -> Result<> {
+    ManifestOptions options = manifest_options(view.table(), part.model->file.partition_spec_id);
+    options.content = part.content;
+    options.snapshot_id = change.snapshot_id;
+    options.layout.partition = part.model->layout.partition;
+    if (part.added.empty()) options.layout = part.model->layout;
+    TRY_LET(writer, ManifestWriter::create(options));
+    return add_new_files(*writer, part.added, change);
+  };
+  if (const auto started = co_await run_charged(context_.job, start); !started) co_return unwritable(started.error());
+
+  const Inventory::Visitor copy = [&](const LiveFile& file, ManifestEntry entry) -> Result<> {
+    entry.status = change.removed.contains(file.id) ? EntryStatus::deleted : EntryStatus::existing;
+    if (!entry.live()) entry.snapshot_id = change.snapshot_id;
+    if (const auto added = writer->add(entry); !added) return unwritable(added.error());
+    return Unit{};
+  };
+  // Oldest first, which is the order in which files are packed.
+  for (auto source = part.sources.rbegin(); source != part.sources.rend(); ++source) {
+    CO_TRY(co_await context_.inventory.for_each_entry(**source, copy));
+  }
+  const std::function<Result<WrittenManifest>()> finish = [&] { return writer->finish(); };
+  CO_TRY_LET(WrittenManifest manifest, co_await run_charged(context_.job, finish));
+  manifest.file.path = new_manifest_path(view.table());
+  CO_TRY(co_await store(manifest.file.path, std::move(manifest.bytes)));
+  co_return std::move(manifest.file);
+}
+
+Task<std::vector<std::string>> ManifestEditor::write(const View& view, SnapshotChange& change) {
+  const std::function<Result<std::vector<Part>>()> plan = [&] { return divide(view, change); };
+  CO_TRY_LET(const std::vector<Part> parts, co_await run_charged(context_.job, plan));
+  std::vector<ManifestFile> list;
+  std::vector<std::string> paths;
+  std::unordered_set<const ManifestIndex*> replaced;
+  for (const Part& part : parts) {
+    if (!parts_.contains(part.id)) {
+      CO_TRY_LET(ManifestFile manifest, co_await write_part(view, change, part));
+      parts_[part.id] = std::move(manifest);
+    }
+    paths.push_back(list.emplace_back(parts_[part.id]).path);
+    for (const auto& source : part.sources) replaced.insert(source.get());
+  }
+  change.manifests_created = list.size();
+
+  const std::function<Result<WrittenManifestList>()> encode = [&] {
+    for (const auto& manifest : view.manifests()) {
+      if (!manifest->files.empty() && !replaced.contains(manifest.get())) list.push_back(manifest->file);
+    }
+    return write_manifest_list(list, {.format_version = view.table().format_version(),
+                                      .snapshot_id = change.snapshot_id,
+                                      .parent_snapshot_id = view.table().current_snapshot_id(),
+                                      .sequence_number = next_sequence_number(view.table()),
+                                      .first_row_id = next_row_id(view.table())});
+  };
+  auto encoded = co_await run_charged(context_.job, encode);
+  if (!encoded) co_return unwritable(encoded.error());
+  change.manifests_kept = list.size() - change.manifests_created;
+  change.assigned_row_ids = encoded->added_rows;
+  change.manifest_list = paths.emplace_back(new_manifest_list_path(view.table(), change.snapshot_id));
+  CO_TRY(co_await store(change.manifest_list, std::move(encoded->bytes)));
+  co_return paths;
+}
+
+}  // namespace firn::iceberg::compaction

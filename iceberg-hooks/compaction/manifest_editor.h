@@ -1,0 +1,45 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "batch.h"
+#include "snapshot_change.h"
+
+namespace firn::iceberg::compaction {
+
+/// Writes the manifests and the manifest list of one snapshot. A later attempt to commit it reuses each manifest whose
+/// sources and changes are the same, so it usually writes only the list.
+///
+/// Threads: the job's coroutine. Memory: one manifest.
+class ManifestEditor {
+ public:
+  /// Adds the path of each file that it writes to `written`.
+  ManifestEditor(const Context& context, std::set<std::string>& written) : context_(context), written_(written) {}
+
+  /// Completes `change`. Returns the paths of the new files that the snapshot names.
+  Task<std::vector<std::string>> write(const View& view, SnapshotChange& change);
+
+ private:
+  /// The contents of one new manifest.
+  struct Part {
+    Id id;
+    const ManifestIndex* model = nullptr;  ///< Has the spec and the layout.
+    ManifestContent content = ManifestContent::data;
+    Manifests sources;
+    std::vector<const AddedFile*> added;
+  };
+
+  std::vector<Part> divide(const View& view, const SnapshotChange& change);
+  Task<ManifestFile> write_part(const View& view, const SnapshotChange& change, const Part& part);
+  Task<> store(const std::string& path, std::string bytes);
+
+  const Context& context_;
+  std::set<std::string>& written_;
+  std::optional<std::set<std::string>> first_selection_;  // The keys of the first attempt's sources.
+  IdMap<ManifestFile> parts_;
+};
+
+}  // namespace firn::iceberg::compaction

@@ -1,0 +1,276 @@
+#include "output_writer.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <utility>
+
+#include "file_names.h"
+#include "firn/base/log.h"
+#include "firn/iceberg/charged.h"
+#include "firn/iceberg/stitch.h"
+#include "firn/iceberg/table_files.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+/// Enough to find two bad files in the largest bin by bisection.
+constexpr int kFailuresPerBinMax = 26;
+/// Automatic runs try a file again after this long: one that is at fault, and one that is only a suspect.
+constexpr std::chrono::hours kFaultPause{24};
+constexpr std::chrono::hours kSuspectPause{1};
+constexpr std::size_t kReasonBytesMax = 1500;
+/// The worker holds the keys of a task's equality deletes in memory: about 50 bytes each, and more for long strings.
+constexpr std::int64_t kEqualityKeysMax = 1'500'000;
+
+std::int64_t sum(const Files& files, std::int64_t LiveFile::* member) {
+  std::int64_t total = 0;
+  for (const LiveFile* file : files) total += file->*member;
+  return total;
+}
+
+/// Chooses the equality deletes of a rewrite. If they have too many keys, it takes the oldest, and the inputs that are
+/// no newer than those. The others then apply to the output.
+void choose_equality_deletes(const View& view, Output& output) {
+  Files& deletes = output.applied_equality = view.equality_deletes_for(output.inputs);
+  std::ranges::sort(deletes, {}, &LiveFile::sequence_number);
+  output.sequence_number = view.sequence_number();
+  std::int64_t keys = 0;
+  for (const LiveFile* file : deletes) {
+    keys += file->records;
+    if (keys <= kEqualityKeysMax || file->sequence_number == deletes.front()->sequence_number) continue;
+    output.sequence_number = file->sequence_number - 1;
+    break;
+  }
+  const auto is_later = [&](const LiveFile* file) { return file->sequence_number > output.sequence_number; };
+  std::erase_if(deletes, is_later);
+  std::erase_if(output.inputs, is_later);
+}
+
+Error wrong_row_count() {
+  return client_error(Errc::unprocessable, "The number of rows in the file differs from its manifest entry.");
+}
+
+}  // namespace
+
+OutputWriter::OutputWriter(const Context& context, const Limits& limits, Batch& batch)
+    : context_(context),
+      limits_(limits),
+      batch_(batch),
+      view_(*batch.start),
+      table_json_(describe_for_worker(view_.table())) {}
+
+Task<> OutputWriter::write(std::span<const Bin> bins) {
+  CO_TRY_LET(std::vector<Bin> live, co_await prepare(bins));
+  for (Bin& bin : live) {
+    CO_TRY(co_await context_.job.control.checkpoint());
+    if (limits_.stitch) CO_TRY(co_await stitch_some(bin));
+    if (is_worthwhile(bin)) CO_TRY(co_await rewrite_isolating(std::move(bin)));
+  }
+  co_return Unit{};
+}
+
+Task<std::vector<Bin>> OutputWriter::prepare(std::span<const Bin> bins) {
+  std::vector<Bin> live;
+  Files needed;
+  const std::function<Result<>()> select = [&] {
+    for (const Bin& planned : bins) {
+      Bin bin;
+      for (const Input& input : planned) {
+        const LiveFile* file = view_.find(input.file->id);
+        if (!file || file->kind != FileKind::data || file->partition != input.file->partition) continue;
+        if (!view_.is_listed_twice(file->id)) bin.push_back({file, input.must_rewrite});
+      }
+      if (!is_worthwhile(bin)) continue;
+      const Files inputs = files_of(bin);
+      for (const Files& files : {inputs, view_.position_deletes_for(inputs), view_.equality_deletes_for(inputs)}) {
+        needed.insert(needed.end(), files.begin(), files.end());
+      }
+      live.push_back(std::move(bin));
+    }
+    return Unit{};
+  };
+  CO_TRY(co_await run_charged(context_.job, select));
+  const auto statistics_from = limits_.stitch ? kStitchedRowGroupBytesMin : std::numeric_limits<std::int64_t>::max();
+  CO_TRY_LET(batch_.entries, co_await context_.inventory.entries_of(needed, statistics_from));
+  co_return live;
+}
+
+Task<std::vector<OutputWriter::Shape>> OutputWriter::find_shapes(const Bin& bin) {
+  Bin candidates;
+  const std::function<Result<>()> select = [&] {
+    for (const Input& input : bin) {
+      if (input.must_rewrite || input.file->size_bytes < kStitchedRowGroupBytesMin) continue;
+      if (context_.unstitchable.contains(input.file->id)) continue;
+      // The output takes the current sequence number, so an equality delete would stop applying.
+      if (view_.equality_deletes_for({&input.file, 1}).empty()) candidates.push_back(input);
+    }
+    return Unit{};
+  };
+  CO_TRY(co_await run_charged(context_.job, select));
+  std::vector<Shape> shapes;
+  if (candidates.size() < 2) co_return shapes;
+  std::map<std::string, std::size_t> open;
+  for (const Input& input : candidates) {
+    CO_TRY(co_await context_.job.control.checkpoint());
+    const auto probe = co_await probe_for_stitch(context_.job, view_.table(), batch_.entries.at(input.file->id));
+    if (!probe && probe.code() != Errc::unprocessable) co_return probe.error();
+    if (!probe || !probe->obstacle.empty()) continue;
+    if (input.file->size_bytes < kStitchedRowGroupBytesMin * std::int64_t{probe->row_groups}) continue;
+    std::size_t& place = open.try_emplace(probe->shape, shapes.size()).first->second;
+    if (place < shapes.size() && (shapes[place].slices + probe->slices > kStitchSlicesMax ||
+                                  shapes[place].footer_bytes + probe->footer_bytes > kStitchFooterBytesMax)) {
+      place = shapes.size();
+    }
+    Shape& shape = place == shapes.size() ? shapes.emplace_back() : shapes[place];
+    shape.inputs.push_back(input);
+    shape.bytes += input.file->size_bytes;
+    shape.row_groups += probe->row_groups;
+    shape.slices += probe->slices;
+    shape.footer_bytes += probe->footer_bytes;
+  }
+  co_return shapes;
+}
+
+Task<> OutputWriter::stitch_some(Bin& bin) {
+  CO_TRY_LET(const std::vector<Shape> shapes, co_await find_shapes(bin));
+  IdSet stitched;
+  for (const Shape& shape : shapes) {
+    // A manual run would go on to rewrite a small output together with the rest of the bin.
+    const bool in_vain = context_.job.manual && shape.inputs.size() < bin.size() && shape.bytes < limits_.bytes / 2;
+    if (shape.inputs.size() < 2 || in_vain) continue;
+    const auto done = co_await stitch_shape(shape);
+    if (done) {
+      for (const Input& input : shape.inputs) stitched.insert(input.file->id);
+    } else if (done.code() == Errc::unprocessable) {
+      log::info("table {}: rewriting files that cannot be stitched: {}", context_.job.table.name(),
+                done.error().message);
+    } else {
+      co_return done;
+    }
+  }
+  std::erase_if(bin, [&](const Input& input) { return stitched.contains(input.file->id); });
+  co_return Unit{};
+}
+
+Task<> OutputWriter::stitch_shape(const Shape& shape) {
+  Output output;
+  output.inputs = files_of(shape.inputs);
+  output.stitched = true;
+  output.sequence_number = view_.sequence_number();
+  std::vector<ManifestEntry> entries;
+  std::vector<std::int64_t> rows;
+  for (const LiveFile* input : output.inputs) {
+    entries.push_back(batch_.entries.at(input->id));
+    rows.push_back(input->records);
+  }
+  const std::string path = new_stitched_path(view_.table(), shape.row_groups);
+  CO_TRY_LET(output.file, co_await stitch(context_.job, view_.table(), entries, path));
+  if (output.file->record_count != sum(output.inputs, &LiveFile::records)) {
+    CO_TRY(co_await discard_files(context_.job, std::vector<std::string>(1, path)));
+    co_return wrong_row_count();
+  }
+  output.rows = concatenated_rows(rows);
+  batch_.outputs.push_back(std::move(output));
+  co_return Unit{};
+}
+
+Task<Output> OutputWriter::rewrite(const Bin& bin) {
+  Output output;
+  output.inputs = files_of(bin);
+  RewriteTask task;
+  task.table = table_json_;
+  task.spec_id = output.inputs.front()->manifest->file.partition_spec_id;
+  task.output_path = new_rewritten_path(view_.table());
+  const std::function<Result<>()> describe = [&] {
+    choose_equality_deletes(view_, output);
+    output.applied_positions = view_.position_deletes_for(output.inputs);
+    Files deletes = output.applied_positions;
+    deletes.insert(deletes.end(), output.applied_equality.begin(), output.applied_equality.end());
+    task.inputs = task_inputs(output.inputs, batch_.entries);
+    task.deletes = task_inputs(deletes, batch_.entries);
+    return Unit{};
+  };
+  CO_TRY(co_await run_charged(context_.job, describe));
+  const std::int64_t input_rows = sum(output.inputs, &LiveFile::records);
+  task.sort =
+      limits_.sort && input_rows <= kSortedRowsMax && sum(output.inputs, &LiveFile::size_bytes) <= kSortedBytesMax;
+  CO_TRY_LET(Rewritten rewritten, co_await context_.worker.rewrite(task));
+
+  const std::int64_t output_rows = rewritten.file ? rewritten.file->record_count : 0;
+  if (rewritten.input_rows != input_rows || output_rows > input_rows ||
+      (task.deletes.empty() && output_rows != input_rows)) {
+    CO_TRY(co_await discard_files(context_.job, std::vector<std::string>(1, task.output_path)));
+    co_return wrong_row_count();
+  }
+  output.file = std::move(rewritten.file);
+  if (output.file) output.file->path = task.output_path;
+  output.rows = std::move(rewritten.rows);
+  output.accounted = ids_of(output.applied_positions);
+  co_return output;
+}
+
+Task<> OutputWriter::rewrite_isolating(Bin bin) {
+  std::vector<Bin> pending;
+  pending.push_back(std::move(bin));
+  for (int failures = 0; !pending.empty();) {
+    Bin next = std::move(pending.back());
+    pending.pop_back();
+    auto output = co_await rewrite(next);
+    if (output && is_worthwhile(next)) {
+      batch_.outputs.push_back(*std::move(output));
+      continue;
+    }
+    if (output) {  // The task only showed that this file is not at fault.
+      if (output->file) CO_TRY(co_await discard_files(context_.job, std::vector<std::string>(1, output->file->path)));
+      continue;
+    }
+    if (output.code() != Errc::unprocessable) co_return output.error();
+    CO_TRY(co_await context_.job.control.checkpoint());
+    const std::string& message = output.error().message;
+    if (blame(message, next)) {
+      if (is_worthwhile(next)) pending.push_back(std::move(next));
+    } else if (next.size() == 1) {
+      note_failure(files_of(next), message, kFaultPause);
+    } else {
+      const auto middle = next.begin() + std::ssize(next) / 2;
+      pending.emplace_back(middle, next.end());
+      pending.emplace_back(next.begin(), middle);
+    }
+    if (++failures < kFailuresPerBinMax) continue;
+    for (const Bin& suspects : std::exchange(pending, {})) note_failure(files_of(suspects), message, kSuspectPause);
+  }
+  co_return Unit{};
+}
+
+bool OutputWriter::blame(const std::string& message, Bin& bin) {
+  const Files inputs = files_of(bin);
+  const LiveFile* culprit = nullptr;
+  std::size_t longest = 0;  // One path may be a prefix of another.
+  for (const Files& files : {inputs, view_.position_deletes_for(inputs), view_.equality_deletes_for(inputs)}) {
+    for (const LiveFile* file : files) {
+      const std::string& path = batch_.entries.at(file->id).file.path;
+      if (path.size() <= longest || message.find(path) == std::string::npos) continue;
+      culprit = file;
+      longest = path.size();
+    }
+  }
+  if (!culprit) return false;
+  note_failure({culprit}, message, kFaultPause);
+  std::erase_if(bin, [&](const Input& input) {
+    return culprit->kind == FileKind::data ? input.file == culprit : view_.applies(*culprit, *input.file);
+  });
+  return true;
+}
+
+void OutputWriter::note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause) {
+  std::size_t length = std::min(message.size(), kReasonBytesMax);
+  while (length > 0 && length < message.size() && (message[length] & 0xc0) == 0x80) --length;
+  const auto reason = std::make_shared<const std::string>(length > 0 ? message.substr(0, length) : "Unknown error.");
+  const UnixMs retry_at = context_.job.clock.now_unix_ms() + pause.count();
+  for (const LiveFile* file : files) context_.notes.failed[file->id] = {reason, retry_at};
+  log::warn("table {}: compaction skips {} (files: {}): {}", context_.job.table.name(),
+            batch_.entries.at(files.front()->id).file.path, files.size(), *reason);
+}
+
+}  // namespace firn::iceberg::compaction

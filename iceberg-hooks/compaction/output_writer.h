@@ -1,0 +1,50 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "batch.h"
+#include "planner.h"
+
+namespace firn::iceberg::compaction {
+
+/// Turns bins into the outputs of one batch. If a task cannot be done, it finds the files at fault, notes them as
+/// failed and compacts the others.
+///
+/// Threads: the job's coroutine. Errors: the store's and the scheduler's. The outputs so far are then in the batch.
+class OutputWriter {
+ public:
+  OutputWriter(const Context& context, const Limits& limits, Batch& batch);
+
+  /// The bins may be from an earlier view than the batch's. Files that are no longer live are left out.
+  Task<> write(std::span<const Bin> bins);
+
+ private:
+  struct Shape {
+    Bin inputs;
+    std::int64_t bytes = 0;
+    std::uint64_t row_groups = 0, slices = 0, footer_bytes = 0;
+  };
+
+  Task<std::vector<Bin>> prepare(std::span<const Bin> bins);
+  Task<std::vector<Shape>> find_shapes(const Bin& bin);
+  /// Removes from `bin` the inputs that it stitched.
+  Task<> stitch_some(Bin& bin);
+  Task<> stitch_shape(const Shape& shape);
+  Task<> rewrite_isolating(Bin bin);
+  Task<Output> rewrite(const Bin& bin);
+  /// Removes from `bin` the inputs that depend on a file that `message` names. False if it names none.
+  bool blame(const std::string& message, Bin& bin);
+  void note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause);
+
+  const Context& context_;
+  Limits limits_;
+  Batch& batch_;
+  const View& view_;
+  std::string table_json_;
+};
+
+}  // namespace firn::iceberg::compaction

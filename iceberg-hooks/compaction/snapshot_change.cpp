@@ -1,0 +1,128 @@
+#include "snapshot_change.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "firn/iceberg/json_shape.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+/// Files, rows and bytes by FileKind.
+struct Tally {
+  std::array<std::int64_t, 4> files{}, rows{};
+  std::int64_t bytes = 0;
+
+  void add(FileKind kind, std::int64_t records, std::int64_t size_bytes) {
+    ++files.at(static_cast<std::size_t>(kind));
+    rows.at(static_cast<std::size_t>(kind)) += records;
+    bytes += size_bytes;
+  }
+
+  /// The specification names removed data differently from removed deletes.
+  void write(const std::string& data_verb, const std::string& verb, Summary& summary) const {
+    const auto [data, equality, positions, vectors] = files;
+    summary[data_verb + "-data-files"] = data;
+    summary[data_verb + "-records"] = rows[0];
+    summary[verb + "-files-size"] = bytes;
+    summary[verb + "-delete-files"] = equality + positions + vectors;
+    summary[verb + "-equality-deletes"] = rows[1];
+    summary[verb + "-position-deletes"] = rows[2] + rows[3];
+    if (verb == "total") return;
+    summary[verb + "-equality-delete-files"] = equality;
+    summary[verb + "-position-delete-files"] = positions;
+    summary[verb + "-dvs"] = vectors;
+  }
+};
+
+FileKind kind_of(const DataFile& file) {
+  if (file.content == FileContent::data) return FileKind::data;
+  return file.content_offset ? FileKind::deletion_vector : FileKind::position_deletes;
+}
+
+}  // namespace
+
+std::int64_t next_sequence_number(const TableMetadata& table) {
+  if (table.format_version() < 2) return 0;
+  const auto last = static_cast<std::uint64_t>(number(table.json(), "last-sequence-number"));
+  return static_cast<std::int64_t>(last + 1);  // The catalog rejects a number that has wrapped.
+}
+
+std::int64_t next_row_id(const TableMetadata& table) {
+  return table.format_version() < 3 ? 0 : number(table.json(), "next-row-id");
+}
+
+Summary summarize(const View& view, const SnapshotChange& change) {
+  Tally added;
+  Tally removed;
+  Tally total;
+  IdSet partitions;
+  for (const auto& manifest : view.manifests()) {
+    for (const LiveFile& file : manifest->files) {
+      const bool goes = change.removed.contains(file.id);
+      (goes ? removed : total).add(file.kind, file.records, file.size_bytes);
+      if (goes) partitions.insert(file.partition);
+    }
+  }
+  for (const AddedFile& each : change.added) {
+    const DataFile& file = each.file;
+    for (Tally* tally : {&added, &total}) {
+      tally->add(kind_of(file), file.record_count, file.content_size_bytes.value_or(file.size_bytes));
+    }
+  }
+  Summary summary;
+  added.write("added", "added", summary);
+  removed.write("deleted", "removed", summary);
+  total.write("total", "total", summary);
+  summary["changed-partition-count"] = std::ssize(partitions);
+  summary["manifests-created"] = static_cast<std::int64_t>(change.manifests_created);
+  summary["manifests-kept"] = static_cast<std::int64_t>(change.manifests_kept);
+  summary["manifests-replaced"] = static_cast<std::int64_t>(view.manifests().size() - change.manifests_kept);
+  return summary;
+}
+
+json::array commit_requirements(const View& view) {
+  json::array requirements;
+  if (const std::string_view uuid = view.table().uuid(); !uuid.empty()) {
+    requirements.push_back(json::object{{"type", "assert-table-uuid"}, {"uuid", uuid}});
+  }
+  requirements.push_back(json::object{
+      {"type", "assert-ref-snapshot-id"}, {"ref", "main"}, {"snapshot-id", number(*view.head(), "snapshot-id")}});
+  return requirements;
+}
+
+json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now) {
+  const TableMetadata& table = view.table();
+  json::object fields{{"operation", "replace"}, {"engine-name", "firn"}, {"firn.job", "compact"}};
+  for (const auto& [name, value] : summary) {
+    if (value != 0 || name.starts_with("total-")) fields[name] = std::to_string(value);
+  }
+  // Time must not run backwards behind a writer whose clock is a little ahead.
+  constexpr UnixMs kSkewMaxMs = 30'000;
+  json::object snapshot{{"snapshot-id", change.snapshot_id},
+                        {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
+                        {"timestamp-ms", std::clamp(number(*view.head(), "timestamp-ms"), now, now + kSkewMaxMs)},
+                        {"manifest-list", change.manifest_list},
+                        {"schema-id", number(table.json(), "current-schema-id")}};
+  snapshot["summary"] = std::move(fields);
+  if (table.format_version() >= 2) snapshot["sequence-number"] = next_sequence_number(table);
+  if (table.format_version() >= 3) {
+    snapshot["first-row-id"] = next_row_id(table);
+    snapshot["added-rows"] = change.assigned_row_ids;
+  }
+  json::object add{{"action", "add-snapshot"}};
+  add["snapshot"] = std::move(snapshot);
+
+  json::object move_branch = child(child(table.json(), "refs"), "main");  // Keeps the branch's retention settings.
+  move_branch["action"] = "set-snapshot-ref";
+  move_branch["ref-name"] = "main";
+  move_branch["type"] = "branch";
+  move_branch["snapshot-id"] = change.snapshot_id;
+  json::array updates;
+  updates.push_back(std::move(add));
+  updates.push_back(std::move(move_branch));
+  return updates;
+}
+
+}  // namespace firn::iceberg::compaction

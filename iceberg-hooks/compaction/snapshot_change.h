@@ -1,0 +1,41 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "firn/base/clock.h"
+#include "view.h"
+
+namespace firn::iceberg::compaction {
+
+struct AddedFile {
+  DataFile file;
+  const LiveFile* sibling = nullptr;  ///< An input with the same partition. Its manifest has the tuple's Avro type.
+  std::int64_t sequence_number = 0;   ///< For a data file. A delete file takes the snapshot's.
+};
+
+/// The difference between a view's head and the `replace` snapshot that follows it.
+struct SnapshotChange {
+  std::int64_t snapshot_id = 0;
+  IdSet removed;
+  std::vector<AddedFile> added;
+  std::size_t manifests_created = 0, manifests_kept = 0;
+  std::string manifest_list;
+  std::int64_t assigned_row_ids = 0;
+};
+
+/// The sequence number and the first row id of a table's next snapshot. 0 in formats that have none.
+std::int64_t next_sequence_number(const TableMetadata& table);
+std::int64_t next_row_id(const TableMetadata& table);
+
+/// The numbers in the snapshot's summary, by their names in the specification.
+using Summary = std::map<std::string, std::int64_t>;
+Summary summarize(const View& view, const SnapshotChange& change);
+
+boost::json::array commit_requirements(const View& view);
+boost::json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now);
+
+}  // namespace firn::iceberg::compaction

@@ -1,0 +1,34 @@
+#include "table_notes.h"
+
+#include "node_cache.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+NodeCache<TableNotes>& all_notes() {
+  static NodeCache<TableNotes> cache(16 << 20);
+  return cache;
+}
+
+}  // namespace
+
+TableNotes TableNotes::load(const TableJob& job) {
+  const auto saved = all_notes().find(job.table.name());
+  TableNotes notes = saved ? *saved : TableNotes{};
+  const UnixMs now = job.clock.now_unix_ms();
+  std::erase_if(notes.failed, [now](const auto& entry) { return entry.second.retry_at <= now; });
+  return notes;
+}
+
+void TableNotes::save(const TableJob& job) {
+  if (failed.empty() && held_since.empty()) return all_notes().erase(job.table.name());
+  saved_at = job.clock.now_unix_ms();
+  all_notes().put(job.table.name(), std::make_shared<const TableNotes>(*this));
+}
+
+std::size_t TableNotes::memory_bytes() const {
+  constexpr std::size_t kEntryBytes = 80;
+  return sizeof(*this) + kEntryBytes * (failed.size() + held_since.size());
+}
+
+}  // namespace firn::iceberg::compaction

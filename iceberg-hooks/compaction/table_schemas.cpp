@@ -1,0 +1,190 @@
+#include "table_schemas.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <boost/json/serialize.hpp>
+#include <cmath>
+
+#include "firn/base/digest.h"
+#include "firn/iceberg/json_shape.h"
+
+namespace firn::iceberg::compaction {
+namespace {
+
+const json::object* find_item(const TableMetadata& table, std::string_view list, std::string_view id_name,
+                              std::int64_t id) {
+  for (const json::value& item : items(table.json(), list)) {
+    if (optional_number(item.as_object(), id_name) == id) return &item.as_object();
+  }
+  return nullptr;
+}
+
+const json::object* find_spec(const TableMetadata& table, std::int32_t id) {
+  return find_item(table, "partition-specs", "spec-id", id);
+}
+
+/// The current schema, then the others from the newest.
+std::vector<const json::object*> schemas_by_preference(const TableMetadata& table) {
+  std::vector<const json::object*> schemas;
+  for (const json::value& schema : items(table.json(), "schemas")) schemas.push_back(&schema.as_object());
+  std::ranges::reverse(schemas);
+  const std::int64_t current = number(table.json(), "current-schema-id");
+  std::ranges::stable_partition(schemas, [&](const auto* schema) { return number(*schema, "schema-id") == current; });
+  return schemas;
+}
+
+void add_types(const json::object& parent, ColumnTypes& types) {
+  for (const json::value& item : items(parent, "fields")) {
+    const json::object& field = item.as_object();
+    const json::value& type = field.at("type");
+    if (type.is_string()) {
+      types.try_emplace(number(field, "id"), type.get_string());
+    } else if (optional_text(type.as_object(), "type") == "struct") {
+      add_types(type.get_object(), types);
+    }
+  }
+}
+
+/// Removes the sign extension, whose length depends on the decimal's precision.
+std::string_view shortest_decimal(std::string_view bytes) {
+  while (bytes.size() > 1 && bytes[0] == ((bytes[1] & 0x80) != 0 ? '\xff' : '\0')) bytes.remove_prefix(1);
+  return bytes;
+}
+
+/// Some writers store a UUID as text.
+std::string binary_uuid(const std::string& value) {
+  constexpr std::size_t kTextBytes = 36;
+  if (value.size() != kTextBytes) return value;
+  std::string digits = value;
+  std::erase(digits, '-');
+  std::string bytes;
+  return from_hex(digits, bytes) ? bytes : value;
+}
+
+/// The Avro field ids of a partition record, where it has them.
+std::vector<std::optional<std::int64_t>> field_ids(const ManifestLayout& layout) {
+  std::vector<std::optional<std::int64_t>> ids;
+  const auto definition = parse_json_object(layout.partition);
+  if (!definition) return ids;
+  const json::value* record = &definition->at("type");
+  if (const json::array* branches = record->if_array()) {
+    const auto* found = std::ranges::find_if(*branches, &json::value::is_object);
+    if (found != branches->end()) record = found;
+  }
+  const json::value* fields = record->is_object() ? record->get_object().if_contains("fields") : nullptr;
+  if (!fields || !fields->is_array()) return ids;
+  for (const json::value& field : fields->get_array()) {
+    const json::value* id = field.is_object() ? field.get_object().if_contains("field-id") : nullptr;
+    ids.push_back(id && id->is_int64() ? std::optional(id->get_int64()) : std::nullopt);
+  }
+  return ids;
+}
+
+}  // namespace
+
+ColumnTypes column_types(const TableMetadata& table) {
+  ColumnTypes types;
+  for (const json::object* schema : schemas_by_preference(table)) add_types(*schema, types);
+  return types;
+}
+
+bool returned_to_earlier_schema(const TableMetadata& before, const TableMetadata& now) {
+  const std::int64_t id = number(now.json(), "current-schema-id");
+  return id != number(before.json(), "current-schema-id") && find_item(before, "schemas", "schema-id", id);
+}
+
+std::set<std::int64_t> dropped_columns(const TableMetadata& table) {
+  ColumnTypes current;
+  add_types(*schemas_by_preference(table).front(), current);
+  std::set<std::int64_t> dropped;
+  for (const auto& [id, type] : column_types(table)) {
+    if (!current.contains(id)) dropped.insert(id);
+  }
+  return dropped;
+}
+
+Result<PartitionIds> PartitionIds::create(const TableMetadata& table, const ColumnTypes& types, std::int32_t spec_id) {
+  const json::object* spec = find_spec(table, spec_id);
+  if (!spec) {
+    return client_error(Errc::unprocessable, fmt::format("A manifest uses the unknown partition spec {}.", spec_id));
+  }
+  PartitionIds ids;
+  ids.spec_id_ = spec_id;
+  for (const json::value& item : items(*spec, "fields")) {
+    const json::object& field = item.as_object();
+    const auto source = types.find(optional_number(field, "source-id").value_or(-1));
+    const std::string_view type = source == types.end() ? std::string_view() : source->second;
+    ids.fields_.push_back({number(field, "field-id"), type.starts_with("decimal"), type == "uuid"});
+    if (text(field, "transform") != "void") ids.unpartitioned_ = false;
+  }
+  return ids;
+}
+
+bool PartitionIds::matches(const ManifestLayout& layout) const {
+  const auto ids = field_ids(layout);
+  if (ids.size() != fields_.size()) return false;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    // Format 1 did not keep field ids stable, so only an id of another field is a mismatch.
+    if (ids[i] != fields_[i].id && std::ranges::find(fields_, ids[i].value_or(-1), &Field::id) != fields_.end()) {
+      return false;
+    }
+  }
+  return true;
+}
+
+Id PartitionIds::of(const std::vector<PartitionValue>& tuple) const {
+  std::string key = std::to_string(spec_id_);
+  for (std::size_t i = 0; i < std::min(tuple.size(), fields_.size()); ++i) {
+    std::string value;
+    if (const auto* flag = std::get_if<bool>(&tuple[i])) {
+      value = *flag ? "1" : "0";
+    } else if (const auto* integer = std::get_if<std::int64_t>(&tuple[i])) {
+      value = std::to_string(*integer);
+    } else if (const auto* real = std::get_if<double>(&tuple[i])) {
+      value = std::isnan(*real) ? "NaN" : std::to_string(std::bit_cast<std::uint64_t>(*real));
+    } else if (const auto* bytes = std::get_if<std::string>(&tuple[i])) {
+      value = fields_[i].is_uuid ? binary_uuid(*bytes) : *bytes;
+      if (fields_[i].is_decimal) value = shortest_decimal(*bytes);
+    }
+    key += fmt::format("/{}:{}:{}", tuple[i].index(), value.size(), value);
+  }
+  return id_of(key);
+}
+
+bool has_sort_order(const TableMetadata& table) {
+  const auto* order = find_item(table, "sort-orders", "order-id", number(table.json(), "default-sort-order-id"));
+  return order && !items(*order, "fields").empty();
+}
+
+std::string describe_for_worker(const TableMetadata& table) {
+  json::object description;
+  for (const std::string_view name :
+       {"format-version", "schemas", "current-schema-id", "partition-specs", "sort-orders", "default-sort-order-id"}) {
+    description[name] = table.json().at(name);
+  }
+  description["properties"] = child(table.json(), "properties");
+  return json::serialize(description);
+}
+
+ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id) {
+  const json::array& fields = items(*find_spec(table, spec_id), "fields");
+  // Readers bind the spec to the schema in the header, so it should have the spec's source columns.
+  const auto schemas = schemas_by_preference(table);
+  const auto binds = std::ranges::find_if(schemas, [&](const json::object* schema) {
+    ColumnTypes types;
+    add_types(*schema, types);
+    return std::ranges::all_of(fields, [&](const json::value& field) {
+      return types.contains(optional_number(field.as_object(), "source-id").value_or(-1));
+    });
+  });
+  const json::object& schema = binds == schemas.end() ? *schemas.front() : **binds;
+  return {.format_version = table.format_version(),
+          .schema = json::serialize(schema),
+          .schema_id = static_cast<std::int32_t>(number(schema, "schema-id")),
+          .partition_spec = json::serialize(fields),
+          .partition_spec_id = spec_id};
+}
+
+}  // namespace firn::iceberg::compaction

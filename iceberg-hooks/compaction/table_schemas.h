@@ -1,0 +1,55 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/iceberg/manifest.h"
+#include "firn/iceberg/table_metadata.h"
+#include "live_file.h"
+
+/// Lookups in a table's schemas, partition specs and sort orders.
+namespace firn::iceberg::compaction {
+
+/// The primitive types by field id, outside lists and maps. The current schema wins over older ones.
+using ColumnTypes = std::map<std::int64_t, std::string>;
+ColumnTypes column_types(const TableMetadata& table);
+
+/// Whether `now` has gone back to a schema that `before` had left.
+bool returned_to_earlier_schema(const TableMetadata& before, const TableMetadata& now);
+/// The primitive columns of earlier schemas that the current one does not have.
+std::set<std::int64_t> dropped_columns(const TableMetadata& table);
+
+/// Gives the partition tuples of one spec an id. Equal tuples get equal ids, also across type promotions.
+class PartitionIds {
+ public:
+  /// Errc::unprocessable if the table has no such spec.
+  static Result<PartitionIds> create(const TableMetadata& table, const ColumnTypes& types, std::int32_t spec_id);
+
+  /// Equality deletes of such a spec apply to the whole table.
+  bool unpartitioned() const { return unpartitioned_; }
+  /// Whether a manifest's partition record has the spec's fields in the spec's order.
+  bool matches(const ManifestLayout& layout) const;
+  Id of(const std::vector<PartitionValue>& tuple) const;
+
+ private:
+  struct Field {
+    std::int64_t id = 0;
+    bool is_decimal = false, is_uuid = false;
+  };
+  std::int32_t spec_id_ = 0;
+  bool unpartitioned_ = true;
+  std::vector<Field> fields_;
+};
+
+bool has_sort_order(const TableMetadata& table);
+/// The value of RewriteTask::table.
+std::string describe_for_worker(const TableMetadata& table);
+/// Sets the format, schema and spec of a new manifest. The spec must exist.
+ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id);
+
+}  // namespace firn::iceberg::compaction
