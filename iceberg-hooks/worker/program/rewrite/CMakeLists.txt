@@ -1,6 +1,3 @@
-if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/../deletes)
-  return()  # These sources need PositionDeletes to link.
-endif()
 target_sources(firn-table-worker PRIVATE
   batch.cpp
   batch.h

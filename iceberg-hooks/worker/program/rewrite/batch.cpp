@@ -1,5 +1,8 @@
 #include "batch.h"
 
+#include <algorithm>
+#include <array>
+#include <cstring>
 #include <functional>
 #include <utility>
 
@@ -27,41 +30,56 @@ std::uint64_t hash_value(const Column& column, std::size_t index) {
   return std::hash<std::string_view>{}(value);
 }
 
-}  // namespace
+/// Consecutive rows of a column.
+struct Piece {
+  const Column* from = nullptr;
+  Position first, last;
+};
 
-void Column::append(const Column& from, Position first, Position last) {
-  if (last.level - first.level == 1) {
-    definitions.push_back(from.definitions[first.level]);
-  } else {
-    definitions.insert(definitions.end(), from.definitions.begin() + first.level,
-                       from.definitions.begin() + last.level);
+void concatenate_levels(std::span<const Piece> pieces, std::vector<std::int16_t> Column::* levels, Column& to) {
+  std::int16_t* out = (to.*levels).data();
+  for (const auto& [from, first, last] : pieces) {
+    for (std::uint32_t i = first.level; i < last.level; ++i) *out++ = (from->*levels)[i];
   }
-  if (repeated) {
-    repetitions.insert(repetitions.end(), from.repetitions.begin() + first.level,
-                       from.repetitions.begin() + last.level);
-  }
-  const std::size_t start = from.offset(first.value);
-  if (width == 0) {
-    for (std::size_t i = first.value; i < last.value; ++i) {
-      ends.push_back(static_cast<std::uint32_t>(bytes.size() + from.ends[i] - start));
-    }
-  }
-  bytes.append(from.bytes.data() + start, from.offset(last.value) - start);
 }
 
-Column Column::take_rows(std::size_t rows) {
-  Column taken = std::exchange(*this, empty_copy());
-  if (!repeated && rows == taken.definitions.size()) return taken;
-  Position split;
-  while (split.level < taken.definitions.size() && !(starts_row(taken, split.level) && rows-- == 0)) {
-    advance(taken, split);
+/// A sort has one piece for each row, all over its memory. Short loops and prefetches let the cache misses overlap.
+Column concatenate(std::span<const Piece> pieces) {
+  Column to = pieces.front().from->empty_copy();
+  std::size_t levels = 0, values = 0, bytes = 0;
+  for (const auto& [from, first, last] : pieces) {
+    levels += last.level - first.level;
+    values += last.value - first.value;
+    bytes += from->offset(last.value) - from->offset(first.value);
+    __builtin_prefetch(from->bytes.data() + from->offset(first.value));
   }
-  append(taken, split, taken.end());
-  taken.bytes.resize(taken.offset(split.value));
-  taken.definitions.resize(split.level);
-  if (repeated) taken.repetitions.resize(split.level);
-  if (width == 0) taken.ends.resize(split.value);
-  return taken;
+  to.definitions.assign(levels, to.definition_max);
+  if (values < levels) concatenate_levels(pieces, &Column::definitions, to);
+  to.repetitions.resize(to.repeated ? levels : 0);
+  if (to.repeated) concatenate_levels(pieces, &Column::repetitions, to);
+  to.ends.reserve(to.width == 0 ? values : 0);
+  to.bytes.resize(bytes);
+  std::size_t filled = 0;
+  for (const auto& [from, first, last] : pieces) {
+    const std::size_t start = from->offset(first.value), size = from->offset(last.value) - start;
+    for (std::uint32_t i = first.value; to.width == 0 && i < last.value; ++i) {
+      to.ends.push_back(static_cast<std::uint32_t>(filled + from->ends[i] - start));
+    }
+    std::memcpy(to.bytes.data() + filled, from->bytes.data() + start, size);
+    filled += size;
+  }
+  return to;
+}
+
+}  // namespace
+
+Column Column::take_rows(std::size_t rows) {
+  Column all = std::exchange(*this, empty_copy());
+  if (!repeated && rows == all.definitions.size()) return all;
+  Position split;
+  while (split.level < all.definitions.size() && !(starts_row(all, split.level) && rows-- == 0)) advance(all, split);
+  *this = concatenate(std::array{Piece{&all, split, all.end()}});
+  return concatenate(std::array{Piece{&all, {}, split}});
 }
 
 std::size_t Batch::memory_bytes() const {
@@ -117,13 +135,13 @@ Batch gather(std::span<const Slice> slices) {
     const auto origins = std::span(from->batch().origins).subspan(first, count);
     result.origins.insert(result.origins.end(), origins.begin(), origins.end());
   }
-  for (const Column& model : slices.front().from->batch().columns) {
-    const std::size_t i = result.columns.size();
-    Column& column = result.columns.emplace_back(model.empty_copy());
-    column.definitions.reserve(result.rows());
-    for (const auto& [from, first, count] : slices) {
-      column.append(from->batch().columns[i], from->start(i, first), from->start(i, first + count));
-    }
+  std::vector<Piece> pieces(slices.size());
+  for (std::size_t i = 0; i < slices.front().from->batch().columns.size(); ++i) {
+    std::ranges::transform(slices, pieces.begin(), [&](const Slice& slice) {
+      const auto& [from, first, count] = slice;
+      return Piece{&from->batch().columns[i], from->start(i, first), from->start(i, first + count)};
+    });
+    result.columns.push_back(concatenate(pieces));
   }
   return result;
 }

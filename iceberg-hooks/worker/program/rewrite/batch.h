@@ -50,7 +50,6 @@ struct Column {
     return bytes.size() + 2 * (definitions.size() + repetitions.size()) + 4 * ends.size();
   }
 
-  void append(const Column& from, Position first, Position last);
   /// Removes the first rows and returns them.
   Column take_rows(std::size_t rows);
 };

@@ -21,18 +21,19 @@ constexpr std::string_view kRequired = "is required but has no value in some row
 }  // namespace
 
 LeafReader::LeafReader(const Leaf& leaf, const LeafSource& source, parquet::RowGroupReader& group)
-    : leaf_(leaf), source_(source), levels_left_(group.metadata()->num_rows()), buffer_(Column::of(leaf)) {
+    : leaf_(leaf), source_(source), group_(group), levels_(group.metadata()->num_rows()), buffer_(Column::of(leaf)) {
   if (source.column >= 0) {
-    reader_ = group.Column(source.column);
-    physical_ = reader_->type();
-    physical_width_ = physical_ == Physical::FIXED_LEN_BYTE_ARRAY ? reader_->descr()->type_length()
-                                                                  : parquet::GetTypeByteSize(physical_);
-    levels_left_ = group.metadata()->ColumnChunk(source.column)->num_values();
+    const parquet::ColumnDescriptor& column = *group.metadata()->schema()->Column(source.column);
+    physical_ = column.physical_type();
+    physical_width_ =
+        physical_ == Physical::FIXED_LEN_BYTE_ARRAY ? column.type_length() : parquet::GetTypeByteSize(physical_);
+    levels_ = group.metadata()->ColumnChunk(source.column)->num_values();
   }
+  levels_left_ = levels_;
   const auto step = static_cast<std::size_t>(std::clamp<std::int64_t>(levels_left_, 1, kLevelsPerStep));
   definitions_.resize(step);
   repetitions_.resize(step);
-  if (reader_) values_.resize(step);
+  if (source.column >= 0) values_.resize(step);
 }
 
 arrow::Result<std::size_t> LeafReader::fill(std::size_t rows, std::size_t bytes) {
@@ -41,7 +42,9 @@ arrow::Result<std::size_t> LeafReader::fill(std::size_t rows, std::size_t bytes)
                      physical_ != Physical::FIXED_LEN_BYTE_ARRAY;
   while (complete_rows() == 0 || (complete_rows() < rows && buffer_.size_bytes() < bytes)) {
     if (next_.level == end_.level) {
+      if (levels_left_ <= 0 && reader_ && reader_->HasNext()) return invalid("has more values than the footer says");
       if (levels_left_ <= 0) break;
+      if (!reader_ && source_.column >= 0) ARROW_RETURN_NOT_OK(resume());
       ARROW_RETURN_NOT_OK(decode(buffer_.repeated ? kLevelsPerStep : rows - complete_rows()));
     }
     ARROW_RETURN_NOT_OK(plain ? copy_decoded() : convert_decoded(bytes));
@@ -53,6 +56,24 @@ arrow::Result<std::size_t> LeafReader::fill(std::size_t rows, std::size_t bytes)
 Column LeafReader::take(std::size_t rows) {
   started_rows_ -= rows;
   return buffer_.take_rows(rows);
+}
+
+void LeafReader::suspend() {
+  levels_left_ += end_.level - next_.level;
+  next_ = end_ = {};
+  reader_.reset();
+}
+
+Status LeafReader::resume() {
+  reader_ = group_.Column(source_.column);
+  const std::int64_t consumed = levels_ - levels_left_;
+  std::int64_t skipped = 0;
+  if (consumed > 0) {
+    visit_physical(physical_, [&]<class T>(T*) {
+      skipped = static_cast<parquet::TypedColumnReader<T>&>(*reader_).Skip(consumed);
+    });
+  }
+  return skipped == consumed ? Status::OK() : invalid("is malformed");
 }
 
 std::size_t LeafReader::complete_rows() const {

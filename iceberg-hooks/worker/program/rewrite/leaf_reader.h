@@ -27,9 +27,12 @@ class LeafReader {
   /// the buffer, which is 0 only at the end.
   arrow::Result<std::size_t> fill(std::size_t rows, std::size_t bytes);
   Column take(std::size_t rows);
+  /// Frees the page and the dictionary. They are read again, with the pages before, once more rows are needed.
+  void suspend();
 
  private:
   std::size_t complete_rows() const;
+  arrow::Status resume();
   arrow::Status decode(std::size_t levels);
   std::string_view decoded_value(std::size_t index) const;
   arrow::Status copy_decoded();
@@ -38,9 +41,11 @@ class LeafReader {
 
   const Leaf& leaf_;
   const LeafSource& source_;
-  std::shared_ptr<parquet::ColumnReader> reader_;  ///< Null if the leaf is the same in every row.
+  parquet::RowGroupReader& group_;
+  std::shared_ptr<parquet::ColumnReader> reader_;  ///< Null while suspended, or if the leaf has no column.
   parquet::Type::type physical_ = parquet::Type::UNDEFINED;
   std::size_t physical_width_ = 0;
+  std::int64_t levels_ = 0;
   std::int64_t levels_left_ = 0;  ///< Not decoded yet.
 
   // Decoded from the current page. Byte arrays point into it.

@@ -30,6 +30,11 @@ constexpr std::size_t kBatchBytes = 4 << 20;
 constexpr std::int64_t kWholeFileBytesMax = 8 << 20;
 /// Larger files are read through buffers of this size in all.
 constexpr std::int64_t kStreamBytes = 8 << 20;
+/// The pages and dictionaries of all columns. Beyond that, columns take turns to decode their share of `kSlabBytes`.
+constexpr std::int64_t kPageBytesMax = 64 << 20;
+constexpr std::size_t kSlabBytes = 32 << 20;
+/// A column whose pages are larger stays open, since it would decompress them again at every turn.
+constexpr std::int64_t kSuspendedPageBytesMax = 8 << 20;
 
 std::optional<std::string> stored_value(const Type& type, const PartitionValue& value) {
   const auto* bytes = std::get_if<std::string>(&value);
@@ -74,7 +79,7 @@ class FileScan {
     if (::strcasecmp(file.format.c_str(), "parquet") != 0) return Status::Invalid("the file is not in Parquet format");
     if (file.key_metadata) return Status::Invalid("the file is encrypted");
     ARROW_ASSIGN_OR_RAISE(auto source, host.open(file.path, file.size_bytes));
-    parquet::ReaderProperties properties(arrow::system_memory_pool());
+    parquet::ReaderProperties properties(&pages_);
     properties.set_page_checksum_verification(true);
     if (file.size_bytes <= kWholeFileBytesMax) {
       ARROW_ASSIGN_OR_RAISE(auto whole, source->ReadAt(0, file.size_bytes));
@@ -108,8 +113,8 @@ class FileScan {
       open_next_group();
     }
     std::size_t rows = std::min<std::size_t>(kBatchRows, rows_left_);
-    for (LeafReader& column : columns_) {
-      ARROW_ASSIGN_OR_RAISE(const std::size_t available, column.fill(rows, bytes));
+    for (std::size_t i = 0; i < columns_.size(); ++i) {
+      ARROW_ASSIGN_OR_RAISE(const std::size_t available, fill(i, rows, bytes));
       if (available == 0) return Status::Invalid("a column has fewer rows than its row group");
       rows = std::min(rows, available);
     }
@@ -123,6 +128,18 @@ class FileScan {
   }
 
  private:
+  arrow::Result<std::size_t> fill(std::size_t column, std::size_t rows, std::size_t bytes) {
+    const std::int64_t before = pages_.bytes_allocated();
+    ARROW_ASSIGN_OR_RAISE(std::size_t available, columns_[column].fill(rows, bytes));
+    std::int64_t& held = page_bytes_[column];
+    held += pages_.bytes_allocated() - before;
+    if (pages_.bytes_allocated() <= kPageBytesMax || held == 0 || held > kSuspendedPageBytesMax) return available;
+    ARROW_ASSIGN_OR_RAISE(available, columns_[column].fill(rows_left_, kSlabBytes / columns_.size()));
+    columns_[column].suspend();
+    held = 0;
+    return available;
+  }
+
   Status check_row_count(std::int64_t expected) const {
     std::int64_t total = 0;
     for (int i = 0; i < reader_->metadata()->num_row_groups(); ++i) {
@@ -138,16 +155,19 @@ class FileScan {
     group_ = reader_->RowGroup(next_group_++);
     rows_left_ = group_->metadata()->num_rows();
     if (rows_left_ == 0) return;
+    page_bytes_.assign(leaves_.size(), 0);
     columns_.reserve(leaves_.size());
     for (const std::size_t leaf : leaves_) columns_.emplace_back(table_.leaves[leaf], sources_[leaf], *group_);
   }
 
   const Table& table_;
   std::span<const std::size_t> leaves_;
+  arrow::ProxyMemoryPool pages_{arrow::system_memory_pool()};
   std::unique_ptr<parquet::ParquetFileReader> reader_;
   std::vector<LeafSource> sources_;
   std::shared_ptr<parquet::RowGroupReader> group_;
   std::vector<LeafReader> columns_;
+  std::vector<std::int64_t> page_bytes_;  ///< The share of each column in `pages_`.
   int next_group_ = 0;
   std::int64_t rows_left_ = 0, position_ = 0;
 };

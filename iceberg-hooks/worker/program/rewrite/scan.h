@@ -15,7 +15,7 @@ namespace firn::iceberg::worker::rewriting {
 /// Reads all leaves of the table from a data file, and checks its row count and page checksums. The batches' origins
 /// are positions in the file. Errors name the file.
 ///
-/// Memory: a few MiB for a batch, and one page and dictionary for each column.
+/// Memory: one page and dictionary for each column, and about 100 MiB at most unless single pages are huge.
 arrow::Status scan_rows(Host& host, const Table& table, const DataFile& file, const BatchSink& sink);
 
 /// Likewise reads the leaves with these indexes from an equality delete file, which must store them.

@@ -19,6 +19,8 @@ using arrow::Status;
 
 /// Pages, dictionaries and Bloom filters are held in memory for every column.
 constexpr std::int64_t kBufferBytesMax = 8 << 20;
+/// The writer keeps three buffers of a page's size for every column, so wide tables get smaller pages.
+constexpr std::int64_t kAllPagesBytesMax = 16 << 20, kPageBytesMin = 8 << 10;
 constexpr std::int64_t kUnlimited = std::numeric_limits<std::int64_t>::max();
 
 /// Remembers the first invalid property.
@@ -109,7 +111,8 @@ arrow::Result<WriteOptions> WriteOptions::read(const Table& table, const parquet
   options.row_group_bytes = properties.size("row-group-size-bytes", 128 << 20);
   options.row_group_rows = properties.size("row-group-limit", 1 << 20);
   set_compression(properties, options.parquet);
-  options.parquet.data_pagesize(properties.size("page-size-bytes", 1 << 20, kBufferBytesMax))
+  const std::int64_t page_bytes = std::clamp(kAllPagesBytesMax / schema.num_columns(), kPageBytesMin, kBufferBytesMax);
+  options.parquet.data_pagesize(properties.size("page-size-bytes", 1 << 20, page_bytes))
       ->max_rows_per_page(properties.size("page-row-limit", 20'000, 1 << 20))
       ->dictionary_pagesize_limit(properties.size("dict-size-bytes", 2 << 20, kBufferBytesMax))
       ->enable_write_page_index()
