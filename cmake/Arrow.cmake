@@ -76,6 +76,9 @@ firn_unpack_arrow(${arrow_root})
 set(FIRN_ARROW_LICENSE ${arrow_root}/pyarrow-${FIRN_ARROW_VERSION}.dist-info/licenses/LICENSE.txt)
 set(FIRN_ARROW_NOTICE ${arrow_root}/pyarrow-${FIRN_ARROW_VERSION}.dist-info/licenses/NOTICE.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${FIRN_ARROW_LICENSE})  # The cache may be emptied.
+# For the SBOM (deploy/debian/components.py).
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/arrow.json
+  CONTENT [[{"version": "@FIRN_ARROW_VERSION@", "sha256": "@arrow_sha256@", "root": "@arrow_root@"}]] @ONLY)
 
 # The build tree has the layout of an installation: the worker and its libraries are in ../lib/firn from firnd.
 set(FIRN_WORKER_DIR ${CMAKE_BINARY_DIR}/lib/firn)

@@ -9,6 +9,15 @@ install(FILES deploy/systemd/firnd.env deploy/seccomp/firn.json DESTINATION ${CM
 install(FILES deploy/helm/firn/files/alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/firn RENAME firn-alerts.yaml)
 install(FILES deploy/completion/firnd.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME firnd)
 
+# firnd looks for the worker in ../lib/firn, whatever the library directory of the distribution is.
+if(TARGET firn-table-worker)
+  cmake_path(SET worker_dir NORMALIZE ${CMAKE_INSTALL_BINDIR}/../lib/firn)
+  install(TARGETS firn-table-worker RUNTIME DESTINATION ${worker_dir})
+  install(FILES $<TARGET_FILE:Arrow::arrow> $<TARGET_FILE:Arrow::compute> $<TARGET_FILE:Arrow::parquet>
+          DESTINATION ${worker_dir})
+  install(FILES ${FIRN_ARROW_LICENSE} ${FIRN_ARROW_NOTICE} DESTINATION ${CMAKE_INSTALL_DOCDIR}/arrow)
+endif()
+
 # The remaining files are generated during the installation, because --prefix is not known before.
 install(CODE "
   set(firnd [[$<TARGET_FILE:firnd>]])

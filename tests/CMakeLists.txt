@@ -18,6 +18,7 @@ if(FIRN_TESTS)
   add_subdirectory(unit/iceberg_catalog)
   add_subdirectory(unit/iceberg_pins)
   add_subdirectory(unit/iceberg_stitch)
+  add_subdirectory(unit/iceberg_worker)
   add_subdirectory(simulation)  # After unit: it uses their ordered map.
 endif()
 if(FIRN_FUZZ)

@@ -19,7 +19,7 @@ from reports import sbom, third_party_licenses
 
 HERE = pathlib.Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[1]
-PROGRAMS = ["firnd", "firn"]
+PROGRAMS = ["bin/firnd", "bin/firn", "lib/firn/firn-table-worker"]
 SETTINGS = "etc/firn/firnd.env"
 
 

@@ -22,7 +22,7 @@ class Component:
     name: str
     version: str
     purl: str
-    linkage: str  # "shared", "static" or "headers".
+    linkage: str  # "shared", "bundled", "static" or "headers".
     source: str = ""  # The Debian source package, as "name (= version)".
     license: str = ""  # An SPDX expression. Debian packages do not declare one.
     sha256: str = ""
@@ -69,13 +69,22 @@ def shared_libraries(program: pathlib.Path) -> set[str]:
     return {path for name, path in re.findall(r"(\S+) => (/.+) \(0x", output("ldd", program)) if name in needed}
 
 
+def arrow_wheel(build: pathlib.Path) -> tuple[Component, pathlib.Path]:
+    """Returns the wheel that the worker's libraries come from, and the directory where it is unpacked."""
+    wheel = json.loads((build / "arrow.json").read_text())
+    root = pathlib.Path(wheel["root"])
+    return Component("pyarrow", wheel["version"], f"pkg:pypi/pyarrow@{wheel['version']}", "bundled",
+                     license="Apache-2.0", sha256=wheel["sha256"],
+                     notices=tuple(sorted(root.glob("*.dist-info/licenses/*.txt")))), root
+
+
 def debian_components(build: pathlib.Path, commands: list[list[str]], programs: list[pathlib.Path]) -> list[Component]:
     objects = [words[words.index("-o") + 1] for words in commands if "-c" in words and "-o" in words]
     included = {line.strip() for line in output("ninja", "-C", build, "-t", "deps", *objects).splitlines()}
     archives = {word for words in commands for word in words if word.endswith(".a")}
     used = {"shared": {path for program in programs for path in shared_libraries(program)},
             "static": archives, "headers": included}
-    own = (f"{build}/", f"{pathlib.Path(__file__).resolve().parents[2]}/")
+    own = (f"{build}/", f"{pathlib.Path(__file__).resolve().parents[2]}/", f"{arrow_wheel(build)[1]}/")
     found: dict[str, Component] = {}
     for linkage, paths in used.items():
         packages = owning_packages(path for path in paths if path.startswith("/") and not path.startswith(own))
@@ -118,9 +127,11 @@ def rust_standard_libraries(programs: list[pathlib.Path]) -> list[Component]:
 
 
 def find_components(build: pathlib.Path, targets: list[str]) -> list[Component]:
+    """`targets` are the programs' paths in the build directory."""
     commands = [shlex.split(line) for line in output("ninja", "-C", build, "-t", "commands", *targets).splitlines()]
-    programs = [build / "bin" / target for target in targets]
+    programs = [build / target for target in targets]
     found = debian_components(build, commands, programs) + rust_standard_libraries(programs)
+    found.append(arrow_wheel(build)[0])
     for words in commands:
         # CMake writes a Rust library's command as: cd WORKSPACE && ... CARGO build ...
         for word, following in zip(words, words[1:], strict=False):

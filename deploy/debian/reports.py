@@ -33,7 +33,7 @@ def sbom(components: list[Component], version: str, time: datetime.datetime) -> 
 
 def third_party_licenses(components: list[Component]) -> str:
     """Returns the notices of all code that is compiled into the programs. A repeated text appears once."""
-    parts = ["Third-party code in the Firn programs. Shared libraries have their notices in their own packages.\n"
+    parts = ["Third-party code in the Firn programs. System libraries have their notices in their own packages.\n"
              "The Apache, GPL and MPL license texts are in /usr/share/common-licenses.\n"]
     first_use: dict[str, str] = {}
     for component in components:

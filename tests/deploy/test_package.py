@@ -37,13 +37,25 @@ def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
     assert tmp_path / program == top / "bin/firnd"
     assert run(tmp_path / program, "--version") == run(find_binary(), "--version")
     assert (top / "share/man/man1/firn.1").exists()
+    assert (top / "share/doc/firn/arrow/NOTICE.txt").exists()
+    worker = top / "lib/firn/firn-table-worker"
+    assert run(worker, "--version").startswith("firn-table-worker ")
+    assert f"=> {worker.parent}/libparquet.so" in run("ldd", worker)
+
+
+def test_only_the_worker_loads_arrow_and_it_loads_no_openssl():
+    """libparquet exports the symbols of its own OpenSSL, which would mix with the system's."""
+    worker = run("ldd", build_directory() / "lib/firn/firn-table-worker")
+    assert "libparquet" in worker and not re.search("libcrypto|libssl", worker)
+    for name in ("firnd", "firn"):
+        assert not re.search("libarrow|libparquet", run("ldd", build_directory() / "bin" / name))
 
 
 def test_programs_are_stripped_and_need_no_development_package(package, files):
     for name in ("firnd", "firn"):
         assert not re.search(r"\.symtab|\.debug_info", run("readelf", "--sections", files / "usr/bin" / name))
     depends = [each.split()[0] for each in run("dpkg-deb", "--field", package, "Depends").split(",")]
-    assert {"libc6", "liburing2", "libisal2"} <= set(depends)
+    assert {"libc6", "liburing2", "libisal2", "libroaring0"} <= set(depends)
     assert [each for each in depends if each.endswith("-dev")] == []
 
 
@@ -73,7 +85,7 @@ def test_the_sbom_lists_what_is_linked(files):
     components = json.loads((files / "usr/share/firn/sbom.cdx.json").read_text())["components"]
     linkage = {each["name"]: each["properties"][0]["value"] for each in components}
     assert linkage.items() >= {"liburing2": "shared", "librocksdb-dev": "static", "libcli11-dev": "headers",
-                               "raft": "static", "rust-std": "static"}.items()
+                               "raft": "static", "rust-std": "static", "pyarrow": "bundled"}.items()
     assert not {"libgtest-dev", "winapi", "serde_derive", "cc"} & linkage.keys()
     locked = tomllib.loads((REPOSITORY / "metadata/raft/Cargo.lock").read_text())["package"]
     (engine,) = [each for each in locked if each["name"] == "raft-engine"]
@@ -117,6 +129,7 @@ def test_a_fresh_system_stores_an_object_and_keeps_it_through_upgrade_and_purge(
         run(*inside(system, "dpkg", *arguments), env=ENVIRONMENT)
 
     assert list(system.glob("etc/systemd/system/*/firnd.service")) == [], "the service is not enabled"
+    assert "Arrow" in run(*inside(system, "/usr/lib/firn/firn-table-worker", "--version", user="firn"), env=ENVIRONMENT)
     server = InstalledServer(tmp_path / "logs", system)
     body = os.urandom(3 << 20)
     try:

@@ -42,7 +42,8 @@ def root_file_system():
     with tempfile.TemporaryDirectory() as scratch, tarfile.open(fileobj=packed, mode="w") as tar:
         files = unpack(build_package(scratch), pathlib.Path(scratch, "files"))
         tar.add(files / "usr", arcname="usr")
-        for path in [*TOOLS, *sorted(libraries_of([*(files / "usr" / "bin").iterdir(), *TOOLS]))]:
+        programs = [*(files / "usr" / "bin").iterdir(), files / "usr/lib/firn/firn-table-worker", *TOOLS]
+        for path in [*TOOLS, *sorted(each for each in libraries_of(programs) if not each.startswith(scratch))]:
             tar.add(pathlib.Path(path).resolve(), arcname=path.lstrip("/"))
         add(tar, "etc/passwd", b"root:x:0:0:root:/root:/bin/sh\n")
         add(tar, "etc/nsswitch.conf", b"passwd: files\nhosts: files dns\n")

@@ -1,0 +1,1 @@
+firn_test(iceberg_worker_test SOURCES worker_test.cpp PRIVATE_OF iceberg_worker)
