@@ -1,0 +1,70 @@
+#include "firn/outbound/url.h"
+
+#include <curl/curl.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <memory>
+
+namespace firn::outbound {
+namespace {
+
+constexpr std::size_t kUrlBytesMax = 2048;
+
+std::string part_of(CURLU* url, CURLUPart part) {
+  char* value = nullptr;
+  if (curl_url_get(url, part, &value, CURLU_DEFAULT_PORT) != CURLUE_OK) return {};
+  const std::unique_ptr<char, decltype(&curl_free)> owned(value, curl_free);
+  return owned.get();
+}
+
+Error invalid(std::string_view rule) { return client_error(Errc::invalid_argument, fmt::format("The URL {}", rule)); }
+
+}  // namespace
+
+std::string Origin::text() const {
+  const bool brackets = host.find(':') != std::string::npos;
+  return fmt::format("{}://{}:{}", tls ? "https" : "http", brackets ? '[' + host + ']' : host, port);
+}
+
+Result<Url> parse_url(std::string_view text) {
+  if (!text.starts_with("http://") && !text.starts_with("https://")) {
+    return invalid("must start with http:// or https://");
+  }
+  if (text.size() > kUrlBytesMax) return invalid("is too long");
+  if (std::ranges::any_of(text, [](unsigned char byte) { return byte <= ' ' || byte > '~'; })) {
+    return invalid("must be ASCII, without spaces or control characters");
+  }
+  if (text.find_first_of("?#@") != std::string_view::npos) {
+    return invalid("cannot contain a user name, a password, a query or a fragment");
+  }
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
+  if (!parsed || curl_url_set(parsed.get(), CURLUPART_URL, std::string(text).c_str(), CURLU_PATH_AS_IS) != CURLUE_OK) {
+    return invalid("is malformed");
+  }
+  Url url{.origin = {.tls = text.starts_with("https"), .host = part_of(parsed.get(), CURLUPART_HOST)},
+          .path = part_of(parsed.get(), CURLUPART_PATH)};
+  std::string& host = url.origin.host;
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  for (char& letter : host) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  const std::string port = part_of(parsed.get(), CURLUPART_PORT);
+  std::from_chars(port.data(), port.data() + port.size(), url.origin.port);
+  if (host.empty() || url.origin.port == 0 || !url.path.starts_with('/')) return invalid("is malformed");
+  return url;
+}
+
+std::string percent_encode(std::string_view text, std::string_view kept) {
+  constexpr std::string_view kUnreserved = "-._~";
+  std::string encoded;
+  for (const char letter : text) {
+    const auto byte = static_cast<unsigned char>(letter);
+    const bool plain = (byte < 0x80 && std::isalnum(byte) != 0) || kUnreserved.find(letter) != std::string_view::npos ||
+                       kept.find(letter) != std::string_view::npos;
+    encoded += plain ? std::string(1, letter) : fmt::format("%{:02X}", byte);
+  }
+  return encoded;
+}
+
+}  // namespace firn::outbound
