@@ -8,6 +8,7 @@ firn_library(metadata_client
     src/wire.cpp
   HEADERS
     include/firn/metadata/catalog.h
+    include/firn/metadata/table_locations.h
     include/firn/metadata/checksum.h
     include/firn/metadata/client.h
     include/firn/metadata/entries.h
@@ -165,6 +166,8 @@ firn_library(metadata
     log/single_node_log.h
     query/catalog.cpp
     query/catalog.h
+    query/table_locations.cpp
+    query/table_locations.h
     query/check.cpp
     query/check.h
     query/check_scoped.cpp

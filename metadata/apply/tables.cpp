@@ -1,6 +1,7 @@
 #include <set>
 
 #include "apply/catalog.h"
+#include "query/table_locations.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -38,21 +39,12 @@ Result<> claim_name(Context& context, Table& table, const TableName& name) {
   return {};
 }
 
-/// Whether a table owns `location`, a prefix below it, or one above it.
-Result<bool> overlaps(const Reader& state, BucketId bucket, std::string_view location) {
-  for (std::size_t length = 0; length < location.size(); length = location.find('/', length) + 1) {
-    TRY_LET(const auto owner, kLocationRows.get<TableId>(state, bucket, location.substr(0, length)));
-    if (owner) return true;
-  }
-  return kLocationRows.any(state, bucket, location);
-}
-
 Result<> move_pointer(Context& context, Table& table, const TablePointer& pointer) {
   const std::optional<std::string> before = std::exchange(table.pointer, pointer).location;
   if (before == pointer.location) return {};
   if (before) kLocationRows.erase(context.state, table.bucket, *before);
   if (!pointer.location) return {};
-  TRY_LET(const bool conflict, overlaps(context.state, table.bucket, *pointer.location));
+  TRY_LET(const bool conflict, query::overlaps(context.state, table.bucket, *pointer.location));
   if (conflict) {
     return client_error(Errc::location_conflict, "The location overlaps that of another table: " + *pointer.location);
   }

@@ -10,7 +10,7 @@ namespace firn::metadata {
 extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace, kDropNamespace, kCommitTables,
     kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
-    kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome;
+    kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation;
 
 namespace {
 
@@ -33,8 +33,19 @@ constexpr auto kCommands = std::to_array<CommandRow>({
 });
 
 constexpr std::array kQueries{
-    &kGetEntry,     &kListEntries, &kGetFeatureLevel,   &kGetNamespace, &kListNamespaces, &kGetTable,
-    &kGetTableById, &kListTables,  &kListPendingTables, &kListPins,     &kGetPins,        &kGetOutcome,
+    &kGetEntry,
+    &kListEntries,
+    &kGetFeatureLevel,
+    &kGetNamespace,
+    &kListNamespaces,
+    &kGetTable,
+    &kGetTableById,
+    &kListTables,
+    &kListPendingTables,
+    &kListPins,
+    &kGetPins,
+    &kGetOutcome,
+    &kOverlapsTableLocation,
 };
 
 const CommandRow& row_of(const std::any& command) {
