@@ -1,6 +1,7 @@
 firn_fuzzer(fuzz_avro_container SOURCES avro_container.cpp PRIVATE_OF iceberg_format)
 firn_fuzzer(fuzz_aws_chunked SOURCES aws_chunked.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_bucket_settings SOURCES bucket_settings.cpp PRIVATE_OF gateway)
+firn_fuzzer(fuzz_catalog_response SOURCES catalog_response.cpp PRIVATE_OF iceberg_remote)
 firn_fuzzer(fuzz_client_auth SOURCES client_auth.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_configuration SOURCES configuration.cpp PRIVATE_OF config)
 firn_fuzzer(fuzz_drive_files SOURCES drive_files.cpp pages.h PRIVATE_OF volume)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,6 +21,22 @@ class Store;
 
 namespace firn::iceberg {
 
+enum class CatalogAuth : std::uint8_t { none = 0, bearer = 1, oauth2 = 2 };
+
+/// How to reach a catalog. Members are stored by position (wire.h): append only.
+struct CatalogSettings {
+  std::string url;
+  std::string warehouse;
+  CatalogAuth auth = CatalogAuth::none;
+  std::string client_id;              ///< For OAuth2.
+  std::string secret;                 ///< The bearer token, or the OAuth2 client secret.
+  std::string scope;                  ///< For OAuth2. Empty: "catalog".
+  std::string token_url;              ///< For OAuth2. Empty: the catalog's own endpoint.
+  std::string ca_pem;                 ///< The certificates to trust. Empty: the system's.
+  std::uint32_t timeout_seconds = 0;  ///< Without a byte from the catalog. Zero: 30.
+};
+
+/// A configured catalog, without its secrets.
 struct RemoteCatalog {
   std::string name;
   /// Random. A catalog that is removed and added again gets another id, so state kept under the old one is stale.
@@ -27,6 +44,7 @@ struct RemoteCatalog {
   std::string url;
   std::string warehouse;  ///< May be empty.
   UnixMs added_ms = 0;
+  CatalogAuth auth = CatalogAuth::none;
 };
 
 /// A table of a remote catalog whose files are in this store.
@@ -44,9 +62,19 @@ struct RemoteTable {
 /// credentials. Cancelling the calling coroutine aborts its request.
 class RemoteCatalogs {
  public:
-  /// The arguments must outlive this object, and all calls must have returned before it is destroyed.
+  /// The arguments must outlive this object. Destroy it after the runtime has stopped.
   RemoteCatalogs(Runtime& runtime, objects::Store& store);
   ~RemoteCatalogs();
+
+  /// Aborts the requests under way. Later ones fail with Errc::cancelled. Any thread.
+  void stop();
+
+  /// Checks that the catalog responds and accepts the credentials, then stores the settings durably. With `replace` the
+  /// name may exist, and keeps its id if the URL and the warehouse stay. Errc::invalid_argument; already_exists if a
+  /// catalog or a bucket has the name.
+  Task<RemoteCatalog> add(std::string name, CatalogSettings settings, bool replace);
+  /// Changes nothing in the catalog or in its tables. A running job fails at its next load or commit.
+  Task<> remove(std::string_view name);
 
   /// In name order. Reads only Firn's metadata.
   Task<std::vector<RemoteCatalog>> list();
