@@ -16,6 +16,7 @@ firn_library(admin
     routes/feature_level.cpp
     routes/feature_level.h
     routes/job_runs.cpp
+    routes/remote_catalogs.cpp
     routes/scrub.cpp
     routes/status.cpp
     routes/table_guard.cpp
@@ -39,6 +40,6 @@ firn_library(admin
     include/firn/admin/count_schedule.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
-  DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node
+  DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -20,6 +20,9 @@ JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_fsck(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_backup(const RouteRequest&, OnDemandJobs&, metadata::Node&);
 JsonTask set_table_guard(const RouteRequest&, metadata::Client&);
+JsonTask list_catalogs(iceberg::RemoteCatalogs&, metadata::Client&);
+JsonTask add_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
+JsonTask remove_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -36,9 +39,11 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;
   const NodeServices& services = node.services();
   const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
-                   objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*>
+                   objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
+                   iceberg::RemoteCatalogs&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
-            node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster());
+            node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
+            context.catalogs);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -73,6 +78,9 @@ constexpr Route kRoutes[]{
     {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
+    {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
+    {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},
+    {"DELETE", "catalogs/{name}", "firn:RemoveCatalog", respond<remove_catalog>},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
 };
 

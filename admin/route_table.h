@@ -7,6 +7,10 @@
 
 #include "route.h"
 
+namespace firn::iceberg {
+class RemoteCatalogs;
+}
+
 namespace firn::server {
 
 class Node;
@@ -17,6 +21,7 @@ struct RouteContext {
   Node& node;
   OnDemandJobs& jobs;
   const RouteRequest& request;
+  iceberg::RemoteCatalogs& catalogs;
 };
 
 /// One request of the admin API.

@@ -25,7 +25,7 @@ set(ALLOW_placement          erasure ${CLIENTS})
 set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
-set(ALLOW_admin              ${ALLOW_node} node gateway)
+set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote)
 
 # Tables.
 set(ALLOW_iceberg_format     "")

@@ -31,7 +31,7 @@ SignedRequest sign_request(const OutgoingRequest& request, const RootCredential&
   const auto time = SigningTime::from_amz_date(date);
   FIRN_ASSERT(time.has_value());
   const std::string raw_query = query_of(request);
-  const std::string payload_hash = to_hex(sha256({}));
+  const std::string payload_hash = to_hex(sha256(as_bytes(request.body)));
   SignedRequest result{
       .target = request.path + (raw_query.empty() ? "" : "?" + raw_query),
       .headers = {{"Host", request.host}, {"x-amz-date", date}, {"x-amz-content-sha256", payload_hash}}};

@@ -13,6 +13,7 @@ firn_library(cli
     command_table.h
     commands/backup.cpp
     commands/become_cluster.cpp
+    commands/catalog.cpp
     commands/completion.cpp
     commands/decommission.cpp
     commands/drives.cpp
@@ -33,6 +34,8 @@ firn_library(cli
     http_client.h
     json_fields.cpp
     json_fields.h
+    remote_credentials.cpp
+    remote_credentials.h
     request.cpp
     request.h
     text.cpp

@@ -47,15 +47,16 @@ Result<boost::json::object> parse_answer(const HttpAnswer& answer) {
 
 }  // namespace
 
-Result<boost::json::object> AdminClient::call(const std::string& method, const std::string& path,
-                                              Parameters parameters) const {
+Result<boost::json::object> AdminClient::call(const std::string& method, const std::string& path, Parameters parameters,
+                                              const std::string& body) const {
   auto request =
       gateway::sign_request({.method = method,
                              .host = http_.endpoint().authority(),
                              .path = std::string(kPrefix) + path,
-                             .parameters = std::move(parameters)},
+                             .parameters = std::move(parameters),
+                             .body = body},
                             {credential_.access_key, credential_.secret_key}, system_clock_source().now_unix_ms());
-  const auto answer = http_.exchange({method, std::move(request.target), std::move(request.headers)});
+  const auto answer = http_.exchange({method, std::move(request.target), std::move(request.headers), body});
   if (!answer) return answer.error();
   return parse_answer(*answer);
 }

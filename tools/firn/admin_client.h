@@ -25,7 +25,8 @@ class AdminClient {
   AdminClient(HttpClient http, Credential credential) : http_(std::move(http)), credential_(std::move(credential)) {}
 
   /// `path` is what follows /firn/admin/v1/. A refusal is an Error whose message is the server's.
-  Result<boost::json::object> call(const std::string& method, const std::string& path, Parameters parameters) const;
+  Result<boost::json::object> call(const std::string& method, const std::string& path, Parameters parameters,
+                                   const std::string& body = {}) const;
 
   /// Starts a job and waits for its end, however long that takes. Its result.
   Result<boost::json::object> run_job(const std::string& name, Parameters parameters) const;

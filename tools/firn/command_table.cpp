@@ -9,10 +9,12 @@ extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableGuard;
+extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kCompletion, kManual;
 
 namespace {
 
+constexpr Command kCatalog{.name = "catalog", .summary = "Connect other Iceberg REST catalogs."};
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
 constexpr Command kTable{.name = "table", .summary = "Administer Iceberg tables."};
 
@@ -36,6 +38,10 @@ constexpr std::array kCommands{
     &kRestore,
     &kForceMembership,
     &kBecomeCluster,
+    &kCatalog,
+    &kCatalogAdd,
+    &kCatalogList,
+    &kCatalogRemove,
     &kTable, &kTableGuard, &kCompletion,
     &kManual,
 };

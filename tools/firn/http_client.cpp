@@ -11,7 +11,6 @@
 #include <boost/asio/use_future.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
-#include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -32,13 +31,14 @@ namespace beast = boost::beast;
 constexpr std::uint64_t kAnswerBytesMax = 64ULL << 20;
 constexpr int kHttp11 = 11;
 
-beast::http::request<beast::http::empty_body> to_beast(const HttpRequest& request) {
-  beast::http::request<beast::http::empty_body> message;
+beast::http::request<beast::http::string_body> to_beast(const HttpRequest& request) {
+  beast::http::request<beast::http::string_body> message;
   message.version(kHttp11);
   message.method_string(request.method);
   message.target(request.target);
   for (const auto& [name, value] : request.headers) message.set(name, value);
   message.set(beast::http::field::connection, "close");
+  message.body() = request.body;
   message.prepare_payload();
   return message;
 }

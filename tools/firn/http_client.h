@@ -27,13 +27,14 @@ struct HttpRequest {
   std::string method;
   std::string target;
   std::vector<std::pair<std::string, std::string>> headers;
+  std::string body = {};
 };
 struct HttpAnswer {
   unsigned status = 0;
   std::string body;
 };
 
-/// One request without a body over a connection of its own.
+/// One request over a connection of its own.
 ///
 /// Threads: blocks the caller. Memory: answers of at most 64 MiB.
 class HttpClient {

@@ -18,6 +18,7 @@
 #include "firn/cluster/map/until_led.h"
 #include "firn/gateway/server.h"
 #include "firn/iceberg/pins.h"
+#include "firn/iceberg/remote_catalogs.h"
 #include "firn/iceberg/rest_service.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/local_machine.h"
@@ -156,6 +157,7 @@ class Process final : public Server {
   std::optional<iceberg::Pins> pins_;
   std::optional<iceberg::Catalog> catalog_;
   std::optional<iceberg::RestService> catalog_service_;
+  std::optional<iceberg::RemoteCatalogs> remotes_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
   bool stopped_ = false;
@@ -220,6 +222,8 @@ void Process::mount_catalog() {
   catalog_.emplace(runtime_, node_.store(), *pins_, config_.metadata_cache_bytes / 2);
   catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region);
   gateway_->mount(catalog_service_->mount());
+  remotes_.emplace(runtime_, node_.store());
+  admin_.mount(*remotes_);
 }
 
 void Process::say_started() {
@@ -238,6 +242,7 @@ void Process::stop() {
   if (std::exchange(stopped_, true)) return;
   if (node_open_) node_.leave();
   node_.state().begin_close();
+  if (remotes_) remotes_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
   if (node_open_) {

@@ -5,6 +5,10 @@
 
 #include "firn/gateway/admin.h"
 
+namespace firn::iceberg {
+class RemoteCatalogs;
+}
+
 namespace firn::server {
 
 class Node;
@@ -19,6 +23,9 @@ class AdminApi final : public gateway::AdminHandler {
   explicit AdminApi(Node& node);
   ~AdminApi() override;
 
+  /// Before the first request. `catalogs` must outlive the requests.
+  void mount(iceberg::RemoteCatalogs& catalogs) { catalogs_ = &catalogs; }
+
   std::string_view action(std::string_view method, std::string_view path) const override;
   Task<gateway::AdminReply> handle(gateway::AdminRequest request) override;
 
@@ -28,6 +35,7 @@ class AdminApi final : public gateway::AdminHandler {
  private:
   Node& node_;
   const std::unique_ptr<OnDemandJobs> jobs_;
+  iceberg::RemoteCatalogs* catalogs_ = nullptr;
 };
 
 }  // namespace firn::server

@@ -49,6 +49,9 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+    {{- with .Values.networkPolicy.extraEgress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}
 {{- if and .Values.networkPolicy.enabled (.Values.joins | default dict).releases }}
 ---

@@ -9,12 +9,13 @@
 
 namespace firn::gateway {
 
-/// A request without a body that Firn itself sends to a gateway, in plain text.
+/// A request that Firn itself sends to a gateway, in plain text.
 struct OutgoingRequest {
   std::string method;                                           ///< "GET", "POST" …
   std::string host;                                             ///< As the Host header says it: "127.0.0.1:9000".
   std::string path;                                             ///< Unreserved characters and '/' only.
   std::vector<std::pair<std::string, std::string>> parameters;  ///< Not encoded.
+  std::string body = {};
 };
 
 /// The same as it goes on the wire.

@@ -1,0 +1,100 @@
+#include "firn/iceberg/remote_catalogs.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/metadata_file.h"
+#include "firn/metadata/client.h"
+#include "route.h"
+
+namespace firn::server {
+namespace {
+
+namespace json = boost::json;
+using iceberg::kOptional;
+using iceberg::Shape;
+
+/// In the order of iceberg::CatalogAuth.
+constexpr auto kAuthNames = std::to_array<std::string_view>({"none", "bearer", "oauth2"});
+
+json::object catalog_json(const iceberg::RemoteCatalog& catalog) {
+  return {{"name", catalog.name},
+          {"url", catalog.url},
+          {"warehouse", catalog.warehouse},
+          {"auth", kAuthNames.at(static_cast<std::size_t>(catalog.auth))},
+          {"added_unix_ms", catalog.added_ms}};
+}
+
+Result<iceberg::CatalogSettings> settings_of(const json::object& body) {
+  TRY(iceberg::check_shape(body, "request",
+                           {{"url", Shape::string},
+                            {"warehouse", Shape::string, kOptional},
+                            {"auth", Shape::string, kOptional},
+                            {"client_id", Shape::string, kOptional},
+                            {"secret", Shape::string, kOptional},
+                            {"scope", Shape::string, kOptional},
+                            {"token_url", Shape::string, kOptional},
+                            {"ca_pem", Shape::string, kOptional},
+                            {"timeout_seconds", Shape::int32, kOptional},
+                            {"replace", Shape::boolean, kOptional}}));
+  const auto* auth = std::ranges::find(kAuthNames, iceberg::optional_text(body, "auth").value_or("none"));
+  if (auth == kAuthNames.end()) return iceberg::invalid("auth must be none, bearer or oauth2");
+  const auto member = [&body](std::string_view name) {
+    return std::string(iceberg::optional_text(body, name).value_or(""));
+  };
+  return iceberg::CatalogSettings{
+      .url = member("url"),
+      .warehouse = member("warehouse"),
+      .auth = static_cast<iceberg::CatalogAuth>(auth - kAuthNames.begin()),
+      .client_id = member("client_id"),
+      .secret = member("secret"),
+      .scope = member("scope"),
+      .token_url = member("token_url"),
+      .ca_pem = member("ca_pem"),
+      .timeout_seconds = static_cast<std::uint32_t>(iceberg::optional_number(body, "timeout_seconds").value_or(0))};
+}
+
+/// These would be reported as Firn's own 500 or 403, although the request or the other catalog is at fault.
+Error as_bad_request(Error failure) {
+  constexpr std::array kCodes{Errc::not_found, Errc::already_exists, Errc::io_error, Errc::access_denied};
+  if (!failure.message.empty() && std::ranges::count(kCodes, failure.code) != 0) failure.code = Errc::invalid_request;
+  return failure;
+}
+
+}  // namespace
+
+Task<json::object> list_catalogs(iceberg::RemoteCatalogs& catalogs, metadata::Client& metadata) {
+  CO_TRY_LET(const auto all, co_await catalogs.list());
+  json::array rows;
+  for (const iceberg::RemoteCatalog& catalog : all) {
+    const auto bucket = co_await metadata.find_bucket(catalog.name);
+    json::object row = catalog_json(catalog);
+    row["hides_warehouse"] = bucket.has_value();
+    rows.push_back(std::move(row));
+  }
+  co_return json::object{{"catalogs", std::move(rows)}};
+}
+
+/// The settings come in the body, because the access log records the query.
+Task<json::object> add_catalog(const RouteRequest& request, iceberg::RemoteCatalogs& catalogs) {
+  CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
+  CO_TRY_LET(iceberg::CatalogSettings settings, settings_of(body));
+  const auto added = co_await catalogs.add(request.path.name, std::move(settings), iceberg::flag(body, "replace"));
+  if (!added) co_return as_bad_request(added.error());
+  co_return catalog_json(*added);
+}
+
+Task<json::object> remove_catalog(const RouteRequest& request, iceberg::RemoteCatalogs& catalogs) {
+  const auto removed = co_await catalogs.remove(request.path.name);
+  if (!removed) co_return as_bad_request(removed.error());
+  co_return json::object{{"name", request.path.name}};
+}
+
+}  // namespace firn::server

@@ -1,0 +1,52 @@
+#include "remote_credentials.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <fstream>
+#include <utility>
+
+namespace firn::cli {
+namespace {
+
+constexpr const char* kAccessKey = "FIRN_REMOTE_ACCESS_KEY";
+constexpr const char* kSecretKey = "FIRN_REMOTE_SECRET_KEY";
+
+Result<Credential> read_file(const std::string& file) {
+  std::ifstream lines(file);
+  if (!lines) return client_error(Errc::invalid_argument, "cannot read " + file);
+  Credential credential;
+  int number = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    if (line.ends_with('\r')) line.pop_back();
+    if (line.empty() || line.starts_with('#')) continue;
+    const std::size_t equals = line.find('=');
+    const std::string name = line.substr(0, equals);
+    if (equals == std::string::npos || (name != kAccessKey && name != kSecretKey)) {
+      return client_error(Errc::invalid_argument, fmt::format("{}, line {}: expected {}=VALUE or {}=VALUE", file,
+                                                              number, kAccessKey, kSecretKey));
+    }
+    (name == kAccessKey ? credential.access_key : credential.secret_key) = line.substr(equals + 1);
+  }
+  return credential;
+}
+
+}  // namespace
+
+Result<Credential> read_remote_credential(const std::string& file, const Environment& environment) {
+  if (!file.empty()) return read_file(file);
+  const auto variable = [&environment](const char* name) {
+    const char* value = environment(name);
+    return std::string(value == nullptr ? "" : value);
+  };
+  return Credential{variable(kAccessKey), variable(kSecretKey)};
+}
+
+std::string prompt_for(std::string_view label) {
+  if (isatty(STDIN_FILENO) != 1) return {};
+  const char* typed = getpass(fmt::format("{}: ", label).c_str());
+  return typed == nullptr ? "" : typed;
+}
+
+}  // namespace firn::cli

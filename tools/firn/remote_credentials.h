@@ -1,0 +1,21 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "admin_client.h"
+#include "command.h"
+#include "firn/base/result.h"
+
+// Credentials for other systems. They never come from a flag, which other users of the machine could read.
+
+namespace firn::cli {
+
+/// Reads FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY from `file`, which has lines of the form NAME=VALUE, or from
+/// the environment if `file` is empty. A value that is not set is empty.
+Result<Credential> read_remote_credential(const std::string& file, const Environment& environment);
+
+/// Asks on the terminal, without echo. Empty if standard input is not a terminal.
+std::string prompt_for(std::string_view label);
+
+}  // namespace firn::cli
