@@ -38,9 +38,10 @@ def fetch(coordinates):
 
 
 def path_of(coordinate):
-    """`coordinate` is group:artifact:version, with :packaging appended unless it is a jar."""
+    """`coordinate` is group:artifact:version, with :packaging appended unless it is a jar, and then any :classifier."""
     group, artifact, version, packaging = [*coordinate.split(":"), "jar"][:4]
-    return CACHE.joinpath(*group.split("."), artifact, version, f"{artifact}-{version}.{packaging}")
+    name = "-".join([artifact, version, *coordinate.split(":")[4:]])
+    return CACHE.joinpath(*group.split("."), artifact, version, f"{name}.{packaging}")
 
 
 def download(coordinate):
