@@ -1,4 +1,4 @@
-# Arrow C++ for firn-table-worker, from the pyarrow wheel: Arrow::arrow, Arrow::compute and Arrow::parquet.
+# Arrow C++ for firn-table-worker, from the pyarrow wheel: Arrow::arrow and Arrow::parquet.
 # libparquet contains its own OpenSSL, so no program may link it together with the system's (docs/decisions/0041).
 
 set(FIRN_ARROW_VERSION 27.0.0)
@@ -65,7 +65,7 @@ function(firn_unpack_arrow root)
     message(FATAL_ERROR "${wheel} has SHA-256 ${found}, expected ${arrow_sha256}")
   endif()
   file(ARCHIVE_EXTRACT INPUT ${wheel} DESTINATION ${scratch}/files
-    PATTERNS pyarrow/include pyarrow/libarrow.so.* pyarrow/libarrow_compute.so.* pyarrow/libparquet.so.*
+    PATTERNS pyarrow/include pyarrow/libarrow.so.* pyarrow/libparquet.so.*
              pyarrow-${FIRN_ARROW_VERSION}.dist-info/licenses)
   file(RENAME ${scratch}/files ${root})
   file(REMOVE_RECURSE ${scratch})
@@ -93,5 +93,4 @@ function(firn_import_arrow target library)
   target_include_directories(${target} SYSTEM INTERFACE ${arrow_root}/pyarrow/include)
 endfunction()
 firn_import_arrow(Arrow::arrow arrow)
-firn_import_arrow(Arrow::compute arrow_compute)
 firn_import_arrow(Arrow::parquet parquet)

@@ -13,8 +13,7 @@ install(FILES deploy/completion/firnd.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/
 if(TARGET firn-table-worker)
   cmake_path(SET worker_dir NORMALIZE ${CMAKE_INSTALL_BINDIR}/../lib/firn)
   install(TARGETS firn-table-worker RUNTIME DESTINATION ${worker_dir})
-  install(FILES $<TARGET_FILE:Arrow::arrow> $<TARGET_FILE:Arrow::compute> $<TARGET_FILE:Arrow::parquet>
-          DESTINATION ${worker_dir})
+  install(FILES $<TARGET_FILE:Arrow::arrow> $<TARGET_FILE:Arrow::parquet> DESTINATION ${worker_dir})
   install(FILES ${FIRN_ARROW_LICENSE} ${FIRN_ARROW_NOTICE} DESTINATION ${CMAKE_INSTALL_DOCDIR}/arrow)
 endif()
 

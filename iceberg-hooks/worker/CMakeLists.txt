@@ -62,7 +62,7 @@ firn_tool(firn-table-worker
     program/server_host.cpp
     program/server_host.h
   DEPS base iceberg_format iceberg_tasks
-  LINKS Arrow::arrow Arrow::compute Arrow::parquet Boost::json Roaring::roaring xxHash::headers
+  LINKS Arrow::arrow Arrow::parquet Boost::json Roaring::roaring xxHash::headers
   PCH
     <algorithm> <map> <memory> <optional> <span> <string> <unordered_map> <variant> <vector>
     <arrow/api.h> <arrow/compute/api.h> <arrow/io/api.h> <parquet/arrow/reader.h> <parquet/arrow/schema.h>
@@ -74,7 +74,4 @@ set_target_properties(firn-table-worker PROPERTIES
   BUILD_WITH_INSTALL_RPATH ON
   INSTALL_RPATH $ORIGIN)
 set_source_files_properties(program/main.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/program/rewrite/CMakeLists.txt)
-  add_subdirectory(program/rewrite)
-  set_property(SOURCE program/main.cpp APPEND PROPERTY COMPILE_DEFINITIONS FIRN_REWRITE)
-endif()
+add_subdirectory(program/rewrite)

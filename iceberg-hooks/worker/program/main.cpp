@@ -1,5 +1,4 @@
 // firn-table-worker: decodes users' Parquet pages and bitmaps for firnd, so that a crash costs one task.
-#include <arrow/compute/initialize.h>
 #include <arrow/config.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/util/thread_pool.h>
@@ -50,8 +49,7 @@ arrow::Status start_arrow() {
   // mimalloc reserves address space ahead, which counts against RLIMIT_DATA.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 1);
   ARROW_RETURN_NOT_OK(arrow::SetCpuThreadPoolCapacity(1));
-  ARROW_RETURN_NOT_OK(arrow::io::SetIOThreadPoolCapacity(1));
-  return arrow::compute::Initialize();
+  return arrow::io::SetIOThreadPoolCapacity(1);
 }
 
 template <class Request, class Outcome>
@@ -68,9 +66,7 @@ arrow::Result<std::string> run_next_task() {
   ARROW_ASSIGN_OR_RAISE(const protocol::Header header, receive_header());
   std::string payload(header.payload_bytes, '\0');
   ARROW_RETURN_NOT_OK(receive_payload(header, payload.data()));
-#ifdef FIRN_REWRITE
   if (header.kind == Kind::rewrite) return run(rewrite, std::move(payload));
-#endif
   if (header.kind == Kind::carry) return run(carry, std::move(payload));
   if (header.kind == Kind::references) return run(list_references, std::move(payload));
   return arrow::Status::IOError("Unexpected message from firnd.");
