@@ -30,6 +30,10 @@ Result<std::string> uuid_of(const TableMetadata& table) {
 }
 
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
+  if (table.property("nessie.catalog.content-id")) {
+    co_return refusal(
+        "Nessie keeps this table's history and branches, so only Nessie's garbage collector may remove files.");
+  }
   // Java reads every value but "true" as false.
   if (to_lower(table.property("gc.enabled").value_or("true")) != "true") {
     co_return refusal("The table property gc.enabled is false.");

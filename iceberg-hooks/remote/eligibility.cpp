@@ -37,6 +37,31 @@ Task<> check_no_overlap(objects::Store& store, const metadata::Bucket& bucket, s
   co_return Unit{};
 }
 
+bool has_metadata_file(const TableVersion& table) { return !table.metadata_location.starts_with(kNoMetadataFile); }
+
+/// Empty if there is none.
+std::string current_manifest_list(const TableMetadata& table) {
+  for (SnapshotFiles& snapshot : table.snapshots()) {
+    if (snapshot.id == table.current_snapshot_id()) return std::move(snapshot.manifest_list);
+  }
+  return {};
+}
+
+/// A bucket of the same name may be in another store.
+Task<> check_current_file(objects::Store& store, const metadata::Bucket& bucket, const TableVersion& table) {
+  const std::string_view subject = has_metadata_file(table) ? "The metadata file" : "The manifest list";
+  const std::string path = has_metadata_file(table) ? table.metadata_location : current_manifest_list(*table.metadata);
+  if (path.empty()) co_return client_error(Errc::unprocessable, "The table has no files yet.");
+  const auto key = key_in(bucket.name, path);
+  if (!key) co_return not_maintained(subject, path, "is not in the table's bucket");
+  const auto file = co_await store.find(bucket.id, *key);
+  if (file.code() == Errc::no_such_key || file.code() == Errc::key_too_long) {
+    co_return not_maintained(subject, path, "is not in this store");
+  }
+  if (!file) co_return file.error();
+  co_return Unit{};
+}
+
 }  // namespace
 
 Task<metadata::Bucket> find_home(objects::Store& store, const TableVersion& table) {
@@ -50,13 +75,7 @@ Task<metadata::Bucket> find_home(objects::Store& store, const TableVersion& tabl
     co_return not_maintained("The location", location, "is not in this store");
   }
   if (!bucket) co_return bucket;
-  const auto key = key_in(bucket->name, table.metadata_location);
-  if (!key) co_return not_maintained("The metadata file", table.metadata_location, "is not in the table's bucket");
-  const auto file = co_await store.find(bucket->id, *key);
-  if (file.code() == Errc::no_such_key || file.code() == Errc::key_too_long) {
-    co_return not_maintained("The metadata file", table.metadata_location, "is not in this store");
-  }
-  if (!file) co_return file.error();
+  CO_TRY(co_await check_current_file(store, *bucket, table));
   CO_TRY(co_await check_no_overlap(store, *bucket, location));
   for (const std::string_view property : kPathProperties) {
     const std::string_view directory = table.metadata->property(property).value_or("");
@@ -67,6 +86,7 @@ Task<metadata::Bucket> find_home(objects::Store& store, const TableVersion& tabl
 
 Task<> check_metadata_file(Runtime& runtime, objects::Store& store, const metadata::Bucket& bucket,
                            const TableVersion& table) {
+  if (!has_metadata_file(table)) co_return Unit{};  // A manifest list has a unique name.
   const std::string key(key_in(bucket.name, table.metadata_location).value_or(""));
   const auto file = co_await read_object(store, bucket.id, key, kMetadataBytesMax);
   const Error different =

@@ -66,7 +66,12 @@ Result<std::string> metadata_location_of(const json::object& result) {
   TRY(check_shape(result, "table", {{"metadata-location", Shape::string}, {"metadata", Shape::object}}));
   const std::string_view location = text(result, "metadata-location");
   if (location.size() > metadata::kCatalogPathBytesMax) return invalid("The metadata location is too long");
-  return std::string(location);
+  if (!location.starts_with("http://") && !location.starts_with("https://")) return std::string(location);
+  const json::object& table = child(result, "metadata");
+  TRY(check_shape(table, "table",
+                  {{"current-snapshot-id", Shape::int64, kOptional}, {"last-updated-ms", Shape::int64}}));
+  return fmt::format("{}{}@{}", kNoMetadataFile, optional_number(table, "current-snapshot-id").value_or(-1),
+                     number(table, "last-updated-ms"));
 }
 
 }  // namespace

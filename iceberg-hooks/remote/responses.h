@@ -45,6 +45,10 @@ struct NamePage {
 Result<NamePage> parse_namespaces(std::string_view body);
 Result<NamePage> parse_tables(std::string_view body);
 
+/// Nessie gives a URL of its own as the metadata location, and that changes with every commit to any table of the
+/// branch. It is replaced by this prefix, the current snapshot's id and the time of the table's last change.
+inline constexpr std::string_view kNoMetadataFile = "snapshot:";
+
 /// Each reads a LoadTableResult or a CommitTableResponse.
 Result<std::string> parse_metadata_location(std::string_view body);
 Result<TableVersion> parse_table(std::string_view body);
