@@ -17,7 +17,10 @@ firn_library(iceberg_pins
     release.h
     release_queue.cpp
     release_queue.h
+    removal_cache.h
     s3_path.cpp
+    stale_deletes.cpp
+    stale_deletes.h
     warehouse_files.cpp
     warehouse_files.h
   HEADERS

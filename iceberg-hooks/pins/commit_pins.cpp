@@ -6,6 +6,7 @@
 
 #include "file_walk.h"
 #include "pin_batches.h"
+#include "stale_deletes.h"
 
 namespace firn::iceberg {
 namespace {
@@ -58,6 +59,8 @@ Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, m
   FileWalk walk(files, std::bind_front(&PinBatches::add, &batches), {.may_read = commit.may_read});
   for (const SnapshotFiles& parent : difference.parents) CO_TRY(co_await walk.exclude_manifests(parent));
   CO_TRY(co_await walk.visit_all(difference.added));
+  if (walk.saw_position_deletes())
+    CO_TRY(co_await reject_stale_deletes(files, *commit.after, difference.added.snapshots));
 
   if (batches.waiting().size() > kFilesInCommitMax) CO_TRY(co_await batches.flush());
   change.pins.insert(change.pins.end(), batches.waiting().begin(), batches.waiting().end());

@@ -58,22 +58,22 @@ Result<> FileWalk::tolerate(Error failure) {
   return Unit{};
 }
 
-Task<FileWalk::Manifests> FileWalk::manifests_of(const SnapshotFiles& snapshot) {
-  Manifests manifests;
+Task<SnapshotManifests> manifests_of(const WarehouseFiles& files, const SnapshotFiles& snapshot) {
+  SnapshotManifests manifests;
   for (const std::string& path : snapshot.manifests) {
-    if (const auto key = files_.key_of(path)) manifests.files.push_back({std::string(*key)});
+    if (const auto key = files.key_of(path)) manifests.files.push_back({std::string(*key)});
   }
-  const auto list = files_.key_of(snapshot.manifest_list);
+  const auto list = files.key_of(snapshot.manifest_list);
   if (!list || snapshot.encrypted) co_return manifests;
   const std::string key(*list);
   std::size_t key_bytes = 0;
   const WarehouseFiles::Batch collect = std::bind_front(append, std::ref(manifests.files), std::ref(key_bytes));
-  CO_TRY_LET(manifests.list_order, co_await files_.read(Kind::manifest_list, key, collect));
+  CO_TRY_LET(manifests.list_order, co_await files.read(WarehouseFiles::Kind::manifest_list, key, collect));
   co_return manifests;
 }
 
 Task<> FileWalk::exclude_manifests(const SnapshotFiles& snapshot) {
-  const auto manifests = co_await manifests_of(snapshot);
+  const auto manifests = co_await manifests_of(files_, snapshot);
   if (!manifests) co_return is_damage(manifests.error()) ? Result<>() : manifests.error();
   for (const NamedFile& manifest : manifests->files) {
     if (!manifest.encrypted) first_visit(Kind::manifest, manifest.key);
@@ -85,10 +85,10 @@ Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
   const auto list = files_.key_of(snapshot.manifest_list);
   if (list && !snapshot.encrypted && !first_visit(Kind::manifest_list, *list)) co_return Unit{};
   if (list) CO_TRY(check_right(*list));
-  auto manifests = co_await manifests_of(snapshot);
+  auto manifests = co_await manifests_of(files_, snapshot);
   if (!manifests) {
     CO_TRY(tolerate(manifests.error()));
-    manifests = Manifests{};
+    manifests = SnapshotManifests{};
   }
   for (const NamedFile& manifest : manifests->files) {
     if (manifest.encrypted || first_visit(Kind::manifest, manifest.key)) CO_TRY(co_await visit_manifest(manifest));
@@ -135,6 +135,7 @@ Task<> FileWalk::report_all(std::vector<NamedFile> files) {
   std::vector<metadata::PinnedFile> pinned;
   for (NamedFile& file : files) {
     CO_TRY(check_right(file.key));
+    saw_position_deletes_ = saw_position_deletes_ || file.adds_position_deletes;
     pinned.push_back({std::move(file.key)});
   }
   co_return co_await sink_(std::move(pinned));

@@ -12,6 +12,13 @@
 
 namespace firn::iceberg {
 
+struct SnapshotManifests {
+  std::vector<NamedFile> files;
+  std::optional<VersionOrder> list_order;
+};
+/// The manifests of a snapshot that are in the warehouse. None if its list is encrypted or elsewhere.
+Task<SnapshotManifests> manifests_of(const WarehouseFiles& files, const SnapshotFiles& snapshot);
+
 /// Reports the files of a warehouse that snapshots reach: manifest lists, manifests, and the files of ADDED and
 /// EXISTING entries. Each list and manifest is read once, and reported after its contents. Encrypted ones are reported
 /// but not read. A data file may be reported more than once.
@@ -39,18 +46,15 @@ class FileWalk {
   Task<> visit_all(const TableRoots& roots);
 
   const std::optional<Error>& damage() const { return damage_; }
+  /// Whether a visited manifest adds a position delete file or a deletion vector.
+  bool saw_position_deletes() const { return saw_position_deletes_; }
 
  private:
   using Kind = WarehouseFiles::Kind;
-  struct Manifests {
-    std::vector<NamedFile> files;
-    std::optional<VersionOrder> list_order;
-  };
 
   bool first_visit(Kind kind, std::string_view key);
   Result<> check_right(std::string_view key) const;
   Result<> tolerate(Error failure);
-  Task<Manifests> manifests_of(const SnapshotFiles& snapshot);
   Task<> visit_manifest(const NamedFile& manifest);
   Task<> report(std::string key, std::optional<VersionOrder> order);
   Task<> report_all(std::vector<NamedFile> files);
@@ -60,6 +64,7 @@ class FileWalk {
   Options options_;
   std::set<std::string> visited_;  // Truncated SHA-256 of kind and key: a collision would leave files unpinned.
   std::optional<Error> damage_;
+  bool saw_position_deletes_ = false;
 };
 
 /// Whether `after` lacks a manifest list, manifest or statistics file that `before` names directly.

@@ -37,12 +37,33 @@ Error malformed(const Error& failure, std::string_view key) {
   return client_error(Errc::invalid_argument, fmt::format("Cannot read {}: {}.", key, failure.message));
 }
 
+std::optional<std::string_view> path_bound(const ByColumn<std::string>& bounds) {
+  constexpr std::int32_t kFilePathFieldId = 2147483546;
+  if (!bounds) return std::nullopt;
+  for (const auto& [id, bound] : *bounds) {
+    if (id == kFilePathFieldId) return bound;
+  }
+  return std::nullopt;
+}
+
+/// The one data file that a position delete file or deletion vector applies to.
+std::optional<std::string_view> delete_target(const DataFile& file) {
+  if (file.referenced_data_file) return *file.referenced_data_file;
+  const auto lower = path_bound(file.lower_bounds);
+  return lower == path_bound(file.upper_bounds) ? lower : std::nullopt;
+}
+
 /// Turns the chunks of a manifest list or manifest into batches of keys.
 class KeyDecoder {
  public:
-  KeyDecoder(WarehouseFiles::Kind kind, const WarehouseFiles& files) : files_(files) {
-    if (kind == WarehouseFiles::Kind::manifest) manifest_.emplace(ManifestFile{}, Projection::scalars);
-    if (kind == WarehouseFiles::Kind::manifest_list) list_.emplace(Projection::scalars);
+  using Kind = WarehouseFiles::Kind;
+
+  KeyDecoder(Kind kind, const WarehouseFiles& files) : kind_(kind), files_(files) {
+    if (kind == Kind::manifest_list) {
+      list_.emplace(Projection::scalars);
+    } else {
+      manifest_.emplace(ManifestFile{}, kind == Kind::delete_targets ? Projection::all : Projection::scalars);
+    }
   }
 
   /// Takes `chunk` and decodes a bounded number of records. True if more input is needed.
@@ -60,23 +81,36 @@ class KeyDecoder {
  private:
   Result<bool> next_manifest() {
     TRY_LET(const auto manifest, list_->next());
-    if (manifest) TRY(add(manifest->path, manifest->key_metadata && !manifest->key_metadata->empty()));
-    return manifest.has_value();
+    if (!manifest) return false;
+    TRY(add(manifest->path, {.encrypted = manifest->key_metadata && !manifest->key_metadata->empty(),
+                             .lists_data = manifest->content == ManifestContent::data,
+                             .has_deleted_entries = manifest->deleted_files != 0,
+                             .added_snapshot_id = manifest->added_snapshot_id}));
+    return true;
   }
 
   Result<bool> next_entry() {
     TRY_LET(const auto entry, manifest_->next());
-    if (entry && entry->live()) TRY(add(entry->file.path, false));
-    return entry.has_value();
+    if (!entry) return false;
+    const bool deletes = entry->status == EntryStatus::added && entry->file.content == FileContent::position_deletes;
+    if (kind_ == Kind::delete_targets) {
+      if (const auto target = delete_target(entry->file); deletes && target) TRY(add(*target, {}));
+    } else if (entry->live() == (kind_ == Kind::manifest)) {
+      TRY(add(entry->file.path, {.adds_position_deletes = deletes}));
+    }
+    return true;
   }
 
-  Result<> add(std::string_view path, bool encrypted) {
+  Result<> add(std::string_view path, NamedFile file) {
     const auto key = files_.key_of(path);
-    if (key && !is_valid_key(*key)) return client_error(Errc::corrupt, "it names an empty or overlong key");
-    if (key) batch_.push_back({std::string(*key), encrypted});
+    if (!key) return Unit{};
+    if (!is_valid_key(*key)) return client_error(Errc::corrupt, "it names an empty or overlong key");
+    file.key = *key;
+    batch_.push_back(std::move(file));
     return Unit{};
   }
 
+  Kind kind_;
   const WarehouseFiles& files_;
   std::optional<ManifestListReader> list_;
   std::optional<ManifestReader> manifest_;

@@ -15,6 +15,7 @@
 #include "firn/iceberg/table_metadata.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
+#include "removal_cache.h"
 
 namespace firn::iceberg {
 
@@ -33,6 +34,7 @@ struct PinContext {
   std::atomic<bool> stopping = false;
   std::atomic<unsigned> open_avro_files = 0;
   RegistrationCheck registration_check;  ///< Only for releases, which all run on one thread.
+  RemovalCache removals;
 
   metadata::Client& metadata() const { return store.metadata(); }
   /// Errc::cancelled once the node is stopping.
@@ -59,6 +61,11 @@ TableRoots roots_of(const TableMetadata& table);
 struct NamedFile {
   std::string key;
   bool encrypted = false;
+  bool adds_position_deletes = false;  ///< An ADDED position delete file or deletion vector.
+  // For a manifest:
+  bool lists_data = true;
+  bool has_deleted_entries = false;
+  std::optional<std::int64_t> added_snapshot_id;
 };
 
 /// Reads a warehouse's Iceberg files. Paths outside its bucket are left out of all results.
@@ -68,7 +75,13 @@ struct NamedFile {
 class WarehouseFiles {
  public:
   using Batch = std::function<Task<>(std::vector<NamedFile>)>;
-  enum class Kind : std::uint8_t { manifest_list, manifest };
+  /// The file that is read, and which keys are taken from it.
+  enum class Kind : std::uint8_t {
+    manifest_list,   ///< Its manifests.
+    manifest,        ///< Its live files.
+    removed_files,   ///< The files of a manifest's DELETED entries.
+    delete_targets,  ///< The data files that a manifest's ADDED position deletes name, if each names only one.
+  };
 
   WarehouseFiles(PinContext& context, metadata::Bucket bucket) : context_(context), bucket_(std::move(bucket)) {}
   /// Finds the warehouse from the path of the table's metadata file.
@@ -79,7 +92,7 @@ class WarehouseFiles {
   std::optional<std::string_view> key_of(std::string_view path) const;
 
   Task<TableRoots> read_roots(std::string_view metadata_path) const;
-  /// Passes the manifests of a list, or the live files of a manifest, to `batch`, at most kPinFilesMax at a time. A
+  /// Passes the files that `kind` selects to `batch`, at most kPinFilesMax at a time. A
   /// file may turn out malformed after some batches. Returns the version that was read.
   Task<VersionOrder> read(Kind kind, const std::string& key, const Batch& batch) const;
 

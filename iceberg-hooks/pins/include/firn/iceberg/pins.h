@@ -35,6 +35,7 @@ class Pins {
   /// them ahead if there are more than 100, and sets `unsettle`, `expected_releases` and `settles`. The caller adds
   /// the metadata files. Call it again, with a fresh `change`, for each attempt. Not for registering a table.
   /// Errc::missing_table_file or invalid_argument (a malformed manifest), with a message for the client.
+  /// Errc::commit_conflict for a position delete that names a data file which a `replace` snapshot has removed.
   Task<> prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change);
 
   /// Starts pinning a table that was just registered, and waits a few seconds for it. After an error, including
