@@ -63,6 +63,7 @@ def test_concurrent_commits_on_four_nodes_lose_nothing(make_cluster):
 
 
 def test_commits_are_never_misreported_when_the_leader_is_killed(make_cluster):
+    """apache/amoro#4291: the catalog reported success for a commit that had failed."""
     cluster = make_cluster().start(WAIT_SECONDS_MAX)
     leader = cluster.leader()
     survivors = [node for node in cluster.nodes if node is not leader]
@@ -97,6 +98,7 @@ def test_commits_are_never_misreported_when_the_leader_is_killed(make_cluster):
 
 
 def test_kill_keeps_every_acknowledged_append_and_duckdb_reads_the_table(make_server):
+    """apache/amoro#4291, on one machine."""
     server = make_server().start()
     rest = new_table(server)
     first, key = append_commit(rest.metadata("t"), 1), {"Idempotency-Key": str(uuid.uuid4())}

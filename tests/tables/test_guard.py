@@ -291,6 +291,7 @@ def is_pinned(table, wire, key):
 
 
 def test_a_drop_keeps_all_files_and_the_table_can_be_registered_again(table, wire):
+    """lakekeeper/lakekeeper#1735: a drop without `purgeRequested` purged, so Trino's unregister deleted data."""
     live = commit_files(table)[1] | commit_files(table)[1] | {table.metadata_file()}
     metadata, before = table.metadata_file(), table.keys()
     table.drop()
