@@ -132,5 +132,5 @@ class JdbcServer(CatalogServer):
             "clients": "1",  # SQLite allows one writer.
         }
         launcher = pathlib.Path(__file__).with_name("JdbcRestServer.java")
-        return ["--enable-native-access=ALL-UNNAMED", "-cp", ":".join(map(str, libraries)), str(launcher), str(self.port),
-                *(f"{name}={value}" for name, value in properties.items())]
+        return ["--enable-native-access=ALL-UNNAMED", "-cp", ":".join(map(str, libraries)), str(launcher),
+                str(self.port), *(f"{name}={value}" for name, value in properties.items())]
