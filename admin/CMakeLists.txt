@@ -19,7 +19,7 @@ firn_library(admin
     routes/remote_catalogs.cpp
     routes/scrub.cpp
     routes/status.cpp
-    routes/table_guard.cpp
+    routes/tables.cpp
     routes/usage.cpp
     routes/verify.cpp
     status/drives.cpp
@@ -41,5 +41,6 @@ firn_library(admin
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
+       iceberg_scheduler
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

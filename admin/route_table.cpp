@@ -19,7 +19,15 @@ JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, ob
 JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_fsck(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_backup(const RouteRequest&, OnDemandJobs&, metadata::Node&);
-JsonTask set_table_guard(const RouteRequest&, metadata::Client&);
+JsonTask list_tables(const RouteRequest&, iceberg::TableCommands&);
+JsonTask show_table(const RouteRequest&, iceberg::TableCommands&);
+JsonTask get_table_history(const RouteRequest&, iceberg::TableCommands&);
+JsonTask get_table_trash(const RouteRequest&, iceberg::TableCommands&);
+JsonTask get_table_policy(const RouteRequest&, iceberg::TableCommands&);
+JsonTask set_table_policy(const RouteRequest&, iceberg::TableCommands&);
+JsonTask request_table_job(const RouteRequest&, iceberg::TableCommands&);
+JsonTask get_table_request(const RouteRequest&, iceberg::TableCommands&);
+JsonTask set_table_guard(const RouteRequest&, iceberg::TableCommands&);
 JsonTask list_catalogs(iceberg::RemoteCatalogs&, metadata::Client&);
 JsonTask add_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
 JsonTask remove_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
@@ -40,10 +48,10 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   const NodeServices& services = node.services();
   const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
                    objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
-                   iceberg::RemoteCatalogs&>
+                   iceberg::RemoteCatalogs&, iceberg::TableCommands&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
-            context.catalogs);
+            context.catalogs, context.tables);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -81,6 +89,18 @@ constexpr Route kRoutes[]{
     {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
     {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},
     {"DELETE", "catalogs/{name}", "firn:RemoveCatalog", respond<remove_catalog>},
+    {"GET", "tables", "firn:ListTables", respond<list_tables>},
+    {"GET", "tables/show", "firn:GetTable", respond<show_table>},
+    {"GET", "tables/history", "firn:GetTableHistory", respond<get_table_history>},
+    {"GET", "tables/trash", "firn:GetTableTrash", respond<get_table_trash>},
+    {"GET", "tables/policy", "firn:GetTablePolicy", respond<get_table_policy>},
+    {"POST", "tables/policy", "firn:SetTablePolicy", respond<set_table_policy>},
+    {"GET", "tables/requests/{name}", "firn:GetTableRequest", respond<get_table_request>},
+    {"POST", "tables/compact", "firn:CompactTable", respond<request_table_job>, kAccepted},
+    {"POST", "tables/expire", "firn:ExpireTableSnapshots", respond<request_table_job>, kAccepted},
+    {"POST", "tables/orphans", "firn:RemoveTableOrphans", respond<request_table_job>, kAccepted},
+    {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, kAccepted},
+    {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
 };
 

@@ -9,7 +9,8 @@
 
 namespace firn::iceberg {
 class RemoteCatalogs;
-}
+class TableCommands;
+}  // namespace firn::iceberg
 
 namespace firn::server {
 
@@ -22,6 +23,7 @@ struct RouteContext {
   OnDemandJobs& jobs;
   const RouteRequest& request;
   iceberg::RemoteCatalogs& catalogs;
+  iceberg::TableCommands& tables;
 };
 
 /// One request of the admin API.

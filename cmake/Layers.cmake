@@ -25,7 +25,7 @@ set(ALLOW_placement          erasure ${CLIENTS})
 set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
-set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote)
+set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler)
 
 # Tables.
 set(ALLOW_iceberg_format     "")
@@ -48,7 +48,7 @@ set(ALLOW_iceberg_cleanup    ${TABLE_JOBS})
 set(ALLOW_outbound           "")
 set(ALLOW_iceberg_remote     ${TABLE_JOBS} outbound)
 
-set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_remote jobs)
+set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_remote jobs)
 
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin iceberg_catalog iceberg_pins)  # tools/firnd

@@ -5,6 +5,7 @@ firn_library(metadata_client
     src/checksum.cpp
     src/entries.cpp
     src/model.cpp
+    src/table_queue.cpp
     src/wire.cpp
   HEADERS
     include/firn/metadata/catalog.h
@@ -15,6 +16,7 @@ firn_library(metadata_client
     include/firn/metadata/entry_value.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h
+    include/firn/metadata/table_queue.h
     include/firn/metadata/typed.h
     include/firn/metadata/wire.h
   DEPS base hash
@@ -110,6 +112,8 @@ firn_library(metadata
     apply/repair.cpp
     apply/sets.cpp
     apply/sets.h
+    apply/table_queue.cpp
+    apply/table_queue.h
     apply/tables.cpp
     apply/transaction.cpp
     apply/transaction.h

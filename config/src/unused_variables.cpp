@@ -52,8 +52,9 @@ bool is_service_link(std::string_view name, std::string_view value) {
 
 bool is_unknown_to_firn(std::string_view name, std::string_view value) {
   // The endpoint is what `firn` asks; the others Kubernetes sets for a service called firn.
-  if (!name.starts_with("FIRN_") || name == "FIRN_ENDPOINT" || name == "FIRN_PORT" || name.starts_with("FIRN_PORT_") ||
-      name.starts_with("FIRN_SERVICE_") || is_service_link(name, value)) {
+  if (!name.starts_with("FIRN_") || name == "FIRN_ENDPOINT" || name.starts_with("FIRN_REMOTE_") ||
+      name == "FIRN_PORT" || name.starts_with("FIRN_PORT_") || name.starts_with("FIRN_SERVICE_") ||
+      is_service_link(name, value)) {
     return false;
   }
   return std::ranges::none_of(kSettings, [&](const Setting& row) {

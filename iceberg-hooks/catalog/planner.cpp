@@ -81,6 +81,7 @@ Task<Plan> Planner::plan(const TableCommit& commit) {
   Plan plan{.kind = commit.kind, .name = commit.name};
   CO_TRY_LET(plan.row, co_await find(commit.kind, commit.name));
   CO_TRY_LET(plan.before, co_await follow(*plan.row));
+  if (commit.id && *commit.id != plan.row->id) co_return missing(commit.kind, commit.name);
   const auto update = [&] { return updated(plan, commit); };
   const std::size_t json_bytes = plan.before->text.size() + commit.request_bytes;
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, json_bytes, update));
@@ -131,10 +132,14 @@ Task<> Planner::read_registered(Plan& plan) {
 
 Task<bool> Planner::has_other_format(const Document& document) {
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, document.location()));
+  co_return co_await holds_other_format(store_, caller_.warehouse.id, prefix);
+}
+
+Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std::string& prefix) {
   static constexpr std::array kFolders{"_delta_log/", ".hoodie/"};
   for (const char* folder : kFolders) {
-    const metadata::ListQuery query{.bucket = caller_.warehouse.id, .prefix = prefix + folder, .max_keys = 1};
-    CO_TRY_LET(const metadata::ListPage page, co_await store_.list(query));
+    const metadata::ListQuery query{.bucket = bucket, .prefix = prefix + folder, .max_keys = 1};
+    CO_TRY_LET(const metadata::ListPage page, co_await store.list(query));
     if (!page.entries.empty()) co_return true;
   }
   co_return false;

@@ -22,9 +22,9 @@ using Action = metadata::TableChange::Action;
 constexpr std::size_t kExpiredFilesMax = 1000;
 
 /// The errors with which apply rejects a commit. After any other, the commit may have happened.
-constexpr auto kRejections =
-    std::to_array({Errc::revision_mismatch, Errc::precondition_failed, Errc::already_exists, Errc::no_such_namespace,
-                   Errc::no_such_table, Errc::no_such_view, Errc::location_conflict, Errc::missing_table_file});
+constexpr auto kRejections = std::to_array({Errc::revision_mismatch, Errc::precondition_failed, Errc::already_exists,
+                                            Errc::no_such_namespace, Errc::no_such_table, Errc::no_such_view,
+                                            Errc::location_conflict, Errc::missing_table_file, Errc::stale_attempt});
 
 }  // namespace
 
@@ -45,7 +45,7 @@ Task<std::vector<Loaded>> Publisher::publish(const std::vector<Plan>& plans) {
 }
 
 Task<metadata::Revision> Publisher::write_and_swap(const std::vector<Plan>& plans) {
-  metadata::CommitTables command{.bucket = caller_.warehouse.id};
+  metadata::CommitTables command{.bucket = caller_.warehouse.id, .fence = caller_.fence};
   for (const Plan& plan : plans) {
     CO_TRY_LET(metadata::TableChange change, co_await prepare(plan));
     if (plan.after) {
@@ -61,7 +61,10 @@ Task<metadata::Revision> Publisher::write_and_swap(const std::vector<Plan>& plan
 
   const Errc code = change.error().code;
   maybe_applied_ = std::ranges::count(kRejections, code) == 0;
-  if (maybe_applied_ || code == Errc::location_conflict || code == Errc::missing_table_file) co_return change.error();
+  if (maybe_applied_ && caller_.fence) co_return error(Errc::ambiguous, std::string(to_string(code)));
+  if (maybe_applied_ || code == Errc::location_conflict || code == Errc::missing_table_file ||
+      code == Errc::stale_attempt)
+    co_return change.error();
   co_return Errc::revision_mismatch;  // Planning again finds the cause, and the table that it concerns.
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "firn/metadata/table_queue.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -47,8 +48,9 @@ Result<Revision> apply_change_entries(Context& context, const ChangeEntries& com
 }
 
 bool puts_an_entry(const std::any& command) {
-  return std::ranges::count(std::any_cast<const ChangeEntries&>(command).changes, Action::put, &EntryChange::action) >
-         0;
+  return std::ranges::any_of(std::any_cast<const ChangeEntries&>(command).changes, [](const EntryChange& change) {
+    return change.action == Action::put && !change.kind.starts_with(kTableKindPrefix);
+  });
 }
 
 Result<Bucket> create_bucket_with_entries(Context& context, const CreateBucketWithEntries& command) {

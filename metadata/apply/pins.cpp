@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "apply/catalog.h"
+#include "apply/table_queue.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -39,6 +40,7 @@ Result<Table> release_files(Context& context, const ReleaseFiles& release) {
   if (!release.keys.empty()) table->releases = revision_of(context);
   const bool live = table->state == TableState::live;
   if (live && release.settles == table->unsettled) table->unsettled = kAbsent;
+  if (live && release.fully_pinned && !table->fully_pinned) TRY(queue_table(context, *table));
   if (release.fully_pinned) table->fully_pinned = true;
   store_table(context, *table);
   if (!live && release.forget) TRY(forget_table(context, *table));

@@ -1,6 +1,7 @@
 #include <set>
 
 #include "apply/catalog.h"
+#include "apply/table_queue.h"
 #include "query/table_locations.h"
 #include "typed/define.h"
 
@@ -107,7 +108,7 @@ Result<> change_table(Context& context, BucketId bucket, const TableChange& chan
   table.version = revision_of(context);
   table.modified_ms = context.now_ms;
   store_table(context, table);
-  return {};
+  return queue_table(context, table);
 }
 
 Result<> commit_tables(Context& context, const CommitTables& commit) {
@@ -148,7 +149,7 @@ Result<> drop_table(Context& context, const DropTable& drop) {
   table.modified_ms = context.now_ms;
   store_table(context, table);
   if (!drop.purge) TRY(forget_table(context, table));
-  return {};
+  return queue_table(context, table);
 }
 
 Result<Table> configure_table(Context& context, const ConfigureTable& configure) {

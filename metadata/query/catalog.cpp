@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firn/metadata/table_queue.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -128,13 +129,30 @@ Result<Page<Table>> list_tables(const Reader& state, const ListTables& list) {
   return scan_page<Table>(state, {kNameRows.family, prefix, prefix + list.start_after, list.limit}, take);
 }
 
+/// The range of a listing over rows whose suffix is a table's id.
+template <class Listing>
+PageRange range_by_id(const ScopedRows& rows, const Listing& list, std::uint32_t limit) {
+  return {.family = rows.family,
+          .prefix = within_group(list.scope.value) == 0 ? rows.prefix() : rows.key(list.scope),
+          .after = rows.key(list.after_bucket, encode(list.after_id)),
+          .limit = limit};
+}
+
+/// A deleted bucket has no live tables, so rows that are being swept need no check.
+Result<Page<Table>> list_all_tables(const Reader& state, const ListAllTables& list) {
+  TRY(expect_scope(state, list.scope));
+  const auto take = [](std::string_view key, std::string_view value, std::vector<Table>& rows) -> Result<std::size_t> {
+    TRY_LET(Table table, unseal_row<Table>(kTableRows.family, key, value));
+    if (table.state != TableState::live || table.kind != TableKind::table) return std::size_t{0};
+    rows.push_back(std::move(table));
+    return value.size();
+  };
+  return scan_page<Table>(state, range_by_id(kTableRows, list, kPageRowsMax), take);
+}
+
 Result<Page<Table>> list_pending_tables(const Reader& state, const ListPendingTables& list) {
   TRY(expect_scope(state, list.scope));
-  const PageRange range{
-      .family = kPendingRows.family,
-      .prefix = within_group(list.scope.value) == 0 ? kPendingRows.prefix() : kPendingRows.key(list.scope),
-      .after = kPendingRows.key(list.after_bucket, encode(list.after_id)),
-      .limit = list.limit};
+  const PageRange range = range_by_id(kPendingRows, list, list.limit);
   const auto take = [&](std::string_view key, std::string_view, std::vector<Table>& rows) -> Result<std::size_t> {
     const BucketId bucket = ScopedRows::scope_of(key);
     const Result<> exists = expect_scope(state, bucket);
@@ -164,6 +182,7 @@ extern const QueryType kGetTable = query_type<get_table>(2, Snapshot::no);
 extern const QueryType kGetTableById = query_type<get_table_by_id>(2, Snapshot::no);
 extern const QueryType kListTables = query_type<list_tables>(2, Snapshot::yes);
 extern const QueryType kListPendingTables = query_type<list_pending_tables>(2, Snapshot::yes);
+extern const QueryType kListAllTables = query_type<list_all_tables>(2, Snapshot::yes);
 extern const QueryType kListPins = query_type<list_pins>(2, Snapshot::yes);
 extern const QueryType kGetPins = query_type<get_pins>(2, Snapshot::yes);
 extern const QueryType kGetOutcome = query_type<get_outcome>(2, Snapshot::no);

@@ -1,3 +1,4 @@
+#include "firn/metadata/table_queue.h"
 #include "rows/scoped.h"
 #include "typed/define.h"
 
@@ -31,10 +32,20 @@ Result<Page<Entry>> list_entries(const Reader& state, const ListEntries& query) 
   return scan_page<Entry>(state, range, take);
 }
 
+Result<ListEntriesTogether::Response> list_together(const Reader& state, const ListEntriesTogether& query) {
+  ListEntriesTogether::Response pages;
+  for (const ListEntries& listing : query.listings) {
+    TRY_LET(Page<Entry> page, list_entries(state, listing));
+    pages.push_back(std::move(page));
+  }
+  return pages;
+}
+
 }  // namespace
 
 extern const QueryType kGetFeatureLevel = query_type<get_feature_level>(1, Snapshot::no);
 extern const QueryType kGetEntry = query_type<get_entry>(1, Snapshot::no);
 extern const QueryType kListEntries = query_type<list_entries>(1, Snapshot::yes);
+extern const QueryType kListEntriesTogether = query_type<list_together>(1, Snapshot::yes);
 
 }  // namespace firn::metadata

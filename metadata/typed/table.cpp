@@ -8,9 +8,10 @@
 namespace firn::metadata {
 
 extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace, kDropNamespace, kCommitTables,
-    kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles;
+    kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles, kQueueTables;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
-    kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation;
+    kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
+    kListAllTables, kListEntriesTogether;
 
 namespace {
 
@@ -30,6 +31,7 @@ constexpr auto kCommands = std::to_array<CommandRow>({
     {8, &kConfigureTable},
     {9, &kPinFiles},
     {10, &kReleaseFiles},
+    {11, &kQueueTables},
 });
 
 constexpr std::array kQueries{
@@ -46,6 +48,8 @@ constexpr std::array kQueries{
     &kGetPins,
     &kGetOutcome,
     &kOverlapsTableLocation,
+    &kListAllTables,
+    &kListEntriesTogether,
 };
 
 const CommandRow& row_of(const std::any& command) {

@@ -45,7 +45,7 @@ class TableAdmin:
         self.server = server
         self.seconds = seconds
 
-    def call(self, method: str, path: str, **parameters: Option) -> Json:
+    def call(self, method: str, path: str, /, **parameters: Option) -> Json:
         query = [(name, json.dumps(value) if isinstance(value, bool) else str(value))
                  for name, value in parameters.items()]
         wire = self.server.wire()

@@ -25,7 +25,11 @@ firn_library(cli
     commands/scrub.h
     commands/status.cpp
     commands/status.h
-    commands/table_guard.cpp
+    commands/table.cpp
+    commands/table.h
+    commands/table_jobs.cpp
+    commands/table_settings.cpp
+    commands/table_status.cpp
     commands/usage.cpp
     commands/verify.cpp
     help.cpp

@@ -8,7 +8,8 @@ namespace firn::cli {
 extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
-extern const Command kTableGuard;
+extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
+extern const Command kTablePolicy, kTableGuard;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kCompletion, kManual;
 
@@ -42,7 +43,17 @@ constexpr std::array kCommands{
     &kCatalogAdd,
     &kCatalogList,
     &kCatalogRemove,
-    &kTable, &kTableGuard, &kCompletion,
+    &kTable,
+    &kTableList,
+    &kTableShow,
+    &kTableHistory,
+    &kTableCompact,
+    &kTableExpire,
+    &kTableOrphans,
+    &kTableTrash,
+    &kTablePolicy,
+    &kTableGuard,
+    &kCompletion,
     &kManual,
 };
 // clang-format on

@@ -5,7 +5,7 @@ firn_library(server
     banner.h
     server.cpp
     server.h
-  DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins
+  DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(banner.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

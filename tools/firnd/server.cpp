@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <future>
 #include <thread>
 #include <utility>
 
@@ -20,6 +21,7 @@
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/remote_catalogs.h"
 #include "firn/iceberg/rest_service.h"
+#include "firn/iceberg/scheduler.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/local_machine.h"
 #include "firn/node/node.h"
@@ -74,6 +76,18 @@ std::optional<Cluster::Options> cluster_options(const config::Config& config, co
                           .shard_connections_max = files.peers,
                           .shard_request_bytes_max = resources.peer_request_bytes,
                           .shard_response_bytes_max = resources.peer_response_bytes};
+}
+
+constexpr std::chrono::seconds kHandBackGrace{2};
+
+iceberg::SchedulerOptions scheduler_options(const config::Config& config) {
+  const config::Config::Tables& tables = config.tables;
+  return {.node = {config.cluster ? config.cluster->own : 0},
+          .automatic = tables.automatic,
+          .delay = tables.delay,
+          .jobs_max = tables.jobs_max,
+          .cpu_percent = tables.cpu_percent,
+          .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes}};
 }
 
 /// Names may come up later than the node.
@@ -158,6 +172,7 @@ class Process final : public Server {
   std::optional<iceberg::Catalog> catalog_;
   std::optional<iceberg::RestService> catalog_service_;
   std::optional<iceberg::RemoteCatalogs> remotes_;
+  std::optional<iceberg::Scheduler> scheduler_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
   bool stopped_ = false;
@@ -223,7 +238,9 @@ void Process::mount_catalog() {
   catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region);
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());
-  admin_.mount(*remotes_);
+  scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_, scheduler_options(config_));
+  boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
+  admin_.mount(*remotes_, scheduler_->commands());
 }
 
 void Process::say_started() {
@@ -240,11 +257,18 @@ void Process::say_started() {
 
 void Process::stop() {
   if (std::exchange(stopped_, true)) return;
+  if (scheduler_) scheduler_->begin_stop();
   if (node_open_) node_.leave();
   node_.state().begin_close();
   if (remotes_) remotes_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
+  if (scheduler_) {
+    // Jobs get a moment to hand their tables back. After that they must not wait for a leader that has stopped too.
+    auto ended = begin_on(runtime_.io(0), scheduler_->stop());
+    if (ended.wait_for(kHandBackGrace) != std::future_status::ready) node_.services().metadata_node.expect_stop();
+    ended.get();
+  }
   if (node_open_) {
     node_.close();
     // After the drives have stopped: that is what ends a scrub.

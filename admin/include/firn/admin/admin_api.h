@@ -7,7 +7,8 @@
 
 namespace firn::iceberg {
 class RemoteCatalogs;
-}
+class TableCommands;
+}  // namespace firn::iceberg
 
 namespace firn::server {
 
@@ -23,8 +24,11 @@ class AdminApi final : public gateway::AdminHandler {
   explicit AdminApi(Node& node);
   ~AdminApi() override;
 
-  /// Before the first request. `catalogs` must outlive the requests.
-  void mount(iceberg::RemoteCatalogs& catalogs) { catalogs_ = &catalogs; }
+  /// Before the first request. The arguments must outlive the requests.
+  void mount(iceberg::RemoteCatalogs& catalogs, iceberg::TableCommands& tables) {
+    catalogs_ = &catalogs;
+    tables_ = &tables;
+  }
 
   std::string_view action(std::string_view method, std::string_view path) const override;
   Task<gateway::AdminReply> handle(gateway::AdminRequest request) override;
@@ -36,6 +40,7 @@ class AdminApi final : public gateway::AdminHandler {
   Node& node_;
   const std::unique_ptr<OnDemandJobs> jobs_;
   iceberg::RemoteCatalogs* catalogs_ = nullptr;
+  iceberg::TableCommands* tables_ = nullptr;
 };
 
 }  // namespace firn::server

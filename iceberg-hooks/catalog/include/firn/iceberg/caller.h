@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,9 @@ struct Caller {
   /// With a key, a change stores `outcome`, followed by a detail that its function documents. If the key is already
   /// stored, nothing changes and the function fails with Errc::already_exists.
   metadata::Idempotency idempotency;
+  /// Set by a maintenance job. Its commits then fail with Errc::stale_attempt once another attempt has started, and
+  /// with Errc::ambiguous whenever they may have been applied.
+  std::optional<metadata::EntryFence> fence;
 
   Result<> may(std::string_view action, std::string_view key) const {
     return authorize ? authorize(action, key) : Result<>();

@@ -70,10 +70,14 @@ struct TableCommit {
   const boost::json::array* requirements = nullptr;
   const boost::json::array* updates = nullptr;
   std::size_t request_bytes = 0;
+  std::optional<metadata::TableId> id;  ///< If set, Errc::no_such_table unless the name belongs to this table.
 
   /// Whether it completes a staged creation.
   bool creates() const;
 };
+
+/// Whether the key prefix of a table's location also holds a Delta or Hudi table.
+Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std::string& prefix);
 
 /// The tables and views of all warehouses, without HTTP. See docs/decisions/0039.
 ///

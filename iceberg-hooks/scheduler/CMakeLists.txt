@@ -1,0 +1,41 @@
+# Decides when and where maintenance jobs run, and serves the commands of `firn table`.
+firn_library(iceberg_scheduler
+  SOURCES
+    commands/configure.cpp
+    commands/list.cpp
+    commands/requests.cpp
+    commands/running_job.h
+    commands/show.cpp
+    context.h
+    dispatcher.cpp
+    dispatcher.h
+    due_times.cpp
+    due_times.h
+    job_kinds.cpp
+    job_kinds.h
+    policy.cpp
+    policy.h
+    records.cpp
+    records.h
+    remote_poller.cpp
+    remote_poller.h
+    run_control.cpp
+    run_control.h
+    scheduler.cpp
+    sweep.cpp
+    sweep.h
+    table_key.cpp
+    table_key.h
+    table_metrics.cpp
+    table_metrics.h
+    table_run.cpp
+    table_run.h
+    tables.cpp
+    tables.h
+  HEADERS
+    include/firn/iceberg/scheduler.h
+    include/firn/iceberg/table_commands.h
+  DEPS base config iceberg_access iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_pins iceberg_remote jobs
+       metadata_client objects
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

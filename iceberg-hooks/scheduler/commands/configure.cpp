@@ -1,0 +1,106 @@
+// Policies and the guard.
+#include "firn/base/log.h"
+#include "firn/base/try.h"
+#include "firn/iceberg/table_commands.h"
+#include "firn/metadata/table_queue.h"
+#include "records.h"
+#include "tables.h"
+
+namespace firn::iceberg {
+namespace {
+
+namespace json = boost::json;
+using Settings = TableCommands::Settings;
+
+constexpr int kAttemptsMax = 10;
+
+/// The stored form of a policy after `changes`. Empty if no setting is left.
+Result<std::string> changed_policy(std::string_view stored, const Settings& changes) {
+  TRY_LET(Policy policy, decode_policy(stored));
+  for (const auto& [name, text] : changes) TRY(change_policy(policy, name, text));
+  return policy == Policy() ? std::string() : metadata::encode_value(policy);
+}
+
+Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string key, const Settings& changes) {
+  for (int attempt = 1;; ++attempt) {
+    CO_TRY_LET(const auto stored, co_await read_entry(client, scope, kPolicyKind, key));
+    CO_TRY_LET(const std::string value, changed_policy(stored ? stored->value : std::string(), changes));
+    metadata::ChangeEntries command{.scope = scope};
+    command.changes.push_back(value.empty() ? remove_entry(kPolicyKind, key) : put_entry(kPolicyKind, key, value));
+    command.changes.back().expected = stored ? stored->revision : metadata::kAbsent;
+    const auto changed = co_await metadata::change_entries(client, std::move(command));
+    if (changed) co_return Unit{};
+    if (changed.code() != Errc::revision_mismatch || attempt == kAttemptsMax) co_return changed.error();
+  }
+}
+
+Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& name, const Settings& changes) {
+  CO_TRY_LET(FoundTable table, co_await find_table(context, name));
+  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row);
+  if (table.row) {
+    metadata::ConfigureTable command{.bucket = table.key.bucket, .id = table.key.id};
+    CO_TRY_LET(command.policy, changed_policy(table.row->policy, changes));
+    CO_TRY_LET(table.row, co_await context.metadata.execute(std::move(command)));
+  } else {
+    CO_TRY(co_await change_policy_entry(context.metadata, table.key.scope(), table.key.text(), changes));
+  }
+  std::vector<std::string> keys(1, table.key.text());
+  CO_TRY(co_await queue_tables(context.metadata, table.key.scope(), std::move(keys)));
+  co_return co_await read_policies(context, table.key, table.row);
+}
+
+/// Has all tables of a warehouse or catalog checked against its new policy.
+Task<> queue_all(metadata::Client& client, const TableScope& scope) {
+  std::vector<std::string> keys;
+  if (scope.warehouse) {
+    const std::function<void(const std::vector<metadata::Table>&)> note = [&](const auto& rows) {
+      for (const metadata::Table& row : rows) keys.push_back(metadata::table_key(row.bucket, row.id));
+    };
+    CO_TRY(co_await for_each_table_page(client, scope.warehouse->id, note));
+    const BucketId group = metadata::group_scope(metadata::group_of(scope.warehouse->id));
+    co_return co_await queue_tables(client, group, std::move(keys));
+  }
+  // The poll queues the tables that have no schedule yet.
+  const metadata::ListEntries query{.scope = metadata::kClusterScope,
+                                    .kind = std::string(TableSchedule::kKind),
+                                    .prefix = catalog_key(scope.catalog.value().id)};
+  const std::function<bool(const metadata::Entry&)> note = [&](const auto& entry) {
+    return keys.push_back(entry.key), true;
+  };
+  CO_TRY(co_await for_each_entry(client, query, note));
+  co_return co_await queue_tables(client, metadata::kClusterScope, std::move(keys));
+}
+
+Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& name, const Settings& changes) {
+  CO_TRY_LET(const TableScope scope, co_await find_scope(context, name));
+  const BucketId entry_scope = scope.warehouse ? scope.warehouse->id : metadata::kClusterScope;
+  const std::string key = scope.catalog ? catalog_key(scope.catalog->id) : std::string();
+  if (!changes.empty()) {
+    CO_TRY(co_await change_policy_entry(context.metadata, entry_scope, key, changes));
+    CO_TRY(co_await queue_all(context.metadata, scope));
+  }
+  PolicyLevels levels;
+  if (scope.catalog) levels.parent_kind = "catalog";
+  CO_TRY_LET(levels.parent, co_await read_policy(context, entry_scope, key));
+  co_return levels;
+}
+
+}  // namespace
+
+Task<json::object> TableCommands::policy(std::string target, Settings changes) {
+  const auto change = target.find('/') == std::string::npos ? parent_policy : table_policy;
+  CO_TRY_LET(const PolicyLevels levels, co_await change(context_, target, changes));
+  for (const auto& [name, text] : changes) log::info("table policy of {}: {} is {}", target, name, text);
+  co_return json::object{{"target", target}, {"policy", levels.describe()}};
+}
+
+Task<json::object> TableCommands::set_guard(std::string table, bool on) {
+  CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
+  if (!found.row) co_return client_error(Errc::invalid_argument, "Only tables of the built-in catalog have a guard.");
+  const metadata::ConfigureTable command{.bucket = found.key.bucket, .id = found.key.id, .guard_off = !on};
+  CO_TRY_LET(const metadata::Table changed, co_await context_.metadata.execute(command));
+  log::info("the guard of table {} is {}", table, on ? "on" : "off");
+  co_return json::object{{"table", table}, {"guard", !changed.guard_off}};
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <optional>
+#include <string>
+
+#include "context.h"
+
+namespace firn::iceberg {
+
+struct RunningJob {
+  std::string request;  ///< Empty for an automatic job.
+  /// {"node", "manual"}, and "job" and "progress" after the first heartbeat.
+  boost::json::object description;
+};
+
+/// The holder of a claim, if there is one.
+Task<std::optional<RunningJob>> find_running_job(SchedulerContext& context, BucketId scope, std::string claim_key);
+
+}  // namespace firn::iceberg

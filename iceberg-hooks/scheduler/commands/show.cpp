@@ -1,0 +1,141 @@
+// The commands that describe one table.
+#include <boost/json/array.hpp>
+
+#include "commands/running_job.h"
+#include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/table_commands.h"
+#include "firn/metadata/table_queue.h"
+#include "job_kinds.h"
+#include "run_control.h"
+#include "tables.h"
+
+namespace firn::iceberg {
+namespace {
+
+namespace json = boost::json;
+
+json::value time_or_null(std::optional<UnixMs> time) { return time ? json::value(*time) : json::value(); }
+
+json::value value_or_error(Result<json::object> described) {
+  if (!described) return json::object{{"error", reason_of(described.error())}};
+  return *std::move(described);
+}
+
+/// A job that only reads.
+TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobControl& control) {
+  return {context.runtime, context.store, context.clock, *table.access, control, table.bucket, true};
+}
+
+/// Adds the facts that need the table's metadata and files.
+Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const Policy& policy, json::object& out) {
+  const TableMetadata& document = *table.version.metadata;
+  out["uuid"] = document.uuid();
+  out["location"] = document.location();
+  out["metadata_location"] = table.version.metadata_location;
+  out["format_version"] = document.format_version();
+  out["snapshots"] = document.snapshots().size();
+  out["current_snapshot_id"] = nullptr;
+  if (const auto current = document.current_snapshot_id()) out["current_snapshot_id"] = *current;
+  RunControl control(context, nullptr);
+  const TableJob job = reading_job(context, table, control);
+  const JobSettings settings{.policy = policy, .worker = context.options.worker};
+  auto files = co_await describe_table_files(job, settings);
+  out["files"] = value_or_error(std::move(files));
+  auto trash = co_await describe_trash(job);
+  out["trash"] = value_or_error(std::move(trash));
+  co_return Unit{};
+}
+
+/// The inputs from which the state of each job follows.
+struct Outlook {
+  Policy policy;
+  std::string obstacle;
+  std::optional<UnixMs> check_ms;  ///< When a queued table is checked.
+  bool automatic = true;
+};
+
+std::string job_status(const JobKind& kind, const JobSchedule& job, const Outlook& outlook) {
+  if (!outlook.obstacle.empty()) return outlook.obstacle;
+  const bool enabled = kind.enabled_by == nullptr || is_on(outlook.policy.*kind.enabled_by);
+  if (!enabled && job.due_ms && kind.id == JobId::expire)
+    return "Off in the policy. The next run only finishes an earlier expiry.";
+  if (!enabled) return "Off in the policy.";
+  if (!outlook.automatic) return "Automatic jobs are off on this node (table-maintenance is manual).";
+  if (job.failures > 0 && job.last) {
+    return fmt::format("Backing off after {} failed runs. {}", job.failures, job.last->reason);
+  }
+  if (outlook.check_ms && kind.id == JobId::compact) return "The table has changed and is queued for a check.";
+  if (job.last) return job.last->reason;
+  return job.due_ms ? "Waiting for its first run." : "Nothing is due.";
+}
+
+json::object describe_jobs(TableSchedule& schedule, const Outlook& outlook) {
+  json::object jobs;
+  for (const JobKind& kind : job_kinds()) {
+    if (kind.id == JobId::restore_trash) continue;
+    const JobSchedule& job = schedule.of(kind.id);
+    json::object row{{"status", job_status(kind, job, outlook)}, {"failures", job.failures}, {"last", nullptr}};
+    row["due_unix_ms"] = time_or_null(outlook.obstacle.empty() ? job.due_ms : std::nullopt);
+    if (job.last) row["last"] = to_json(*job.last);
+    jobs[kind.name] = std::move(row);
+  }
+  return jobs;
+}
+
+}  // namespace
+
+Task<json::object> TableCommands::show(std::string table) {
+  CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
+  const BucketId scope = found.key.scope();
+  const std::string key = found.key.text();
+  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, found.key, found.row));
+  Outlook outlook{.policy = levels.effective(), .automatic = context_.options.automatic};
+  json::object out{{"table", found.name}, {"guard", found.row && !found.row->guard_off}};
+  if (found.row) out["fully_pinned"] = found.row->fully_pinned;
+
+  // The schedule and the policy are worth showing even if the table cannot be loaded.
+  const std::optional<metadata::EntryFence> no_fence;
+  const auto open = co_await open_table(context_, found.key, no_fence);
+  if (open) {
+    CO_TRY_LET(outlook.obstacle, co_await find_obstacle(context_, *open, true));
+    CO_TRY(co_await describe_contents(context_, *open, outlook.policy, out));
+  } else {
+    outlook.obstacle = reason_of(open.error());
+  }
+  CO_TRY_LET(const auto queued, co_await read_entry(context_.metadata, scope, metadata::kTableQueuedKind, key));
+  if (queued) outlook.check_ms = split_timed_key(queued->value).first + context_.options.delay.count();
+  CO_TRY_LET(auto running, co_await find_running_job(context_, scope, key));
+  CO_TRY_LET(auto stored, co_await read_record<TableSchedule>(context_.metadata, scope, key));
+  TableSchedule schedule = std::move(stored).value_or(TableSchedule());
+  if (outlook.obstacle.empty() && schedule.failures > 0) outlook.obstacle = "Backing off. " + schedule.obstacle;
+
+  out["policy"] = levels.describe();
+  out["obstacle"] = outlook.obstacle.empty() ? json::value() : json::value(outlook.obstacle);
+  out["check_unix_ms"] = time_or_null(outlook.check_ms);
+  out["jobs"] = describe_jobs(schedule, outlook);
+  out["running"] = running ? json::value(std::move(running->description)) : json::value();
+  out["now_unix_ms"] = context_.now();
+  co_return out;
+}
+
+Task<json::object> TableCommands::trash(std::string table) {
+  CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
+  const std::optional<metadata::EntryFence> no_fence;
+  CO_TRY_LET(const OpenTable open, co_await open_table(context_, found.key, no_fence));
+  RunControl control(context_, nullptr);
+  const TableJob job = reading_job(context_, open, control);
+  CO_TRY_LET(json::object described, co_await describe_trash(job));
+  described["table"] = found.name;
+  co_return described;
+}
+
+Task<json::object> TableCommands::history(std::string table) {
+  CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
+  CO_TRY_LET(auto stored, co_await read_record<TableHistory>(context_.metadata, found.key.scope(), found.key.text()));
+  const TableHistory history = std::move(stored).value_or(TableHistory());
+  json::array rows;
+  for (const JobRecord& record : history.records) rows.push_back(to_json(record));
+  co_return json::object{{"table", found.name}, {"history", std::move(rows)}};
+}
+
+}  // namespace firn::iceberg

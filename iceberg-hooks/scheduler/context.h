@@ -1,0 +1,51 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <string>
+
+#include "firn/base/clock.h"
+#include "firn/iceberg/scheduler.h"
+#include "firn/metadata/client.h"
+
+namespace firn::iceberg {
+
+/// The services and settings that the scheduler's parts share.
+struct SchedulerContext {
+  using Duration = std::chrono::milliseconds;
+
+  Runtime& runtime;
+  objects::Store& store;
+  metadata::Client& metadata;
+  Clock& clock;
+  Catalog& catalog;
+  RemoteCatalogs& remotes;
+  const SchedulerOptions options;
+  std::atomic<bool> stopping = false;
+  /// Makes this node look for work now.
+  std::function<void()> wake = [] {};
+
+  UnixMs now() const { return clock.now_unix_ms(); }
+  /// Between two looks for work.
+  Duration tick() const { return std::clamp(options.delay / 10, Duration(100), Duration(2'000)); }
+  /// A claim without a heartbeat for this long is taken over. This is never needed for safety.
+  Duration takeover_timeout() const { return Duration(10'000) + 10 * tick(); }
+  /// The shortest period of anything that repeats by itself.
+  Duration period_min() const { return std::max(options.delay, Duration(1'000)); }
+  /// The pause before the next automatic attempt. By default one minute at first, and at most six hours.
+  Duration backoff(std::uint32_t failures) const {
+    const Duration first = std::max(3 * options.delay, Duration(1'000));
+    return std::min<Duration>(first * (1 << (std::clamp(failures, 1U, 20U) - 1)), std::chrono::hours(6));
+  }
+};
+
+/// The text of an error for operators.
+inline std::string reason_of(const Error& failure) {
+  if (!failure.message.empty()) return failure.message;
+  const std::string code(to_string(failure.code));
+  return failure.detail.empty() ? code : code + ": " + failure.detail;
+}
+
+}  // namespace firn::iceberg

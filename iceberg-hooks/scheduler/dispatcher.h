@@ -1,0 +1,84 @@
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "context.h"
+#include "firn/base/gate.h"
+#include "firn/jobs/job.h"
+#include "records.h"
+#include "run_control.h"
+#include "table_run.h"
+
+namespace firn::iceberg {
+
+/// Claims work for this node while it has a free job slot, and keeps its claims alive.
+///
+/// Threads: io thread 0. An idle pass is one read of each metadata group.
+class Dispatcher {
+ public:
+  explicit Dispatcher(SchedulerContext& context);
+
+  Task<jobs::Outcome> pass();
+  /// Waits for the running jobs.
+  boost::asio::awaitable<void> close() { return gate_.close(); }
+
+ private:
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  struct Running {
+    std::shared_ptr<TableRun> run;  // Shared, because a run may end while its heartbeat is being written.
+    TimePoint last_heartbeat;
+  };
+  /// A claim as this node last read it.
+  struct Seen {
+    BucketId scope;
+    Claim claim;
+    metadata::Revision revision = metadata::kAbsent, heartbeat = metadata::kAbsent;
+    TimePoint unchanged_since;
+  };
+  /// Work that a node could claim.
+  struct Candidate {
+    UnixMs due_ms = 0;
+    BucketId scope;
+    std::string table;
+    std::string request_id;
+    std::optional<JobRequest> request;
+    Changes consumed;  // Removes the entries that made it due.
+
+    const std::string& claim_key() const { return request ? request->claim_key(request_id) : table; }
+  };
+  struct Work {
+    std::map<std::string, Seen> claims;
+    std::vector<Candidate> requests, automatic;
+  };
+
+  Task<> read_group(metadata::GroupId group, Work& work);
+  void note_claims(BucketId scope, const std::vector<metadata::Entry>& claims,
+                   const std::vector<metadata::Entry>& heartbeats, Work& work) const;
+  bool is_abandoned(const std::string& key, const Seen& seen) const;
+  bool is_claimable(const std::string& key) const;
+  bool has_slot(bool dry_run) const;
+  void make_room(const Candidate& request);
+  Task<> serve_requests(const std::vector<Candidate>& requests);
+  Task<> serve_automatic(Work& work);
+  Task<> claim(const Candidate& candidate);
+  boost::asio::awaitable<void> carry_out(std::shared_ptr<TableRun> run, Gate::Pass pass);
+  Task<> send_heartbeats();
+
+  SchedulerContext& context_;
+  CpuBudget budget_;
+  Gate gate_;
+  std::map<std::string, Running> running_;  // By claim key.
+  std::map<std::string, Seen> claims_;
+  std::set<std::string> attempted_;  // The claim keys that this pass has tried to write.
+  std::size_t started_ = 0;          // By this pass.
+  bool others_wait_ = false;
+};
+
+}  // namespace firn::iceberg

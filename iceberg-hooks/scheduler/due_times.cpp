@@ -1,0 +1,106 @@
+#include "due_times.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace firn::iceberg {
+namespace {
+
+using Duration = SchedulerContext::Duration;
+
+void due_by(JobSchedule& job, UnixMs time) {
+  // A commit does not end a back-off.
+  if (job.failures == 0 || !job.due_ms) job.due_ms = std::min(job.due_ms.value_or(time), time);
+}
+
+/// `period` after the job's last run, but not before now.
+UnixMs after_last(const SchedulerContext& context, const JobSchedule& job, Duration period) {
+  const UnixMs now = context.now();
+  if (!job.last) return now;
+  return std::max(now, std::min(now, job.last->finished_ms) + std::max(period, context.period_min()).count());
+}
+
+/// Each expiry is a commit and a walk of the manifests, so a streaming table's snapshots are expired in batches.
+Duration expiry_period(const Policy& policy) {
+  const Duration hour = std::chrono::hours(1);
+  if (!policy.expire_older_than) return hour;
+  return std::min(Duration(std::chrono::seconds(*policy.expire_older_than)) / 10, hour);
+}
+
+/// Failed writers leave orphans without a commit, so this job is periodic.
+Duration orphans_period(const Policy& policy) {
+  return std::min<Duration>(std::chrono::seconds(policy.orphans_older_than.value_or(0)), std::chrono::days(7));
+}
+
+void cancel(JobSchedule& job) {
+  job.due_ms.reset();
+  job.failures = 0;
+}
+
+}  // namespace
+
+void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
+               const std::string& metadata_location) {
+  const UnixMs now = context.now();
+  const bool committed = std::exchange(schedule.metadata_location, metadata_location) != metadata_location;
+  const bool reconfigured = std::exchange(schedule.policy, policy) != policy;
+  JobSchedule& compaction = schedule.of(JobId::compact);
+  JobSchedule& expiry = schedule.of(JobId::expire);
+  JobSchedule& orphans = schedule.of(JobId::orphans);
+  JobSchedule& trash = schedule.of(JobId::empty_trash);
+  if (reconfigured) {
+    compaction.due_ms = orphans.due_ms = now;
+    if (is_on(policy.expire)) expiry.due_ms = now;
+    if (trash.due_ms) trash.due_ms = now;
+  }
+  if (committed) due_by(compaction, now);
+  if (committed && is_on(policy.expire)) due_by(expiry, after_last(context, expiry, expiry_period(policy)));
+  if (!orphans.due_ms) orphans.due_ms = after_last(context, orphans, orphans_period(policy));
+
+  // Expiry stays due without a policy. It then only finishes what earlier expiries left pending.
+  if (!is_on(policy.compaction)) cancel(compaction);
+  if (!is_on(policy.orphans)) cancel(orphans);
+}
+
+void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
+              std::optional<UnixMs> due_again) {
+  JobSchedule& job = schedule.of(record.job);
+  job.last = record;
+  if (record.outcome == JobOutcome::failed) {
+    if (!record.manual) job.due_ms = context.now() + context.backoff(++job.failures).count();
+    return;
+  }
+  job.failures = 0;
+  // A manual run had its own options, so it does not replace the automatic one.
+  if (!record.manual) job.due_ms.reset();
+  if (!due_again || record.job == JobId::restore_trash) return;
+  // A job that did nothing and wants to run again at once must not spin.
+  const bool worked = record.outcome == JobOutcome::changed;
+  UnixMs earliest = context.now() + (worked ? 0 : context.period_min().count());
+  if (record.job == JobId::expire) earliest = after_last(context, job, expiry_period(schedule.policy));
+  due_by(job, std::max(*due_again, earliest));
+}
+
+void note_trash(const SchedulerContext& context, TableSchedule& schedule) {
+  JobSchedule& trash = schedule.of(JobId::empty_trash);
+  if (!trash.due_ms) trash.due_ms = context.now();
+}
+
+void note_unfinished(const SchedulerContext& context, TableSchedule& schedule) {
+  note_trash(context, schedule);
+  due_by(schedule.of(JobId::expire), context.now() + context.backoff(1).count());
+}
+
+std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSchedule& schedule) {
+  if (schedule.failures > 0) return context.now() + context.backoff(schedule.failures).count();
+  // A commit, a policy change or the end of pinning queues the table again.
+  if (!schedule.obstacle.empty()) return std::nullopt;
+  std::optional<UnixMs> first;
+  for (const JobSchedule& job : schedule.jobs) {
+    if (job.due_ms) first = std::min(first.value_or(*job.due_ms), *job.due_ms);
+  }
+  return first;
+}
+
+}  // namespace firn::iceberg

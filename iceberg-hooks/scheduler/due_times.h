@@ -1,0 +1,29 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "context.h"
+#include "records.h"
+
+/// Decides when a table's automatic jobs are due. No I/O.
+namespace firn::iceberg {
+
+/// Reacts to commits and policy changes since the last call, and cancels jobs that the policy does not allow.
+void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
+               const std::string& metadata_location);
+
+/// Notes a finished run. A failed automatic run is repeated after a back-off.
+void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
+              std::optional<UnixMs> due_again);
+
+/// Files may have entered the trash. The job that empties it finds out when they are due.
+void note_trash(const SchedulerContext& context, TableSchedule& schedule);
+
+/// A job that removes files may have stopped halfway, so its files may still be pending or in the trash.
+void note_unfinished(const SchedulerContext& context, TableSchedule& schedule);
+
+/// When a node must look at the table again, even without a commit.
+std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSchedule& schedule);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+
+#include "firn/base/ids.h"
+#include "firn/base/result.h"
+#include "firn/iceberg/table_commands.h"
+#include "firn/iceberg/worker_options.h"
+
+namespace firn {
+class Runtime;
+namespace jobs {
+class Runner;
+}
+namespace objects {
+class Store;
+}
+}  // namespace firn
+
+namespace firn::iceberg {
+
+class Catalog;
+class RemoteCatalogs;
+
+struct SchedulerOptions {
+  NodeId node;            ///< Zero on a standalone server.
+  bool automatic = true;  ///< False: this node runs only requested jobs.
+  /// From a commit to the check of its table. The scheduler's other periods are derived from it.
+  std::chrono::milliseconds delay{20'000};
+  std::uint32_t jobs_max = 1;
+  std::uint32_t cpu_percent = 50;  ///< Of one core, for all jobs of this node.
+  WorkerOptions worker;
+};
+
+/// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/decisions/0046.
+///
+/// Threads: io thread 0.
+/// Durability: all state is in the metadata tier, so any node continues a job that another has left.
+/// Memory: `jobs_max` jobs and one dry run. The leader's hourly sweep keeps a key and a uuid for each table.
+class Scheduler {
+ public:
+  /// The arguments must outlive the scheduler.
+  Scheduler(Runtime& runtime, objects::Store& store, Catalog& catalog, RemoteCatalogs& remotes,
+            SchedulerOptions options);
+  ~Scheduler();
+
+  /// Adds the scheduler's background jobs. This object must outlive the runner's last step.
+  void start(jobs::Runner& runner);
+  /// Starts no more jobs, and asks the running ones to return. From any thread.
+  void begin_stop();
+  /// Waits for the running jobs. They hand their tables back, so that other nodes continue at once.
+  boost::asio::awaitable<void> stop();
+
+  TableCommands& commands();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::iceberg

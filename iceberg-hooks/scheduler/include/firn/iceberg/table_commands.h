@@ -1,0 +1,47 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "firn/base/result.h"
+
+namespace firn::iceberg {
+
+struct SchedulerContext;
+
+/// The server side of `firn table`. docs/tables/maintenance.md describes the commands and their results.
+///
+/// Threads: io thread 0. Any node gives the same results.
+/// A table is named WAREHOUSE/NAMESPACE.TABLE or CATALOG/NAMESPACE.TABLE. Errors have a message for administrators.
+class TableCommands {
+ public:
+  using Json = boost::json::object;
+  /// Names and values as text. An unknown name is an error.
+  using Settings = std::vector<std::pair<std::string, std::string>>;
+
+  explicit TableCommands(SchedulerContext& context) : context_(context) {}
+
+  /// Stores a request for the job of that name, and returns its id as `request`.
+  Task<Json> request_job(std::string_view job, std::string table, Settings options);
+  /// The state of a request. Results are kept for at least an hour.
+  Task<Json> find_request(std::string id);
+
+  /// One page of the tables of a warehouse or catalog, or of all if `scope` is empty. `after` is a page's `next`.
+  Task<Json> list(std::string scope, std::string after);
+  Task<Json> show(std::string table);
+  Task<Json> trash(std::string table);
+  Task<Json> history(std::string table);
+
+  /// Changes the policy of a table, warehouse or catalog, and returns the effective one. The value "default" resets a
+  /// setting.
+  Task<Json> policy(std::string target, Settings changes);
+  Task<Json> set_guard(std::string table, bool on);
+
+ private:
+  SchedulerContext& context_;
+};
+
+}  // namespace firn::iceberg

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <functional>
+#include <span>
+#include <string_view>
+
+#include "firn/iceberg/table_job.h"
+#include "firn/iceberg/worker_options.h"
+#include "policy.h"
+#include "records.h"
+
+namespace firn::iceberg {
+
+struct JobSettings {
+  Policy policy;  ///< The effective one, with a request's options laid over it.
+  bool rewrite = false;
+  WorkerOptions worker;
+  std::function<bool()> should_yield;
+};
+
+struct JobKind {
+  JobId id;
+  std::string_view name;  ///< In routes, JSON and metrics.
+  Task<JobReport> (*run)(const TableJob&, const JobSettings&);
+  Policy::Value Policy::* enabled_by = nullptr;  ///< The switch for automatic runs, if there is one.
+  Policy::Value Policy::* older_than = nullptr;  ///< The setting that a request's `older_than` overrides.
+  bool fills_trash = false;
+  bool needs_pins = true;
+};
+
+/// In the order in which jobs that are due together run.
+std::span<const JobKind> job_kinds();
+const JobKind& kind_of(JobId job);
+
+/// The result of `describe_files`, with the table's policy.
+Task<boost::json::object> describe_table_files(const TableJob& job, const JobSettings& settings);
+
+std::string_view to_string(JobOutcome outcome);
+boost::json::object to_json(const JobRecord& record);
+
+}  // namespace firn::iceberg

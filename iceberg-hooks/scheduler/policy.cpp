@@ -1,0 +1,171 @@
+#include "policy.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <span>
+
+#include "firn/base/try.h"
+#include "firn/config/quantities.h"
+#include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/compaction.h"
+
+namespace firn::iceberg {
+namespace {
+
+constexpr std::uint64_t kDay = 86'400;
+constexpr std::uint64_t kSecondsMax = 36'500 * kDay;
+constexpr std::uint64_t kCountMax = 1'000'000'000;
+constexpr std::uint64_t kMiB = 1 << 20;
+
+constexpr std::uint64_t seconds_of(std::chrono::milliseconds duration) {
+  return static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::seconds>(duration).count());
+}
+
+enum class Kind : std::uint8_t { on_off, count, bytes, duration };
+
+struct Setting {
+  std::string_view name;
+  Policy::Value Policy::* member;
+  Kind kind;
+  std::uint64_t min = 0, max = 1;
+};
+
+constexpr auto kSettings = std::to_array<Setting>({
+    {"compaction", &Policy::compaction, Kind::on_off},
+    {"target_file_size", &Policy::target_file_size, Kind::bytes, kMiB / 16, 16'384 * kMiB},
+    {"min_input_files", &Policy::min_input_files, Kind::count, 2, kCountMax},
+    {"quiet_period", &Policy::quiet_period, Kind::duration, 0, 7 * kDay},
+    {"expire", &Policy::expire, Kind::on_off},
+    {"expire_older_than", &Policy::expire_older_than, Kind::duration, 0, kSecondsMax},
+    {"expire_retain_last", &Policy::expire_retain_last, Kind::count, 1, kCountMax},
+    {"orphans", &Policy::orphans, Kind::on_off},
+    {"orphans_older_than", &Policy::orphans_older_than, Kind::duration, seconds_of(kWriterGracePeriod), kSecondsMax},
+    {"exclusive_location", &Policy::exclusive_location, Kind::on_off},
+    {"trash_retention", &Policy::trash_retention, Kind::duration, 0, kSecondsMax},
+});
+
+Policy defaults() {
+  const CompactionOptions compaction;
+  return {.compaction = 1,
+          .min_input_files = compaction.min_input_files,
+          .quiet_period = seconds_of(compaction.quiet_period),
+          .expire = 0,
+          .orphans = 0,
+          .orphans_older_than = seconds_of(OrphanOptions().older_than),
+          .exclusive_location = 0,
+          .trash_retention = 7 * kDay};
+}
+
+/// Setting an age or a count asks for the job, unless the same level switches it off.
+Policy with_implied(Policy policy) {
+  if (!policy.expire && (policy.expire_older_than || policy.expire_retain_last)) policy.expire = 1;
+  if (!policy.orphans && policy.orphans_older_than) policy.orphans = 1;
+  return policy;
+}
+
+using Scale = std::pair<std::uint64_t, std::string_view>;
+constexpr auto kSizeScales = std::to_array<Scale>({{1024 * kMiB, "GiB"}, {kMiB, "MiB"}, {1024, "KiB"}});
+constexpr auto kTimeScales = std::to_array<Scale>({{kDay, "d"}, {3600, "h"}, {60, "m"}});
+
+std::string scaled(std::uint64_t value, std::span<const Scale> scales, std::string_view base_unit) {
+  for (const auto& [factor, unit] : scales) {
+    if (value != 0 && value % factor == 0) return fmt::format("{}{}", value / factor, unit);
+  }
+  return fmt::format("{}{}", value, base_unit);
+}
+
+/// Exact, and accepted as input.
+std::string format_value(Kind kind, std::uint64_t value) {
+  if (kind == Kind::on_off) return value != 0 ? "on" : "off";
+  if (kind == Kind::bytes) return scaled(value, kSizeScales, "");
+  return kind == Kind::duration ? scaled(value, kTimeScales, "s") : std::to_string(value);
+}
+
+Error must_be(std::string_view name, std::string_view what) {
+  return client_error(Errc::invalid_argument, fmt::format("{} must be {}.", name, what));
+}
+
+Result<std::uint64_t> parse_value(const Setting& setting, std::string_view text) {
+  if (setting.kind == Kind::duration) return parse_seconds(setting.name, text);
+  if (setting.kind == Kind::count) return parse_count(setting.name, text);
+  if (setting.kind == Kind::bytes) {
+    const auto bytes = config::parse_size(text);
+    if (!bytes) return must_be(setting.name, "a size such as 256MiB");
+    return *bytes;
+  }
+  TRY_LET(const bool on, parse_switch(setting.name, text));
+  return static_cast<std::uint64_t>(on);
+}
+
+}  // namespace
+
+Policy overlay(Policy over, const Policy& under) {
+  for (const Setting& setting : kSettings) {
+    if (!(over.*setting.member)) over.*setting.member = under.*setting.member;
+  }
+  return over;
+}
+
+Policy PolicyLevels::effective() const {
+  return overlay(with_implied(table), overlay(with_implied(parent), defaults()));
+}
+
+boost::json::object PolicyLevels::describe() const {
+  const Policy values = effective(), own = with_implied(table), inherited = with_implied(parent);
+  boost::json::object described;
+  for (const Setting& setting : kSettings) {
+    const Policy::Value& value = values.*setting.member;
+    boost::json::object row{{"value", nullptr}, {"source", value ? "default" : "table property"}};
+    if (value) row["value"] = format_value(setting.kind, *value);
+    if (inherited.*setting.member) row["source"] = parent_kind;
+    if (own.*setting.member) row["source"] = "table";
+    described[setting.name] = std::move(row);
+  }
+  return described;
+}
+
+Result<> change_policy(Policy& policy, std::string_view name, std::string_view text) {
+  const auto* setting = std::ranges::find(kSettings, name, &Setting::name);
+  if (setting == kSettings.end()) {
+    return client_error(Errc::invalid_argument, fmt::format("There is no setting {}.", name));
+  }
+  if (text == "default") {
+    (policy.*setting->member).reset();
+    return {};
+  }
+  TRY_LET(const std::uint64_t value, parse_value(*setting, text));
+  if (value < setting->min || value > setting->max) {
+    return must_be(name, fmt::format("between {} and {}", format_value(setting->kind, setting->min),
+                                     format_value(setting->kind, setting->max)));
+  }
+  policy.*setting->member = value;
+  return {};
+}
+
+Result<bool> parse_switch(std::string_view name, std::string_view text) {
+  const auto on = config::parse_boolean(text);
+  if (!on) return must_be(name, "on or off");
+  return *on;
+}
+
+Result<std::uint64_t> parse_count(std::string_view name, std::string_view text) {
+  const auto count = config::parse_number(text);
+  if (!count || *count == 0 || *count > kCountMax) {
+    return must_be(name, fmt::format("a number from 1 to {}", kCountMax));
+  }
+  return *count;
+}
+
+Result<std::uint64_t> parse_seconds(std::string_view name, std::string_view text) {
+  const auto seconds = config::parse_duration(text);
+  const bool has_unit = std::ranges::any_of(text, [](char c) { return c >= 'A'; });
+  if (!seconds || *seconds > kSecondsMax || (*seconds != 0 && !has_unit)) {
+    return must_be(name, "a duration with a unit, such as 90s, 12h or 7d, of at most 100 years");
+  }
+  return *seconds;
+}
+
+}  // namespace firn::iceberg

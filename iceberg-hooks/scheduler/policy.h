@@ -1,0 +1,51 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/result.h"
+
+namespace firn::iceberg {
+
+/// The maintenance settings of a table, a warehouse or a catalog. An unset member is inherited. Switches are 0 or 1,
+/// and durations are in seconds. Stored by position: append only.
+struct Policy {
+  using Value = std::optional<std::uint64_t>;
+  Value compaction, target_file_size, min_input_files, quiet_period;
+  Value expire, expire_older_than, expire_retain_last;
+  Value orphans, orphans_older_than, exclusive_location;
+  Value trash_retention;
+
+  friend bool operator==(const Policy&, const Policy&) = default;
+};
+
+inline bool is_on(const Policy::Value& value) { return value.value_or(0) != 0; }
+
+/// `over`, with its unset members taken from `under`.
+Policy overlay(Policy over, const Policy& under);
+
+/// The policies that apply to one table.
+struct PolicyLevels {
+  Policy table;
+  Policy parent;
+  std::string_view parent_kind = "warehouse";  ///< Or "catalog".
+
+  /// Leaves only those members unset that the table's properties decide.
+  Policy effective() const;
+  /// {name: {"value", "source"}}
+  boost::json::object describe() const;
+};
+
+/// Sets one setting from text, or resets it for "default". Errc::invalid_argument.
+Result<> change_policy(Policy& policy, std::string_view name, std::string_view text);
+
+// Each returns Errc::invalid_argument with a message that names `name`.
+Result<bool> parse_switch(std::string_view name, std::string_view text);
+Result<std::uint64_t> parse_count(std::string_view name, std::string_view text);
+/// Requires a unit, because a bare 7 that was meant as days would remove almost all history.
+Result<std::uint64_t> parse_seconds(std::string_view name, std::string_view text);
+
+}  // namespace firn::iceberg

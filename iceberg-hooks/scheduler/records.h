@@ -1,0 +1,144 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "firn/metadata/entries.h"
+#include "firn/metadata/entry_value.h"
+#include "policy.h"
+#include "table_key.h"
+
+/// The scheduler's entries. All are in the scope of their table's metadata group, unless a comment names another.
+/// Members are stored by position: append only.
+namespace firn::iceberg {
+
+/// Key: `timed_key` of the table's next job. No value.
+inline constexpr std::string_view kTimerKind = "table-timer";
+/// Cluster scope. Key: the name of a bucket that may have a trash. No value.
+inline constexpr std::string_view kTrashKind = "table-trash";
+/// Value: a Policy. For a warehouse, in its bucket's scope under the empty key. For a remote catalog or table, in the
+/// cluster scope under its key. A built-in table has its policy in its row.
+inline constexpr std::string_view kPolicyKind = "table-policy";
+
+/// The index of a row in `job_kinds`.
+enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash };
+enum class JobOutcome : std::uint8_t { unchanged, changed, failed };
+using Counts = std::vector<std::pair<std::string, std::uint64_t>>;
+
+/// One finished run of a job.
+struct JobRecord {
+  JobId job = JobId::compact;
+  JobOutcome outcome = JobOutcome::unchanged;
+  std::string reason;
+  Counts counts, skipped;
+  bool manual = false, dry_run = false;
+  NodeId node;
+  UnixMs started_ms = 0, finished_ms = 0;
+  std::uint64_t cpu_ms = 0;
+};
+
+struct JobSchedule {
+  std::optional<UnixMs> due_ms;
+  std::uint32_t failures = 0;  ///< Consecutive failures of automatic runs.
+  std::optional<JobRecord> last;
+};
+
+/// Key: the table's. Written only under its claim.
+struct TableSchedule {
+  static constexpr std::string_view kKind = "table-schedule";
+  std::string uuid;
+  std::string metadata_location;  ///< With `policy`: the inputs from which the due times were computed.
+  Policy policy;
+  std::vector<JobSchedule> jobs;  ///< By JobId.
+  std::optional<UnixMs> timer_ms;
+  std::string obstacle;        ///< Why no job could run at the last check.
+  std::uint32_t failures = 0;  ///< Consecutive checks that could not load the table.
+
+  JobSchedule& of(JobId job);
+};
+
+/// Key: the table's. Newest first.
+struct TableHistory {
+  static constexpr std::string_view kKind = "table-history";
+  std::vector<JobRecord> records;
+
+  /// Keeps a bounded number of each outcome, so that failures and idle runs never displace real work.
+  void add(JobRecord record);
+};
+
+/// The right to run jobs on a table. Its revision is the fence. Key: the table's, or the request's for a dry run.
+struct Claim {
+  static constexpr std::string_view kKind = "table-claim";
+  NodeId node;
+  std::string request;          ///< Empty for automatic jobs.
+  std::uint32_t takeovers = 0;  ///< The number of earlier attempts whose node was lost.
+};
+
+/// Rewritten while a claim's job runs. Key: the claim's.
+struct Heartbeat {
+  static constexpr std::string_view kKind = "table-heartbeat";
+  std::optional<JobId> job;
+  std::uint64_t done = 0, total = 0;
+  std::string unit;
+};
+
+/// A job that an administrator asked for. Key: its id, which sorts by time.
+struct JobRequest {
+  static constexpr std::string_view kKind = "table-request";
+  std::string table;  ///< The key.
+  std::string name;
+  JobId job = JobId::compact;
+  Policy options;  ///< They override the table's policy.
+  bool rewrite = false, dry_run = false;
+  NodeId node;  ///< The node that received it.
+
+  const std::string& claim_key(const std::string& id) const { return dry_run ? id : table; }
+};
+
+/// Replaces a request, under the same key.
+struct RequestResult {
+  static constexpr std::string_view kKind = "table-result";
+  std::string name;
+  JobRecord record;
+};
+
+using Changes = std::vector<metadata::EntryChange>;
+
+metadata::EntryChange put_entry(std::string_view kind, std::string key, std::string value = {});
+metadata::EntryChange remove_entry(std::string_view kind, std::string key);
+template <class Record>
+metadata::EntryChange put_record(std::string key, const Record& record) {
+  return put_entry(Record::kKind, std::move(key), metadata::encode_value(record));
+}
+
+Task<std::optional<metadata::Entry>> read_entry(metadata::Client& client, BucketId scope, std::string_view kind,
+                                                std::string key);
+template <class Record>
+Task<std::optional<Record>> read_record(metadata::Client& client, BucketId scope, std::string key) {
+  CO_TRY_LET(const auto entry, co_await read_entry(client, scope, Record::kKind, std::move(key)));
+  if (!entry) co_return std::optional<Record>();
+  CO_TRY_LET(Record record, metadata::decode_value<Record>(entry->value));
+  co_return std::optional(std::move(record));
+}
+
+/// Passes each entry of all pages to `visit`, until that returns false.
+Task<> for_each_entry(metadata::Client& client, metadata::ListEntries query,
+                      const std::function<bool(const metadata::Entry&)>& visit);
+/// Passes each page of the live tables of a bucket or a group to `visit`.
+Task<> for_each_table_page(metadata::Client& client, BucketId scope,
+                           const std::function<void(const std::vector<metadata::Table>&)>& visit);
+
+/// Has maintenance check these tables of one group, as after a commit.
+Task<> queue_tables(metadata::Client& client, BucketId scope, std::vector<std::string> tables);
+/// The changes that remove all entries of a table that no longer exists, except its claim.
+Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string table);
+
+/// The time and the table of a key that `timed_key` made.
+std::pair<UnixMs, std::string> split_timed_key(std::string_view key);
+
+}  // namespace firn::iceberg

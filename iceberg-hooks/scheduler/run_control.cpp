@@ -1,0 +1,56 @@
+#include "run_control.h"
+
+#include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+
+#include "table_metrics.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// Budget that was not used within this time is lost.
+constexpr std::chrono::seconds kBurst{2};
+/// A paused job notices an interruption within this time.
+constexpr std::chrono::milliseconds kPauseMax{100};
+
+}  // namespace
+
+void CpuBudget::charge(std::chrono::nanoseconds cpu, TimePoint now) {
+  resume_at_ = std::max(resume_at_, now - kBurst) + cpu * 100 / percent_;
+}
+
+Task<> RunControl::checkpoint() {
+  while (!interrupted()) {
+    const auto now = context_.clock.steady_now();
+    if (budget_ == nullptr || budget_->resume_at() <= now) co_return Unit{};
+    const auto pause = std::min<std::chrono::nanoseconds>(budget_->resume_at() - now, kPauseMax);
+    co_await pause_for(pause);
+    table_metrics().pauses.observe(std::chrono::duration<double>(pause).count());
+  }
+  co_return interruption_.value_or(Errc::cancelled);
+}
+
+void RunControl::charge(std::chrono::nanoseconds cpu) {
+  cpu_ += cpu;
+  if (budget_ != nullptr) budget_->charge(cpu, context_.clock.steady_now());
+}
+
+void RunControl::set_progress(std::uint64_t done, std::uint64_t total, std::string_view unit) {
+  progress_.done = done;
+  progress_.total = total;
+  progress_.unit = unit;
+}
+
+void RunControl::begin(JobId job) {
+  progress_ = {.job = job};
+  cpu_ = {};
+}
+
+boost::asio::awaitable<void> pause_for(std::chrono::nanoseconds duration) {
+  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, duration);
+  co_await timer.async_wait(boost::asio::use_awaitable);
+}
+
+}  // namespace firn::iceberg

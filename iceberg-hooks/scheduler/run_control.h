@@ -1,0 +1,59 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "context.h"
+#include "firn/iceberg/table_job.h"
+#include "records.h"
+
+namespace firn::iceberg {
+
+/// A duty cycle: after each piece of work, the node's jobs pause until their average CPU use is within the budget.
+class CpuBudget {
+ public:
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  explicit CpuBudget(std::uint32_t percent) : percent_(percent) {}
+  void charge(std::chrono::nanoseconds cpu, TimePoint now);
+  TimePoint resume_at() const { return resume_at_; }
+
+ private:
+  std::uint32_t percent_;
+  TimePoint resume_at_;
+};
+
+/// Paces and interrupts the jobs of one claim.
+///
+/// Threads: io thread 0.
+class RunControl final : public JobControl {
+ public:
+  /// `budget` is null for the reads of `firn table show`, which are not paced.
+  RunControl(SchedulerContext& context, CpuBudget* budget) : context_(context), budget_(budget) {}
+
+  Task<> checkpoint() override;
+  void charge(std::chrono::nanoseconds cpu) override;
+  void set_progress(std::uint64_t done, std::uint64_t total, std::string_view unit) override;
+
+  /// Resets the progress and the CPU time.
+  void begin(JobId job);
+  /// Later checkpoints fail with `why`, which is Errc::cancelled or stale_attempt.
+  void interrupt(Errc why) { interruption_ = why; }
+  bool interrupted() const { return interruption_ || context_.stopping; }
+
+  const Heartbeat& progress() const { return progress_; }
+  std::chrono::nanoseconds cpu() const { return cpu_; }
+
+ private:
+  SchedulerContext& context_;
+  CpuBudget* budget_;
+  std::optional<Errc> interruption_;
+  Heartbeat progress_;
+  std::chrono::nanoseconds cpu_{0};
+};
+
+boost::asio::awaitable<void> pause_for(std::chrono::nanoseconds duration);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,68 @@
+#include "firn/iceberg/scheduler.h"
+
+#include <utility>
+
+#include "context.h"
+#include "dispatcher.h"
+#include "firn/jobs/runner.h"
+#include "firn/objects/store.h"
+#include "remote_poller.h"
+#include "sweep.h"
+#include "table_metrics.h"
+
+namespace firn::iceberg {
+
+using namespace std::chrono_literals;
+
+struct Scheduler::State {
+  State(Runtime& runtime, objects::Store& store, Catalog& catalog, RemoteCatalogs& remotes, SchedulerOptions options)
+      : context{runtime, store, store.metadata(), system_clock_source(), catalog, remotes, std::move(options)} {}
+
+  SchedulerContext context;
+  Dispatcher dispatcher{context};
+  RemotePoller poller{context};
+  TableCommands commands{context};
+};
+
+Scheduler::Scheduler(Runtime& runtime, objects::Store& store, Catalog& catalog, RemoteCatalogs& remotes,
+                     SchedulerOptions options)
+    : state_(std::make_unique<State>(runtime, store, catalog, remotes, std::move(options))) {
+  table_metrics();
+}
+
+Scheduler::~Scheduler() = default;
+
+// The leader's jobs use no fence, because each of their writes is safe to repeat.
+void Scheduler::start(jobs::Runner& runner) {
+  State* state = state_.get();
+  SchedulerContext& context = state->context;
+  context.wake = [&runner] { runner.wake("table-jobs"); };
+  runner.add({.name = "table-jobs",
+              .scope = jobs::Scope::node,
+              .interval = context.tick(),
+              .step = [state](jobs::Run&) { return state->dispatcher.pass(); },
+              .retry_max = 2s});
+  runner.add({.name = "table-sweep",
+              .scope = jobs::Scope::cluster_leader,
+              .interval = std::clamp<SchedulerContext::Duration>(180 * context.options.delay, 3s, 1h),
+              .step = [state](jobs::Run& run) { return sweep_tables(state->context, run); },
+              .fenced = false});
+  if (!context.options.automatic) return;
+  runner.add({.name = "table-polls",
+              .scope = jobs::Scope::cluster_leader,
+              .interval = context.period_min(),
+              .step = [state](jobs::Run& run) { return state->poller.pass(run); },
+              .retry_max = 30s,
+              .fenced = false});
+}
+
+void Scheduler::begin_stop() { state_->context.stopping = true; }
+
+boost::asio::awaitable<void> Scheduler::stop() {
+  begin_stop();
+  return state_->dispatcher.close();
+}
+
+TableCommands& Scheduler::commands() { return state_->commands; }
+
+}  // namespace firn::iceberg

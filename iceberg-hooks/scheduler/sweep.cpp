@@ -1,0 +1,159 @@
+#include "sweep.h"
+
+#include <boost/algorithm/string/case_conv.hpp>
+#include <set>
+
+#include "firn/base/log.h"
+#include "firn/iceberg/cleanup.h"
+#include "firn/metadata/table_queue.h"
+#include "records.h"
+#include "table_metrics.h"
+#include "tables.h"
+
+namespace firn::iceberg {
+namespace {
+
+using metadata::Entry;
+
+constexpr UnixMs kResultLifetimeMs = 3'600'000;
+
+Task<> check_running(const jobs::Run& run) { co_return run.stopping() ? Result<>(Errc::cancelled) : Result<>(); }
+
+class Sweep {
+ public:
+  Sweep(SchedulerContext& context, jobs::Run& run) : context_(context), client_(context.metadata), run_(run) {}
+
+  Task<jobs::Outcome> run() {
+    for (std::uint16_t group = 0; group < client_.groups(); ++group) {
+      const BucketId scope = metadata::group_scope({group});
+      CO_TRY(co_await reconcile(scope));
+      CO_TRY(co_await remove_old_results(scope));
+    }
+    if (context_.options.automatic) CO_TRY(co_await empty_abandoned());
+    if (queued_ + forgotten_ + emptied_ == 0) co_return jobs::Outcome{};
+    co_return jobs::Outcome{
+        jobs::Outcome::Kind::worked,
+        fmt::format("tables queued: {}, forgotten: {}, with abandoned trash: {}", queued_, forgotten_, emptied_)};
+  }
+
+ private:
+  Task<> visit(BucketId scope, std::string_view kind, const std::function<void(const Entry&)>& visitor) {
+    const metadata::ListEntries query{.scope = scope, .kind = std::string(kind)};
+    const std::function<bool(const Entry&)> each = [&](const Entry& entry) { return visitor(entry), !run_.stopping(); };
+    CO_TRY(co_await for_each_entry(client_, query, each));
+    co_return co_await check_running(run_);
+  }
+
+  Task<> write(BucketId scope, Changes changes) {
+    CO_TRY(co_await check_running(run_));
+    metadata::ChangeEntries command{.scope = scope, .changes = std::move(changes)};
+    CO_TRY(co_await client_.execute(std::move(command)));
+    co_return Unit{};
+  }
+
+  /// Entries are read before tables and catalogs. An entry without its table is therefore not that of a new table.
+  Task<> reconcile(BucketId scope) {
+    std::set<std::string> known;
+    const std::function<void(const Entry&)> note = [&](const Entry& entry) { known.insert(entry.key); };
+    const std::function<void(const Entry&)> note_schedule = [&](const Entry& entry) {
+      known.insert(entry.key);
+      const auto key = TableKey::parse(entry.key);
+      if (key && key->is_remote()) note_uuid(metadata::decode_value<TableSchedule>(entry.value).value_or({}).uuid);
+    };
+    CO_TRY(co_await visit(scope, metadata::kTableQueuedKind, note));
+    CO_TRY(co_await visit(scope, TableSchedule::kKind, note_schedule));
+    CO_TRY(co_await visit(scope, kPolicyKind, note));
+
+    std::vector<std::string> unchecked;
+    const std::function<void(const std::vector<metadata::Table>&)> compare = [&](const auto& rows) {
+      for (const metadata::Table& row : rows) {
+        note_uuid(row.pointer.uuid);
+        std::string key = metadata::table_key(row.bucket, row.id);
+        if (known.erase(key) == 0) unchecked.push_back(std::move(key));
+      }
+    };
+    const Result<> listed = co_await for_each_table_page(client_, scope, compare);
+    if (listed.code() == Errc::feature_level_required) co_return Unit{};
+    CO_TRY(listed);
+    CO_TRY_LET(const auto catalogs, co_await context_.remotes.list());
+    for (const RemoteCatalog& catalog : catalogs) {
+      std::erase_if(known, [prefix = catalog_key(catalog.id)](const auto& key) { return key.starts_with(prefix); });
+    }
+    for (const std::string& key : known) {
+      CO_TRY_LET(Changes changes, co_await forget_table(client_, scope, key));
+      CO_TRY(co_await write(scope, std::move(changes)));
+      ++forgotten_;
+    }
+    queued_ += unchecked.size();
+    co_return co_await queue_tables(client_, scope, std::move(unchecked));
+  }
+
+  void note_uuid(const std::string& uuid) { uuids_.insert(boost::algorithm::to_lower_copy(uuid)); }
+
+  Task<> remove_old_results(BucketId scope) {
+    std::vector<std::string> old;
+    const std::function<void(const Entry&)> note = [&](const Entry& entry) {
+      if (entry.modified_ms + kResultLifetimeMs < context_.now()) old.push_back(entry.key);
+    };
+    CO_TRY(co_await visit(scope, RequestResult::kKind, note));
+    while (!old.empty()) {
+      Changes changes;
+      for (; !old.empty() && changes.size() < metadata::kEntryChangesMax; old.pop_back()) {
+        changes.push_back(remove_entry(RequestResult::kKind, old.back()));
+      }
+      CO_TRY(co_await write(scope, std::move(changes)));
+    }
+    co_return Unit{};
+  }
+
+  Task<> empty_abandoned() {
+    std::vector<std::string> buckets;
+    const std::function<void(const Entry&)> note = [&](const Entry& entry) { buckets.push_back(entry.key); };
+    CO_TRY(co_await visit(metadata::kClusterScope, kTrashKind, note));
+    Result<> all;
+    for (const std::string& name : buckets) {
+      CO_TRY(co_await check_running(run_));
+      if (auto emptied = co_await empty_abandoned_in(name); !emptied) all = std::move(emptied);
+    }
+    co_return all;
+  }
+
+  Task<> empty_abandoned_in(const std::string& name) {
+    const auto bucket = co_await client_.find_bucket(name);
+    if (bucket.code() == Errc::no_such_bucket) {
+      Changes changes;
+      changes.push_back(remove_entry(kTrashKind, name));
+      co_return co_await write(metadata::kClusterScope, std::move(changes));
+    }
+    if (!bucket) co_return bucket.error();
+    const TrashBucket trash{context_.store, context_.clock, bucket->id, [this] { return check_running(run_); }};
+    CO_TRY_LET(const auto owners, co_await list_trash_owners(trash));
+    PolicyLevels levels;
+    CO_TRY_LET(levels.parent, co_await read_policy(context_, bucket->id, ""));
+    const std::chrono::seconds retention(levels.effective().trash_retention.value());
+    for (const std::string& uuid : owners) {
+      if (uuids_.contains(uuid)) continue;
+      CO_TRY_LET(const JobReport report, co_await empty_abandoned_trash(trash, uuid, retention));
+      if (!report.changed) continue;
+      log::info("trash of the dropped table {} in {}: {}", uuid, name, report.reason);
+      count_work(JobId::empty_trash, Counts(report.counts.begin(), report.counts.end()));
+      ++emptied_;
+    }
+    co_return Unit{};
+  }
+
+  SchedulerContext& context_;
+  metadata::Client& client_;
+  jobs::Run& run_;
+  std::set<std::string> uuids_;  // The tables that empty their own trash.
+  std::size_t queued_ = 0, forgotten_ = 0, emptied_ = 0;
+};
+
+}  // namespace
+
+Task<jobs::Outcome> sweep_tables(SchedulerContext& context, jobs::Run& run) {
+  Sweep sweep(context, run);
+  co_return co_await sweep.run();
+}
+
+}  // namespace firn::iceberg

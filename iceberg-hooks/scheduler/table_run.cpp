@@ -1,0 +1,232 @@
+#include "table_run.h"
+
+#include <exception>
+#include <utility>
+
+#include "due_times.h"
+#include "firn/base/log.h"
+#include "firn/metadata/table_queue.h"
+#include "table_metrics.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// A job that crashes its node must not go on to crash all others, again and again.
+constexpr std::uint32_t kTakeoversMax = 5;
+/// With these, a table's history fits into one entry.
+constexpr std::size_t kReasonBytesMax = 1000, kNameBytesMax = 200, kCountsMax = 20;
+constexpr int kReleaseAttemptsMax = 5;
+
+/// Cuts between UTF-8 characters.
+std::string shortened(std::string text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  while (bytes_max > 0 && (static_cast<unsigned char>(text[bytes_max]) & 0xC0) == 0x80) --bytes_max;
+  text.resize(bytes_max);
+  return text + "...";
+}
+
+Counts bounded(const std::map<std::string, std::uint64_t>& counts) {
+  Counts kept;
+  for (const auto& [name, count] : counts) {
+    if (kept.size() < kCountsMax) kept.emplace_back(shortened(name, kNameBytesMax), count);
+  }
+  return kept;
+}
+
+void fill(JobRecord& record, const Result<JobReport>& report) {
+  record.reason = shortened(report ? report->reason : reason_of(report.error()), kReasonBytesMax);
+  record.outcome = JobOutcome::failed;
+  if (!report) return;
+  record.outcome = report->changed ? JobOutcome::changed : JobOutcome::unchanged;
+  record.counts = bounded(report->counts);
+  record.skipped = bounded(report->skipped);
+}
+
+void log_record(const std::string& table, const JobRecord& record) {
+  auto level = record.outcome == JobOutcome::failed ? log::Level::warn : log::Level::info;
+  if (record.dry_run || record.outcome == JobOutcome::unchanged) level = log::Level::debug;
+  log::at(level, "table {}: {} {}: {}", table, kind_of(record.job).name, to_string(record.outcome), record.reason);
+}
+
+/// The sweep looks for the trash of dropped tables only in these buckets.
+Task<> mark_trash_bucket(metadata::Client& client, const std::string& bucket) {
+  CO_TRY_LET(const auto marked, co_await read_entry(client, metadata::kClusterScope, kTrashKind, bucket));
+  if (marked) co_return Unit{};
+  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
+  command.changes.push_back(put_entry(kTrashKind, bucket));
+  CO_TRY(co_await client.execute(std::move(command)));
+  co_return Unit{};
+}
+
+}  // namespace
+
+TableRun::TableRun(SchedulerContext& context, CpuBudget& budget, Assignment assignment,
+                   std::function<bool()> others_wait)
+    : context_(context),
+      assignment_(std::move(assignment)),
+      others_wait_(std::move(others_wait)),
+      control_(context, &budget) {}
+
+Task<> TableRun::execute() {
+  const BucketId scope = assignment_.fence.scope;
+  CO_TRY_LET(auto stored, co_await read_record<TableSchedule>(context_.metadata, scope, assignment_.table));
+  if (stored) schedule_ = *std::move(stored);
+  old_timer_ms_ = schedule_.timer_ms;
+  schedule_.obstacle.clear();
+
+  const Result<> ran = co_await run_jobs();
+  const bool interrupted = !ran && (control_.interrupted() || ran.code() == Errc::stale_attempt);
+  if (interrupted) table_metrics().interruptions.add();
+  if (ran.code() == Errc::stale_attempt) co_return ran;
+  if (ran) schedule_.failures = 0;
+  if (!ran && !interrupted) note_obstacle(ran.error());
+  schedule_.timer_ms = interrupted ? std::optional(context_.now()) : next_timer(context_, schedule_);
+
+  Changes changes;
+  if (!is_dry_run() && ran.code() == Errc::no_such_table) {
+    CO_TRY_LET(changes, co_await forget_table(context_.metadata, scope, assignment_.table));
+  } else if (!is_dry_run()) {
+    CO_TRY_LET(changes, co_await table_changes());
+  }
+  // An interrupted request stays, so that the next free node runs it.
+  if (assignment_.request && !records_.empty()) {
+    changes.push_back(remove_entry(JobRequest::kKind, assignment_.claim.request));
+    changes.push_back(put_record(assignment_.claim.request, RequestResult{assignment_.request->name, records_.back()}));
+  }
+  co_return co_await release(std::move(changes));
+}
+
+Task<> TableRun::run_jobs() {
+  const std::optional<JobRequest>& request = assignment_.request;
+  const auto key = TableKey::parse(assignment_.table);
+  if (!key) co_return Errc::no_such_table;
+  if (assignment_.taken_over) note_unfinished(context_, schedule_);
+  if (assignment_.claim.takeovers >= kTakeoversMax) {
+    co_return client_error(Errc::internal, fmt::format("The job lost its node {} times in a row.", kTakeoversMax));
+  }
+  CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
+  // The name of a remote table may now belong to another one.
+  const std::string uuid(table.version.metadata->uuid());
+  if (!schedule_.uuid.empty() && schedule_.uuid != uuid) schedule_ = {};
+  schedule_.uuid = uuid;
+  const bool needs_pins = !request || kind_of(request->job).needs_pins;
+  CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
+  if (!obstacle.empty()) co_return client_error(Errc::unprocessable, obstacle);
+
+  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, *key, table.row));
+  const Policy policy = levels.effective();
+  plan_jobs(context_, schedule_, policy, table.version.metadata_location);
+  JobSettings settings{.policy = policy, .worker = context_.options.worker};
+  if (request) {
+    settings.policy = overlay(request->options, policy);
+    settings.rewrite = request->rewrite;
+  } else {
+    const auto slice_end = context_.clock.steady_now() + context_.period_min() / 2;
+    settings.should_yield = [this, slice_end] { return context_.clock.steady_now() >= slice_end && others_wait_(); };
+  }
+  for (const JobKind& kind : job_kinds()) {
+    const std::optional<UnixMs> due = schedule_.of(kind.id).due_ms;
+    const bool selected = request ? request->job == kind.id : due && *due <= context_.now();
+    if (selected) CO_TRY(co_await run_job(kind, table, settings));
+  }
+  plan_jobs(context_, schedule_, policy, table.version.metadata_location);
+  co_return Unit{};
+}
+
+/// Fails only if the job was interrupted. A failure of the job is recorded.
+Task<> TableRun::run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings) {
+  JobRecord record = new_record(kind.id);
+  control_.begin(kind.id);
+  const Result<JobReport> report = co_await call_job(kind, table, settings);
+  if (kind.fills_trash && !report) note_unfinished(context_, schedule_);
+  if (kind.fills_trash && report && report->changed) note_trash(context_, schedule_);
+  if (report.code() == Errc::stale_attempt) {
+    log::info("table {}: {} stopped, because another attempt has started", table.access->name(), kind.name);
+    co_return report.error();
+  }
+  if (!report && control_.interrupted()) co_return Errc::cancelled;
+  fill(record, report);
+  record.finished_ms = context_.now();
+  record.cpu_ms = static_cast<std::uint64_t>(control_.cpu() / std::chrono::milliseconds(1));
+  note_run(context_, schedule_, record, report ? report->due_again : std::nullopt);
+  log_record(table.access->name(), record);
+  count_job(record);
+  records_.push_back(std::move(record));
+  co_return Unit{};
+}
+
+Task<JobReport> TableRun::call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings) {
+  TableJob job{context_.runtime, context_.store, context_.clock, *table.access, control_, table.bucket};
+  job.dry_run = is_dry_run();
+  job.manual = assignment_.request.has_value();
+  if (table.row) job.fence = assignment_.fence;
+  CO_TRY(co_await control_.checkpoint());
+  if (kind.fills_trash && !job.dry_run) CO_TRY(co_await mark_trash_bucket(context_.metadata, table.bucket.name));
+  try {
+    co_return co_await kind.run(job, settings);
+  } catch (const std::exception& thrown) {
+    co_return error(Errc::internal, thrown.what());
+  }
+}
+
+JobRecord TableRun::new_record(JobId job) const {
+  return {.job = job,
+          .manual = assignment_.request.has_value(),
+          .dry_run = is_dry_run(),
+          .node = context_.options.node,
+          .started_ms = context_.now(),
+          .finished_ms = context_.now()};
+}
+
+void TableRun::note_obstacle(const Error& failure) {
+  // A table that must not be maintained is skipped. That is no failure, and waiting would not change it.
+  const bool skipped = failure.code == Errc::unprocessable;
+  schedule_.obstacle = shortened(reason_of(failure), kReasonBytesMax);
+  schedule_.failures = skipped ? 0 : schedule_.failures + 1;
+  if (assignment_.request) {
+    JobRecord& record = records_.emplace_back(new_record(assignment_.request->job));
+    record.outcome = skipped ? JobOutcome::unchanged : JobOutcome::failed;
+    record.reason = schedule_.obstacle;
+    count_job(record);
+  } else if (!skipped && failure.code != Errc::no_such_table) {
+    table_metrics().load_failures.add();
+    log::warn("cannot check table {} for maintenance: {}", assignment_.table, schedule_.obstacle);
+  }
+}
+
+Task<Changes> TableRun::table_changes() {
+  const std::string& table = assignment_.table;
+  Changes changes;
+  changes.push_back(put_record(table, schedule_));
+  if (old_timer_ms_ && old_timer_ms_ != schedule_.timer_ms) {
+    changes.push_back(remove_entry(kTimerKind, metadata::timed_key(*old_timer_ms_, table)));
+  }
+  if (schedule_.timer_ms) changes.push_back(put_entry(kTimerKind, metadata::timed_key(*schedule_.timer_ms, table)));
+
+  // An automatic run that found nothing to do appears only as the job's last run.
+  const auto notable = [](const JobRecord& record) { return record.manual || record.outcome != JobOutcome::unchanged; };
+  if (std::ranges::none_of(records_, notable)) co_return changes;
+  CO_TRY_LET(auto stored, co_await read_record<TableHistory>(context_.metadata, assignment_.fence.scope, table));
+  TableHistory history = std::move(stored).value_or(TableHistory());
+  for (const JobRecord& record : records_) {
+    if (notable(record)) history.add(record);
+  }
+  changes.push_back(put_record(table, history));
+  co_return changes;
+}
+
+Task<> TableRun::release(Changes changes) {
+  const metadata::EntryFence& fence = assignment_.fence;
+  changes.push_back(remove_entry(Claim::kKind, fence.key));
+  changes.push_back(remove_entry(Heartbeat::kKind, fence.key));
+  // The command removes its own fence, so a repeat cannot be applied twice.
+  const metadata::ChangeEntries command{.scope = fence.scope, .changes = std::move(changes), .fence = fence};
+  for (int attempt = 1;; ++attempt) {
+    const auto released = co_await context_.metadata.execute(command);
+    if (released || released.code() == Errc::stale_attempt) co_return Unit{};
+    if (context_.stopping || attempt == kReleaseAttemptsMax) co_return released.error();
+    co_await pause_for(std::chrono::milliseconds(500));
+  }
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,190 @@
+#include "tables.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/iceberg/catalog.h"
+#include "firn/iceberg/s3_path.h"
+#include "firn/metadata/table_queue.h"
+#include "records.h"
+
+namespace firn::iceberg {
+namespace {
+
+namespace json = boost::json;
+
+Error no_table(const std::string& name) { return client_error(Errc::no_such_table, "There is no table " + name + "."); }
+
+Error dropped() { return client_error(Errc::no_such_table, "The table has been dropped."); }
+
+Task<metadata::Table> live_row(metadata::Client& client, BucketId bucket, metadata::TableId id) {
+  const metadata::GetTableById query{bucket, id};
+  auto row = co_await client.read(query);
+  const bool gone = row ? row->state != metadata::TableState::live
+                        : row.code() == Errc::no_such_table || row.code() == Errc::no_such_bucket;
+  if (gone) co_return dropped();
+  co_return row;
+}
+
+TableVersion version_of(Loaded loaded) {
+  const TableMetadata& table = loaded.document->table.value();
+  return {std::move(loaded.metadata_location), {loaded.document, &table}};
+}
+
+/// Bound to the table's id, so it follows a rename and never reaches another table of the same name.
+class BuiltInAccess final : public TableAccess {
+ public:
+  BuiltInAccess(SchedulerContext& context, Caller caller, const metadata::Table& row)
+      : context_(context),
+        caller_(std::move(caller)),
+        id_(row.id),
+        name_(qualified_name(caller_.warehouse.name, row.name)) {}
+
+  const std::string& name() const override { return name_; }
+  std::optional<metadata::TableId> id() const override { return id_; }
+
+  Task<TableVersion> load() override {
+    CO_TRY_LET(Loaded loaded, co_await context_.catalog.load(caller_, id_));
+    if (loaded.id != id_) co_return dropped();
+    co_return version_of(std::move(loaded));
+  }
+
+  Task<TableVersion> commit(const json::array& requirements, const json::array& updates) override {
+    CO_TRY_LET(const metadata::Table row, co_await live_row(context_.metadata, caller_.warehouse.id, id_));
+    std::vector<TableCommit> commits;
+    commits.push_back({.name = row.name, .requirements = &requirements, .updates = &updates, .id = id_});
+    CO_TRY_LET(std::vector<Loaded> loaded, co_await context_.catalog.commit(caller_, commits));
+    co_return version_of(std::move(loaded.front()));
+  }
+
+ private:
+  SchedulerContext& context_;
+  const Caller caller_;
+  const metadata::TableId id_;
+  const std::string name_;
+};
+
+/// A remote catalog cannot check a fence, so it is checked just before each commit. The commit's own requirements
+/// keep the table correct if an old attempt gets through nevertheless.
+class FenceCheckingAccess final : public TableAccess {
+ public:
+  FenceCheckingAccess(metadata::Client& client, std::unique_ptr<TableAccess> remote, metadata::EntryFence fence)
+      : client_(client), remote_(std::move(remote)), fence_(std::move(fence)) {}
+
+  const std::string& name() const override { return remote_->name(); }
+  std::optional<metadata::TableId> id() const override { return std::nullopt; }
+  Task<TableVersion> load() override { return remote_->load(); }
+
+  Task<TableVersion> commit(const json::array& requirements, const json::array& updates) override {
+    CO_TRY_LET(const auto claim, co_await read_entry(client_, fence_.scope, fence_.kind, fence_.key));
+    if (!claim || claim->revision != fence_.revision) co_return Errc::stale_attempt;
+    co_return co_await remote_->commit(requirements, updates);
+  }
+
+ private:
+  metadata::Client& client_;
+  const std::unique_ptr<TableAccess> remote_;
+  const metadata::EntryFence fence_;
+};
+
+Task<OpenTable> open_remote(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence) {
+  CO_TRY_LET(const auto catalogs, co_await context.remotes.list());
+  const auto catalog = std::ranges::find(catalogs, key.catalog_id, &RemoteCatalog::id);
+  if (catalog == catalogs.end()) co_return client_error(Errc::no_such_table, "The table's catalog has been removed.");
+  CO_TRY_LET(RemoteTable table, co_await context.remotes.open(catalog->name, key.name));
+  OpenTable open{std::move(table.access), std::move(table.version), std::move(table.bucket), std::nullopt};
+  if (fence) open.access = std::make_unique<FenceCheckingAccess>(context.metadata, std::move(open.access), *fence);
+  co_return open;
+}
+
+}  // namespace
+
+Task<TableScope> find_scope(SchedulerContext& context, const std::string& name) {
+  TableScope scope;
+  auto catalog = co_await context.remotes.find(name);
+  if (catalog) {
+    scope.catalog = *std::move(catalog);
+    co_return scope;
+  }
+  if (catalog.code() != Errc::not_found) co_return catalog.error();
+  auto bucket = co_await context.metadata.find_bucket(name);
+  if (bucket.code() == Errc::no_such_bucket) {
+    co_return client_error(Errc::no_such_bucket, "There is no warehouse or catalog " + name + ".");
+  }
+  CO_TRY_LET(scope.warehouse, std::move(bucket));
+  co_return scope;
+}
+
+Task<FoundTable> find_table(SchedulerContext& context, const std::string& name) {
+  CO_TRY_LET(const QualifiedName parsed, parse_qualified_name(name));
+  CO_TRY_LET(const TableScope scope, co_await find_scope(context, parsed.scope));
+  FoundTable found{.name = qualified_name(parsed.scope, parsed.name)};
+  if (scope.catalog) {
+    found.key = {.catalog_id = scope.catalog->id, .name = parsed.name};
+    if (found.key.text().size() > metadata::kTableKeyBytesMax) {
+      co_return client_error(Errc::invalid_argument, "The table's name is too long.");
+    }
+    const auto polled = co_await context.remotes.poll(parsed.scope, parsed.name);
+    if (polled.code() == Errc::no_such_table) co_return no_table(name);
+    co_return found;
+  }
+  const metadata::GetTable query{scope.warehouse.value().id, parsed.name, metadata::TableKind::table};
+  auto row = co_await context.metadata.read(query);
+  if (row.code() == Errc::no_such_table) co_return no_table(name);
+  if (!row) co_return row.error();
+  found.key = {.bucket = row->bucket, .id = row->id};
+  found.row = *std::move(row);
+  co_return found;
+}
+
+Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence) {
+  if (key.is_remote()) co_return co_await open_remote(context, key, std::move(fence));
+  CO_TRY_LET(metadata::Table row, co_await live_row(context.metadata, key.bucket, key.id));
+  const std::string warehouse = warehouse_of(row);
+  OpenTable open;
+  CO_TRY_LET(open.bucket, co_await context.metadata.find_bucket(warehouse));
+  open.access = std::make_unique<BuiltInAccess>(context, Caller{.warehouse = open.bucket, .fence = fence}, row);
+  open.row = std::move(row);
+  CO_TRY_LET(open.version, co_await open.access->load());
+  co_return open;
+}
+
+Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins) {
+  if (needs_pins && table.row && !table.row->fully_pinned) {
+    co_return std::string("The table is not fully pinned: its files are still being checked, or some are unreadable.");
+  }
+  std::string prefix(key_in(table.bucket.name, table.version.metadata->location()).value_or(""));
+  if (!prefix.empty()) prefix += '/';
+  CO_TRY_LET(const bool shared, co_await holds_other_format(context.store, table.bucket.id, prefix));
+  co_return std::string(shared ? "The table's location also holds a Delta or Hudi table." : "");
+}
+
+Result<Policy> decode_policy(std::string_view value) {
+  return value.empty() ? Result<Policy>() : metadata::decode_value<Policy>(value);
+}
+
+Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string key) {
+  CO_TRY_LET(const auto entry, co_await read_entry(context.metadata, scope, kPolicyKind, std::move(key)));
+  co_return decode_policy(entry ? entry->value : std::string());
+}
+
+Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
+                                 const std::optional<metadata::Table>& row) {
+  PolicyLevels levels;
+  if (row) {
+    CO_TRY_LET(levels.table, decode_policy(row->policy));
+    CO_TRY_LET(levels.parent, co_await read_policy(context, row->bucket, ""));
+    co_return levels;
+  }
+  levels.parent_kind = "catalog";
+  CO_TRY_LET(levels.table, co_await read_policy(context, key.scope(), key.text()));
+  CO_TRY_LET(levels.parent, co_await read_policy(context, key.scope(), catalog_key(key.catalog_id)));
+  co_return levels;
+}
+
+std::string warehouse_of(const metadata::Table& row) {
+  const auto path = parse_s3_path(row.pointer.metadata_location);
+  return path ? std::string(path->bucket) : std::string();
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "context.h"
+#include "firn/iceberg/remote_catalogs.h"
+#include "firn/iceberg/table_access.h"
+#include "policy.h"
+#include "table_key.h"
+
+/// Finds and opens tables, whichever catalog they are in.
+namespace firn::iceberg {
+
+/// The part of a table's name before the slash. Exactly one member is set.
+struct TableScope {
+  std::optional<RemoteCatalog> catalog;
+  std::optional<metadata::Bucket> warehouse;
+};
+/// Errc::no_such_bucket if it is neither.
+Task<TableScope> find_scope(SchedulerContext& context, const std::string& name);
+
+struct FoundTable {
+  TableKey key;
+  std::string name;
+  std::optional<metadata::Table> row;  ///< For the built-in catalog.
+};
+/// Errc::no_such_table. A remote catalog that cannot be reached is assumed to have the table.
+Task<FoundTable> find_table(SchedulerContext& context, const std::string& name);
+
+struct OpenTable {
+  std::unique_ptr<TableAccess> access;
+  TableVersion version;
+  metadata::Bucket bucket;
+  std::optional<metadata::Table> row;
+};
+/// Commits through the result fail with Errc::stale_attempt once `fence` is invalid.
+/// Errc::no_such_table if the table or its catalog is gone, and unprocessable if Firn must not maintain it.
+Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence);
+
+/// Why no job may run on the table. Empty if jobs may run.
+Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins);
+
+/// An empty value is the empty policy.
+Result<Policy> decode_policy(std::string_view value);
+Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string key);
+/// `row` is that of a built-in table.
+Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
+                                 const std::optional<metadata::Table>& row);
+
+/// The name of the bucket of a built-in table.
+std::string warehouse_of(const metadata::Table& row);
+
+}  // namespace firn::iceberg

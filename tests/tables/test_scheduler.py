@@ -1,0 +1,217 @@
+"""Automatic table jobs on one machine."""
+
+import uuid
+
+import pytest
+
+from harness.catalog import Rest, table_path
+from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
+from harness.table_jobs import WorkerGate, await_checked, await_run, rows_of, runs, small_files
+from harness.table_writer import TableWriter
+
+CHANGED = 'firn_table_jobs_total{job_name="compact",outcome="changed"}'
+
+
+class Lake:
+    """A server with a gate before its worker, and one warehouse."""
+
+    def __init__(self, server):
+        self.server, self.gate, self.admin = server, WorkerGate(server), TableAdmin(server)
+        self.name = f"lake-{uuid.uuid4().hex[:8]}"
+        server.start()
+        self.s3 = server.client()
+        self.s3.create_bucket(Bucket=self.name)
+        Rest(server, self.name).create_namespace("db")
+
+    def table(self, name="t", files=10):
+        return small_files(self.server, self.name, name, files)
+
+    def trash(self):
+        return self.s3.list_objects_v2(Bucket=self.name, Prefix=".firn-trash/")["KeyCount"]
+
+    def background(self, name):
+        return next(job for job in self.admin.call("GET", "jobs")["jobs"] if job["name"] == name)
+
+    def await_passes(self, name, count):
+        goal = self.background(name)["runs"] + count
+        wait_for(lambda: self.background(name)["runs"] >= goal)
+
+
+@pytest.fixture
+def make_lake(make_server):
+    return lambda **settings: Lake(make_server(flags=["--metrics-public"], environment=AUTOMATIC | settings))
+
+
+@pytest.fixture
+def lake(make_lake):
+    return make_lake()
+
+
+def test_compaction_is_on_by_default_and_starts_at_its_threshold(make_lake):
+    lake = make_lake(FIRN_TABLE_MAINTENANCE="", FIRN_TABLE_CPU="")
+    table, off = lake.table(files=9), lake.table("off", files=9)
+    lake.admin.policy(off.full_name, compaction="off")
+    shown = await_checked(lake.admin, table.full_name)
+    assert shown["jobs"]["compact"]["last"]["outcome"] == "unchanged" and "10" in shown["jobs"]["compact"]["status"]
+    assert lake.admin.history(table.full_name)["history"] == []
+
+    for each in (off, table):
+        each.append(rows_of(9))
+    assert not await_run(lake.admin, table, "compact")["manual"]
+    assert [row["id"] for row in table.rows()] == list(range(10)) and len(table.files()) == 1
+    await_checked(lake.admin, off.full_name)
+    assert len(off.files()) == 10
+    metrics = lake.server.metrics()
+    assert metrics[CHANGED] == 1
+    assert metrics['firn_table_job_work_total{count="files_removed",job_name="compact"}'] == 10
+
+    lake.admin.policy(off.full_name, compaction="default")
+    await_run(lake.admin, off, "compact")
+
+
+def test_a_quiet_period_ends_without_another_commit(lake):
+    lake.admin.policy(lake.name, compaction="off", quiet_period="2s", min_input_files=2)
+    table = lake.table(files=3)
+    table.delete_where(lambda row: row["id"] == 0)
+    lake.admin.policy(lake.name, compaction="default")
+    run = await_run(lake.admin, table, "compact")
+    deleted = next(each for each in table.refresh().metadata["snapshots"] if each["sequence-number"] == 2)
+    assert run["finished_unix_ms"] >= deleted["timestamp-ms"] + 2000
+
+
+def test_history_is_removed_only_once_a_policy_asks(lake):
+    table, kept = lake.table(), lake.table("kept")
+    for each in (table, kept):
+        await_run(lake.admin, each, "compact")
+        each.refresh().update({"action": "set-properties", "updates": {"history.expire.max-snapshot-age-ms": "1"}})
+    jobs = await_checked(lake.admin, table.full_name)["jobs"]
+    assert jobs["expire"]["last"] is jobs["orphans"]["last"] is None
+
+    lake.admin.policy(kept.full_name, expire="off")
+    lake.admin.policy(lake.name, expire="on", orphans="on")
+    trashed = await_run(lake.admin, table, "expire")["counts"]["files_trashed"]
+    jobs = await_checked(lake.admin, table.full_name)["jobs"]
+    day = 86_400_000
+    assert jobs["orphans"]["due_unix_ms"] == jobs["orphans"]["last"]["finished_unix_ms"] + 3 * day
+    assert round((jobs["empty-trash"]["due_unix_ms"] - jobs["expire"]["last"]["finished_unix_ms"]) / day) == 7
+    assert await_checked(lake.admin, kept.full_name)["snapshots"] == 2
+
+    lake.admin.policy(table.full_name, trash_retention="1s")
+    assert await_run(lake.admin, table, "empty-trash")["counts"]["files_deleted"] == trashed
+    assert lake.trash() == 0 and len(table.rows()) == 10
+
+
+def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(lake):
+    dropped, live = lake.table(), lake.table("live")
+    lake.admin.policy(live.full_name, trash_retention="30d")
+    for table in (dropped, live):
+        await_run(lake.admin, table, "compact")
+        lake.admin.expire(table.full_name, older_than="0s")
+    kept = lake.admin.trash(live.full_name)["files"]
+    dropped.rest.ok("DELETE", table_path("t"))
+    assert lake.trash() > kept > 0
+    lake.admin.policy(lake.name, trash_retention="0s")
+    wait_for(lambda: lake.trash() == kept)
+    assert lake.admin.trash(live.full_name)["files"] == kept
+
+
+def test_dropped_tables_leave_no_rows_and_idle_ones_cause_no_writes(lake):
+    def rows():
+        return lake.server.run_job("verify")["metadata"]["rows"]
+
+    def revision():
+        """The position of a new write in the metadata log: the ETag of a view ends with it."""
+        response = rest.send("POST", "namespaces/db/tables", {"name": uuid.uuid4().hex, "schema": SCHEMA})
+        return int(response.headers["ETag"].strip('"').split("-")[1], 16)
+
+    rest = Rest(lake.server, lake.name)
+    for number in range(20):
+        rest.create_table(f"t{number}")
+    wait_for(lambda: all(row["last"] for row in lake.admin.tables(lake.name)))
+    await_checked(lake.admin, f"{lake.name}/db.t19")
+    before = revision()
+    lake.await_passes("table-sweep", 1)
+    lake.await_passes("table-jobs", 3)
+    assert revision() == before
+
+
+def test_a_failing_job_backs_off_and_a_commit_does_not_end_the_pause(make_lake):
+    lake = make_lake()
+    (lake.server.root / "gated-worker").chmod(0o644)
+    table = lake.table()
+    wait_for(lambda: len(runs(lake.admin, table, "compact", "failed")) >= 2)
+    table.append(rows_of(10))
+    wait_for(lambda: len(runs(lake.admin, table, "compact", "failed")) >= 3)
+    third, second, first = runs(lake.admin, table, "compact", "failed")[-3:]
+    assert second["started_unix_ms"] - first["finished_unix_ms"] >= 1000
+    assert third["started_unix_ms"] - second["finished_unix_ms"] >= 2000
+    assert lake.admin.show(table.full_name)["jobs"]["compact"]["status"].startswith("Backing off")
+
+    (lake.server.root / "gated-worker").chmod(0o755)
+    lake.admin.policy(table.full_name, min_input_files=5)
+    await_run(lake.admin, table, "compact")
+    assert await_checked(lake.admin, table.full_name)["jobs"]["compact"]["failures"] == 0
+
+
+def test_a_request_is_not_starved_by_an_automatic_job(lake):
+    other = lake.table("other", files=1)
+    lake.gate.close()
+    table = lake.table()
+    for number, target in enumerate((other, table), 1):
+        wait_for(lambda number=number: lake.gate.started() == number)
+        assert lake.admin.show(table.full_name)["running"]["manual"] is False
+        assert lake.admin.compact(table.full_name, dry_run=True)["outcome"] == "changed"
+        assert lake.admin.expire(target.full_name)["outcome"] == "unchanged"
+    lake.gate.open()
+    await_run(lake.admin, table, "compact")
+    assert lake.server.metrics()["firn_table_job_interruptions_total"] == 2
+
+
+def test_a_node_runs_no_more_jobs_than_its_limit_and_one_per_table(make_lake):
+    lake = make_lake(FIRN_TABLE_JOBS="2", FIRN_TABLE_MAINTENANCE="manual")
+    first, second, third = (lake.table(name, files=2) for name in "abc")
+    lake.gate.close()
+    requests = [lake.admin.start("compact", table.full_name) for table in (first, first, second, third)]
+    wait_for(lambda: lake.gate.started() == 2)
+    lake.await_passes("table-jobs", 3)
+    assert [lake.admin.poll(request)["state"] for request in requests] == ["running", "queued", "running", "queued"]
+    assert wait_for(lambda: lake.admin.poll(requests[0]).get("progress", {}).get("total")) == 2
+    lake.gate.open()
+    assert [lake.admin.wait(request)["outcome"] for request in requests] == ["changed", "unchanged", "changed", "changed"]
+
+
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_jobs_continue_after_a_restart(make_lake, end):
+    lake = make_lake(FIRN_TABLE_JOBS="2")
+    lake.gate.close()
+    automatic, requested = lake.table(), lake.table("requested", files=2)
+    request = lake.admin.start("compact", requested.full_name)
+    wait_for(lambda: lake.gate.started() == 2)
+    assert not getattr(lake.server, end)()
+    lake.gate.open()
+    lake.server.start()
+    assert lake.admin.wait(request)["outcome"] == "changed"
+    await_run(lake.admin, automatic, "compact")
+    assert lake.server.metrics()["firn_table_job_takeovers_total"] == (2 if end == "kill" else 0)
+
+
+def test_a_job_cannot_commit_to_a_new_table_of_the_same_name(lake):
+    lake.gate.close()
+    old = lake.table()
+    wait_for(lake.gate.holds_a_job)
+    old.rest.ok("DELETE", table_path("t"))
+    new = TableWriter(lake.server, lake.name).create()
+    lake.gate.open()
+    wait_for(lambda: lake.admin.show(new.full_name)["jobs"]["compact"]["last"])
+    assert new.refresh().snapshot() is None and lake.admin.history(new.full_name)["history"] == []
+
+
+def test_jobs_pause_for_the_cpu_budget(make_lake):
+    lake = make_lake(FIRN_TABLE_CPU="2", FIRN_TABLE_MAINTENANCE="manual")
+    results = []
+    while sum(result["cpu_ms"] for result in results[:-1]) < 60:
+        results.append(lake.admin.compact(lake.table(f"t{len(results)}", files=2).full_name))
+    # Each job starts only after the pause for those before it. The first 2 s of budget are a burst.
+    used_ms = sum(result["cpu_ms"] for result in results[:-1])
+    assert results[-1]["finished_unix_ms"] - results[0]["started_unix_ms"] >= used_ms * 50 - 2000
+    assert lake.server.metrics()["firn_table_job_pause_seconds_sum"] > 0

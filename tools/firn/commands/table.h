@@ -1,0 +1,33 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "admin_client.h"
+#include "command.h"
+
+// Shared by the commands of `firn table`.
+
+namespace firn::cli {
+
+inline constexpr Option kTableArgument{
+    "TABLE", Option::Kind::text, "",
+    "WAREHOUSE/NAMESPACE.TABLE, or CATALOG/NAMESPACE.TABLE. Put a backslash before a dot within a name.", true};
+
+/// Adds `--some-flag VALUE` as the parameter some_flag, if it was given.
+void add_parameter(AdminClient::Parameters& parameters, const Arguments& arguments, std::string_view flag);
+
+/// "in 5 minutes", "2 hours ago".
+std::string format_relative(std::uint64_t unix_ms, std::uint64_t now_ms);
+/// One indented line for each member. Names that end in "bytes" are shown as sizes.
+std::string format_members(const boost::json::object& members);
+/// The settings of a policy, with their sources.
+std::string format_policy(const boost::json::object& policy);
+/// "12 files, 3.4 MiB".
+std::string format_trash(const boost::json::object& trash);
+/// "40 of 200 files". Empty if the job has not reported any progress.
+std::string format_progress(const boost::json::object& running);
+
+}  // namespace firn::cli

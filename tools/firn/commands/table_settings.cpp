@@ -1,0 +1,71 @@
+// `firn table policy` and `firn table guard`.
+#include <span>
+
+#include "commands/table.h"
+#include "json_fields.h"
+#include "request.h"
+
+namespace firn::cli {
+namespace {
+
+using enum Option::Kind;
+
+constexpr Option kPolicyOptions[]{
+    {"TARGET", text, "", "A table, a warehouse or a catalog.", true},
+    {"--compaction", choice, "on|off|default", "Compact automatically. Default: on."},
+    {"--target-file-size", text, "BYTES", "Size of compacted files. Default: the table's property, or 256MiB."},
+    {"--min-input-files", text, "COUNT", "Compact a partition that has this many small files or delete files."},
+    {"--quiet-period", text, "DURATION", "Leave a partition alone for this long after position deletes or overwrites."},
+    {"--expire", choice, "on|off|default", "Expire snapshots automatically. Either of the next two switches it on."},
+    {"--expire-older-than", text, "DURATION", "Age of the snapshots to expire. Default: the table's property, or 5d."},
+    {"--expire-retain-last", text, "COUNT", "Snapshots to keep on each branch. Default: the table's property, or 1."},
+    {"--orphans", choice, "on|off|default", "Remove orphan files automatically. The next setting switches it on."},
+    {"--orphans-older-than", text, "DURATION", "Age of the orphans to remove, at least 1d. Default: 3d."},
+    {"--exclusive-location", choice, "on|off|default", "No other table has files in a table's location."},
+    {"--trash-retention", text, "DURATION", "Time after which files in the trash are deleted. Default: 7d."},
+};
+
+Result<boost::json::object> policy(const Arguments& arguments, const Environment& environment) {
+  AdminClient::Parameters parameters;
+  for (const Option& option : std::span(kPolicyOptions).subspan(1)) add_parameter(parameters, arguments, option.name);
+  const std::string method = parameters.empty() ? "GET" : "POST";
+  parameters.emplace_back("target", arguments.text("TARGET"));
+  return call(arguments, environment, method, "tables/policy", std::move(parameters));
+}
+
+Report render_policy(const boost::json::object& result, const Arguments&) {
+  return {format_policy(object_at(result, "policy"))};
+}
+
+constexpr Option kGuardOptions[]{
+    {"TABLE", text, "", "WAREHOUSE/NAMESPACE.TABLE. Put a backslash before a dot within a name.", true},
+    {"STATE", choice, "on|off", "With off, S3 can delete and overwrite the table's live files.", true},
+};
+
+Result<boost::json::object> guard(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "tables/guard",
+              {{"table", arguments.text("TABLE")}, {"state", arguments.text("STATE")}});
+}
+
+Report render_guard(const boost::json::object& result, const Arguments& arguments) {
+  return {"The guard of " + text_at(result, "table") + " is " + arguments.text("STATE") + ".\n"};
+}
+
+}  // namespace
+
+extern const Command kTablePolicy{
+    .name = "table policy",
+    .summary = "Show or change the automatic maintenance of tables.",
+    .options = kPolicyOptions,
+    .request = policy,
+    .render = render_policy,
+    .details =
+        "A table's own settings override those of its warehouse or catalog. The value default resets a setting."};
+
+extern const Command kTableGuard{.name = "table guard",
+                                 .summary = "Switch the protection of a table's live files on or off.",
+                                 .options = kGuardOptions,
+                                 .request = guard,
+                                 .render = render_guard};
+
+}  // namespace firn::cli

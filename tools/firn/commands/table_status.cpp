@@ -1,0 +1,167 @@
+// `firn table list`, `show` and `history`.
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ctime>
+
+#include "commands/table.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
+
+namespace firn::cli {
+namespace {
+
+using Json = boost::json::object;
+
+constexpr Option kListOptions[]{
+    {"WAREHOUSE", Option::Kind::text, "", "A warehouse or a catalog. Default: all."},
+};
+constexpr Option kTableOptions[]{kTableArgument};
+
+Result<Json> list(const Arguments& arguments, const Environment& environment) {
+  const auto server = connect(arguments, environment);
+  if (!server) return server.error();
+  boost::json::array tables, errors;
+  std::uint64_t now_ms = 0;
+  for (std::string after;;) {
+    const auto page = server->call("GET", "tables", {{"warehouse", arguments.text("WAREHOUSE")}, {"after", after}});
+    if (!page) return page.error();
+    for (const auto& row : page->at("tables").as_array()) tables.push_back(row);
+    if (page->contains("error")) errors.push_back(page->at("error"));
+    now_ms = std::max(now_ms, number_at(*page, "now_unix_ms"));
+    after = text_at(*page, "next");
+    if (after.empty()) break;
+  }
+  std::sort(tables.begin(), tables.end(), [](const boost::json::value& a, const boost::json::value& b) {
+    return a.at("table").as_string() < b.at("table").as_string();
+  });
+  return Json{{"tables", std::move(tables)}, {"errors", std::move(errors)}, {"now_unix_ms", now_ms}};
+}
+
+std::string format_due(const Json& row, std::uint64_t now_ms) {
+  const std::uint64_t due_ms = number_at(row, "due_unix_ms");
+  if (due_ms == 0) return "-";
+  return due_ms <= now_ms ? "now" : format_relative(due_ms, now_ms);
+}
+
+Report render_list(const Json& result, const Arguments&) {
+  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  Table table({"TABLE", "NEXT JOB", "LAST JOB", "RESULT"});
+  for (const auto& value : array_at(result, "tables")) {
+    const Json& row = value.as_object();
+    const Json last = object_at(row, "last");
+    const std::string when = format_relative(number_at(last, "finished_unix_ms"), now_ms);
+    const std::string obstacle = text_at(row, "obstacle");
+    table.add({text_at(row, "table"), format_due(row, now_ms), last.empty() ? "-" : text_at(last, "job") + ", " + when,
+               obstacle.empty() ? text_at(last, "outcome") : obstacle});
+  }
+  Report report{table.text()};
+  for (const auto& problem : array_at(result, "errors")) {
+    report.text += printable(problem.as_string()) + "\n";
+    report.exit_code = ExitCode::failure;
+  }
+  return report;
+}
+
+Result<Json> show(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "GET", "tables/show", {{"table", arguments.text("TABLE")}});
+}
+
+std::string line(std::string_view label, const std::string& value) { return fmt::format("{:<14}{}\n", label, value); }
+
+std::string format_files(const Json& files) {
+  if (!files.contains("data_files")) return line("Files", text_at(files, "reason") + text_at(files, "error"));
+  const auto count = [&](std::string_view name) { return number_at(files, name); };
+  std::string out =
+      line("Data files", fmt::format("{} ({} small), {}, {}", count("data_files"), count("small_files"),
+                                     format_bytes(count("data_bytes")), format_count(count("records"), "record")));
+  out += line(
+      "Delete files",
+      fmt::format("{} position, {} equality, {}, {}", count("position_delete_files"), count("equality_delete_files"),
+                  format_count(count("deletion_vectors"), "vector"), format_bytes(count("delete_bytes"))));
+  out +=
+      line("Partitions", std::to_string(count("partitions"))) + line("Manifests", std::to_string(count("manifests")));
+  out += line("Compaction", text_at(files, "reason"));
+  const Json skipped = object_at(files, "skipped");
+  for (const auto& member : skipped) {
+    out += line("Skipped", format_count(number_at(skipped, member.key()), "file") + ": " + printable(member.key()));
+  }
+  return out;
+}
+
+std::string format_running(const Json& running) {
+  std::string out = flag_at(running, "manual") ? "requested " : "automatic ";
+  out += running.contains("job") ? text_at(running, "job") : "job";
+  if (const std::uint64_t node = number_at(running, "node"); node != 0) out += fmt::format(" on node {}", node);
+  const std::string progress = format_progress(running);
+  return progress.empty() ? out : out + ": " + progress;
+}
+
+Report render_show(const Json& result, const Arguments&) {
+  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  std::string out = line("Table", text_at(result, "table"));
+  if (result.contains("location")) {
+    out += line("Location", text_at(result, "location"));
+    out += line("Format", std::to_string(number_at(result, "format_version")));
+    out += line("Snapshots", std::to_string(number_at(result, "snapshots")));
+    out += format_files(object_at(result, "files")) + line("Trash", format_trash(object_at(result, "trash")));
+  }
+  out += line("Guard", flag_at(result, "guard") ? "on" : "off");
+  if (const Json running = object_at(result, "running"); !running.empty())
+    out += line("Running", format_running(running));
+  if (const std::uint64_t check_ms = number_at(result, "check_unix_ms"); check_ms > now_ms) {
+    out += line("Next check", format_relative(check_ms, now_ms));
+  }
+  Table jobs({"JOB", "DUE", "LAST RUN", "STATUS"});
+  for (const auto& member : object_at(result, "jobs")) {
+    const Json& job = member.value().as_object();
+    const std::uint64_t last_ms = number_at(object_at(job, "last"), "finished_unix_ms");
+    jobs.add({printable(member.key()), format_due(job, now_ms), last_ms == 0 ? "-" : format_relative(last_ms, now_ms),
+              text_at(job, "status")});
+  }
+  return {out + "\n" + jobs.text() + "\n" + format_policy(object_at(result, "policy"))};
+}
+
+Result<Json> history(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "GET", "tables/history", {{"table", arguments.text("TABLE")}});
+}
+
+Report render_history(const Json& result, const Arguments&) {
+  Table table({"FINISHED (UTC)", "JOB", "STARTED BY", "DURATION", "OUTCOME", "REASON"}, {3});
+  for (const auto& value : array_at(result, "history")) {
+    const Json& run = value.as_object();
+    const std::uint64_t finished_ms = number_at(run, "finished_unix_ms");
+    const std::uint64_t duration_ms = finished_ms - std::min(finished_ms, number_at(run, "started_unix_ms"));
+    table.add({fmt::format("{:%F %T}", fmt::gmtime(static_cast<std::time_t>(finished_ms / 1000))), text_at(run, "job"),
+               flag_at(run, "manual") ? "request" : "policy",
+               fmt::format("{:.1f} s", static_cast<double>(duration_ms) / 1000), text_at(run, "outcome"),
+               text_at(run, "reason")});
+  }
+  return {table.text()};
+}
+
+}  // namespace
+
+extern const Command kTableList{.name = "table list",
+                                .summary = "List tables with their last and next maintenance.",
+                                .options = kListOptions,
+                                .request = list,
+                                .render = render_list};
+
+extern const Command kTableShow{.name = "table show",
+                                .summary = "Show a table's files, policy and maintenance state.",
+                                .options = kTableOptions,
+                                .request = show,
+                                .render = render_show};
+
+extern const Command kTableHistory{
+    .name = "table history",
+    .summary = "Show a table's recent maintenance jobs.",
+    .options = kTableOptions,
+    .request = history,
+    .render = render_history,
+    .details = "Keeps the last 30 runs that changed the table, 5 that failed, and 3 requests that changed nothing."};
+
+}  // namespace firn::cli
