@@ -52,6 +52,7 @@ std::optional<Conversion> from_time_unit(const LogicalType& logical, const Type&
 std::optional<Conversion> to_timestamp(const PrimitiveNode& column, const Type& type) {
   const LogicalType& logical = *column.logical_type();
   if (column.physical_type() == Physical::INT96) return rescale(Source::int96, 1, type);
+  if (column.physical_type() == Physical::FIXED_LEN_BYTE_ARRAY) return std::nullopt;  // Parquet's 96-bit timestamps.
   if (logical.is_date() && !type.utc) return rescale(Source::little_endian, kNanosPerDay, type);
   return logical.is_timestamp() ? from_time_unit<parquet::TimestampLogicalType>(logical, type) : std::nullopt;
 }
@@ -103,6 +104,7 @@ std::optional<Conversion> Conversion::find(const PrimitiveNode& column, const Ty
 
 bool Conversion::apply(const Type& type, std::string_view value, std::string& out) const {
   if (source == Source::same) {
+    if (type.width != 0 && value.size() != type.width) return false;
     out += value;
     return true;
   }

@@ -5,8 +5,10 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory_resource>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -18,29 +20,49 @@
 
 namespace firn::iceberg::worker::rewriting {
 
-/// The keys of equality delete files. A row costs one lookup for each distinct set of key columns, however many files
-/// there are.
+/// The rows of a task's inputs that equality delete files remove. A row costs one lookup for each distinct set of key
+/// columns, however many files there are.
+///
+/// Memory: about 64 MiB of keys. Whenever there are more, they are resolved against the inputs' key columns and
+/// replaced by one bit for each row.
 class EqualityDeletes {
  public:
-  /// Fails if the keys of all files need too much memory.
-  arrow::Status add(Host& host, const Table& table, const TaskInput& file);
+  /// All arguments must outlive this object.
+  EqualityDeletes(Host& host, const Table& table, std::span<const TaskInput> inputs)
+      : host_(host), table_(table), inputs_(inputs), resolved_(inputs.size()) {}
 
-  /// Sets `deleted[row]` for the rows that match a delete with a higher sequence number. `batch` has all leaves.
-  void mark(const Batch& batch, std::int64_t sequence_number, std::vector<bool>& deleted) const;
+  /// Once. Ignores other kinds of delete files.
+  arrow::Status read(std::span<const TaskInput> deletes);
+
+  /// Sets `deleted[row]` for the deleted rows of a batch that `scan_rows` gave for input number `input`.
+  void mark(std::size_t input, const Batch& batch, std::vector<bool>& deleted) const;
   std::size_t memory_bytes() const;
 
  private:
+  using SequenceNumbers = boost::unordered_flat_map<std::string_view, std::int64_t, std::hash<std::string_view>>;
+
   struct KeySet {
-    std::vector<KeyField> fields;  ///< For batches of all leaves.
+    std::vector<KeyField> in_rows, in_keys;  ///< For batches of all leaves, and of the key's leaves.
+    SequenceNumbers highest;                 ///< For each key, the highest sequence number that deletes it.
     std::int64_t newest = 0;
-    boost::unordered_flat_map<std::string_view, std::int64_t, std::hash<std::string_view>> sequence_numbers;
+
+    bool deletes(std::string_view key, std::int64_t sequence_number) const;
   };
 
-  arrow::Status insert(KeySet& set, const Column& keys, std::int64_t sequence_number);
+  arrow::Status add(const TaskInput& file);
+  void insert(KeySet& set, const Column& keys, std::int64_t sequence_number);
+  arrow::Status resolve();
+  arrow::Status resolve_input(std::size_t input, std::span<const std::size_t> leaves, const KeySet& set);
+  std::size_t key_memory_bytes() const;
 
+  Host& host_;
+  const Table& table_;
+  std::span<const TaskInput> inputs_;
   std::pmr::monotonic_buffer_resource keys_;
   std::size_t key_bytes_ = 0;
   std::map<std::vector<std::size_t>, KeySet> sets_;  ///< By their leaves, in ascending order.
+  std::vector<std::vector<bool>> resolved_;          ///< By input and position. Empty if no row was found deleted.
+  bool overflowed_ = false;
 };
 
 }  // namespace firn::iceberg::worker::rewriting

@@ -3,7 +3,6 @@
 #include <parquet/exception.h>
 
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <span>
 #include <utility>
@@ -85,18 +84,13 @@ void inherit_lineage(const TaskInput& input, Batch& batch) {
 class LiveRows {
  public:
   LiveRows(const RewriteTask& task, const Table& table, Host& host, PositionDeletes positions)
-      : task_(task), table_(table), host_(host), positions_(std::move(positions)) {}
+      : task_(task),
+        table_(table),
+        host_(host),
+        positions_(std::move(positions)),
+        equalities_(host, table, task.inputs) {}
 
-  Status read_equality_deletes() {
-    std::int64_t oldest = std::numeric_limits<std::int64_t>::max();
-    for (const TaskInput& input : task_.inputs) oldest = std::min(oldest, input.sequence_number);
-    for (const TaskInput& file : task_.deletes) {
-      if (file.file.content != FileContent::equality_deletes || file.sequence_number <= oldest) continue;
-      ARROW_RETURN_NOT_OK(equalities_.add(host_, table_, file));
-    }
-    return Status::OK();
-  }
-
+  Status read_equality_deletes() { return equalities_.read(task_.deletes); }
   std::size_t memory_bytes() const { return equalities_.memory_bytes(); }
 
   Status scan(const Origins& origins, const BatchSink& sink) {
@@ -118,7 +112,7 @@ class LiveRows {
     for (const std::int64_t position : positions_.in_range(input, first, std::ssize(deleted))) {
       deleted[position - first] = true;
     }
-    equalities_.mark(batch, task_.inputs[input].sequence_number, deleted);
+    equalities_.mark(input, batch, deleted);
     if (std::find(deleted.begin(), deleted.end(), true) == deleted.end()) return batch;
     const IndexedBatch indexed(std::move(batch));
     std::vector<Slice> slices;

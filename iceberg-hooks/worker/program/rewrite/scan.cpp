@@ -188,8 +188,8 @@ Status reading(const DataFile& file, const std::function<Status()>& step) {
 
 }  // namespace
 
-Status scan_keys(Host& host, const Table& table, const DataFile& file, std::span<const std::size_t> leaves,
-                 const BatchSink& sink) {
+Status scan_leaves(Host& host, const Table& table, const DataFile& file, std::span<const std::size_t> leaves,
+                   const BatchSink& sink) {
   FileScan scan(table, leaves);
   ARROW_RETURN_NOT_OK(reading(file, [&] { return scan.open(host, file); }));
   for (;;) {
@@ -203,7 +203,7 @@ Status scan_keys(Host& host, const Table& table, const DataFile& file, std::span
 Status scan_rows(Host& host, const Table& table, const DataFile& file, const BatchSink& sink) {
   std::vector<std::size_t> all(table.leaves.size());
   std::iota(all.begin(), all.end(), 0);
-  return scan_keys(host, table, file, all, sink);
+  return scan_leaves(host, table, file, all, sink);
 }
 
 }  // namespace firn::iceberg::worker::rewriting

@@ -18,8 +18,9 @@ namespace firn::iceberg::worker::rewriting {
 /// Memory: one page and dictionary for each column, and about 100 MiB at most unless single pages are huge.
 arrow::Status scan_rows(Host& host, const Table& table, const DataFile& file, const BatchSink& sink);
 
-/// Likewise reads the leaves with these indexes from an equality delete file, which must store them.
-arrow::Status scan_keys(Host& host, const Table& table, const DataFile& file, std::span<const std::size_t> leaves,
-                        const BatchSink& sink);
+/// Likewise reads the leaves with these indexes from a data file or an equality delete file. The latter must store
+/// them.
+arrow::Status scan_leaves(Host& host, const Table& table, const DataFile& file, std::span<const std::size_t> leaves,
+                          const BatchSink& sink);
 
 }  // namespace firn::iceberg::worker::rewriting

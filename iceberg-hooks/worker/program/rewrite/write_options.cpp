@@ -115,6 +115,7 @@ arrow::Result<WriteOptions> WriteOptions::read(const Table& table, const parquet
   options.parquet.data_pagesize(properties.size("page-size-bytes", 1 << 20, page_bytes))
       ->max_rows_per_page(properties.size("page-row-limit", 20'000, 1 << 20))
       ->dictionary_pagesize_limit(properties.size("dict-size-bytes", 2 << 20, kBufferBytesMax))
+      ->data_page_version(parquet::ParquetDataPageVersion::V1)  // Iceberg's default, which all engines read.
       ->enable_write_page_index()
       ->enable_page_checksum();
   for (int i = 0; i < schema.num_columns(); ++i) {
