@@ -5,6 +5,7 @@
 
 #include "expiry_records.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/objects/store.h"
 #include "foreign_files.h"
 #include "trash_layout.h"
 #include "trash_mover.h"
@@ -57,6 +58,7 @@ class OrphanRemoval {
       CO_TRY(co_await for_each_page(job_.store, query, scan));
       CO_TRY(co_await mover.flush());
     }
+    if (obstacle_.empty()) CO_TRY(co_await abort_uploads());
     co_return Unit{};
   }
 
@@ -73,6 +75,12 @@ class OrphanRemoval {
       report_.reason = fmt::format("Found {} and removed none. {}", orphans, obstacle_);
     } else {
       report_.reason = fmt::format("{} {} to the trash.", job_.dry_run ? "Would move" : "Moved", orphans);
+    }
+    if (uploads_ != 0) {
+      counts["uploads_aborted"] = uploads_;
+      report_.changed = true;
+      report_.reason += fmt::format(" {} {} of compaction.", job_.dry_run ? "Would abort" : "Aborted",
+                                    counted(uploads_, "unfinished upload"));
     }
     return std::move(report_);
   }
@@ -104,11 +112,33 @@ class OrphanRemoval {
     co_return Unit{};
   }
 
+  /// A node that fails during a compaction leaves its multipart upload behind.
+  Task<> abort_uploads() {
+    metadata::UploadQuery query{.bucket = job_.bucket.id, .prefix = scope_.prefix};
+    for (bool more = true; more;) {
+      CO_TRY(co_await job_.control.checkpoint());
+      CO_TRY_LET(const metadata::UploadPage page, co_await job_.store.list_uploads(query));
+      more = page.truncated;
+      query.key_marker = page.next_key_marker;
+      query.upload_id_marker = page.next_upload_id_marker;
+      for (const metadata::Upload& upload : page.uploads) {
+        const std::string_view name = std::string_view(upload.key).substr(upload.key.rfind('/') + 1);
+        if (!name.starts_with("firn-") || upload.initiated_ms > modified_max()) continue;
+        ++uploads_;
+        if (job_.dry_run) continue;
+        const Result<> aborted = co_await job_.store.abort_upload(job_.bucket.id, upload.key, upload.id);
+        if (aborted.code() != Errc::no_such_upload) CO_TRY(aborted);
+      }
+    }
+    co_return Unit{};
+  }
+
   const TableJob& job_;
   const OrphanOptions& options_;
   UnixMs now_ = job_.clock.now_unix_ms();
   TableScope scope_;
   std::string obstacle_;  // Why orphans are only reported.
+  std::uint64_t uploads_ = 0;
   JobReport report_;
 };
 

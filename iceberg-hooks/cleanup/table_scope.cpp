@@ -38,6 +38,9 @@ Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
   if (to_lower(table.property("gc.enabled").value_or("true")) != "true") {
     co_return refusal("The table property gc.enabled is false.");
   }
+  if (!job.table.id() && table.property("nessie.commit.id")) {
+    co_return refusal("Nessie shows only one snapshot of the table. Use Nessie's own garbage collection.");
+  }
   TableScope scope;
   CO_TRY_LET(scope.uuid, uuid_of(table));
   const auto location = key_in(job.bucket.name, table.location());
