@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from harness.catalog import Rest, table_path
+from harness.catalog import SCHEMA, Rest, table_path
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
 from harness.table_jobs import WorkerGate, await_checked, await_run, rows_of, runs, small_files
 from harness.table_writer import TableWriter
@@ -115,24 +115,39 @@ def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(
     assert lake.admin.trash(live.full_name)["files"] == kept
 
 
-def test_dropped_tables_leave_no_rows_and_idle_ones_cause_no_writes(lake):
+def test_idle_tables_cause_no_metadata_writes(lake):
+    rest = Rest(lake.server, lake.name)
+
+    def create_checked_table():
+        """Returns the position of the creation in the metadata log, with which the table's ETag ends."""
+        response = rest.send("POST", "namespaces/db/tables", {"name": uuid.uuid4().hex, "schema": SCHEMA})
+        wait_for(lambda: all(row["last"] for row in lake.admin.tables(lake.name)))
+        return int(response.headers["ETag"].strip('"').split("-")[1], 16)
+
+    first, second = [create_checked_table() for _ in range(5)][-2:]
+    lake.await_passes("table-sweep", 1)
+    lake.await_passes("table-jobs", 3)
+    assert create_checked_table() - second == second - first
+
+
+@pytest.mark.parametrize("mode", ["auto", "manual"])
+def test_dropped_tables_leave_no_rows(make_lake, mode):
+    lake = make_lake(FIRN_TABLE_MAINTENANCE=mode)
+    rest = Rest(lake.server, lake.name)
+    lake.admin.policy(lake.name, orphans="on")
+
     def rows():
         return lake.server.run_job("verify")["metadata"]["rows"]
 
-    def revision():
-        """The position of a new write in the metadata log: the ETag of a view ends with it."""
-        response = rest.send("POST", "namespaces/db/tables", {"name": uuid.uuid4().hex, "schema": SCHEMA})
-        return int(response.headers["ETag"].strip('"').split("-")[1], 16)
-
-    rest = Rest(lake.server, lake.name)
-    for number in range(20):
+    before = rows()
+    for number in range(30):
         rest.create_table(f"t{number}")
-    wait_for(lambda: all(row["last"] for row in lake.admin.tables(lake.name)))
-    await_checked(lake.admin, f"{lake.name}/db.t19")
-    before = revision()
-    lake.await_passes("table-sweep", 1)
-    lake.await_passes("table-jobs", 3)
-    assert revision() == before
+    if mode == "auto":
+        wait_for(lambda: all(row["due_unix_ms"] for row in lake.admin.tables(lake.name)))
+    for number in range(30):
+        rest.ok("DELETE", table_path(f"t{number}") + "?purgeRequested=true")
+    # A few rows do not depend on the number of tables.
+    wait_for(lambda: rows() < before + 10)
 
 
 def test_a_failing_job_backs_off_and_a_commit_does_not_end_the_pause(make_lake):
