@@ -19,6 +19,7 @@ constexpr std::size_t kHeadRows = 16;
 /// Heartbeats carry the progress that `firn table` shows.
 constexpr std::chrono::seconds kRequestHeartbeat{1};
 constexpr int kHeartbeatsPerTimeout = 6;
+constexpr UnixMs kClockErrorMs = 900'000;
 
 }  // namespace
 
@@ -28,6 +29,9 @@ Dispatcher::Dispatcher(SchedulerContext& context)
 Task<jobs::Outcome> Dispatcher::pass() {
   if (context_.stopping) co_return jobs::Outcome{};
   Result<> healthy = co_await send_heartbeats();
+  if (!context_.options.clock_is_right()) {
+    co_return jobs::Outcome{.reason = "no job starts while this node's clock differs from those of the others"};
+  }
   Work work;
   // One group without a leader must not stop the work in the others.
   for (std::uint16_t group = 0; group < context_.metadata.groups(); ++group) {
@@ -73,8 +77,10 @@ Task<> Dispatcher::read_group(metadata::GroupId group, Work& work) {
     for (const Entry& entry : pages[timer ? 4 : 3].rows) {
       Candidate candidate{.scope = scope};
       std::tie(candidate.due_ms, candidate.table) = split_timed_key(entry.key);
-      if (!timer) candidate.due_ms += context_.options.delay.count();
-      if (candidate.due_ms > context_.now()) break;
+      // A commit that was dated by a wrong clock must not keep its table waiting.
+      const bool misdated = !timer && candidate.due_ms > context_.now() + kClockErrorMs;
+      if (!timer) candidate.due_ms = misdated ? context_.now() : candidate.due_ms + context_.options.delay.count();
+      if (candidate.due_ms > context_.now()) continue;
       candidate.consumed.push_back(remove_entry(timer ? kTimerKind : metadata::kTableQueueKind, entry.key));
       candidate.consumed.back().expected = entry.revision;
       if (!timer) candidate.consumed.push_back(remove_entry(metadata::kTableQueuedKind, candidate.table));

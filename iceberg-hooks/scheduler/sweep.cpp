@@ -152,6 +152,7 @@ class Sweep {
 }  // namespace
 
 Task<jobs::Outcome> sweep_tables(SchedulerContext& context, jobs::Run& run) {
+  if (!context.options.clock_is_right()) co_return jobs::Outcome{};
   Sweep sweep(context, run);
   co_return co_await sweep.run();
 }

@@ -5,7 +5,7 @@ import pytest
 from harness.catalog import Rest
 from harness.cluster import Unavailable
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
-from harness.table_jobs import WorkerGate, await_run, runs, small_files
+from harness.table_jobs import WorkerGate, await_run, rows_of, runs, small_files
 
 WAREHOUSES = ["lake-a", "lake-b", "lake-c", "lake-d"]
 
@@ -81,3 +81,26 @@ def test_the_attempt_of_a_node_that_was_cut_off_cannot_commit(make_cluster):
     await_run(admin, table, "compact")
     assert [run["node"] for run in runs(admin, table, "compact")] == [successor.number]
     assert len(compactions(table)) == 1 and len(table.rows()) == 10
+
+
+def test_a_node_with_a_wrong_clock_runs_no_job(make_cluster):
+    cluster = make_cluster(flags=["--metrics-public"])
+    wrong, right = cluster.nodes[0], cluster.nodes[1]
+    wrong.set_clock(30 * 86_400)
+    wrong.environment |= AUTOMATIC
+    # The harness queries the first node, and a node with a wrong clock rejects signed requests.
+    cluster.nodes = cluster.nodes[1:] + [wrong]
+    cluster.start()
+    right.client().create_bucket(Bucket="lake")
+    Rest(right, "lake").create_namespace("db")
+    wait_for(lambda: "clock" in wrong.log_text())
+    table = small_files(right, "lake")
+    table.append(rows_of(10))
+    admin = TableAdmin(right)
+    admin.policy("lake", expire_older_than="7d")
+
+    # Only the node with the wrong clock runs automatic jobs, and to it both snapshots are old.
+    passes = 'firn_job_runs_total{job_name="table-jobs"}'
+    goal = wrong.metrics()[passes] + 20
+    wait_for(lambda: wrong.metrics()[passes] >= goal)
+    assert len(table.refresh().metadata["snapshots"]) == 2 and admin.history(table.full_name)["history"] == []

@@ -222,11 +222,11 @@ def test_a_job_cannot_commit_to_a_new_table_of_the_same_name(lake):
 
 
 def test_jobs_pause_for_the_cpu_budget(make_lake):
-    lake = make_lake(FIRN_TABLE_CPU="2", FIRN_TABLE_MAINTENANCE="manual")
+    lake = make_lake(FIRN_TABLE_CPU="1", FIRN_TABLE_MAINTENANCE="manual")
+    tables = [lake.table(f"t{number}", files=2) for number in range(20)]
     results = []
-    while sum(result["cpu_ms"] for result in results[:-1]) < 60:
-        results.append(lake.admin.compact(lake.table(f"t{len(results)}", files=2).full_name))
-    # Each job starts only after the pause for those before it. The first 2 s of budget are a burst.
+    while lake.server.metrics()["firn_table_job_pause_seconds_sum"] < 0.5:
+        results.append(lake.admin.compact(tables.pop().full_name))
+    # A job starts only after the pause for those before it. The first 2 s of budget are a burst.
     used_ms = sum(result["cpu_ms"] for result in results[:-1])
-    assert results[-1]["finished_unix_ms"] - results[0]["started_unix_ms"] >= used_ms * 50 - 2000
-    assert lake.server.metrics()["firn_table_job_pause_seconds_sum"] > 0
+    assert results[-1]["finished_unix_ms"] - results[0]["started_unix_ms"] >= used_ms * 100 - 2000

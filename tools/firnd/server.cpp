@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <future>
 #include <thread>
@@ -80,14 +81,24 @@ std::optional<Cluster::Options> cluster_options(const config::Config& config, co
 
 constexpr std::chrono::seconds kHandBackGrace{2};
 
-iceberg::SchedulerOptions scheduler_options(const config::Config& config) {
+/// Whether at least half of the known clocks, including this node's, agree with it as closely as signatures require.
+bool clock_is_right(const Cluster* cluster) {
+  if (cluster == nullptr) return true;
+  const auto others = cluster->clocks().ahead();
+  const auto differing = std::ranges::count_if(
+      others, [](const auto& other) { return std::chrono::abs(other.second) > std::chrono::minutes(15); });
+  return 2 * differing <= std::ssize(others) + 1;
+}
+
+iceberg::SchedulerOptions scheduler_options(const config::Config& config, const Cluster* cluster) {
   const config::Config::Tables& tables = config.tables;
   return {.node = {config.cluster ? config.cluster->own : 0},
           .automatic = tables.automatic,
           .delay = tables.delay,
           .jobs_max = tables.jobs_max,
           .cpu_percent = tables.cpu_percent,
-          .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes}};
+          .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes},
+          .clock_is_right = [cluster] { return clock_is_right(cluster); }};
 }
 
 /// Names may come up later than the node.
@@ -238,7 +249,7 @@ void Process::mount_catalog() {
   catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region);
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());
-  scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_, scheduler_options(config_));
+  scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_, scheduler_options(config_, node_.cluster()));
   boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
   admin_.mount(*remotes_, scheduler_->commands());
 }

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "firn/base/ids.h"
@@ -32,6 +33,8 @@ struct SchedulerOptions {
   std::uint32_t jobs_max = 1;
   std::uint32_t cpu_percent = 50;  ///< Of one core, for all jobs of this node.
   WorkerOptions worker;
+  /// While it is false, the node starts no job: with a wrong clock it would expire snapshots that are still young.
+  std::function<bool()> clock_is_right = [] { return true; };
 };
 
 /// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/decisions/0046.
