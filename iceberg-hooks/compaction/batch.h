@@ -20,7 +20,8 @@ struct Context {
   Inventory& inventory;
   TableNotes& notes;
   JobReport& report;
-  IdSet unstitchable = {};  ///< Data files whose position deletes could not be carried over.
+  IdSet unstitchable = {};        ///< Data files whose position deletes could not be carried over.
+  std::string last_failure = {};  ///< The reason of the latest task that failed.
 };
 
 /// The result of one rewrite or stitch, before its commit.
@@ -28,8 +29,6 @@ struct Output {
   Files inputs;
   Files applied_positions, applied_equality;  ///< The deletes whose rows the output does not have.
   std::optional<DataFile> file;               ///< Nothing if no row is left.
-  /// The data sequence number. Equality deletes up to this number are applied, and later ones apply to the output.
-  std::int64_t sequence_number = 0;
   RowMap rows;
   bool stitched = false;
   /// The position deletes on the inputs that `file` and `carried` together account for. Sorted.

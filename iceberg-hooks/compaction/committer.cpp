@@ -99,7 +99,7 @@ bool Committer::is_valid(const Output& output, const View& view) const {
   const auto is_dropped = [&](std::int32_t column) { return !output.stitched && dropped_columns_.contains(column); };
   for (const Files* list : {&view.partition(output.inputs.front()->partition).equality, &view.global_deletes()}) {
     for (const LiveFile* deletes : *list) {
-      const bool is_later = deletes->sequence_number > output.sequence_number;
+      const bool is_later = deletes->sequence_number > start.sequence_number();
       if (is_later ? std::ranges::none_of(deletes->equality_ids, is_dropped) : start.has(*deletes)) continue;
       const auto hit = [&](const LiveFile* input) { return view.applies(*deletes, *input); };
       if (std::ranges::any_of(output.inputs, hit)) return false;
@@ -168,22 +168,21 @@ Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const 
 
 SnapshotChange Committer::describe_change(const View& view) {
   SnapshotChange change{.snapshot_id = snapshot_id_};
-  std::int64_t oldest_output = std::numeric_limits<std::int64_t>::max();
+  const std::int64_t start = batch_.start->sequence_number();
   IdSet inputs;
   for (const Output& output : batch_.outputs) {
     const LiveFile* first = output.inputs.front();
-    oldest_output = std::min(oldest_output, output.sequence_number);
     for (const LiveFile* input : output.inputs) inputs.insert(input->id);
     for (const auto* file : {&output.file, &output.carried}) {
       if (!*file) continue;
-      change.added.push_back({**file, first, output.sequence_number});
+      change.added.push_back({**file, first, start});
       change.added.back().file.partition = batch_.entries.at(first->id).file.partition;
     }
   }
 
   for (const LiveFile* deletes : view.delete_files()) {
     if (deletes->kind == FileKind::equality_deletes) {
-      if (deletes->sequence_number > oldest_output) continue;                    // It may apply to an output.
+      if (deletes->sequence_number > start && !inputs.empty()) continue;         // It may apply to an output.
       if (first_dangling_ && !first_dangling_->contains(deletes->id)) continue;  // Retries stay cheap.
     }
     if (view.is_dangling(*deletes, inputs)) change.removed.insert(deletes->id);

@@ -96,7 +96,11 @@ class Run {
       const auto progress_before = progress();
       if (pass < kPassesMax) CO_TRY(co_await execute(plan));
       if (progress() != progress_before) continue;
-      if (!report_.changed) report_.reason = "No file could be compacted; writers changed them, or a task failed.";
+      if (pass < kPassesMax && !context_.last_failure.empty()) {
+        OutputWriter::suspend(context_, plan.bins);
+        continue;
+      }
+      if (!report_.changed) report_.reason = "Writers changed the files before they could be compacted.";
       if (pass == kPassesMax) report_.due_again = job_.clock.now_unix_ms() + kResumeMs;
       co_return Unit{};
     }
@@ -109,9 +113,10 @@ class Run {
     return true;
   }
 
-  /// Grows with everything that can change the next plan.
+  /// Grows with everything that can change the next plan. The first failure counts, since it may be transient.
   std::uint64_t progress() const {
-    return report_.counts.at("commits") + report_.counts.at("outputs_discarded") + notes_.failed.size();
+    return report_.counts.at("commits") + report_.counts.at("outputs_discarded") + notes_.failed.size() +
+           (context_.last_failure.empty() ? 0 : 1);
   }
 
   Task<Plan> plan_pass(int pass) {

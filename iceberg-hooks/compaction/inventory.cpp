@@ -21,7 +21,7 @@ constexpr std::size_t kLiveFilesMax = 2'000'000;
 constexpr std::size_t kKeptEntryBytesMax = 32 << 20;
 constexpr std::size_t kReferencesPerTask = 64;
 constexpr std::size_t kReferenceFailuresMax = 50;
-constexpr std::size_t kManifestsPerCheckpoint = 200;
+constexpr std::int64_t kBytesPerCheckpoint = 1 << 20;
 /// So few entries take less time than a switch of threads.
 constexpr std::size_t kInlineEntriesMax = 16;
 
@@ -105,7 +105,8 @@ struct Inventory::Scan {
   std::vector<ManifestFile> list = {};
   Manifests indexes = {};  ///< In the order of `list`.
   std::vector<std::int32_t> key_columns = {};
-  std::size_t files = 0, manifests_read = 0;
+  std::size_t files = 0;
+  std::int64_t unchecked_bytes = 0;  ///< Read since the last checkpoint.
 };
 
 Task<std::shared_ptr<const View>> Inventory::refresh() {
@@ -150,7 +151,11 @@ Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
     const auto own = indexes_.find(key);
     auto index = own != indexes_.end() ? own->second : shared_indexes().find(shared_key);
     if (!index || index->file.content != content || !std::ranges::includes(index->key_columns, scan.key_columns)) {
-      if (++scan.manifests_read % kManifestsPerCheckpoint == 0) CO_TRY(co_await job_.control.checkpoint());
+      if (scan.unchecked_bytes >= kBytesPerCheckpoint) {
+        scan.unchecked_bytes = 0;
+        CO_TRY(co_await job_.control.checkpoint());
+      }
+      scan.unchecked_bytes += std::clamp<std::int64_t>(scan.list[i].length_bytes, 1024, kBytesPerCheckpoint);
       CO_TRY_LET(index, co_await build_index(scan, scan.list[i]));
       if (worker_ || content == ManifestContent::data) shared_indexes().put(shared_key, index);
     } else {

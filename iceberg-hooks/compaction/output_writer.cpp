@@ -20,8 +20,6 @@ constexpr int kFailuresPerBinMax = 26;
 constexpr std::chrono::hours kFaultPause{24};
 constexpr std::chrono::hours kSuspectPause{1};
 constexpr std::size_t kReasonBytesMax = 1500;
-/// The worker holds the keys of a task's equality deletes in memory: about 50 bytes each, and more for long strings.
-constexpr std::int64_t kEqualityKeysMax = 1'500'000;
 
 std::int64_t sum(const Files& files, std::int64_t LiveFile::* member) {
   std::int64_t total = 0;
@@ -29,22 +27,11 @@ std::int64_t sum(const Files& files, std::int64_t LiveFile::* member) {
   return total;
 }
 
-/// Chooses the equality deletes of a rewrite. If they have too many keys, it takes the oldest, and the inputs that are
-/// no newer than those. The others then apply to the output.
-void choose_equality_deletes(const View& view, Output& output) {
-  Files& deletes = output.applied_equality = view.equality_deletes_for(output.inputs);
-  std::ranges::sort(deletes, {}, &LiveFile::sequence_number);
-  output.sequence_number = view.sequence_number();
-  std::int64_t keys = 0;
-  for (const LiveFile* file : deletes) {
-    keys += file->records;
-    if (keys <= kEqualityKeysMax || file->sequence_number == deletes.front()->sequence_number) continue;
-    output.sequence_number = file->sequence_number - 1;
-    break;
-  }
-  const auto is_later = [&](const LiveFile* file) { return file->sequence_number > output.sequence_number; };
-  std::erase_if(deletes, is_later);
-  std::erase_if(output.inputs, is_later);
+/// Never empty, and never cut within a UTF-8 sequence.
+std::string shortened(const std::string& message) {
+  std::size_t length = std::min(message.size(), kReasonBytesMax);
+  while (length > 0 && length < message.size() && (message[length] & 0xc0) == 0x80) --length;
+  return length > 0 ? message.substr(0, length) : "Unknown error.";
 }
 
 Error wrong_row_count() {
@@ -53,7 +40,7 @@ Error wrong_row_count() {
 
 }  // namespace
 
-OutputWriter::OutputWriter(const Context& context, const Limits& limits, Batch& batch)
+OutputWriter::OutputWriter(Context& context, const Limits& limits, Batch& batch)
     : context_(context),
       limits_(limits),
       batch_(batch),
@@ -157,7 +144,6 @@ Task<> OutputWriter::stitch_shape(const Shape& shape) {
   Output output;
   output.inputs = files_of(shape.inputs);
   output.stitched = true;
-  output.sequence_number = view_.sequence_number();
   std::vector<ManifestEntry> entries;
   std::vector<std::int64_t> rows;
   for (const LiveFile* input : output.inputs) {
@@ -183,7 +169,7 @@ Task<Output> OutputWriter::rewrite(const Bin& bin) {
   task.spec_id = output.inputs.front()->manifest->file.partition_spec_id;
   task.output_path = new_rewritten_path(view_.table());
   const std::function<Result<>()> describe = [&] {
-    choose_equality_deletes(view_, output);
+    output.applied_equality = view_.equality_deletes_for(output.inputs);
     output.applied_positions = view_.position_deletes_for(output.inputs);
     Files deletes = output.applied_positions;
     deletes.insert(deletes.end(), output.applied_equality.begin(), output.applied_equality.end());
@@ -227,8 +213,8 @@ Task<> OutputWriter::rewrite_isolating(Bin bin) {
     }
     if (output.code() != Errc::unprocessable) co_return output.error();
     CO_TRY(co_await context_.job.control.checkpoint());
-    const std::string& message = output.error().message;
-    if (blame(message, next)) {
+    const std::string& message = context_.last_failure = shortened(output.error().message);
+    if (blame(output.error().message, next)) {
       if (is_worthwhile(next)) pending.push_back(std::move(next));
     } else if (next.size() == 1) {
       note_failure(files_of(next), message, kFaultPause);
@@ -256,17 +242,23 @@ bool OutputWriter::blame(const std::string& message, Bin& bin) {
     }
   }
   if (!culprit) return false;
-  note_failure({culprit}, message, kFaultPause);
+  note_failure({culprit}, shortened(message), kFaultPause);
   std::erase_if(bin, [&](const Input& input) {
     return culprit->kind == FileKind::data ? input.file == culprit : view_.applies(*culprit, *input.file);
   });
   return true;
 }
 
+void OutputWriter::suspend(Context& context, std::span<const Bin> bins) {
+  const TableNotes::Failure failure{std::make_shared<const std::string>(context.last_failure),
+                                    context.job.clock.now_unix_ms() + std::chrono::milliseconds(kSuspectPause).count()};
+  for (const Bin& bin : bins) {
+    for (const Input& input : bin) context.notes.failed[input.file->id] = failure;
+  }
+}
+
 void OutputWriter::note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause) {
-  std::size_t length = std::min(message.size(), kReasonBytesMax);
-  while (length > 0 && length < message.size() && (message[length] & 0xc0) == 0x80) --length;
-  const auto reason = std::make_shared<const std::string>(length > 0 ? message.substr(0, length) : "Unknown error.");
+  const auto reason = std::make_shared<const std::string>(message);
   const UnixMs retry_at = context_.job.clock.now_unix_ms() + pause.count();
   for (const LiveFile* file : files) context_.notes.failed[file->id] = {reason, retry_at};
   log::warn("table {}: compaction skips {} (files: {}): {}", context_.job.table.name(),

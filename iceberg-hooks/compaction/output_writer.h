@@ -17,10 +17,13 @@ namespace firn::iceberg::compaction {
 /// Threads: the job's coroutine. Errors: the store's and the scheduler's. The outputs so far are then in the batch.
 class OutputWriter {
  public:
-  OutputWriter(const Context& context, const Limits& limits, Batch& batch);
+  OutputWriter(Context& context, const Limits& limits, Batch& batch);
 
   /// The bins may be from an earlier view than the batch's. Files that are no longer live are left out.
   Task<> write(std::span<const Bin> bins);
+
+  /// Has automatic runs leave the inputs alone for a while, after failures for which no single file is at fault.
+  static void suspend(Context& context, std::span<const Bin> bins);
 
  private:
   struct Shape {
@@ -40,7 +43,7 @@ class OutputWriter {
   bool blame(const std::string& message, Bin& bin);
   void note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause);
 
-  const Context& context_;
+  Context& context_;
   Limits limits_;
   Batch& batch_;
   const View& view_;

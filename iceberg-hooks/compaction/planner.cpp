@@ -33,6 +33,8 @@ constexpr UnixMs kStitchedRestMs = 3'600'000;
 /// A quiet period is ignored after this many of them, or at this multiple of `min_input_files`.
 constexpr int kQuietPeriodsMax = 4;
 constexpr std::size_t kBacklogFactor = 100;
+/// Allows for the time that a due job waits for its turn.
+constexpr UnixMs kQueueDelayMs = 600'000;
 /// An automatic run commits for manifests alone if it saves this many.
 constexpr std::size_t kManifestsDue = 50;
 constexpr std::size_t kSkipReasonsMax = 20;
@@ -154,8 +156,9 @@ class Planner {
     if (!contested || *contested + period <= request_.now) return false;
     const TableNotes& notes = request_.notes;
     const auto before = notes.held_since.find(id);
+    // After a longer gap, another node has probably compacted the partition since.
     const bool continues =
-        before != notes.held_since.end() && request_.now - notes.saved_at <= kQuietPeriodsMax * period;
+        before != notes.held_since.end() && request_.now - notes.saved_at <= kQuietPeriodsMax * period + kQueueDelayMs;
     const UnixMs since = continues ? before->second : request_.now;
     const UnixMs until = std::min(*contested + period, since + kQuietPeriodsMax * period);
     if (until <= request_.now) return false;

@@ -41,7 +41,7 @@ class View {
   const TableMetadata& table() const { return *table_; }
   const boost::json::object* head() const { return head_; }
   const Manifests& manifests() const { return manifests_; }
-  /// No live file has a higher data sequence number.
+  /// No live file has a higher data sequence number. Outputs take this one.
   std::int64_t sequence_number() const { return sequence_number_; }
   /// In the order of their oldest manifest, so that plans are repeatable.
   const std::vector<Id>& partition_ids() const { return partition_ids_; }

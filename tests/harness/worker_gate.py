@@ -1,0 +1,46 @@
+"""A wrapper around firn-table-worker that can hold a job after it has read the table and before it commits."""
+
+import contextlib
+import pathlib
+import shlex
+from collections.abc import Iterator
+
+from harness.server import find_binary
+from harness.table_admin import Json, TableAdmin, wait_for
+
+SCRIPT = """#!/bin/sh
+cd {folder} || exit 1
+echo >> starts
+while [ -e closed ]; do /bin/sleep 0.02; done
+exec {worker} "$@"
+"""
+
+
+class WorkerGate:
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        folder.mkdir(parents=True, exist_ok=True)
+        worker = pathlib.Path(find_binary()).resolve().parent.parent / "lib/firn/firn-table-worker"
+        program = folder / "worker"
+        program.write_text(SCRIPT.format(folder=shlex.quote(str(folder)), worker=shlex.quote(str(worker))))
+        program.chmod(0o755)
+        (folder / "starts").touch()
+        self.environment = {"FIRN_TABLE_WORKER": str(program)}
+
+    def starts(self) -> int:
+        """The number of worker processes so far."""
+        return (self.folder / "starts").stat().st_size
+
+    @contextlib.contextmanager
+    def holding(self, admin: TableAdmin, table: str) -> Iterator[Json]:
+        """Runs the block while a compaction waits for its worker. The yielded dict then receives the job's result."""
+        (self.folder / "closed").touch()
+        result: Json = {}
+        try:
+            before = self.starts()
+            request = admin.start("compact", table)
+            wait_for(lambda: self.starts() > before)
+            yield result
+        finally:
+            (self.folder / "closed").unlink()
+        result |= admin.wait(request)
