@@ -295,3 +295,9 @@ def test_kube_score_finds_nothing_critical(documents, tmp_path):
                           capture_output=True, text=True)
     assert [line for line in done.stdout.splitlines() if line.startswith("[CRITICAL]")] == []
     assert "[OK]" in done.stdout, done.stderr
+
+
+def test_the_network_policy_takes_further_egress_rules():
+    before = only(rendered(), "NetworkPolicy")["spec"]["egress"]
+    after = only(rendered("--set=networkPolicy.extraEgress[0].ports[0].port=8181"), "NetworkPolicy")["spec"]["egress"]
+    assert after == [*before, {"ports": [{"port": 8181}]}]

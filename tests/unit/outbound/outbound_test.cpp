@@ -192,6 +192,7 @@ TEST_F(OutboundClient, IgnoresRedirectsAndProxyVariables) {
   unsetenv("NO_PROXY");
   EXPECT_EQ(send(client({.origin = server.origin}), kGet).value().status, 307U);
   EXPECT_EQ(other.connections, 0);
+  unsetenv("http_proxy");
 }
 
 TEST_F(OutboundClient, TimesOut) {
