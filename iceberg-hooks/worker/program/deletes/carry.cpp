@@ -51,6 +51,7 @@ std::unique_ptr<parquet::ParquetFileWriter> open_writer(std::shared_ptr<arrow::i
                                            parquet::Type::INT64, -1, kDeletePositionId)});
   parquet::WriterProperties::Builder properties;
   properties.compression(parquet::Compression::ZSTD)->disable_dictionary("pos")->enable_page_checksum();
+  properties.data_page_version(parquet::ParquetDataPageVersion::V1);  // As Iceberg writes them.
   return parquet::ParquetFileWriter::Open(std::move(output), std::static_pointer_cast<GroupNode>(schema),
                                           properties.build());
 }

@@ -27,7 +27,7 @@ void append(std::string& bytes, Number value) {
 }
 
 arrow::Status malformed() { return arrow::Status::Invalid("the bitmap is malformed"); }
-arrow::Status miscounted() { return arrow::Status::Invalid("the bitmap does not have the manifest's record count"); }
+arrow::Status miscounted() { return arrow::Status::Invalid("the manifest has another row count"); }
 
 }  // namespace
 
