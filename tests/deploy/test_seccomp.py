@@ -14,9 +14,11 @@ import pytest
 
 from harness import seccomp
 from harness.certificates import Authority
+from harness.compaction import new_table, small_files
 from harness.firn import Firn
 from harness.seccomp import IO_URING
 from harness.server import REPOSITORY, DidNotStart
+from harness.table_admin import TableAdmin
 
 PROFILE = REPOSITORY / "deploy" / "seccomp" / "firn.json"
 UNIT = REPOSITORY / "deploy" / "systemd" / "firnd.service"
@@ -46,6 +48,15 @@ def use(server, rng):
     assert s3.get_object(Bucket="confined", Key="k")["Body"].read() == body
     s3.delete_object(Bucket="confined", Key="k")
     assert "Contents" not in s3.list_objects_v2(Bucket="confined")
+
+
+def compact_a_table(server):
+    """The table worker inherits the server's filter."""
+    table = new_table(server, 3)
+    table.commit(small_files(table, 2))
+    table.delete_where(lambda row: row["id"] == 1)
+    result = TableAdmin(server).compact(table.full_name)
+    assert result["outcome"] == "changed", result
 
 
 @pytest.mark.parametrize("names, code", [(IO_URING, errno.EPERM), (IO_URING, errno.ENOSYS), (IO_URING, errno.EACCES),
@@ -94,6 +105,7 @@ def test_the_containers_profile_has_all_that_one_machine_needs(make_server, tmp_
     flags = ["--io-backend", backend, "--access-log", str(tmp_path / "access.log")]
     server = confine(make_server(flags=flags), PROFILE).start()
     use(server, rng)
+    compact_a_table(server)
     server.client().put_object(Bucket="confined", Key="kept", Body=rng.randbytes(1_000_000))
     assert server.stop() == 0
     server.start()  # From here on, metadata is read from table files.
@@ -165,4 +177,5 @@ def test_the_units_filter_has_all_that_firnd_needs(make_server, tmp_path, rng):
         {"names": sorted(allowed), "action": "SCMP_ACT_ALLOW"}]}))
     server = confine(make_server(), pathlib.Path(profile)).start()
     use(server, rng)
+    compact_a_table(server)
     assert server.stop() == 0

@@ -1,0 +1,57 @@
+"""The worker's side of docs/formats/worker-protocol.md, for scripts that play a faulty firn-table-worker."""
+
+import ctypes
+import re
+import socket
+import struct
+
+HEADER = struct.Struct("<4sHHII")
+READY, READ, WRITE, CLOSE, RESULT, FAILURE = range(6, 12)
+
+
+def number(value: int) -> bytes:
+    return bytes([value]) if value < 0x80 else bytes([value & 0x7F | 0x80]) + number(value >> 7)
+
+
+def text(value: str) -> bytes:
+    return number(len(value.encode())) + value.encode()
+
+
+class ScriptedWorker:
+    """Starts by receiving a rewrite task."""
+
+    def __init__(self, version: int = 1) -> None:
+        self.version = version
+        self.hash = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
+        self.hash.argtypes, self.hash.restype = [ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64], ctypes.c_uint64
+        self.socket = socket.socket(fileno=3)
+        self.stream = self.socket.makefile("rb")
+        self.send(READY)
+        paths = [path.decode() for path in re.findall(rb"s3://[ -~]+?\.parquet", self.receive())]
+        self.input_path, self.output_path = paths[0], paths[-1]
+
+    def send(self, kind: int, payload: bytes = b"") -> None:
+        checksum = self.hash(payload, len(payload), kind) & 0xFFFFFFFF
+        self.socket.sendall(HEADER.pack(b"FTWP", self.version, kind, len(payload), checksum) + payload)
+
+    def receive(self) -> bytes:
+        return self.stream.read(HEADER.unpack(self.stream.read(HEADER.size))[3])
+
+    def read(self, path: str, offset: int = 0, length: int = 4) -> bytes:
+        self.send(READ, text(path) + number(offset) + number(length))
+        return self.receive()
+
+    def write(self, mebibytes: int) -> None:
+        """Returns when the server has handled the writes."""
+        for _ in range(mebibytes):
+            self.send(WRITE, bytes(1 << 20))
+        self.read(self.input_path)
+
+    def close(self) -> None:
+        self.send(CLOSE)
+        self.receive()
+
+    def succeed(self, path: str, rows: int, size: int) -> None:
+        """Reports an unpartitioned data file without optional fields, and an empty row map."""
+        file = b"\0" + text(path) + text("PARQUET") + b"\0" + number(rows) + number(size) + bytes(14)
+        self.send(RESULT, b"\1" + file + text("") + number(rows))
