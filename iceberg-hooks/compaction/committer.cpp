@@ -51,13 +51,16 @@ Committer::Committer(Context& context, Batch& batch)
 
 Task<> Committer::commit() {
   const TableJob& job = context_.job;
-  const bool has_outputs = !batch_.outputs.empty();
   bool reloaded = false;
   std::optional<std::int64_t> last_head;
   for (int attempt = 0;; ++attempt) {
     CO_TRY(co_await job.control.checkpoint());
     const auto started = job.clock.steady_now();
-    CO_TRY_LET(const auto view, co_await context_.inventory.refresh());
+    CO_TRY_LET(const auto later, co_await harmless_additions());
+    auto view = later;
+    if (!later) {
+      CO_TRY_LET(view, co_await context_.inventory.refresh());
+    }
     if (in_doubt_ && has_landed(*view)) break;
     // Once the head has moved, the commit can no longer happen. Nessie reports every lost race as unknown.
     const auto head = view->table().current_snapshot_id();
@@ -66,20 +69,66 @@ Task<> Committer::commit() {
       co_return client_error(Errc::ambiguous, "The catalog did not say whether the commit succeeded.");
     }
     if (attempt == kAttemptsMax) co_return client_error(Errc::commit_conflict, "Writers won every attempt to commit.");
-    CO_TRY(co_await rebase(*view));
-    if (!view->head() || (has_outputs && batch_.outputs.empty())) co_return Unit{};
-
-    const std::function<Result<SnapshotChange>()> describe = [&] { return describe_change(*view); };
-    CO_TRY_LET(SnapshotChange change, co_await run_charged(job, describe));
-    CO_TRY_LET(std::vector<std::string> paths, co_await editor_.write(*view, change));
-    if (change.manifests_created == 0) co_return Unit{};
+    if (!later) {
+      CO_TRY_LET(const bool has_changes, co_await make_draft(view));
+      if (!has_changes) co_return Unit{};
+    }
     reloaded = !reloaded && job.clock.steady_now() - started > kFreshRebase;
     if (reloaded) continue;
-    CO_TRY_LET(const bool committed, co_await send(*view, change, std::move(paths)));
+    CO_TRY_LET(const bool committed, co_await send(later.get()));
     if (committed) break;
   }
   count_commit();
   co_return Unit{};
+}
+
+Task<std::shared_ptr<const View>> Committer::harmless_additions() {
+  std::shared_ptr<const View> later;
+  if (!draft_.base) co_return later;
+  CO_TRY_LET(later, co_await context_.inventory.additions_to(*draft_.base));
+  if (!later) co_return later;
+  const std::function<Result<bool>()> check = [&] { return is_harmless(*later); };
+  CO_TRY_LET(const bool harmless, co_await run_charged(context_.job, check));
+  if (!harmless) later.reset();
+  co_return later;
+}
+
+bool Committer::is_harmless(const View& later) const {
+  const View& base = *draft_.base;
+  if (!later.head()) return false;
+  for (const std::string_view name : {"format-version", "location", "current-schema-id"}) {
+    if (later.table().json().at(name) != base.table().json().at(name)) return false;
+  }
+  const bool numbered = base.table().format_version() > 1;
+  const std::int64_t newest = std::max(base.sequence_number(), batch_.start->sequence_number());
+  if (numbered && next_sequence_number(later.table()) <= newest) return false;
+  const auto is_dropped = [&](std::int32_t column) { return dropped_columns_.contains(column); };
+  for (const auto& manifest : later.manifests()) {
+    for (const LiveFile& file : manifest->files) {
+      if (base.find(file.id) || (numbered && file.sequence_number <= newest)) return false;
+      if (std::ranges::any_of(file.equality_ids, is_dropped)) return false;
+      if (!file.deletes_positions()) continue;
+      const auto hit = [&](const LiveFile* input) { return later.applies(file, *input); };
+      for (const Output& output : batch_.outputs) {
+        if (std::ranges::any_of(output.inputs, hit)) return false;
+      }
+    }
+  }
+  return true;
+}
+
+Task<bool> Committer::make_draft(std::shared_ptr<const View> view) {
+  const bool had_outputs = !batch_.outputs.empty();
+  CO_TRY(co_await rebase(*view));
+  if (!view->head() || (had_outputs && batch_.outputs.empty())) co_return false;
+  const std::function<Result<SnapshotChange>()> describe = [&] { return describe_change(*view); };
+  CO_TRY_LET(draft_.change, co_await run_charged(context_.job, describe));
+  CO_TRY_LET(draft_.paths, co_await editor_.write_manifests(*view, draft_.change));
+  for (const AddedFile& added : draft_.change.added) draft_.paths.push_back(added.file.path);
+  const std::function<Result<Summary>()> count = [&] { return summarize(*view, draft_.change); };
+  CO_TRY_LET(draft_.summary, co_await run_charged(context_.job, count));
+  draft_.base = std::move(view);
+  co_return draft_.change.manifests_created > 0;
 }
 
 bool Committer::is_valid(const Output& output, const View& view) const {
@@ -192,18 +241,20 @@ SnapshotChange Committer::describe_change(const View& view) {
   return change;
 }
 
-Task<bool> Committer::send(const View& view, const SnapshotChange& change, std::vector<std::string> paths) {
+Task<bool> Committer::send(const View* later) {
   const TableJob& job = context_.job;
-  const std::function<Result<Summary>()> count = [&] { return summarize(view, change); };
-  CO_TRY_LET(sent_summary_, co_await run_charged(job, count));
-  const json::array requirements = commit_requirements(view);
-  const json::array updates = commit_updates(view, change, sent_summary_, job.clock.now_unix_ms());
-  for (const AddedFile& added : change.added) paths.push_back(added.file.path);
+  const View& head = later ? *later : *draft_.base;
+  const Manifests additions = later ? later->manifests() : Manifests();
+  CO_TRY(co_await editor_.write_list(head.table(), additions, draft_.change));
+  sent_summary_ = later ? with_additions(draft_.summary, *later) : draft_.summary;
+  const json::array requirements = commit_requirements(head);
+  const json::array updates = commit_updates(head, draft_.change, sent_summary_, job.clock.now_unix_ms());
 
   const auto result = co_await job.table.commit(requirements, updates);
   // A proxy or a remote catalog may repeat a commit that succeeded, and pass on the error of the repeat.
   if (result || result.code() == Errc::ambiguous || !job.table.id()) {
-    named_.insert(paths.begin(), paths.end());
+    named_.insert(draft_.paths.begin(), draft_.paths.end());
+    named_.insert(draft_.change.manifest_list);
     in_doubt_ = true;
   }
   if (result) co_return true;

@@ -28,13 +28,26 @@ class Committer {
   Task<> clean_up();
 
  private:
+  /// A snapshot that is ready but for its manifest list.
+  struct Draft {
+    std::shared_ptr<const View> base;
+    SnapshotChange change;
+    Summary summary;
+    std::vector<std::string> paths;  ///< The new files that it names.
+  };
+
+  /// The manifests that were added since the draft, if it can be committed beside them as it is. Otherwise null.
+  Task<std::shared_ptr<const View>> harmless_additions();
+  bool is_harmless(const View& later) const;
+  /// False if nothing is left to commit.
+  Task<bool> make_draft(std::shared_ptr<const View> view);
   Task<> rebase(const View& view);
   bool is_valid(const Output& output, const View& view) const;
   /// False if the position deletes on the inputs cannot be moved to the output.
   Task<bool> carry_deletes(Output& output, const Files& deletes, const View& view);
   SnapshotChange describe_change(const View& view);
   /// False if the catalog reported a conflict or an unknown outcome.
-  Task<bool> send(const View& view, const SnapshotChange& change, std::vector<std::string> paths);
+  Task<bool> send(const View* later);
   bool has_landed(const View& view) const;
   void count_commit();
 
@@ -46,6 +59,7 @@ class Committer {
   std::set<std::string> named_;  // By a commit that succeeded or may have.
   ManifestEditor editor_;
   std::optional<IdSet> first_dangling_;
+  Draft draft_;
   Summary sent_summary_;
   bool in_doubt_ = false;
   int unknown_outcomes_ = 0;

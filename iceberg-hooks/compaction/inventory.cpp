@@ -100,36 +100,57 @@ Task<> replay_batch(const TableJob& job, Replay& replay, std::vector<ManifestEnt
 }  // namespace
 
 struct Inventory::Scan {
-  const TableMetadata& table;
+  std::shared_ptr<const TableMetadata> table;
+  const json::object* head = nullptr;
   ColumnTypes types;
-  std::vector<ManifestFile> list = {};
-  Manifests indexes = {};  ///< In the order of `list`.
-  std::vector<std::int32_t> key_columns = {};
+  std::vector<ManifestFile> list;
+  Manifests indexes;  ///< In the order of `list`.
+  std::vector<std::int32_t> key_columns;
   std::size_t files = 0;
   std::int64_t unchecked_bytes = 0;  ///< Read since the last checkpoint.
 };
 
-Task<std::shared_ptr<const View>> Inventory::refresh() {
+Task<Inventory::Scan> Inventory::scan_head() {
   CO_TRY_LET(const TableVersion version, co_await job_.table.load());
   const TableMetadata& table = *version.metadata;
   if (table.property("encryption.key-id")) co_return client_error(Errc::unprocessable, "The table is encrypted.");
-  const json::object* head = find_head(table);
-  Scan scan{table, column_types(table)};
-  if (head) {
-    const SnapshotFiles files = files_of(*head);
+  Scan scan;
+  scan.table = version.metadata;
+  scan.head = find_head(table);
+  scan.types = column_types(table);
+  if (scan.head) {
+    const SnapshotFiles files = files_of(*scan.head);
     CO_TRY_LET(scan.list, co_await read_manifest_list(job_, files, Projection::all));
   }
   scan.indexes.resize(scan.list.size());
   CO_TRY(co_await index_all(scan, ManifestContent::deletes));
   scan.key_columns = key_columns(scan.indexes);
   CO_TRY(co_await index_all(scan, ManifestContent::data));
+  co_return scan;
+}
 
+Task<std::shared_ptr<const View>> Inventory::refresh() {
+  CO_TRY_LET(Scan scan, co_await scan_head());
   const std::function<Result<>()> build = [&] {
-    adopt(std::make_shared<const View>(version.metadata, head, std::move(scan.indexes)));
+    adopt(std::make_shared<const View>(scan.table, scan.head, std::move(scan.indexes)));
     return Unit{};
   };
   CO_TRY(co_await run_charged(job_, build));
   co_return view_;
+}
+
+Task<std::shared_ptr<const View>> Inventory::additions_to(const View& base) {
+  CO_TRY_LET(Scan scan, co_await scan_head());
+  const std::function<Result<std::shared_ptr<const View>>()> build = [&]() -> std::shared_ptr<const View> {
+    std::unordered_set<std::string_view> missing;
+    for (const auto& index : base.manifests()) {
+      if (!index->files.empty()) missing.insert(index->key);
+    }
+    std::erase_if(scan.indexes, [&](const auto& index) { return index->files.empty() || missing.erase(index->key); });
+    if (!missing.empty()) return nullptr;
+    return std::make_shared<const View>(scan.table, scan.head, std::move(scan.indexes));
+  };
+  co_return co_await run_charged(job_, build);
 }
 
 void Inventory::adopt(std::shared_ptr<const View> view) {
@@ -147,7 +168,7 @@ Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
   for (std::size_t i = 0; i < scan.list.size(); ++i) {
     if (scan.list[i].content != content) continue;
     const std::string key = index_key(scan.list[i]);
-    const std::string shared_key = std::string(scan.table.uuid()) + key;
+    const std::string shared_key = std::string(scan.table->uuid()) + key;
     const auto own = indexes_.find(key);
     auto index = own != indexes_.end() ? own->second : shared_indexes().find(shared_key);
     if (!index || index->file.content != content || !std::ranges::includes(index->key_columns, scan.key_columns)) {
@@ -159,7 +180,7 @@ Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
       CO_TRY_LET(index, co_await build_index(scan, scan.list[i]));
       if (worker_ || content == ManifestContent::data) shared_indexes().put(shared_key, index);
     } else {
-      CO_TRY(PartitionIds::create(scan.table, scan.types, index->file.partition_spec_id));
+      CO_TRY(PartitionIds::create(*scan.table, scan.types, index->file.partition_spec_id));
     }
     scan.files += index->files.size();
     if (scan.files > kLiveFilesMax) {
@@ -171,7 +192,7 @@ Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
 }
 
 Task<std::shared_ptr<const ManifestIndex>> Inventory::build_index(const Scan& scan, const ManifestFile& manifest) {
-  CO_TRY_LET(PartitionIds partitions, PartitionIds::create(scan.table, scan.types, manifest.partition_spec_id));
+  CO_TRY_LET(PartitionIds partitions, PartitionIds::create(*scan.table, scan.types, manifest.partition_spec_id));
   const auto index = std::make_shared<ManifestIndex>();
   index->file = manifest;
   index->key_columns = scan.key_columns;

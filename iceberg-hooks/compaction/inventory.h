@@ -29,6 +29,9 @@ class Inventory {
 
   /// Loads the table.
   Task<std::shared_ptr<const View>> refresh();
+  /// Loads the table, and returns a view of only the manifests that `base` does not have. Null if the table has lost
+  /// one of the manifests of `base`. The cost does not grow with the data files of `base`.
+  Task<std::shared_ptr<const View>> additions_to(const View& base);
 
   using Visitor = std::function<Result<>(const LiveFile&, const ManifestEntry&)>;
   /// Calls `visit` for each live entry, on the blocking pool unless there are few.
@@ -44,6 +47,7 @@ class Inventory {
     bool complete = true;
   };
 
+  Task<Scan> scan_head();
   Task<> index_all(Scan& scan, ManifestContent content);
   Task<std::shared_ptr<const ManifestIndex>> build_index(const Scan& scan, const ManifestFile& manifest);
   Task<> add_batch(Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch);

@@ -118,10 +118,10 @@ Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotCh
   co_return std::move(manifest.file);
 }
 
-Task<std::vector<std::string>> ManifestEditor::write(const View& view, SnapshotChange& change) {
+Task<std::vector<std::string>> ManifestEditor::write_manifests(const View& view, SnapshotChange& change) {
   const std::function<Result<std::vector<Part>>()> plan = [&] { return divide(view, change); };
   CO_TRY_LET(const std::vector<Part> parts, co_await run_charged(context_.job, plan));
-  std::vector<ManifestFile> list;
+  list_.clear();
   std::vector<std::string> paths;
   std::unordered_set<const ManifestIndex*> replaced;
   for (const Part& part : parts) {
@@ -129,28 +129,33 @@ Task<std::vector<std::string>> ManifestEditor::write(const View& view, SnapshotC
       CO_TRY_LET(ManifestFile manifest, co_await write_part(view, change, part));
       parts_[part.id] = std::move(manifest);
     }
-    paths.push_back(list.emplace_back(parts_[part.id]).path);
+    paths.push_back(list_.emplace_back(parts_[part.id]).path);
     for (const auto& source : part.sources) replaced.insert(source.get());
   }
-  change.manifests_created = list.size();
+  for (const auto& manifest : view.manifests()) {
+    if (!manifest->files.empty() && !replaced.contains(manifest.get())) list_.push_back(manifest->file);
+  }
+  change.manifests_created = parts.size();
+  change.manifests_kept = list_.size() - parts.size();
+  co_return paths;
+}
 
+Task<> ManifestEditor::write_list(const TableMetadata& table, const Manifests& later, SnapshotChange& change) {
   const std::function<Result<WrittenManifestList>()> encode = [&] {
-    for (const auto& manifest : view.manifests()) {
-      if (!manifest->files.empty() && !replaced.contains(manifest.get())) list.push_back(manifest->file);
-    }
-    return write_manifest_list(list, {.format_version = view.table().format_version(),
+    std::vector<ManifestFile> list;
+    for (const auto& manifest : later) list.push_back(manifest->file);
+    list.insert(list.end(), list_.begin(), list_.end());
+    return write_manifest_list(list, {.format_version = table.format_version(),
                                       .snapshot_id = change.snapshot_id,
-                                      .parent_snapshot_id = view.table().current_snapshot_id(),
-                                      .sequence_number = next_sequence_number(view.table()),
-                                      .first_row_id = next_row_id(view.table())});
+                                      .parent_snapshot_id = table.current_snapshot_id(),
+                                      .sequence_number = next_sequence_number(table),
+                                      .first_row_id = next_row_id(table)});
   };
   auto encoded = co_await run_charged(context_.job, encode);
   if (!encoded) co_return unwritable(encoded.error());
-  change.manifests_kept = list.size() - change.manifests_created;
   change.assigned_row_ids = encoded->added_rows;
-  change.manifest_list = paths.emplace_back(new_manifest_list_path(view.table(), change.snapshot_id));
-  CO_TRY(co_await store(change.manifest_list, std::move(encoded->bytes)));
-  co_return paths;
+  change.manifest_list = new_manifest_list_path(table, change.snapshot_id);
+  co_return co_await store(change.manifest_list, std::move(encoded->bytes));
 }
 
 }  // namespace firn::iceberg::compaction

@@ -19,8 +19,11 @@ class ManifestEditor {
   /// Adds the path of each file that it writes to `written`.
   ManifestEditor(const Context& context, std::set<std::string>& written) : context_(context), written_(written) {}
 
-  /// Completes `change`. Returns the paths of the new files that the snapshot names.
-  Task<std::vector<std::string>> write(const View& view, SnapshotChange& change);
+  /// Writes the manifests of `change`, and sets its counts of them. Returns their paths.
+  Task<std::vector<std::string>> write_manifests(const View& view, SnapshotChange& change);
+  /// Lists those manifests, the ones that the snapshot keeps, and `later`, for a snapshot that follows the head of
+  /// `table`. Sets the list and the row ids in `change`.
+  Task<> write_list(const TableMetadata& table, const Manifests& later, SnapshotChange& change);
 
  private:
   /// The contents of one new manifest.
@@ -40,6 +43,7 @@ class ManifestEditor {
   std::set<std::string>& written_;
   std::optional<std::set<std::string>> first_selection_;  // The keys of the first attempt's sources.
   IdMap<ManifestFile> parts_;
+  std::vector<ManifestFile> list_;  // The new manifests, then those that are kept.
 };
 
 }  // namespace firn::iceberg::compaction

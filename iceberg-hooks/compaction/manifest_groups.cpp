@@ -62,12 +62,12 @@ Manifests select_manifests(const View& view, const IdSet& removed, bool thorough
     const bool is_small = !manifest->files.empty() && manifest->file.length_bytes < kManifestBytes / 2;
     if (is_small || loses_files(*manifest, removed)) candidates.push_back(manifest);
   }
-  if (thorough) return candidates;
   Manifests selected;
   for (const Manifests& kind : by_kind(candidates)) {
     const std::size_t limit = outweighing_entries(kind);
     for (const auto& manifest : kind) {
-      if (manifest->files.size() < limit || loses_files(*manifest, removed)) selected.push_back(manifest);
+      const bool worthwhile = manifest->files.size() < limit || (thorough && !is_own_manifest(manifest));
+      if (worthwhile || loses_files(*manifest, removed)) selected.push_back(manifest);
     }
   }
   return selected;

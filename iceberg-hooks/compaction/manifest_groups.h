@@ -11,8 +11,8 @@ namespace firn::iceberg::compaction {
 bool loses_files(const ManifestIndex& manifest, const IdSet& removed);
 bool is_own_manifest(const std::shared_ptr<const ManifestIndex>& manifest);
 
-/// The manifests that lose files, and the small ones that are worth merging. Unless `thorough`, a manifest is not
-/// rewritten only to take in a few smaller ones.
+/// The manifests that lose files, and the small ones that are worth merging. A manifest is not rewritten only to
+/// take in a few smaller ones, unless `thorough` is set and another writer made it.
 Manifests select_manifests(const View& view, const IdSet& removed, bool thorough);
 
 /// Each group becomes one manifest. Its members have equal content, spec and Avro layout.

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "activity.h"
+#include "firn/iceberg/stitch.h"
 #include "firn/iceberg/worker_tasks.h"
 #include "manifest_groups.h"
 #include "wording.h"
@@ -204,7 +205,10 @@ class Planner {
       bin.push_back(input);
       bytes += file.size_bytes;
       rows += file.records;
-      if (bin.size() == kBinFilesMax) close();
+      // Each input of a stitch takes at least one slice.
+      const bool fills_stitch = plan_.limits.stitch && bin.size() == kStitchSlicesMax &&
+                                bytes >= kStitchSlicesMax * kStitchedRowGroupBytesMin;
+      if (fills_stitch || bin.size() == kBinFilesMax) close();
     }
     close();
   }

@@ -82,6 +82,12 @@ Summary summarize(const View& view, const SnapshotChange& change) {
   return summary;
 }
 
+Summary with_additions(Summary summary, const View& later) {
+  for (const auto& [name, value] : summarize(later, {.manifests_kept = later.manifests().size()}))
+    summary[name] += value;
+  return summary;
+}
+
 json::array commit_requirements(const View& view) {
   json::array requirements;
   if (const std::string_view uuid = view.table().uuid(); !uuid.empty()) {

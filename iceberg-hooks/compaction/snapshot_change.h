@@ -34,6 +34,8 @@ std::int64_t next_row_id(const TableMetadata& table);
 /// The numbers in the snapshot's summary, by their names in the specification.
 using Summary = std::map<std::string, std::int64_t>;
 Summary summarize(const View& view, const SnapshotChange& change);
+/// The summary of a snapshot that also keeps all manifests of `later`.
+Summary with_additions(Summary summary, const View& later);
 
 boost::json::array commit_requirements(const View& view);
 boost::json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now);

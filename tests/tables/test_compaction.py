@@ -14,6 +14,7 @@ from harness.compaction import check_snapshot, ids, large_files, new_table, rows
 from harness.manifest_schemas import DATA, EQUALITY_DELETES, POSITION_DELETES
 from harness.table_admin import TableAdmin
 from harness.table_reader import TableReader
+from harness.table_writer import COLUMNS, column
 
 BY_ID = {"fields": [{"source-id": 1, "transform": "identity", "direction": "desc", "null-order": "nulls-last"}]}
 
@@ -184,6 +185,19 @@ def test_an_equality_delete_of_null_outlives_bounds_that_do_not_overlap(server, 
     table.commit([table.equality_delete_file(rows([0], value="z") + rows([0], value=None), key=["value"])])
     admin.compact(table.full_name)
     assert ids(table) == [1]
+
+
+def test_an_equality_delete_applies_after_its_partition_column_was_widened(server, admin, monkeypatch):
+    schema = manifest_schemas.manifest_entry([manifest_schemas.optional(1000, "price", "bytes")])
+    monkeypatch.setattr("harness.table_writer.manifest_writer", lambda fields: avro_files.Writer(schema))
+    table = new_table(server, columns=[*COLUMNS, column(4, "price", "decimal(9,2)")], partition_by=["price"])
+    table.commit([table.file_of_rows(COLUMNS, rows([1, 2]), (0, (b"\xff" * 3 + b"\xfb",)))])
+    table.set_columns([*COLUMNS, column(4, "price", "decimal(18,2)")])
+    table.commit([table.equality_delete_file(rows([1]), partition=(0, (b"\xff" * 7 + b"\xfb",)))])
+
+    admin.compact(table.full_name)
+
+    assert [(row["id"], row["price"]) for row in table.rows()] == [(2, decimal.Decimal("-0.05"))]
 
 
 def test_small_manifests_are_merged_with_their_unknown_fields(server, admin, monkeypatch):

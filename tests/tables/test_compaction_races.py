@@ -1,12 +1,15 @@
 """Writers commit while a compaction is between its scan and its commit. No row may be lost, doubled or resurrected."""
 
+import json
 import shutil
 
 import pytest
 
+from harness.catalog_proxy import CatalogProxy
 from harness.compaction import check_snapshot, ids, large_files, new_table, rows, small_files
 from harness.manifest_schemas import DATA, EQUALITY_DELETES, POSITION_DELETES
 from harness.server import FirnServer
+from harness.small_catalog import SmallCatalog
 from harness.table_admin import TableAdmin
 from harness.worker_gate import WorkerGate
 
@@ -181,3 +184,36 @@ def test_late_deletes_are_found_after_the_history_has_expired(race):
         table.update({"action": "remove-snapshots", "snapshot-ids": old})
 
     assert ids(table) == [*without(3), 50] and result["counts"]["files_removed"] == 5, result
+
+
+@pytest.fixture
+def proxy(server):
+    made = CatalogProxy(SmallCatalog(server))
+    path = "/firn/admin/v1/catalogs/race"
+    assert server.wire().request("PUT", path, body=json.dumps({"url": made.url}).encode()).status == 200
+    yield made
+    server.wire().request("DELETE", path)
+    made.close()
+
+
+@pytest.mark.parametrize("change", ["upsert", "position delete", "overwrite"])
+def test_a_commit_that_loses_a_race_is_validated_again(server, bucket, proxy, change):
+    table = proxy.backend.create("t", f"s3://{bucket}/t")
+    files = small_files(table, 5)
+    table.commit(files)
+
+    def write_first(request):
+        if change == "upsert":
+            table.commit([table.equality_delete_file(rows([0, 1])), table.data_file(rows([1]))])
+        elif change == "position delete":
+            delete(table, 0)
+        else:
+            table.commit([table.data_file(rows(range(1, 10)))], removed=files[:1])
+        return proxy.backend(request)
+
+    proxy.on_next_commit(write_first)
+    result = TableAdmin(server).compact("race/db.t")
+
+    assert ids(table) == without(0)
+    assert (result["counts"]["commit_conflicts"], result["counts"]["commits"]) == (1, 1), result
+    check_snapshot(table)
