@@ -17,9 +17,7 @@ FRESH_IDS = itertools.count(1000)
 
 
 def optional(name, kind, default=None):
-    return column(next(FRESH_IDS), name, kind) | (
-        {} if default is None else {"initial-default": default}
-    )
+    return column(next(FRESH_IDS), name, kind) | ({} if default is None else {"initial-default": default})
 
 
 def required(name, kind, default=None):
@@ -31,12 +29,7 @@ def struct_of(*fields):
 
 
 def list_of(kind, *, nulls=True):
-    return {
-        "type": "list",
-        "element-id": next(FRESH_IDS),
-        "element": kind,
-        "element-required": not nulls,
-    }
+    return {"type": "list", "element-id": next(FRESH_IDS), "element": kind, "element-required": not nulls}
 
 
 def map_of(key, value):
@@ -49,9 +42,7 @@ def arrow_field(field_id, name, kind):
 
 
 def arrow_rows(columns, rows):
-    return pyarrow.Table.from_pylist(
-        rows, schema_to_pyarrow(Schema.model_validate(struct_of(*columns)))
-    )
+    return pyarrow.Table.from_pylist(rows, schema_to_pyarrow(Schema.model_validate(struct_of(*columns))))
 
 
 class RewrittenTable(TableWriter):
@@ -72,24 +63,16 @@ class RewrittenTable(TableWriter):
     def sort_by(self, *keys):
         """A key is a column, a transform, a direction and a null order."""
         members = ("source-id", "transform", "direction", "null-order")
-        fields = [
-            dict(zip(members, (self.field(name)["id"], *rest), strict=True))
-            for name, *rest in keys
-        ]
+        fields = [dict(zip(members, (self.field(name)["id"], *rest), strict=True)) for name, *rest in keys]
         order = {"order-id": len(self.metadata["sort-orders"]), "fields": fields}
         self.update(
-            {"action": "add-sort-order", "sort-order": order},
-            {"action": "set-default-sort-order", "sort-order-id": -1},
+            {"action": "add-sort-order", "sort-order": order}, {"action": "set-default-sort-order", "sort-order-id": -1}
         )
 
     def add(self, rows, copies=1, partition=None, **parquet_options):
         """Commits files without statistics. `rows` is an Arrow table, or dicts that follow the current schema."""
-        data = (
-            rows if isinstance(rows, pyarrow.Table) else arrow_rows(self.fields, rows)
-        )
-        return self.add_bytes(
-            parquet_bytes(data, **parquet_options), len(data), copies, partition
-        )
+        data = rows if isinstance(rows, pyarrow.Table) else arrow_rows(self.fields, rows)
+        return self.add_bytes(parquet_bytes(data, **parquet_options), len(data), copies, partition)
 
     def add_bytes(self, body, record_count, copies=1, partition=None):
         files = [self.raw_file(body, record_count, partition) for _ in range(copies)]
@@ -103,9 +86,7 @@ class RewrittenTable(TableWriter):
     def key_file(self, columns, rows, ids=None):
         body = parquet_bytes(arrow_rows(columns, rows))
         ids = ids or [each["id"] for each in columns]
-        return self.raw_file(
-            body, len(rows), content=EQUALITY_DELETES, equality_ids=ids
-        )
+        return self.raw_file(body, len(rows), content=EQUALITY_DELETES, equality_ids=ids)
 
     def compact(self):
         return TableAdmin(self.server).compact(self.full_name, method="rewrite")
@@ -122,40 +103,24 @@ class RewrittenTable(TableWriter):
         head = self.refresh().snapshot()
         report = self.compact()
         assert report["skipped"], report
-        assert {file.path for file in self.files()} == {
-            file.path for file in self.files_at(head)
-        }
-        keys = [
-            entry["Key"]
-            for entry in self.server.client().list_objects_v2(Bucket=self.warehouse)[
-                "Contents"
-            ]
-        ]
+        assert {file.path for file in self.files()} == {file.path for file in self.files_at(head)}
+        keys = [entry["Key"] for entry in self.server.client().list_objects_v2(Bucket=self.warehouse)["Contents"]]
         assert not [key for key in keys if "/data/firn-" in key]
         return " ".join(report["skipped"])
 
     def parquet(self, file):
-        return pyarrow.parquet.ParquetFile(
-            pyarrow.BufferReader(self.objects.get(file.path))
-        )
+        return pyarrow.parquet.ParquetFile(pyarrow.BufferReader(self.objects.get(file.path)))
 
     def statistics(self, file, kind):
         """One map of a manifest entry, by the names of top-level columns and the ids of others."""
         names = {each["id"]: each["name"] for each in self.fields}
-        return {
-            names.get(pair["key"], pair["key"]): pair["value"]
-            for pair in file.fields[kind] or []
-        }
+        return {names.get(pair["key"], pair["key"]): pair["value"] for pair in file.fields[kind] or []}
 
     def pyiceberg(self):
-        return pyiceberg_catalog(self.server, self.warehouse).load_table(
-            f"db.{self.name}"
-        )
+        return pyiceberg_catalog(self.server, self.warehouse).load_table(f"db.{self.name}")
 
     def pyiceberg_rows(self):
-        return sorted(
-            self.pyiceberg().scan().to_arrow().to_pylist(), key=lambda row: row["id"]
-        )
+        return sorted(self.pyiceberg().scan().to_arrow().to_pylist(), key=lambda row: row["id"])
 
     def duckdb(self, query):
         with duckdb_session(self.server, self.warehouse) as session:

@@ -15,27 +15,16 @@ from pyiceberg.expressions import EqualTo, GreaterThan, IsNaN, IsNull, LessThan
 from pyiceberg.schema import Schema
 from pyiceberg.transforms import parse_transform
 
-from harness.rewritten_table import (
-    RewrittenTable,
-    arrow_field,
-    list_of,
-    optional,
-    required,
-    struct_of,
-)
+from harness.rewritten_table import RewrittenTable, arrow_field, list_of, optional, required, struct_of
 
 EPOCH = datetime.datetime(1970, 1, 1)
 GENERATORS = {
     "int": lambda chance: chance.randint(-50, 50),
     "long": lambda chance: chance.randint(-(2**63), 2**63 - 1),
     "decimal(9, 2)": lambda chance: Decimal(chance.randint(-40000, 40000)).scaleb(-2),
-    "decimal(25, 2)": lambda chance: Decimal(chance.randint(-(10**24), 10**24)).scaleb(
-        -2
-    ),
+    "decimal(25, 2)": lambda chance: Decimal(chance.randint(-(10**24), 10**24)).scaleb(-2),
     "date": lambda chance: EPOCH.date() + datetime.timedelta(chance.randint(-800, 800)),
-    "timestamp": lambda chance: (
-        EPOCH + datetime.timedelta(seconds=chance.uniform(-2e5, 2e5))
-    ),
+    "timestamp": lambda chance: EPOCH + datetime.timedelta(seconds=chance.uniform(-2e5, 2e5)),
     "string": lambda chance: "".join(chance.choices("\0aé😀", k=chance.randrange(5))),
     "binary": lambda chance: bytes(chance.choices(b"\0\1\xff", k=chance.randrange(4))),
     "uuid": lambda chance: chance.randbytes(16),
@@ -62,54 +51,31 @@ def create(table, *columns, **options):
     table.create(2, [required("id", "long"), *columns], **options)
 
 
-@pytest.mark.parametrize(
-    ("kind", "transform"),
-    [(kind, each) for kind, names in TRANSFORMS.items() for each in names],
-)
+@pytest.mark.parametrize(("kind", "transform"), [(kind, each) for kind, names in TRANSFORMS.items() for each in names])
 def test_rows_are_sorted_as_pyiceberg_transforms_them(table, kind, transform):
     chance = random.Random(kind + transform)
-    direction, nulls = (
-        chance.choice(["asc", "desc"]),
-        chance.choice(["nulls-first", "nulls-last"]),
-    )
+    direction, nulls = (chance.choice(["asc", "desc"]), chance.choice(["nulls-first", "nulls-last"]))
     create(table, optional("c", kind))
-    table.sort_by(
-        ("c", transform, direction, nulls), ("id", "identity", "desc", "nulls-first")
-    )
-    rows = [
-        {"id": i, "c": GENERATORS[kind](chance) if i % 10 else None} for i in range(200)
-    ]
+    table.sort_by(("c", transform, direction, nulls), ("id", "identity", "desc", "nulls-first"))
+    rows = [{"id": i, "c": GENERATORS[kind](chance) if i % 10 else None} for i in range(200)]
     table.add_halves(rows)
     output = table.rewrite()
 
-    apply = parse_transform(transform).transform(
-        Schema.model_validate(table.schema).find_type("c")
-    )
+    apply = parse_transform(transform).transform(Schema.model_validate(table.schema).find_type("c"))
     present = [row for row in reversed(rows) if row["c"] is not None]
-    present = [
-        row["id"]
-        for row in sorted(
-            present, key=lambda row: apply(row["c"]), reverse=direction == "desc"
-        )
-    ]
+    present = [row["id"] for row in sorted(present, key=lambda row: apply(row["c"]), reverse=direction == "desc")]
     absent = [row["id"] for row in reversed(rows) if row["c"] is None]
     expected = absent + present if nulls == "nulls-first" else present + absent
     assert table.parquet(output).read()["id"].to_pylist() == expected
-    assert (
-        output.fields["sort_order_id"] == table.metadata["default-sort-order-id"] == 1
-    )
+    assert output.fields["sort_order_id"] == table.metadata["default-sort-order-id"] == 1
 
 
 def test_floats_are_sorted_as_in_java(table):
     create(table, optional("c", "float"))
-    table.sort_by(
-        ("c", "identity", "asc", "nulls-last"), ("id", "identity", "asc", "nulls-last")
-    )
+    table.sort_by(("c", "identity", "asc", "nulls-last"), ("id", "identity", "asc", "nulls-last"))
     ordered = [-math.inf, -1.0, -0.0, 0.0, 1e-40, math.inf, math.nan, -math.nan, None]
     ids = [8, 7, 6, 5, 4, 3, 1, 2, 0]
-    table.add_halves(
-        [{"id": i, "c": value} for i, value in zip(ids, ordered, strict=True)][::-1]
-    )
+    table.add_halves([{"id": i, "c": value} for i, value in zip(ids, ordered, strict=True)][::-1])
     assert table.parquet(table.rewrite()).read()["id"].to_pylist() == ids
 
 
@@ -119,12 +85,8 @@ def test_a_sort_merges_several_runs(table):
     table.sort_by(("id", "identity", "asc", "nulls-first"))
     ids = numpy.random.default_rng(1).permutation(40_000)
     words = pyarrow.array([None, *(str(i) * 2200 for i in range(1, 10))])
-    texts = pyarrow.DictionaryArray.from_arrays(
-        ids % 10, words.fill_null(""), mask=ids % 10 == 0
-    )
-    schema = pyarrow.schema(
-        [arrow_field(1, "id", pyarrow.int64()), arrow_field(2, "c", texts.type)]
-    )
+    texts = pyarrow.DictionaryArray.from_arrays(ids % 10, words.fill_null(""), mask=ids % 10 == 0)
+    schema = pyarrow.schema([arrow_field(1, "id", pyarrow.int64()), arrow_field(2, "c", texts.type)])
     table.add_halves(pyarrow.table([ids, texts], schema))
     output = table.rewrite()
     stored = table.parquet(output).read()
@@ -136,28 +98,16 @@ def test_a_sort_merges_several_runs(table):
 def test_columns_take_turns_when_their_pages_exceed_the_memory_budget(table):
     """Each column has one page of 1 MB, which compresses to almost nothing."""
     names = [f"c{i}" for i in range(90)]
-    create(
-        table,
-        *(
-            optional(name, list_of("string") if name == "c89" else "string")
-            for name in names
-        ),
-    )
+    create(table, *(optional(name, list_of("string") if name == "c89" else "string") for name in names))
     texts = pyarrow.array([f"{i:1000}" if i % 50 else None for i in range(1000)])
     lists = pyarrow.ListArray.from_arrays([0, 0, *range(2, 1001)], texts)
     columns = [pyarrow.array(range(1000)), *[texts] * 89, lists]
-    fields = [
-        arrow_field(i, name, columns[i - 1].type)
-        for i, name in enumerate(["id", *names], 1)
-    ]
+    fields = [arrow_field(i, name, columns[i - 1].type) for i, name in enumerate(["id", *names], 1)]
     data = pyarrow.table(columns, pyarrow.schema(fields))
     table.add(data, use_dictionary=False)
     table.commit([table.key_file([table.field("id")], [{"id": 999}])])
     stored = table.parquet(table.rewrite()).read(["c0", "c88", "c89"])
-    assert (
-        stored.to_pydict()
-        == data.select(["c0", "c88", "c89"]).slice(0, 999).to_pydict()
-    )
+    assert stored.to_pydict() == data.select(["c0", "c88", "c89"]).slice(0, 999).to_pydict()
 
 
 def test_small_inputs_share_one_row_group_with_a_page_index(table):
@@ -174,13 +124,7 @@ def test_small_inputs_share_one_row_group_with_a_page_index(table):
 
 @pytest.mark.parametrize("codec", ["gzip", "snappy", "brotli", "lz4", "uncompressed"])
 def test_the_compression_codec_is_the_table_s(table, codec):
-    create(
-        table,
-        properties={
-            "write.parquet.compression-codec": codec,
-            "write.parquet.compression-level": "4",
-        },
-    )
+    create(table, properties={"write.parquet.compression-codec": codec, "write.parquet.compression-level": "4"})
     table.add_halves([{"id": i} for i in range(10)])
     file = table.parquet(table.rewrite())
     assert file.metadata.row_group(0).column(0).compression == codec.upper()
@@ -190,33 +134,19 @@ def test_the_compression_codec_is_the_table_s(table, codec):
 def test_an_invalid_write_property_is_reported(table):
     create(table, properties={"write.parquet.compression-codec": "lzo"})
     table.add([{"id": 1}], copies=2)
-    assert (
-        "write.parquet.compression-codec has the unsupported value 'lzo'"
-        in table.rejection()
-    )
+    assert "write.parquet.compression-codec has the unsupported value 'lzo'" in table.rejection()
 
 
 def test_row_groups_pages_and_bloom_filters_follow_the_properties(table, tmp_path):
-    properties = {
-        "compression-codec": "uncompressed",
-        "row-group-size-bytes": "100000",
-        "page-row-limit": "1000",
-    }
+    properties = {"compression-codec": "uncompressed", "row-group-size-bytes": "100000", "page-row-limit": "1000"}
     properties["bloom-filter-enabled.column.id"] = "true"
-    create(
-        table,
-        properties={
-            f"write.parquet.{name}": value for name, value in properties.items()
-        },
-    )
+    create(table, properties={f"write.parquet.{name}": value for name, value in properties.items()})
     table.add_halves([{"id": 2 * i} for i in range(40_000)])
     output = table.rewrite()
     footer = table.parquet(output).metadata
     groups = [footer.row_group(i) for i in range(footer.num_row_groups)]
     assert len(groups) == 3
-    assert output.fields["split_offsets"] == [
-        group.column(0).data_page_offset for group in groups
-    ]
+    assert output.fields["split_offsets"] == [group.column(0).data_page_offset for group in groups]
     assert table.statistics(output, "column_sizes") == {
         "id": sum(group.column(0).total_compressed_size for group in groups)
     }
@@ -226,46 +156,16 @@ def test_row_groups_pages_and_bloom_filters_follow_the_properties(table, tmp_pat
     (tmp_path / "output").write_bytes(body)
     probe = f"select count(*) filter (not bloom_filter_excludes) from parquet_bloom_probe('{tmp_path}/output', 'id', ?)"
     with duckdb.connect() as session:
-        assert [
-            session.execute(probe, [value]).fetchone()[0] for value in (1000, 1001)
-        ] == [1, 0]
+        assert [session.execute(probe, [value]).fetchone()[0] for value in (1000, 1001)] == [1, 0]
 
 
 def test_statistics_are_exact_and_engines_prune_by_them(table):
-    kinds = {
-        "real": "double",
-        "nan": "float",
-        "money": "decimal(20, 2)",
-        "flag": "boolean",
-        "day": "date",
-    }
-    nested = [
-        optional("s", struct_of(required("x", "int"))),
-        optional("items", list_of("int")),
-    ]
+    kinds = {"real": "double", "nan": "float", "money": "decimal(20, 2)", "flag": "boolean", "day": "date"}
+    nested = [optional("s", struct_of(required("x", "int"))), optional("items", list_of("int"))]
     create(table, *(optional(name, kind) for name, kind in kinds.items()), *nested)
-    x, element = (
-        table.field("s")["type"]["fields"][0]["id"],
-        table.field("items")["type"]["element-id"],
-    )
-    table.add(
-        [
-            {
-                "id": -5,
-                "real": 0.0,
-                "nan": math.nan,
-                "money": Decimal("1.28"),
-                "flag": True,
-                "s": {"x": 3},
-            }
-        ]
-    )
-    table.add(
-        [
-            {"id": 7, "real": -0.0, "money": Decimal("-1.28"), "items": [1]},
-            {"id": 0, "real": math.nan},
-        ]
-    )
+    x, element = (table.field("s")["type"]["fields"][0]["id"], table.field("items")["type"]["element-id"])
+    table.add([{"id": -5, "real": 0.0, "nan": math.nan, "money": Decimal("1.28"), "flag": True, "s": {"x": 3}}])
+    table.add([{"id": 7, "real": -0.0, "money": Decimal("-1.28"), "items": [1]}, {"id": 0, "real": math.nan}])
     table.add([{"id": 100, "real": 100.0}])
     table.commit([table.key_file([table.field("id")], [{"id": 100}])])
     output = table.rewrite()
@@ -276,36 +176,17 @@ def test_statistics_are_exact_and_engines_prune_by_them(table):
     assert table.statistics(output, "nan_value_counts") == {"real": 1, "nan": 1}
     assert set(table.statistics(output, "column_sizes")) == {*nulls, element}
     both = {"flag": b"\1", x: struct.pack("<i", 3)}
-    lower = {
-        "id": struct.pack("<q", -5),
-        "real": struct.pack("<d", -0.0),
-        "money": b"\x80",
-    }
-    upper = {
-        "id": struct.pack("<q", 7),
-        "real": struct.pack("<d", 0.0),
-        "money": b"\0\x80",
-    }
+    lower = {"id": struct.pack("<q", -5), "real": struct.pack("<d", -0.0), "money": b"\x80"}
+    upper = {"id": struct.pack("<q", 7), "real": struct.pack("<d", 0.0), "money": b"\0\x80"}
     assert table.statistics(output, "lower_bounds") == both | lower
     assert table.statistics(output, "upper_bounds") == both | upper
 
     reader = table.pyiceberg()
-    for condition in (
-        EqualTo("id", 7),
-        EqualTo("money", Decimal("-1.28")),
-        IsNaN("real"),
-        IsNull("day"),
-    ):
+    for condition in (EqualTo("id", 7), EqualTo("money", Decimal("-1.28")), IsNaN("real"), IsNull("day")):
         assert len(reader.scan(condition).plan_files()) == 1
-    for condition in (
-        GreaterThan("id", 7),
-        LessThan("money", Decimal("-1.28")),
-        IsNull("id"),
-    ):
+    for condition in (GreaterThan("id", 7), LessThan("money", Decimal("-1.28")), IsNull("id")):
         assert len(reader.scan(condition).plan_files()) == 0
-    assert table.duckdb("select id from lake.db.t where money > 1.27 and id <= -5") == [
-        (-5,)
-    ]
+    assert table.duckdb("select id from lake.db.t where money > 1.27 and id <= -5") == [(-5,)]
 
 
 def test_truncated_bounds_are_true_bounds(table):
@@ -321,40 +202,21 @@ def test_truncated_bounds_are_true_bounds(table):
         (top * 3, top * 2, None),
     ]
     cases = [("string", *(part and part.encode() for part in case)) for case in texts]
-    cases += [
-        ("binary", b"\1\xff\0", b"\1\xff", b"\2"),
-        ("binary", b"\xff" * 3, b"\xff" * 2, None),
-    ]
+    cases += [("binary", b"\1\xff\0", b"\1\xff", b"\2"), ("binary", b"\xff" * 3, b"\xff" * 2, None)]
     cases += [("fixed[3]", b"abc", b"abc", b"abc")]
     columns = [optional(f"c{i}", case[0]) for i, case in enumerate(cases)]
-    create(
-        table, *columns, properties={"write.metadata.metrics.default": "truncate(2)"}
-    )
-    table.add(
-        [{"id": 0} | {f"c{i}": case[1] for i, case in enumerate(cases)}], copies=2
-    )
+    create(table, *columns, properties={"write.metadata.metrics.default": "truncate(2)"})
+    table.add([{"id": 0} | {f"c{i}": case[1] for i, case in enumerate(cases)}], copies=2)
     output = table.rewrite()
-    lower, upper = (
-        table.statistics(output, kind) for kind in ("lower_bounds", "upper_bounds")
-    )
-    assert [(lower.get(f"c{i}"), upper.get(f"c{i}")) for i in range(len(cases))] == [
-        case[2:] for case in cases
-    ]
+    lower, upper = (table.statistics(output, kind) for kind in ("lower_bounds", "upper_bounds"))
+    assert [(lower.get(f"c{i}"), upper.get(f"c{i}")) for i in range(len(cases))] == [case[2:] for case in cases]
 
 
 def test_uuid_bounds_are_written_only_if_signed_and_unsigned_order_agree(table):
     create(table, optional("agree", "uuid"), optional("differ", "uuid"))
     low, middle, high = (uuid.UUID(int=n << 120).bytes for n in (0x01, 0x7F, 0x80))
-    table.add_halves(
-        [
-            {"id": 0, "agree": low, "differ": low},
-            {"id": 1, "agree": middle, "differ": high},
-        ]
-    )
-    assert table.statistics(table.rewrite(), "upper_bounds") == {
-        "id": struct.pack("<q", 1),
-        "agree": middle,
-    }
+    table.add_halves([{"id": 0, "agree": low, "differ": low}, {"id": 1, "agree": middle, "differ": high}])
+    assert table.statistics(table.rewrite(), "upper_bounds") == {"id": struct.pack("<q", 1), "agree": middle}
 
 
 def test_metrics_modes_follow_the_properties(table):
@@ -365,21 +227,10 @@ def test_metrics_modes_follow_the_properties(table):
         "column.counted": "counts",
         "column.full": "Full",
     }
-    properties = {
-        f"write.metadata.metrics.{name}": mode for name, mode in modes.items()
-    }
+    properties = {f"write.metadata.metrics.{name}": mode for name, mode in modes.items()}
     create(table, *(optional(name, "string") for name in names), properties=properties)
     table.sort_by(("sorted", "identity", "asc", "nulls-first"))
     table.add([{"id": 0} | dict.fromkeys(names, "x" * 20)], copies=2)
     output = table.rewrite()
-    assert set(table.statistics(output, "value_counts")) == {
-        "first",
-        "counted",
-        "full",
-        "sorted",
-    }
-    assert table.statistics(output, "lower_bounds") == {
-        "first": b"x" * 16,
-        "full": b"x" * 20,
-        "sorted": b"x" * 16,
-    }
+    assert set(table.statistics(output, "value_counts")) == {"first", "counted", "full", "sorted"}
+    assert table.statistics(output, "lower_bounds") == {"first": b"x" * 16, "full": b"x" * 20, "sorted": b"x" * 16}

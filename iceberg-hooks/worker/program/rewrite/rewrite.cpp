@@ -25,7 +25,7 @@ namespace {
 using arrow::Status;
 
 // These fit a process of 512 MiB. Equality deletes take their memory from the sort's budget.
-constexpr std::size_t kSortBytes = 208 << 20, kSortBytesMin = 32 << 20;
+constexpr std::size_t kSortBytes = 176 << 20, kSortBytesMin = 32 << 20;
 constexpr std::int64_t kRowGroupMemoryBytes = 96 << 20, kSmallRowGroupMemoryBytes = 48 << 20;
 
 /// Converts between origins and rows of inputs.

@@ -12,9 +12,10 @@
 /// The tasks of firn-table-worker. A task reads only the files that it names, and writes at most one.
 namespace firn::iceberg {
 
-/// Limits the rows of all inputs of a rewrite that sorts, and their bytes.
+/// Limits the rows of all inputs of a rewrite that sorts, and their bytes. Sorted runs take up to 2.5 times these
+/// bytes.
 inline constexpr std::int64_t kSortedRowsMax = 8'000'000;
-inline constexpr std::int64_t kSortedBytesMax = 96 << 20;
+inline constexpr std::int64_t kSortedBytesMax = 64 << 20;
 
 /// Says which input row each row of an output came from. Encoded as runs, so it is small unless the rows were sorted.
 struct RowMap {
