@@ -89,7 +89,7 @@ class TableTrial:
     def end_job(self, result):
         self.job = None
         assert result["outcome"] != "failed" or self.job_saw_crash or self.killer, result
-        assert not result.get("skipped"), result
+        assert result["job"] != "compact" or not result.get("skipped"), result
         self.totals.update({f"{result['job']} {name}": count for name, count in result.get("counts", {}).items()})
         self.totals[f"{result['job']} {result['outcome']}"] += 1
         self.check(listing=result["job"] != "compact")

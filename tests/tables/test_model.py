@@ -1,0 +1,13 @@
+"""Random changes, maintenance jobs and crashes: no row is lost, doubled or resurrected, and no live file is missing."""
+
+import os
+
+from harness.table_trial import TableTrial
+
+
+def test_a_table_agrees_with_its_model(make_server, rng, full):
+    """FIRN_TABLE_MODEL_STEPS replaces the number of steps."""
+    steps = int(os.environ.get("FIRN_TABLE_MODEL_STEPS", 100_000 if full else 1200))
+    totals = TableTrial([make_server().start()], rng, steps_per_crash=500 if full else 150).run(steps)
+    print(*(f"{name}: {count}" for name, count in sorted(totals.items()) if count), sep="\n")
+    assert totals["compact changed"] and totals["expire changed"]
