@@ -1,10 +1,14 @@
 #include "dispatcher.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <exception>
+#include <tuple>
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/try.h"
 #include "firn/base/wait_on.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
@@ -20,11 +24,23 @@ constexpr std::size_t kHeadRows = 16;
 constexpr std::chrono::seconds kRequestHeartbeat{1};
 constexpr int kHeartbeatsPerTimeout = 6;
 constexpr UnixMs kClockErrorMs = 900'000;
+/// New keys carry the present time, give or take this. A listing from the start, once a minute, finds any others.
+constexpr UnixMs kCursorMarginMs = 10'000;
+constexpr std::chrono::minutes kCursorReset{1};
+
+/// Where the next listing must begin to include `rows` and all new keys. The time follows `prefix_bytes` in a key.
+UnixMs next_cursor(const std::vector<Entry>& rows, std::size_t prefix_bytes, UnixMs listed_ms) {
+  const UnixMs newest = listed_ms - kCursorMarginMs;
+  return rows.empty() ? newest : std::min(newest, split_timed_key(rows.front().key.substr(prefix_bytes)).first);
+}
 
 }  // namespace
 
 Dispatcher::Dispatcher(SchedulerContext& context)
-    : context_(context), budget_(context.options.cpu_percent), gate_(context.runtime.io(0).get_executor()) {}
+    : context_(context),
+      budget_(context.options.cpu_percent),
+      gate_(context.runtime.io(0).get_executor()),
+      cursors_(context.metadata.groups()) {}
 
 Task<jobs::Outcome> Dispatcher::pass() {
   if (context_.stopping) co_return jobs::Outcome{};
@@ -53,58 +69,83 @@ Task<jobs::Outcome> Dispatcher::pass() {
 
 Task<> Dispatcher::read_group(metadata::GroupId group, Work& work) {
   const BucketId scope = metadata::group_scope(group);
-  const auto head = static_cast<std::uint32_t>(kHeadRows + claims_.size() + context_.options.jobs_max);
+  Cursors& cursors = cursors_.at(group.value);
+  const TimePoint now = context_.clock.steady_now();
+  if (now >= cursors.next_reset) cursors = {.next_reset = now + kCursorReset};
   metadata::ListEntriesTogether query{.scope = scope};
-  for (const std::string_view kind : {Claim::kKind, Heartbeat::kKind, JobRequest::kKind}) {
-    query.listings.push_back({.scope = scope, .kind = std::string(kind)});
+  const auto list = [&](std::string_view kind, std::string start_after, std::size_t limit) {
+    query.listings.push_back({scope, std::string(kind), {}, std::move(start_after), static_cast<std::uint32_t>(limit)});
+  };
+  list(Heartbeat::kKind, {}, metadata::kPageRowsMax);
+  list(JobRequest::kKind, request_id(group, cursors.requests_ms, {}), metadata::kPageRowsMax);
+  if (context_.options.automatic) {
+    const std::size_t head = kHeadRows + claims_.size() + context_.options.jobs_max;
+    list(metadata::kTableQueueKind, metadata::timed_key(cursors.queue_ms, {}), head);
+    list(kTimerKind, metadata::timed_key(cursors.timers_ms, {}), head);
   }
-  for (const std::string_view kind : {metadata::kTableQueueKind, kTimerKind}) {
-    if (context_.options.automatic)
-      query.listings.push_back({.scope = scope, .kind = std::string(kind), .limit = head});
-  }
+  const UnixMs listed_ms = context_.now();
   CO_TRY_LET(auto pages, co_await context_.metadata.read(std::move(query)));
-  pages.resize(5);
-  note_claims(scope, pages[0].rows, pages[1].rows, work);
-  for (const Entry& entry : pages[2].rows) {
-    CO_TRY_LET(JobRequest request, metadata::decode_value<JobRequest>(entry.value));
+  pages.resize(4);
+  cursors.requests_ms = next_cursor(pages[1].rows, 1, listed_ms);
+  cursors.queue_ms = next_cursor(pages[2].rows, 0, listed_ms);
+  cursors.timers_ms = next_cursor(pages[3].rows, 0, listed_ms);
+  CO_TRY(note_claims(scope, pages[0].rows, work));
+  note_due(scope, pages[2].rows, false, work);
+  note_due(scope, pages[3].rows, true, work);
+  co_return note_requests(scope, pages[1].rows, work);
+}
+
+Result<> Dispatcher::note_claims(BucketId scope, const std::vector<Entry>& heartbeats, Work& work) const {
+  for (const Entry& entry : heartbeats) {
+    TRY_LET(Heartbeat heartbeat, metadata::decode_value<Heartbeat>(entry.value));
+    Seen seen{.scope = scope,
+              .claim = std::move(heartbeat.claim),
+              .revision = heartbeat.claim_revision == metadata::kAbsent ? entry.revision : heartbeat.claim_revision,
+              .heartbeat = entry.revision,
+              .unchanged_since = context_.clock.steady_now()};
+    const auto before = claims_.find(heartbeat.claim_key);
+    if (before != claims_.end() && before->second.heartbeat == seen.heartbeat) {
+      seen.unchanged_since = before->second.unchanged_since;
+    }
+    work.claims.emplace(std::move(heartbeat.claim_key), std::move(seen));
+  }
+  return {};
+}
+
+Result<> Dispatcher::note_requests(BucketId scope, const std::vector<Entry>& requests, Work& work) {
+  for (const Entry& entry : requests) {
+    TRY_LET(JobRequest request, metadata::decode_value<JobRequest>(entry.value));
     Candidate candidate{entry.modified_ms, scope, request.table, entry.key, std::move(request), {}};
     // The request may be finished by the time of the claim.
     candidate.consumed.push_back(
         {.kind = std::string(JobRequest::kKind), .key = entry.key, .expected = entry.revision});
     work.requests.push_back(std::move(candidate));
   }
-  for (const bool timer : {false, true}) {
-    for (const Entry& entry : pages[timer ? 4 : 3].rows) {
-      Candidate candidate{.scope = scope};
-      std::tie(candidate.due_ms, candidate.table) = split_timed_key(entry.key);
-      // A commit that was dated by a wrong clock must not keep its table waiting.
-      const bool misdated = !timer && candidate.due_ms > context_.now() + kClockErrorMs;
-      if (!timer) candidate.due_ms = misdated ? context_.now() : candidate.due_ms + context_.options.delay.count();
-      if (candidate.due_ms > context_.now()) continue;
-      candidate.consumed.push_back(remove_entry(timer ? kTimerKind : metadata::kTableQueueKind, entry.key));
-      candidate.consumed.back().expected = entry.revision;
-      if (!timer) candidate.consumed.push_back(remove_entry(metadata::kTableQueuedKind, candidate.table));
-      work.automatic.push_back(std::move(candidate));
-    }
-  }
-  co_return Unit{};
+  return {};
 }
 
-void Dispatcher::note_claims(BucketId scope, const std::vector<Entry>& claims, const std::vector<Entry>& heartbeats,
-                             Work& work) const {
-  for (const Entry& entry : claims) {
-    Seen seen{.scope = scope,
-              .claim = metadata::decode_value<Claim>(entry.value).value_or({}),
-              .revision = entry.revision,
-              .unchanged_since = context_.clock.steady_now()};
-    const auto heartbeat = std::ranges::lower_bound(heartbeats, entry.key, {}, &Entry::key);
-    if (heartbeat != heartbeats.end() && heartbeat->key == entry.key) seen.heartbeat = heartbeat->revision;
-    const auto before = claims_.find(entry.key);
-    if (before != claims_.end() && before->second.revision == seen.revision &&
-        before->second.heartbeat == seen.heartbeat) {
-      seen.unchanged_since = before->second.unchanged_since;
-    }
-    work.claims.emplace(entry.key, std::move(seen));
+void Dispatcher::note_due(BucketId scope, const std::vector<Entry>& entries, bool timers, Work& work) const {
+  const UnixMs now = context_.now();
+  for (const Entry& entry : entries) {
+    Candidate candidate{.scope = scope};
+    std::tie(candidate.due_ms, candidate.table) = split_timed_key(entry.key);
+    // A commit that was dated by a wrong clock must not keep its table waiting.
+    const bool misdated = candidate.due_ms > now + kClockErrorMs;
+    if (!timers) candidate.due_ms = misdated ? now : candidate.due_ms + context_.options.delay.count();
+    if (candidate.due_ms > now) continue;
+    candidate.consumed.push_back(remove_entry(timers ? kTimerKind : metadata::kTableQueueKind, entry.key));
+    candidate.consumed.back().expected = entry.revision;
+    if (!timers) candidate.consumed.push_back(remove_entry(metadata::kTableQueuedKind, candidate.table));
+    work.automatic.push_back(std::move(candidate));
+  }
+}
+
+std::string Dispatcher::free_slot() const {
+  for (std::size_t number = 0;; ++number) {
+    std::string slot = fmt::format("{}-{}", context_.options.node.value, number);
+    const auto seen = [&](const auto& each) { return each.second.claim.slot == slot; };
+    const auto running = [&](const auto& each) { return each.second.run->assignment().claim.slot == slot; };
+    if (std::ranges::none_of(claims_, seen) && std::ranges::none_of(running_, running)) return slot;
   }
 }
 
@@ -187,7 +228,7 @@ Task<> Dispatcher::claim(const Candidate& candidate) {
   const std::string& key = candidate.claim_key();
   attempted_.insert(key);
   Assignment assignment{.table = candidate.table,
-                        .claim = {context_.options.node, candidate.request_id},
+                        .claim = {context_.options.node, candidate.request_id, 0, free_slot()},
                         .fence = {candidate.scope, std::string(Claim::kKind), key},
                         .request = candidate.request};
   const auto lost = claims_.find(key);
@@ -198,9 +239,13 @@ Task<> Dispatcher::claim(const Candidate& candidate) {
   metadata::ChangeEntries command{.scope = candidate.scope, .changes = candidate.consumed};
   command.changes.push_back(put_record(key, assignment.claim));
   command.changes.back().expected = assignment.taken_over ? lost->second.revision : metadata::kAbsent;
-  // A heartbeat since the last read shows that the holder is alive after all.
-  command.changes.push_back(remove_entry(Heartbeat::kKind, key));
-  if (assignment.taken_over) command.changes.back().expected = lost->second.heartbeat;
+  command.changes.push_back(put_record(assignment.claim.slot, Heartbeat{.claim_key = key, .claim = assignment.claim}));
+  command.changes.back().expected = metadata::kAbsent;
+  if (assignment.taken_over) {
+    // A heartbeat since the last read shows that the holder is alive after all.
+    command.changes.push_back(remove_entry(Heartbeat::kKind, lost->second.claim.slot));
+    command.changes.back().expected = lost->second.heartbeat;
+  }
   const auto revision = co_await context_.metadata.execute(std::move(command));
   if (revision.code() == Errc::revision_mismatch) co_return Unit{};  // Another node was faster.
   CO_TRY_LET(assignment.fence.revision, revision);
@@ -246,7 +291,8 @@ Task<> Dispatcher::send_heartbeats() {
   for (const auto& run : due) {
     const metadata::EntryFence& fence = run->assignment().fence;
     metadata::ChangeEntries command{.scope = fence.scope, .fence = fence};
-    command.changes.push_back(put_record(fence.key, run->control().progress()));
+    const Heartbeat heartbeat{fence.key, run->assignment().claim, fence.revision, run->control().progress()};
+    command.changes.push_back(put_record(heartbeat.claim.slot, heartbeat));
     const auto written = co_await context_.metadata.execute(std::move(command));
     if (written.code() == Errc::stale_attempt) {
       run->control().interrupt(Errc::stale_attempt);

@@ -53,14 +53,21 @@ class Dispatcher {
 
     const std::string& claim_key() const { return request ? request->claim_key(request_id) : table; }
   };
+  /// Where the listings of one group begin. They skip the keys that were removed before, which are slow to step over.
+  struct Cursors {
+    UnixMs requests_ms = 0, queue_ms = 0, timers_ms = 0;
+    TimePoint next_reset;
+  };
   struct Work {
     std::map<std::string, Seen> claims;
     std::vector<Candidate> requests, automatic;
   };
 
   Task<> read_group(metadata::GroupId group, Work& work);
-  void note_claims(BucketId scope, const std::vector<metadata::Entry>& claims,
-                   const std::vector<metadata::Entry>& heartbeats, Work& work) const;
+  Result<> note_claims(BucketId scope, const std::vector<metadata::Entry>& heartbeats, Work& work) const;
+  static Result<> note_requests(BucketId scope, const std::vector<metadata::Entry>& requests, Work& work);
+  void note_due(BucketId scope, const std::vector<metadata::Entry>& entries, bool timers, Work& work) const;
+  std::string free_slot() const;
   bool is_abandoned(const std::string& key, const Seen& seen) const;
   bool is_claimable(const std::string& key) const;
   bool has_slot(bool dry_run) const;
@@ -76,6 +83,7 @@ class Dispatcher {
   Gate gate_;
   std::map<std::string, Running> running_;  // By claim key.
   std::map<std::string, Seen> claims_;
+  std::vector<Cursors> cursors_;     // By metadata group.
   std::set<std::string> attempted_;  // The claim keys that this pass has tried to write.
   std::size_t started_ = 0;          // By this pass.
   bool others_wait_ = false;

@@ -100,7 +100,8 @@ std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSch
   for (const JobSchedule& job : schedule.jobs) {
     if (job.due_ms) first = std::min(first.value_or(*job.due_ms), *job.due_ms);
   }
-  return first;
+  // Nodes read the timers from shortly before the present on.
+  return first ? std::optional(std::max(*first, context.now())) : std::nullopt;
 }
 
 }  // namespace firn::iceberg

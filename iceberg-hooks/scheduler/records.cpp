@@ -1,5 +1,7 @@
 #include "records.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -21,6 +23,9 @@ void TableHistory::add(JobRecord record) {
   // By JobOutcome. The size of a record is bounded, so that all fit into one entry.
   constexpr std::array<std::size_t, 3> kKept{3, 30, 5};
   const JobOutcome outcome = record.outcome;
+  // Only the newest record keeps all its reasons for skipped files.
+  constexpr std::size_t kSkippedKept = 3;
+  if (!records.empty() && records.front().skipped.size() > kSkippedKept) records.front().skipped.resize(kSkippedKept);
   records.insert(records.begin(), std::move(record));
   std::size_t seen = 0;
   for (auto each = records.begin(); each != records.end();) {
@@ -90,6 +95,11 @@ Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string
     changes.push_back(remove_entry(metadata::kTableQueueKind, queued->value));
   }
   co_return changes;
+}
+
+std::string request_id(metadata::GroupId group, UnixMs time, std::string_view random) {
+  static_assert(metadata::kGroupsMax <= 16);
+  return fmt::format("{:x}{}", group.value, metadata::timed_key(time, random));
 }
 
 std::pair<UnixMs, std::string> split_timed_key(std::string_view key) {

@@ -77,14 +77,23 @@ struct Claim {
   NodeId node;
   std::string request;          ///< Empty for automatic jobs.
   std::uint32_t takeovers = 0;  ///< The number of earlier attempts whose node was lost.
+  std::string slot;             ///< The key of its heartbeat.
 };
 
-/// Rewritten while a claim's job runs. Key: the claim's.
-struct Heartbeat {
-  static constexpr std::string_view kKind = "table-heartbeat";
+struct JobProgress {
   std::optional<JobId> job;
   std::uint64_t done = 0, total = 0;
   std::string unit;
+};
+
+/// Exists as long as its claim, and is rewritten while the job runs. Key: a node's number and a small slot number.
+/// Nodes list these instead of the claims, because a listing has to step over every key that was recently removed.
+struct Heartbeat {
+  static constexpr std::string_view kKind = "table-heartbeat";
+  std::string claim_key;
+  Claim claim;
+  metadata::Revision claim_revision = metadata::kAbsent;  ///< kAbsent: written together with the claim.
+  JobProgress progress;
 };
 
 /// A job that an administrator asked for. Key: its id, which sorts by time.
@@ -137,6 +146,9 @@ Task<> for_each_table_page(metadata::Client& client, BucketId scope,
 Task<> queue_tables(metadata::Client& client, BucketId scope, std::vector<std::string> tables);
 /// The changes that remove all entries of a table that no longer exists, except its claim.
 Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string table);
+
+/// One hexadecimal digit for the group, the time as in `timed_key`, and `random`.
+std::string request_id(metadata::GroupId group, UnixMs time, std::string_view random);
 
 /// The time and the table of a key that `timed_key` made.
 std::pair<UnixMs, std::string> split_timed_key(std::string_view key);

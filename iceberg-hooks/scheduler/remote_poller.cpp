@@ -1,5 +1,7 @@
 #include "remote_poller.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>

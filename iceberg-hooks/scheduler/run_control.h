@@ -43,14 +43,14 @@ class RunControl final : public JobControl {
   void interrupt(Errc why) { interruption_ = why; }
   bool interrupted() const { return interruption_ || context_.stopping; }
 
-  const Heartbeat& progress() const { return progress_; }
+  const JobProgress& progress() const { return progress_; }
   std::chrono::nanoseconds cpu() const { return cpu_; }
 
  private:
   SchedulerContext& context_;
   CpuBudget* budget_;
   std::optional<Errc> interruption_;
-  Heartbeat progress_;
+  JobProgress progress_;
   std::chrono::nanoseconds cpu_{0};
 };
 

@@ -1,5 +1,7 @@
 #include "sweep.h"
 
+#include <fmt/format.h>
+
 #include <boost/algorithm/string/case_conv.hpp>
 #include <set>
 

@@ -1,5 +1,7 @@
 #include "table_run.h"
 
+#include <fmt/format.h>
+
 #include <exception>
 #include <utility>
 
@@ -14,7 +16,7 @@ namespace {
 /// A job that crashes its node must not go on to crash all others, again and again.
 constexpr std::uint32_t kTakeoversMax = 5;
 /// With these, a table's history fits into one entry.
-constexpr std::size_t kReasonBytesMax = 1000, kNameBytesMax = 200, kCountsMax = 20;
+constexpr std::size_t kReasonBytesMax = 1000, kCountsMax = 20;
 constexpr int kReleaseAttemptsMax = 5;
 
 /// Cuts between UTF-8 characters.
@@ -28,7 +30,7 @@ std::string shortened(std::string text, std::size_t bytes_max) {
 Counts bounded(const std::map<std::string, std::uint64_t>& counts) {
   Counts kept;
   for (const auto& [name, count] : counts) {
-    if (kept.size() < kCountsMax) kept.emplace_back(shortened(name, kNameBytesMax), count);
+    if (kept.size() < kCountsMax) kept.emplace_back(shortened(name, kReasonBytesMax), count);
   }
   return kept;
 }
@@ -218,7 +220,7 @@ Task<Changes> TableRun::table_changes() {
 Task<> TableRun::release(Changes changes) {
   const metadata::EntryFence& fence = assignment_.fence;
   changes.push_back(remove_entry(Claim::kKind, fence.key));
-  changes.push_back(remove_entry(Heartbeat::kKind, fence.key));
+  changes.push_back(remove_entry(Heartbeat::kKind, assignment_.claim.slot));
   // The command removes its own fence, so a repeat cannot be applied twice.
   const metadata::ChangeEntries command{.scope = fence.scope, .changes = std::move(changes), .fence = fence};
   for (int attempt = 1;; ++attempt) {

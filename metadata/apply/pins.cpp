@@ -92,7 +92,11 @@ void store_table(Context& context, const Table& table) {
   kTableRows.put(context.state, table.bucket, id, table);
   if (table.is_pending()) {
     put_row(context.state, kPendingRows.family, kPendingRows.key(table.bucket, id), {});
-  } else {
+    return;
+  }
+  // Erasing a missing row would leave a tombstone, and every listing of pending tables would step over it.
+  std::string ignored;
+  if (context.state.get(kPendingRows.family, kPendingRows.key(table.bucket, id), ignored).value_or(true)) {
     kPendingRows.erase(context.state, table.bucket, id);
   }
 }

@@ -1,4 +1,6 @@
 // `firn table list`. A page holds built-in tables of one metadata group, or all tables of one remote catalog.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <map>

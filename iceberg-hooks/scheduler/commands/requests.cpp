@@ -1,4 +1,6 @@
 // Requests for jobs, and their results.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -15,9 +17,8 @@ namespace {
 
 namespace json = boost::json;
 
-/// An id is one hexadecimal digit for the metadata group, the time, and random digits.
+/// The end of a request's id.
 constexpr std::size_t kRandomDigits = 16;
-static_assert(metadata::kGroupsMax <= 16);
 
 Result<> set_option(JobRequest& request, const JobKind& kind, const std::string& name, const std::string& text) {
   if (name == "dry_run") {
@@ -52,8 +53,7 @@ Task<json::object> TableCommands::request_job(std::string_view job, std::string 
   request.name = found.name;
 
   const std::string id =
-      fmt::format("{:x}{}", metadata::group_of(found.key.scope()).value,
-                  metadata::timed_key(context_.now(), random_text("0123456789abcdef", kRandomDigits)));
+      request_id(metadata::group_of(found.key.scope()), context_.now(), random_text("0123456789abcdef", kRandomDigits));
   metadata::ChangeEntries command{.scope = found.key.scope()};
   command.changes.push_back(put_record(id, request));
   CO_TRY(co_await metadata::change_entries(context_.metadata, std::move(command)));
@@ -90,14 +90,15 @@ Task<json::object> TableCommands::find_request(std::string id) {
 Task<std::optional<RunningJob>> find_running_job(SchedulerContext& context, BucketId scope, std::string claim_key) {
   CO_TRY_LET(const auto claim, co_await read_record<Claim>(context.metadata, scope, claim_key));
   if (!claim) co_return std::optional<RunningJob>();
-  CO_TRY_LET(const auto heartbeat, co_await read_record<Heartbeat>(context.metadata, scope, claim_key));
+  CO_TRY_LET(const auto heartbeat, co_await read_record<Heartbeat>(context.metadata, scope, claim->slot));
   RunningJob running{.request = claim->request};
   running.description["node"] = claim->node.value;
   running.description["manual"] = !claim->request.empty();
-  if (heartbeat && heartbeat->job) {
-    running.description["job"] = kind_of(*heartbeat->job).name;
+  if (heartbeat && heartbeat->claim_key == claim_key && heartbeat->progress.job) {
+    const JobProgress& progress = heartbeat->progress;
+    running.description["job"] = kind_of(*progress.job).name;
     running.description["progress"] =
-        json::object{{"done", heartbeat->done}, {"total", heartbeat->total}, {"unit", heartbeat->unit}};
+        json::object{{"done", progress.done}, {"total", progress.total}, {"unit", progress.unit}};
   }
   co_return std::optional(std::move(running));
 }

@@ -1,4 +1,6 @@
 // The commands that describe one table.
+#include <fmt/format.h>
+
 #include <boost/json/array.hpp>
 
 #include "commands/running_job.h"

@@ -1,3 +1,4 @@
+#include "firn/metadata/table_queue.h"
 #include "rows/scoped.h"
 #include "typed_machine.h"
 
@@ -7,6 +8,18 @@ namespace {
 class Catalog : public WarehouseTest {
  protected:
   Keys children(NamespaceName parent) { return read(ListNamespaces{bucket, std::move(parent)}).value().rows; }
+  /// Empties the maintenance queue, as the scheduler does, and returns its tables.
+  Keys take_queue() {
+    Keys tables;
+    const auto page = read(ListEntries{.kind = std::string(kTableQueueKind)}).value();
+    for (const Entry& entry : page.rows) {
+      tables.push_back(entry.key.substr(kTimeKeyBytes));
+      constexpr auto kRemove = EntryChange::Action::remove;
+      EXPECT_TRUE(execute(ChangeEntries{.changes = {{kRemove, std::string(kTableQueueKind), entry.key},
+                                                    {kRemove, std::string(kTableQueuedKind), tables.back()}}}));
+    }
+    return tables;
+  }
   Result<CatalogChange> create_at(std::uint8_t number, std::optional<std::string> location) {
     TableChange change = creation(number, "t" + std::to_string(number));
     change.pointer.location = std::move(location);
@@ -54,7 +67,31 @@ TEST_F(Catalog, KeepsNamespacesAndWarehousesThatAreNotEmpty) {
   ASSERT_TRUE(execute(DropNamespace{bucket, {"db"}}));
   EXPECT_EQ(pending(), 1U);
   ASSERT_TRUE(machine.apply(DeleteBucket{"lake"}));
+  EXPECT_EQ(take_queue().size(), 1U);
   EXPECT_TRUE(machine.state.rows(Family::buckets).empty());
+}
+
+TEST_F(Catalog, QueuesATableOnceWhenItChangesBecomesPinnedOrIsDropped) {
+  const Keys only{table_key(bucket, id(1))};
+  TableChange registration = creation(1, "t");
+  registration.needs_pinning = true;
+  TableChange view = creation(2, "v");
+  view.kind = TableKind::view;
+  ASSERT_TRUE(commit(registration) && commit(view) && commit(update(1)));
+  ASSERT_TRUE(execute(QueueTables{.tables = only}));
+  EXPECT_EQ(take_queue(), only);
+  EXPECT_EQ(read(ListAllTables{}).value().rows.size(), 1U);
+
+  const ReleaseFiles pinned{.bucket = bucket, .id = id(1), .version = table(1).version, .fully_pinned = true};
+  ASSERT_TRUE(execute(pinned));
+  EXPECT_EQ(take_queue(), only);
+  ASSERT_TRUE(execute(pinned));
+  EXPECT_FALSE(commit(creation(3, "t")));
+  EXPECT_EQ(take_queue(), Keys{});
+
+  ASSERT_TRUE(execute(DropTable{.bucket = bucket, .name = named("t"), .purge = true}));
+  EXPECT_EQ(take_queue(), only);
+  EXPECT_TRUE(read(ListAllTables{}).value().rows.empty());
 }
 
 TEST_F(Catalog, DropsOnlyTheTableAndVersionThatTheCallerChecked) {

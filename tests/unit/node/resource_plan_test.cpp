@@ -45,6 +45,17 @@ TEST(ResourcePlan, BudgetsLessThanHalfOfASmallLimit) {
   }
 }
 
+TEST(ResourcePlan, SharesAQuarterOfTheMemoryAmongTheTableWorkers) {
+  Config config = defaults();
+  config.tables = {.jobs_max = 2, .worker_memory_bytes = 512 * kMiB};
+  ASSERT_TRUE(fit_to_limits(config, {.memory_bytes = 2048 * kMiB}));
+  EXPECT_EQ(config.tables.worker_memory_bytes, 256 * kMiB);
+
+  config.given.table_worker_memory = true;
+  EXPECT_EQ(fit_to_limits(config, {.memory_bytes = 512 * kMiB}).value().warnings.size(), 1U);
+  EXPECT_EQ(config.tables.worker_memory_bytes, 256 * kMiB);
+}
+
 TEST(ResourcePlan, KeepsAnExplicitSizeAndWarnsIfItDoesNotFit) {
   Config config = defaults();
   config.given.write_memory = true;
