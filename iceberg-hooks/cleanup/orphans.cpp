@@ -14,7 +14,7 @@ namespace firn::iceberg {
 namespace cleanup {
 namespace {
 
-/// As in Spark: a name that begins with a dot or an underscore, unless it is a partition. Checkpoints are kept so.
+/// As in Spark: a name that begins with a dot or an underscore, unless it is a partition. Checkpoints have such names.
 bool is_hidden(std::string_view path) {
   while (!path.empty()) {
     const std::string_view name = path.substr(0, path.find('/'));

@@ -10,8 +10,10 @@ import uuid
 import pytest
 
 from harness.catalog import SCHEMA, Rest
+from harness.catalog_proxy import CatalogProxy
 from harness.firn import Firn
 from harness.manifest_schemas import DATA
+from harness.small_catalog import SmallCatalog
 from harness.table_admin import TableAdmin, wait_for
 from harness.table_files import HandmadeTable
 from harness.table_reader import Objects
@@ -483,3 +485,56 @@ def test_emptying_deletes_only_old_files_of_the_table(server, table):
     assert preview["counts"] == {"files_deleted": 1, "bytes_deleted": 4} and old in table.trashed()
     assert table.job("empty-trash", older_than="7d")["counts"] == preview["counts"]
     assert table.trashed() == {young, foreign}
+
+
+@pytest.fixture
+def remote(server, bucket):
+    """A table of another catalog whose three snapshots have one data file each, and the proxy before the catalog."""
+    proxy, route = CatalogProxy(SmallCatalog(server)), "/firn/admin/v1/catalogs/other"
+    assert server.wire().request("PUT", route, body=json.dumps({"url": proxy.url}).encode()).status == 200
+    writer = proxy.backend.create("t", f"s3://{bucket}/t")
+    for number in range(3):
+        writer.commit([writer.data_file([{"id": number}])], removed=writer.files(DATA))
+    table = Table(server, bucket)
+    table.full_name = "other/db.t"
+    yield table, writer, proxy
+    server.wire().request("DELETE", route)
+    proxy.close()
+
+
+@pytest.mark.parametrize("fault", ["lost response", "moved tag"])
+def test_another_catalog_s_files_move_only_if_they_are_still_unreachable_a_day_later(remote, fault):
+    table, writer, proxy = remote
+    first, second, third = (each["snapshot-id"] for each in writer.metadata["snapshots"])
+    writer.set_ref("tag", "tag", third)
+    before, [revived] = writer.reachable(), writer.files_at(writer.snapshot(first))
+
+    def intercept(request):
+        if fault == "moved tag":
+            writer.set_ref("tag", "tag", second)
+        response = proxy.backend(request)
+        return None if fault == "lost response" else response
+
+    proxy.on_next_commit(intercept)
+    result = table.expire_all()
+    assert result["outcome"] == "changed" and not table.trashed()
+    left = {each["snapshot-id"] for each in writer.refresh().metadata["snapshots"]}
+    assert left == ({second, third} if fault == "moved tag" else {third})
+
+    writer.commit([revived])
+    table.backdate(*table.pending(), days=2)
+    table.job("expire")
+    assert table.trashed() == {table.key(path) for path in before - writer.reachable()} != set()
+    assert table.key(revived.path) in table.keys() and not table.pending()
+
+
+def test_another_catalog_s_orphans_are_only_reported(remote):
+    """apache/iceberg#17213, for a table whose location Firn does not control."""
+    table, _, _ = remote
+    table.data()
+    before = table.keys()
+    result = table.orphans()
+    assert result["outcome"] == "unchanged" and result["counts"]["orphan_files"] == 1
+    refused = table.admin.orphans(table.full_name, older_than="0s", exclusive_location=True)
+    assert refused["outcome"] == "failed" and "24 hours" in refused["reason"]
+    assert table.keys() == before
