@@ -192,7 +192,8 @@ def test_a_node_runs_no_more_jobs_than_its_limit_and_one_per_table(make_lake):
     assert [lake.admin.poll(request)["state"] for request in requests] == ["running", "queued", "running", "queued"]
     assert wait_for(lambda: lake.admin.poll(requests[0]).get("progress", {}).get("total")) == 2
     lake.gate.open()
-    assert [lake.admin.wait(request)["outcome"] for request in requests] == ["changed", "unchanged", "changed", "changed"]
+    outcomes = [lake.admin.wait(request)["outcome"] for request in requests]
+    assert outcomes == ["changed", "unchanged", "changed", "changed"]
 
 
 @pytest.mark.parametrize("end", ["kill", "stop"])

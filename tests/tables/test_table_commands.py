@@ -34,7 +34,7 @@ def setting(policy, name):
 def test_the_program_compacts_expires_restores_and_empties(server, table):
     cli, firn, name, rows = TableCli(server), Firn(server), table.full_name, table.rows()
     planned = cli.compact(name, dry_run=True)
-    assert (planned["table"], planned["job"], planned["dry_run"], planned["outcome"]) == (name, "compact", True, "changed")
+    assert [planned[field] for field in ("table", "job", "dry_run", "outcome")] == [name, "compact", True, "changed"]
     assert len(table.files()) == 3 and cli.history(name)["history"] == []
 
     assert firn.text("table", "compact", name).startswith(f"{name}: Compacted 3 files into 1.")
@@ -79,7 +79,8 @@ def test_bad_requests_are_rejected_before_any_job_runs(server, admin, table, war
         ("compact", {"dry_run": "perhaps"}),
     ]:
         assert rejection(admin.start, job, name, **options)[0] == 400, options
-    for missing, status in [("", 400), (warehouse, 400), (f"{warehouse}/t", 400), (f"{warehouse}/db.no", 404), ("no/db.t", 404)]:
+    names = {"": 400, warehouse: 400, f"{warehouse}/t": 400, f"{warehouse}/db.no": 404, "no/db.t": 404}
+    for missing, status in names.items():
         assert rejection(admin.compact, missing)[0] == rejection(admin.show, missing)[0] == status
     for request in ("x", "0" * 33, "f" * 33, "z" * 33):
         assert rejection(admin.poll, request)[0] == 404
