@@ -28,7 +28,7 @@ SMOKE = {
     "drained drive": "cluster/test_growth.py::test_a_drained_drive_is_empty_and_may_go",
     "lost metadata": "cluster/test_last_resorts.py::test_a_backup_brings_a_cluster_back_whose_metadata_is_gone",
     "the page on faults": "fault/test_page.py",
-    "engine job": "engines/test_spark.py::test_a_job_finds_what_it_wrote[iceberg-rest]",
+    "engine job": "engines/test_spark.py::test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted",
 }
 SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
 

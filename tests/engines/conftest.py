@@ -18,6 +18,13 @@ def running(engine_class, tmp_path_factory):
     engine.stop()
 
 
+@pytest.fixture(scope="session", autouse=True)
+def no_instance_metadata():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+        yield
+
+
 @pytest.fixture(scope="session")
 def trino_server(tmp_path_factory):
     server = TrinoServer(tmp_path_factory.mktemp("trino"))
@@ -65,19 +72,22 @@ def attach_engines(spark_sql, trino_server, duckdb):
     return attach
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def own_catalog(server, s3):
     """Firn's catalog for a new bucket."""
     bucket = f"lake-{uuid.uuid4().hex[:8]}"
     s3.create_bucket(Bucket=bucket)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-        yield firn_catalog(server, bucket)
+    return firn_catalog(server, bucket)
 
 
-@pytest.fixture(scope="module")
-def all_engines(attach_engines, own_catalog, flink_sql, clickhouse):
-    return attach_engines(own_catalog) | {
+@pytest.fixture(scope="session")
+def four_engines(attach_engines, own_catalog):
+    return attach_engines(own_catalog)
+
+
+@pytest.fixture(scope="session")
+def all_engines(four_engines, own_catalog, flink_sql, clickhouse):
+    return four_engines | {
         "flink": table_engines.SqlEngine(flink_sql, own_catalog),
         "clickhouse": table_engines.ClickHouse(clickhouse, own_catalog),
     }

@@ -1,11 +1,12 @@
 """A table that engines change, and beside it the rows that it must hold, computed without reading the table."""
 
+import itertools
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from engines.sample_rows import arrow_rows, comparable, value_of
-from engines.table_engines import PyIceberg, within
+from engines.table_engines import PyIceberg
 
 MERGE_ON_READ = {"write.delete.mode": "merge-on-read", "write.update.mode": "merge-on-read"}
 
@@ -13,12 +14,12 @@ MERGE_ON_READ = {"write.delete.mode": "merge-on-read", "write.update.mode": "mer
 def assert_same_rows(found: Iterable[Sequence[Any]], expected: Iterable[Sequence[Any]], reader: str) -> None:
     """The first column is the id."""
     found, expected = (sorted(comparable(list(rows)), key=lambda row: row[0]) for rows in (found, expected))
-    assert [row[0] for row in found] == [row[0] for row in expected], reader
-    assert [pair for pair in zip(found, expected, strict=True) if pair[0] != pair[1]][:2] == [], reader
+    for row, expected_row in itertools.zip_longest(found, expected):
+        assert row == expected_row, f"{reader} read {row!s:.500}, expected {expected_row!s:.500}"
 
 
 class ExpectedTable:
-    """`writer` writes all data and delete files. PyIceberg, as `definer`, changes the table's definition."""
+    """`writer` writes all data and delete files. PyIceberg, as `definer`, creates the table and loads its metadata."""
 
     def __init__(self, definer: PyIceberg, writer: Any) -> None:
         self.definer, self.writer = definer, writer
@@ -58,10 +59,36 @@ class ExpectedTable:
         for n in ids:
             self.rows[n] = self.rows[n] | {"note": "updated"}
 
-    def expected(self, ids: range | None = None) -> list[list[Any]]:
-        return [[row.get(column) for column in self.sources] for n, row in self.rows.items() if not ids or n in ids]
+    def delete_equal(self, spark: Any, **key: Any) -> None:
+        spark.delete_equal(self.name, key)
+        self.expect_deleted([n for n, row in self.rows.items() if key.items() <= row.items()])
 
-    def check(self, readers: dict[str, Any], ids: range | None = None) -> None:
+    def rename_column(self, old: str, new: str) -> None:
+        self.sources = {new if column == old else column: source for column, source in self.sources.items()}
+        self.rows = {n: {new if column == old else column: value for column, value in row.items()}
+                     for n, row in self.rows.items()}
+
+    def drop_column(self, name: str) -> None:
+        del self.sources[name]
+        self.rows = {n: {column: row.get(column) for column in self.sources} for n, row in self.rows.items()}
+
+    def files(self) -> list[Any]:
+        """The live data and delete files, as PyIceberg reads them from the manifests."""
+        table = self.load()
+        return [entry.data_file for manifest in table.current_snapshot().manifests(table.io)
+                for entry in manifest.fetch_manifest_entry(table.io)]
+
+    def expected(self, holds: Callable[[dict[str, Any]], bool] = lambda row: True) -> list[list[Any]]:
+        rows = [{column: row.get(column) for column in self.sources} for row in self.rows.values()]
+        return [list(row.values()) for row in rows if holds(row)]
+
+    def check(self, readers: dict[str, Any]) -> None:
         for name, reader in readers.items():
-            found = reader.read(self.name, list(self.sources), within(ids) if ids else "true")
-            assert_same_rows(found, self.expected(ids), name)
+            assert_same_rows(reader.read(self.name, list(self.sources)), self.expected(), name)
+
+    def check_filter(self, readers: dict[str, Any], where: str, holds: Callable[[dict[str, Any]], bool]) -> None:
+        """Engines answer a filter from partition values and column bounds, which a full scan ignores."""
+        expected = self.expected(holds)
+        assert 0 < len(expected) < len(self.rows)
+        for name, reader in readers.items():
+            assert_same_rows(reader.read(self.name, list(self.sources), where), expected, f"{name}: {where}")

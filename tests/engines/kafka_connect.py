@@ -73,6 +73,8 @@ class KafkaConnect:
             "value.converter": "org.apache.kafka.connect.json.JsonConverter",
             "value.converter.schemas.enable": "false",
             "offset.storage.file.filename": self.folder / "offsets",
+            "offset.flush.interval.ms": 500,  # An idle task notices a commit request only this often.
+            "plugin.discovery": "service_load",
             "plugin.path": plugin.parent,
         })
         sink = self.properties_file("sink", {
@@ -83,6 +85,7 @@ class KafkaConnect:
             "iceberg.tables.auto-create-enabled": "true",
             "iceberg.tables.evolve-schema-enabled": "true",
             "iceberg.control.commit.interval-ms": 2000,
+            "iceberg.control.commit.timeout-ms": 5000,
             "iceberg.catalog.type": "rest",
         } | {f"iceberg.catalog.{key}": value for key, value in catalog.java_properties().items()})
         self.processes.append(self.java("worker", "org.apache.kafka.connect.cli.ConnectStandalone", worker, sink))

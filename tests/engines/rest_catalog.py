@@ -25,21 +25,18 @@ class RestCatalog:
         return f"{self.uri}/v1/oauth/tokens"
 
     def client_properties(self) -> dict[str, str]:
-        """For Iceberg's Java library and for PyIceberg."""
-        properties = {
-            "uri": self.uri,
-            "warehouse": self.warehouse,
-            "client.region": REGION,
-            "s3.endpoint": self.storage.endpoint,
-            "s3.path-style-access": "true",
-            "s3.access-key-id": self.storage.access_key,
-            "s3.secret-access-key": self.storage.secret_key,
-        }
-        return properties | ({"credential": self.credential, "oauth2-server-uri": self.token_uri} if self.oauth else {})
+        """For Iceberg's Java library and for PyIceberg. Firn's catalog supplies the S3 settings itself."""
+        properties = {"uri": self.uri, "warehouse": self.warehouse, "s3.access-key-id": self.storage.access_key,
+                      "s3.secret-access-key": self.storage.secret_key}
+        if self.oauth:
+            return properties | {"credential": self.credential}
+        return properties | {"client.region": REGION, "s3.endpoint": self.storage.endpoint,
+                             "s3.path-style-access": "true"}
 
     def java_properties(self) -> dict[str, str]:
         """The table cache is off, so that an engine sees other engines' commits at once."""
-        return self.client_properties() | {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "cache-enabled": "false"}
+        file_io = {} if self.oauth else {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO"}
+        return self.client_properties() | file_io | {"cache-enabled": "false"}
 
     def trino_properties(self) -> dict[str, str]:
         properties = {

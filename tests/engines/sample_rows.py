@@ -47,9 +47,11 @@ COLUMNS: dict[str, tuple[pa.DataType, Callable[[int], Any]]] = {
     "point3": (pa.struct([*POINT, ("z", pa.int64())]), sparse(lambda n: {"x": n, "label": f"q{n}", "z": -n})),
     "tags": (pa.list_(pa.string()), sparse(lambda n: ["a", None, f"t{n}"][:n % 4])),
     "scores": (pa.map_(pa.string(), pa.int64()), sparse(lambda n: dict([("a", n), ("b", None)][:n % 3]))),
-    "routes": (pa.list_(pa.struct([("stops", pa.list_(pa.int32())), ("at", pa.map_(pa.int32(), pa.struct(POINT)))])),
-               sparse(lambda n: [{"stops": [n, None], "at": {n: {"x": 1, "label": "l"}}}, None,
-                                 {"stops": [], "at": None}][:n % 4])),
+    # These two are never null: PyIceberg turns a null collection of structs into an empty one.
+    "places": (pa.map_(pa.int32(), pa.struct(POINT)), lambda n: {n: {"x": 1, "label": "l"}, -1: None}),
+    "routes": (pa.list_(pa.struct([("stops", pa.list_(pa.int32())), ("start", pa.struct(POINT))])),
+               lambda n: [{"stops": [n, None], "start": {"x": n, "label": "s"}}, None,
+                          {"stops": [], "start": None}][:n % 4]),
     # Incompressible: 700 rows fill a row group that is large enough to be stitched.
     "payload": (pa.binary(), lambda n: hashlib.shake_128(b"%d" % n).digest(1000)),
 }
@@ -66,10 +68,10 @@ def arrow_rows(columns: Sequence[str], ids: Iterable[int]) -> pa.Table:
 
 def comparable(value: Any) -> Any:
     """One form for the values that the engines' Python clients return in different forms."""
-    if hasattr(value, "asDict"):  # A struct from Spark.
-        value = value.asDict()
-    elif hasattr(value, "_names"):  # A struct from Trino.
+    if hasattr(value, "_names"):  # A struct from Trino.
         value = dict(zip(value._names, value, strict=True))
+    elif hasattr(value, "asDict"):  # A struct from Spark.
+        value = value.asDict()
     match value:
         case dict():
             return {key: comparable(item) for key, item in value.items()}

@@ -176,6 +176,24 @@ def iceberg_rest(spark, bucket, signed):
     spark.sql(f"drop table {catalog}.db.other purge")
 
 
+def compacted(spark, bucket, step):
+    """Format 3 with deletion vectors, which Firn compacts between the steps. Both steps print the same lines."""
+    table = f"firn_{bucket.replace('-', '_')}.db.small"
+    if step == "write":
+        (rows(spark, 400).writeTo(table).partitionedBy("region").tableProperty("format-version", "3")
+         .tableProperty("write.delete.mode", "merge-on-read").create())
+        rows(spark, 400, 400).writeTo(table).append()
+        spark.sql(f"delete from {table} where id between 390 and 409")
+    spark.sql(f"refresh table {table}")
+    found = sorted(spark.sql(f"select *, _row_id, _last_updated_sequence_number from {table}").collect())
+    assert [row.id for row in found] == [*range(390), *range(410, 800)]
+    print(f"digest: {hashlib.md5(repr(found).encode()).hexdigest()}", flush=True)
+    expect("filtered", spark.sql(f"select sum(id) from {table} where region = 'us' and id > 790").collect()[0][0], 1590)
+    if step == "read":
+        files = spark.sql(f"select file_path from {table}.files").collect()
+        assert len(files) == 4 and all("/firn-" in file.file_path for file in files), files
+
+
 def delta(spark, bucket):
     path = f"s3a://{bucket}/t"
     rows(spark).write.format("delta").partitionBy("region").save(path)
@@ -230,6 +248,8 @@ JOBS = {
     "iceberg-s3a": lambda spark, bucket: iceberg(spark, bucket, "s3a"),
     "iceberg-rest": lambda spark, bucket: iceberg_rest(spark, bucket, False),
     "iceberg-rest-signed": lambda spark, bucket: iceberg_rest(spark, bucket, True),
+    "compacted-write": lambda spark, bucket: compacted(spark, bucket, "write"),
+    "compacted-read": lambda spark, bucket: compacted(spark, bucket, "read"),
     "delta-s3a": delta,
     "many-files-parquet": lambda spark, bucket: many_files(spark, bucket, "parquet"),
     "many-files-iceberg": lambda spark, bucket: many_files(spark, bucket, "iceberg"),

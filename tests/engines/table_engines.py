@@ -1,6 +1,7 @@
 """One interface to the engines, for the tables in the namespace `db` of one catalog."""
 
 import datetime
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -52,6 +53,22 @@ class SqlEngine:
 
 
 class Spark(SqlEngine):
+    def delete_equal(self, table: str, key: Mapping[str, Any]) -> None:
+        """Commits an equality delete to an unpartitioned table. Only Iceberg's Java API can, Spark SQL cannot."""
+        gateway, loaded = self.session.gateway, self.session.java_table(self.name(table))
+        iceberg = gateway.jvm.org.apache.iceberg
+        schema, field_ids = loaded.schema().select(list(key)), gateway.new_array(gateway.jvm.int, len(key))
+        for index, column in enumerate(key):
+            field_ids[index] = schema.findField(column).fieldId()
+        output = iceberg.io.OutputFileFactory.builderFor(loaded, 0, 0).build().newOutputFile()
+        factory = iceberg.data.GenericAppenderFactory(loaded.schema(), loaded.spec(), field_ids, schema, None)
+        writer = factory.newEqDeleteWriter(output, iceberg.FileFormat.PARQUET, None)
+        # Py4J cannot pass a small number as a Long, so the record goes as JSON.
+        record = json.dumps(dict(zip(field_ids, key.values(), strict=True)))
+        writer.write(iceberg.SingleValueParser.fromJson(schema.asStruct(), record))
+        writer.close()
+        loaded.newRowDelta().addDeletes(writer.toDeleteFile()).commit()
+
     def expire(self, table: str) -> None:
         self.run(f"call {self.catalog}.system.expire_snapshots('db.{table}', timestamp '2099-01-01 00:00:00')")
 

@@ -11,6 +11,7 @@ from engines import downloads
 from engines.leader_failure import kill_leader_during, non_voter
 from harness.programs import client_environment, find_program
 from harness.server import FirnServer
+from harness.table_admin import TableCli
 
 pytestmark = pytest.mark.engines
 
@@ -98,10 +99,16 @@ def finds_what_it_wrote(lake, spark, job):
     assert " error " not in lake.log_text(), lake.log_tail()
 
 
-@pytest.mark.parametrize("job", ["parquet-rename", "parquet-magic", "iceberg-s3fileio", "iceberg-s3a", "iceberg-rest",
-                                 "iceberg-rest-signed"])
+@pytest.mark.parametrize("job", ["parquet-rename", "parquet-magic", "iceberg-s3fileio", "iceberg-s3a", "iceberg-rest-signed"])
 def test_a_job_finds_what_it_wrote(lake, spark, job):
     finds_what_it_wrote(lake, spark, job)
+
+
+def test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted(lake, spark):
+    finds_what_it_wrote(lake, spark, "iceberg-rest")
+    before = spark.run("compacted-write", "iceberg-rest")
+    assert TableCli(lake).compact("iceberg-rest/db.small")["outcome"] == "changed"
+    assert spark.run("compacted-read", "iceberg-rest") == before
 
 
 def test_a_delta_table_holds_what_was_written(lake, delta_spark):

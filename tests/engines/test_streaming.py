@@ -8,6 +8,7 @@ import pytest
 
 from engines.expected_table import ExpectedTable
 from engines.kafka_connect import KafkaConnect
+from engines.maintenance import Maintenance
 from harness.table_admin import wait_for
 
 pytestmark = pytest.mark.engines
@@ -52,7 +53,12 @@ def start_upserts(flink_sql, tmp_path):
         yield start
 
 
-def test_flink_upserts_with_checkpoints(all_engines, start_upserts, tmp_path):
+@pytest.fixture
+def maintenance(server, own_catalog):
+    return Maintenance(server, own_catalog.warehouse)
+
+
+def test_flink_upserts_with_checkpoints(all_engines, maintenance, start_upserts, tmp_path):
     table = ExpectedTable(all_engines["pyiceberg"], None)
     table.expect_columns("id region note")
     assert_running = start_upserts(all_engines["flink"].name(table.name))
@@ -75,6 +81,13 @@ def test_flink_upserts_with_checkpoints(all_engines, start_upserts, tmp_path):
     assert int(summary["total-equality-deletes"]) > 0 and int(summary["flink.max-committed-checkpoint-id"]) >= 3
     table.check(readers)
 
+    maintenance.compact(table)
+    table.check(all_engines)
+    maintenance.expire(table)
+    assert any("flink.job-id" in snapshot.summary.additional_properties for snapshot in table.load().snapshots())
+    upsert(range(25, 70), "fourth")
+    table.check(readers)
+
 
 @pytest.fixture
 def kafka(tmp_path):
@@ -83,7 +96,7 @@ def kafka(tmp_path):
     started.stop()
 
 
-def test_kafka_connect_creates_a_table_and_evolves_it(all_engines, own_catalog, kafka):
+def test_kafka_connect_creates_a_table_and_evolves_it(all_engines, own_catalog, maintenance, kafka):
     table = ExpectedTable(all_engines["pyiceberg"], None)
 
     def send(columns, ids):
@@ -97,4 +110,8 @@ def test_kafka_connect_creates_a_table_and_evolves_it(all_engines, own_catalog, 
     wait_for_records(table, 20, kafka.assert_running)
     send("id region note", range(20, 40))
     wait_for_records(table, 40, kafka.assert_running)
+    maintenance.compact(table)
+    maintenance.expire(table)
+    send("id region note", range(40, 60))
+    wait_for_records(table, 60, kafka.assert_running)
     table.check(all_engines)

@@ -125,16 +125,16 @@ class TrinoServer:
         """Returns the name of a new catalog that reaches `bucket` through `server`."""
         name = f"{connector}_{server.port}"
         self.add_catalog(name, connector, catalog_properties(connector, server, bucket))
+        self.catalogs.append(name)
         return name
 
     def attach(self, catalog):
-        """Adds a RestCatalog under its name."""
+        """Adds a RestCatalog under its name, until the server ends."""
         self.add_catalog(catalog.name, "iceberg", catalog.trino_properties())
 
     def add_catalog(self, name, connector, properties):
         assignments = ", ".join(f"\"{key}\" = '{value}'" for key, value in properties.items())
         self.query(f"create catalog {name} using {connector} with ({assignments})")
-        self.catalogs.append(name)
 
     def drop_catalogs(self):
         while self.catalogs:
