@@ -1,0 +1,1 @@
+"""Benchmarks of the Iceberg catalog and of table maintenance. bench/README.md describes the method."""
