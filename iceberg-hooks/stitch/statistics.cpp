@@ -17,7 +17,7 @@ namespace firn::iceberg {
 namespace {
 
 /// How the serialized bounds of a type compare.
-enum class Order : std::uint8_t { bytes, integer, timestamp, real, decimal };
+enum class Order : std::uint8_t { bytes, integer, timestamp, real, decimal, uuid };
 using Orders = std::map<std::int32_t, Order>;
 
 /// Nothing for variant, geometry, geography and types of later formats.
@@ -26,7 +26,8 @@ std::optional<Order> order_of(std::string_view type) {
   if (type == "float" || type == "double") return Order::real;
   if (type.starts_with("timestamp")) return Order::timestamp;
   if (type.starts_with("decimal")) return Order::decimal;
-  if (type == "string" || type == "binary" || type == "uuid" || type == "boolean" || type.starts_with("fixed")) {
+  if (type == "uuid") return Order::uuid;
+  if (type == "string" || type == "binary" || type == "boolean" || type.starts_with("fixed")) {
     return Order::bytes;
   }
   return std::nullopt;
@@ -80,6 +81,12 @@ std::string decimal_key(std::string_view bytes) {
 /// Unordered if a bound is malformed or NaN, or if a date meets a timestamp.
 std::partial_ordering compare(Order order, std::string_view a, std::string_view b) {
   if (order == Order::bytes) return a <=> b;
+  if (order == Order::uuid) {
+    // Java compares the two halves as signed numbers, and other engines as unsigned. A bound must hold for both.
+    const bool agree = a.size() == 16 && b.size() == 16 && (((a[0] ^ b[0]) | (a[8] ^ b[8])) & 0x80) == 0;
+    if (!agree) return std::partial_ordering::unordered;
+    return a <=> b;
+  }
   if (order == Order::decimal) {
     if (a.empty() || b.empty() || a.size() > 16 || b.size() > 16) return std::partial_ordering::unordered;
     return decimal_key(a) <=> decimal_key(b);

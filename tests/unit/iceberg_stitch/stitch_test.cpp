@@ -156,6 +156,10 @@ TEST(StitchStatistics, KeepsOnlyWhatHoldsForAllRows) {
   EXPECT_FALSE(out.nan_value_counts);
   EXPECT_FALSE(merged("double", {file_with(bound(std::nan(""))), one}).upper_bounds);
   EXPECT_FALSE(merged("timestamp", {file_with(bound(1)), file_with(bound<std::int64_t>(2))}).upper_bounds);
+  const auto uuid = [](char high, char low) { return file_with(std::string(8, high) + std::string(8, low)); };
+  EXPECT_EQ(merged("uuid", {uuid(1, 1), uuid(2, 1)}).upper_bounds, uuid(2, 1).file.upper_bounds);
+  EXPECT_FALSE(merged("uuid", {uuid(1, 1), uuid('\x90', 1)}).upper_bounds);
+  EXPECT_FALSE(merged("uuid", {uuid(1, 1), uuid(1, '\x90')}).lower_bounds);
   EXPECT_FALSE(merged("variant", {one, one}).upper_bounds);
 }
 
