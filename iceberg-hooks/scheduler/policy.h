@@ -18,6 +18,8 @@ struct Policy {
   Value expire, expire_older_than, expire_retain_last;
   Value orphans, orphans_older_than, exclusive_location;
   Value trash_retention;
+  /// The remote table for which it was set. Its name may belong to another table later.
+  std::string table_uuid;
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };

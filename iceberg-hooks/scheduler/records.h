@@ -58,6 +58,7 @@ struct TableSchedule {
   std::optional<UnixMs> timer_ms;
   std::string obstacle;        ///< Why no job could run at the last check.
   std::uint32_t failures = 0;  ///< Consecutive checks that could not load the table.
+  std::uint32_t missing = 0;   ///< Consecutive checks at which a remote catalog did not have it.
 
   JobSchedule& of(JobId job);
 };

@@ -79,7 +79,7 @@ Task<std::size_t> RemotePoller::poll_catalog(jobs::Run& run, const RemoteCatalog
     failures_in_row = has_changed ? 0 : failures_in_row + 1;
     if (failures_in_row == kFailuresInRowMax) reachable = has_changed.error();
   }
-  // The check of a table that is gone removes its entries.
+  // The checks of a table that stays missing remove its entries.
   std::erase_if(watched.tables, [&](const auto& table) {
     if (!listed.contains(table.first)) changed.push_back(table.first);
     return !listed.contains(table.first);

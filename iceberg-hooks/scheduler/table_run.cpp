@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <boost/algorithm/string/case_conv.hpp>
 #include <exception>
 #include <utility>
 
@@ -18,6 +19,9 @@ constexpr std::uint32_t kTakeoversMax = 5;
 /// With these, a table's history fits into one entry.
 constexpr std::size_t kReasonBytesMax = 1000, kCountsMax = 20;
 constexpr int kReleaseAttemptsMax = 5;
+/// A proxy can return 404 for a while, and a forgotten policy may have protected history. With the default back-off
+/// these checks take about a day.
+constexpr std::uint32_t kMissingChecksMax = 13;
 
 /// Cuts between UTF-8 characters.
 std::string shortened(std::string text, std::size_t bytes_max) {
@@ -84,8 +88,12 @@ Task<> TableRun::execute() {
   if (!ran && !interrupted) note_obstacle(ran.error());
   schedule_.timer_ms = interrupted ? std::optional(context_.now()) : next_timer(context_, schedule_);
 
+  const auto key = TableKey::parse(assignment_.table);
+  const bool missing = ran.code() == Errc::no_such_table;
+  schedule_.missing = missing ? schedule_.missing + 1 : 0;
+  const bool gone = missing && (!key || !key->is_remote() || schedule_.missing >= kMissingChecksMax);
   Changes changes;
-  if (!is_dry_run() && ran.code() == Errc::no_such_table) {
+  if (!is_dry_run() && gone) {
     CO_TRY_LET(changes, co_await forget_table(context_.metadata, scope, assignment_.table));
   } else if (!is_dry_run()) {
     CO_TRY_LET(changes, co_await table_changes());
@@ -107,15 +115,12 @@ Task<> TableRun::run_jobs() {
     co_return client_error(Errc::internal, fmt::format("The job lost its node {} times in a row.", kTakeoversMax));
   }
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
-  // The name of a remote table may now belong to another one.
-  const std::string uuid(table.version.metadata->uuid());
-  if (!schedule_.uuid.empty() && schedule_.uuid != uuid) schedule_ = {};
-  schedule_.uuid = uuid;
+  if (schedule_.uuid != table.version.metadata->uuid()) CO_TRY(co_await begin_schedule(table));
   const bool needs_pins = !request || kind_of(request->job).needs_pins;
   CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
   if (!obstacle.empty()) co_return client_error(Errc::unprocessable, obstacle);
 
-  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, *key, table.row));
+  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, *key, table.row, schedule_.uuid));
   const Policy policy = levels.effective();
   plan_jobs(context_, schedule_, policy, table.version.metadata_location);
   JobSettings settings{.policy = policy, .worker = context_.options.worker};
@@ -132,6 +137,18 @@ Task<> TableRun::run_jobs() {
     if (selected) CO_TRY(co_await run_job(kind, table, settings));
   }
   plan_jobs(context_, schedule_, policy, table.version.metadata_location);
+  co_return Unit{};
+}
+
+/// The table is new, or the name of a remote table now belongs to another one. It may have a trash from the time when
+/// it had another name or registration.
+Task<> TableRun::begin_schedule(const OpenTable& table) {
+  const std::string uuid(table.version.metadata->uuid());
+  const metadata::ListQuery query{
+      .bucket = table.bucket.id, .prefix = ".firn-trash/" + boost::algorithm::to_lower_copy(uuid) + "/", .max_keys = 1};
+  CO_TRY_LET(const metadata::ListPage trash, co_await context_.metadata.list_objects(query));
+  schedule_ = {.uuid = uuid};
+  if (!trash.entries.empty()) note_unfinished(context_, schedule_);
   co_return Unit{};
 }
 

@@ -39,6 +39,7 @@ class TableRun {
 
  private:
   Task<> run_jobs();
+  Task<> begin_schedule(const OpenTable& table);
   Task<> run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
   Task<JobReport> call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
   JobRecord new_record(JobId job) const;

@@ -149,6 +149,10 @@ Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::
   co_return open;
 }
 
+std::string uuid_or_empty(const Result<OpenTable>& table) {
+  return table ? std::string(table->version.metadata->uuid()) : std::string();
+}
+
 Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins) {
   if (needs_pins && table.row && !table.row->fully_pinned) {
     co_return std::string("The table is not fully pinned: its files are still being checked, or some are unreadable.");
@@ -169,7 +173,7 @@ Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string 
 }
 
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
-                                 const std::optional<metadata::Table>& row) {
+                                 const std::optional<metadata::Table>& row, std::string uuid) {
   PolicyLevels levels;
   if (row) {
     CO_TRY_LET(levels.table, decode_policy(row->policy));
@@ -178,6 +182,7 @@ Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
   }
   levels.parent_kind = "catalog";
   CO_TRY_LET(levels.table, co_await read_policy(context, key.scope(), key.text()));
+  if (!uuid.empty() && levels.table.table_uuid != uuid) levels.table = {};
   CO_TRY_LET(levels.parent, co_await read_policy(context, key.scope(), catalog_key(key.catalog_id)));
   co_return levels;
 }

@@ -39,15 +39,19 @@ struct OpenTable {
 /// Errc::no_such_table if the table or its catalog is gone, and unprocessable if Firn must not maintain it.
 Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence);
 
+/// Empty if the table could not be opened.
+std::string uuid_or_empty(const Result<OpenTable>& table);
+
 /// Why no job may run on the table. Empty if jobs may run.
 Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins);
 
 /// An empty value is the empty policy.
 Result<Policy> decode_policy(std::string_view value);
 Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string key);
-/// `row` is that of a built-in table.
+/// `row` is that of a built-in table. A remote table's own policy is ignored if it was set for another `uuid`, which
+/// is empty if unknown.
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
-                                 const std::optional<metadata::Table>& row);
+                                 const std::optional<metadata::Table>& row, std::string uuid);
 
 /// The name of the bucket of a built-in table.
 std::string warehouse_of(const metadata::Table& row);

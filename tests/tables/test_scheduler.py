@@ -5,7 +5,10 @@ import uuid
 import pytest
 
 from harness.catalog import SCHEMA, Rest, table_path
-from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
+from harness.catalog_proxy import CatalogProxy
+from harness.firn import Firn
+from harness.small_catalog import SmallCatalog, error
+from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
 from harness.table_jobs import WorkerGate, await_checked, await_run, rows_of, runs, small_files
 from harness.table_writer import TableWriter
 
@@ -113,6 +116,17 @@ def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(
     lake.admin.policy(lake.name, trash_retention="0s")
     wait_for(lambda: lake.trash() == kept)
     assert lake.admin.trash(live.full_name)["files"] == kept
+
+
+def test_a_table_that_is_registered_again_empties_its_old_trash(lake):
+    table = lake.table()
+    await_run(lake.admin, table, "compact")
+    lake.admin.expire(table.full_name, older_than="0s")
+    location = table.rest.ok("GET", table_path("t"))["metadata-location"]
+    table.rest.ok("DELETE", table_path("t"))
+    table.rest.ok("POST", "namespaces/db/register", {"name": "t", "metadata-location": location})
+    lake.admin.policy(table.full_name, trash_retention="0s")
+    await_run(lake.admin, table, "empty-trash")
 
 
 def test_idle_tables_cause_no_metadata_writes(lake):
@@ -231,3 +245,32 @@ def test_jobs_pause_for_the_cpu_budget(make_lake):
     # A job starts only after the pause for those before it. The first 2 s of budget are a burst.
     used_ms = sum(result["cpu_ms"] for result in results[:-1])
     assert results[-1]["finished_unix_ms"] - results[0]["started_unix_ms"] >= used_ms * 100 - 2000
+
+
+def test_a_remote_tables_policy_survives_a_404_and_does_not_pass_to_another_table(lake, request):
+    catalog = SmallCatalog(lake.server)
+    proxy = CatalogProxy(catalog)
+    request.addfinalizer(proxy.close)
+    catalog.create("t", f"s3://{lake.name}/first")
+    Firn(lake.server).text("catalog", "add", "other", "--url", proxy.url)
+    name = "other/db.t"
+
+    def row():
+        return lake.admin.tables("other")[0]
+
+    def retention():
+        return lake.admin.policy(name)["policy"]["trash_retention"]["value"]
+
+    lake.admin.policy(name, trash_retention="30d")
+    wait_for(lambda: row()["last"])
+    proxy.intercept = lambda each: error(404, "No route") if each.path.endswith("/tables/t") else catalog(each)
+    with pytest.raises(AdminError):
+        lake.admin.show(name)
+    lake.admin.policy("other", quiet_period="1m")  # Queues a check of the table.
+    wait_for(lambda: row()["obstacle"] or not row()["last"])
+    proxy.intercept = None
+    assert retention() == "30d"
+
+    catalog.create("t", f"s3://{lake.name}/second")
+    assert retention() == lake.admin.show(name)["policy"]["trash_retention"]["value"] == "7d"
+    assert lake.admin.policy(name, compaction="off")["policy"]["trash_retention"]["value"] == "7d"

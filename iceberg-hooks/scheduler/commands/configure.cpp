@@ -14,17 +14,20 @@ using Settings = TableCommands::Settings;
 
 constexpr int kAttemptsMax = 10;
 
-/// The stored form of a policy after `changes`. Empty if no setting is left.
-Result<std::string> changed_policy(std::string_view stored, const Settings& changes) {
+/// The stored form of a policy after `changes`. Empty if no setting is left. `table_uuid` is set for a remote table.
+Result<std::string> changed_policy(std::string_view stored, const Settings& changes, const std::string& table_uuid) {
   TRY_LET(Policy policy, decode_policy(stored));
+  const Policy empty{.table_uuid = table_uuid};
+  if (policy.table_uuid != table_uuid) policy = empty;
   for (const auto& [name, text] : changes) TRY(change_policy(policy, name, text));
-  return policy == Policy() ? std::string() : metadata::encode_value(policy);
+  return policy == empty ? std::string() : metadata::encode_value(policy);
 }
 
-Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string key, const Settings& changes) {
+Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string key, const Settings& changes,
+                           std::string table_uuid) {
   for (int attempt = 1;; ++attempt) {
     CO_TRY_LET(const auto stored, co_await read_entry(client, scope, kPolicyKind, key));
-    CO_TRY_LET(const std::string value, changed_policy(stored ? stored->value : std::string(), changes));
+    CO_TRY_LET(const std::string value, changed_policy(stored ? stored->value : std::string(), changes, table_uuid));
     metadata::ChangeEntries command{.scope = scope};
     command.changes.push_back(value.empty() ? remove_entry(kPolicyKind, key) : put_entry(kPolicyKind, key, value));
     command.changes.back().expected = stored ? stored->revision : metadata::kAbsent;
@@ -36,17 +39,24 @@ Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string
 
 Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& name, const Settings& changes) {
   CO_TRY_LET(FoundTable table, co_await find_table(context, name));
-  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row);
+  std::string uuid;
+  if (table.key.is_remote()) {
+    const std::optional<metadata::EntryFence> no_fence;
+    const auto open = co_await open_table(context, table.key, no_fence);
+    if (!open && !changes.empty()) co_return open.error();
+    uuid = uuid_or_empty(open);
+  }
+  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row, uuid);
   if (table.row) {
     metadata::ConfigureTable command{.bucket = table.key.bucket, .id = table.key.id};
-    CO_TRY_LET(command.policy, changed_policy(table.row->policy, changes));
+    CO_TRY_LET(command.policy, changed_policy(table.row->policy, changes, uuid));
     CO_TRY_LET(table.row, co_await context.metadata.execute(std::move(command)));
   } else {
-    CO_TRY(co_await change_policy_entry(context.metadata, table.key.scope(), table.key.text(), changes));
+    CO_TRY(co_await change_policy_entry(context.metadata, table.key.scope(), table.key.text(), changes, uuid));
   }
   std::vector<std::string> keys(1, table.key.text());
   CO_TRY(co_await queue_tables(context.metadata, table.key.scope(), std::move(keys)));
-  co_return co_await read_policies(context, table.key, table.row);
+  co_return co_await read_policies(context, table.key, table.row, uuid);
 }
 
 /// Has all tables of a warehouse or catalog checked against its new policy.
@@ -76,7 +86,7 @@ Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& n
   const BucketId entry_scope = scope.warehouse ? scope.warehouse->id : metadata::kClusterScope;
   const std::string key = scope.catalog ? catalog_key(scope.catalog->id) : std::string();
   if (!changes.empty()) {
-    CO_TRY(co_await change_policy_entry(context.metadata, entry_scope, key, changes));
+    CO_TRY(co_await change_policy_entry(context.metadata, entry_scope, key, changes, ""));
     CO_TRY(co_await queue_all(context.metadata, scope));
   }
   PolicyLevels levels;

@@ -90,14 +90,14 @@ Task<json::object> TableCommands::show(std::string table) {
   CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
   const BucketId scope = found.key.scope();
   const std::string key = found.key.text();
-  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, found.key, found.row));
+  // The schedule and the policy are worth showing even if the table cannot be loaded.
+  const std::optional<metadata::EntryFence> no_fence;
+  const auto open = co_await open_table(context_, found.key, no_fence);
+  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, found.key, found.row, uuid_or_empty(open)));
   Outlook outlook{.policy = levels.effective(), .automatic = context_.options.automatic};
   json::object out{{"table", found.name}, {"guard", found.row && !found.row->guard_off}};
   if (found.row) out["fully_pinned"] = found.row->fully_pinned;
 
-  // The schedule and the policy are worth showing even if the table cannot be loaded.
-  const std::optional<metadata::EntryFence> no_fence;
-  const auto open = co_await open_table(context_, found.key, no_fence);
   if (open) {
     CO_TRY_LET(outlook.obstacle, co_await find_obstacle(context_, *open, true));
     CO_TRY(co_await describe_contents(context_, *open, outlook.policy, out));
