@@ -34,7 +34,9 @@ template <class T>
 Task<T> fetch(Session& session, const TableName& table, std::string_view query, Result<T> (*parser)(std::string_view)) {
   CO_TRY_LET(const Routes routes, co_await session.routes());
   CO_TRY_LET(const auto response, co_await session.get(routes.table(table) + std::string(query), kMetadataBytesMax));
-  if (response.status == 404) co_return session.failure(Errc::no_such_table, "there is no table " + dotted(table));
+  if (reports_missing_table(response.status, response.body)) {
+    co_return session.failure(Errc::no_such_table, "there is no table " + dotted(table));
+  }
   co_return co_await session.parse(response, parser);
 }
 
@@ -104,7 +106,7 @@ class RestTable final : public TableAccess {
     if (version) co_return version;
     Error failure = version.error();
     if (response.status == 409) co_return co_await resolve_conflict(requirements, updates, std::move(failure));
-    if (response.status == 404) failure.code = Errc::no_such_table;
+    if (reports_missing_table(response.status, response.body)) failure.code = Errc::no_such_table;
     if (response.status / 100 != 4 || response.status == 408) failure.code = Errc::ambiguous;
     co_return failure;
   }

@@ -182,6 +182,16 @@ std::string parse_error_message(std::string_view body) {
   return error != nullptr && error->is_string() ? std::string(error->get_string()) : std::string();
 }
 
+bool reports_missing_table(unsigned status, std::string_view body) {
+  if (status != 404 || body.size() > kErrorBodyBytesMax) return false;
+  const auto response = parse_json_object(body);
+  if (!response || !check_shape(*response, "response", {{"error", Shape::object}})) return false;
+  const json::object& error = child(*response, "error");
+  if (!check_shape(error, "error", {{"type", Shape::string}})) return false;
+  const std::string_view type = text(error, "type");
+  return type == "NoSuchTableException" || type == "NoSuchIcebergTableException" || type == "NoSuchNamespaceException";
+}
+
 std::string sanitize(std::string_view text, const std::vector<std::string>& secrets) {
   std::string shown;
   for (std::string_view rest = text; !rest.empty();) {

@@ -56,6 +56,9 @@ Result<TableVersion> parse_table(std::string_view body);
 /// The message of an Iceberg error, or the code of an OAuth2 error. Empty for any other body.
 std::string parse_error_message(std::string_view body);
 
+/// Whether the catalog itself says that a table or its namespace does not exist. A proxy's 404 does not.
+bool reports_missing_table(unsigned status, std::string_view body);
+
 /// Makes a server's text fit for a log: replaces the secrets and all bytes but printable ASCII, and shortens it.
 std::string sanitize(std::string_view text, const std::vector<std::string>& secrets);
 

@@ -34,6 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   (void)parse_metadata_location(bytes);
   (void)parse_table(bytes);
+  (void)reports_missing_table(404, bytes);
   const std::string shown = sanitize(parse_error_message(bytes) + std::string(bytes), {"key"});
   FIRN_ASSERT(is_printable(shown) && shown.find("key") == std::string::npos);
   return 0;

@@ -19,8 +19,8 @@ from harness.table_reader import Objects
 from harness.table_writer import COLUMNS, TableWriter
 
 
-def error(status: int, message: str) -> Response:
-    return status, {"error": {"message": message, "type": "Error", "code": status}}
+def error(status: int, message: str, kind: str = "Error") -> Response:
+    return status, {"error": {"message": message, "type": kind, "code": status}}
 
 
 class SmallCatalog:
@@ -74,7 +74,7 @@ class SmallCatalog:
                     return 200, {"identifiers": [{"namespace": ["db"], "name": name} for name in self.tables]}
                 case ["namespaces", "db", "tables", name] if name in self.tables:
                     return self.commit(name, json.loads(request.body)) if request.is_commit else self.load(name)
-        return error(404, "Not found")
+        return error(404, "Not found", "NoSuchTableException")
 
 
 class SmallCatalogWriter(TableWriter):

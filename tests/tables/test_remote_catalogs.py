@@ -408,3 +408,14 @@ def test_all_nodes_of_a_cluster_use_the_catalog(make_cluster, make_proxy):
         assert TableAdmin(node).compact("other/db.t")["outcome"] == "changed"
         assert proxy.commits()[0].headers["authorization"] == f"Bearer {token}"
     assert ids(table) == list(range(6)) and len(table.files()) == 1
+
+
+def test_only_the_catalog_s_own_404_means_that_a_table_is_gone(admin, proxy, table):
+    for response in ((404, b"<html>"), error(404, "No route")):
+        proxy.intercept = lambda request, response=response: response
+        result = admin.compact(table.full_name)
+        assert result["outcome"] == "failed" and "HTTP status 404" in result["reason"], result
+    proxy.intercept = None
+    proxy.backend.tables.clear()
+    with pytest.raises(AdminError, match="There is no table"):
+        admin.compact(table.full_name)
