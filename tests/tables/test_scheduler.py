@@ -263,7 +263,8 @@ def test_a_remote_tables_policy_survives_a_404_and_does_not_pass_to_another_tabl
 
     lake.admin.policy(name, trash_retention="30d")
     wait_for(lambda: row()["last"])
-    proxy.intercept = lambda each: error(404, "No route") if each.path.endswith("/tables/t") else catalog(each)
+    missing = error(404, "No such table", "NoSuchTableException")
+    proxy.intercept = lambda each: missing if each.path.endswith("/tables/t") else catalog(each)
     with pytest.raises(AdminError):
         lake.admin.show(name)
     lake.admin.policy("other", quiet_period="1m")  # Queues a check of the table.
