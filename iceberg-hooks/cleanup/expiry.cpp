@@ -264,7 +264,9 @@ class Expiry {
 Task<JobReport> run_expiry(const TableJob& job, const ExpiryOptions* options) {
   Expiry expiry(job, options);
   const Result<> result = co_await expiry.run();
-  co_return conclude(expiry.report(), result);
+  JobReport report = expiry.report();
+  if (!result) retry_later(report, job.clock.now_unix_ms());
+  co_return conclude(std::move(report), result);
 }
 
 }  // namespace

@@ -17,6 +17,11 @@ namespace {
 
 std::string pending_prefix(const TableScope& scope) { return trash_prefix(scope.uuid) + std::string(kPendingFolder); }
 
+/// A copy of a table at another location has the same UUID, and must not take the original's records.
+std::string record_suffix(const TableScope& scope) {
+  return fmt::format(".{}.json", long_key_name(scope.prefix).substr(0, 16));
+}
+
 std::string serialize_record(const TableMetadata& table, const SnapshotIds& expiring) {
   json::object record;
   for (const auto& member : table.json()) {
@@ -33,10 +38,11 @@ std::string serialize_record(const TableMetadata& table, const SnapshotIds& expi
   return json::serialize(record);
 }
 
-Task<> load_page(const TableJob& job, std::vector<ExpiryRecord>& records, metadata::ListPage page) {
+Task<> load_page(const TableJob& job, const TableScope& scope, std::vector<ExpiryRecord>& records,
+                 metadata::ListPage page) {
   for (const metadata::ListEntry& entry : page.entries) {
     const auto time = parse_stamp(std::string_view(entry.key).substr(entry.key.rfind('/') + 1));
-    if (!time) continue;
+    if (!time || !entry.key.ends_with(record_suffix(scope))) continue;
     CO_TRY(co_await job.control.checkpoint());
     CO_TRY_LET(Roots roots, co_await read_roots(job, entry.key));
     records.push_back({entry.key, *time, entry.modified_ms, std::move(roots)});
@@ -49,7 +55,8 @@ Task<> load_page(const TableJob& job, std::vector<ExpiryRecord>& records, metada
 Task<std::vector<ExpiryRecord>> load_records(const TableJob& job, const TableScope& scope) {
   std::vector<ExpiryRecord> records;
   const metadata::ListQuery query{.bucket = job.bucket.id, .prefix = pending_prefix(scope)};
-  CO_TRY(co_await for_each_page(job.store, query, std::bind_front(load_page, std::cref(job), std::ref(records))));
+  const auto page = std::bind_front(load_page, std::cref(job), std::cref(scope), std::ref(records));
+  CO_TRY(co_await for_each_page(job.store, query, page));
   co_return records;
 }
 
@@ -57,8 +64,8 @@ Task<std::string> store_record(const TableJob& job, const TableScope& scope, con
                                const SnapshotIds& expiring) {
   const std::function<Result<std::string>()> serialize = [&] { return serialize_record(table, expiring); };
   CO_TRY_LET(std::string bytes, co_await run_charged(job, serialize));
-  std::string key = fmt::format("{}{}-{}.json", pending_prefix(scope), format_stamp(job.clock.now_unix_ms()),
-                                to_string(random_uuid()));
+  std::string key = fmt::format("{}{}-{}{}", pending_prefix(scope), format_stamp(job.clock.now_unix_ms()),
+                                to_string(random_uuid()), record_suffix(scope));
   const std::string path = fmt::format("s3://{}/{}", job.bucket.name, key);
   CO_TRY(co_await write_file(job, path, std::move(bytes)));
   co_return key;

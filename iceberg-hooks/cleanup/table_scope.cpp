@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <chrono>
 #include <utility>
 
 #include "firn/iceberg/s3_path.h"
@@ -62,6 +63,11 @@ Result<JobReport> conclude(JobReport report, const Result<>& result) {
   const std::string done = report.changed ? report.reason + " Stopped. " : "Nothing was removed. ";
   report.reason = done + result.error().message;
   return report;
+}
+
+void retry_later(JobReport& report, UnixMs now) {
+  const UnixMs tomorrow = now + std::chrono::milliseconds(std::chrono::hours(24)).count();
+  report.due_again = std::min(report.due_again.value_or(tomorrow), tomorrow);
 }
 
 std::string counted(std::uint64_t count, std::string_view noun) {

@@ -28,6 +28,8 @@ Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table);
 
 /// Completes the report of a run that ended with `result`. A refusal becomes part of the reason.
 Result<JobReport> conclude(JobReport report, const Result<>& result);
+/// Makes the job due within a day, since the cause of a rejection may pass without a commit.
+void retry_later(JobReport& report, UnixMs now);
 /// "1 file", "2 files".
 std::string counted(std::uint64_t count, std::string_view noun);
 

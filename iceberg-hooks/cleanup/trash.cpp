@@ -132,6 +132,9 @@ class Emptying {
     report_.counts = {{"files_deleted", 0}, {"bytes_deleted", 0}};
   }
 
+  /// Keeps files from outside `prefix`: a copy of the table at another location has the same UUID.
+  void limit_to(std::string prefix) { prefix_ = std::move(prefix); }
+
   /// `live` is null for a table that no longer exists.
   Task<> run(std::string_view uuid, std::chrono::milliseconds older_than, LiveFiles* live) {
     CO_TRY_LET(std::vector<Folder> folders, co_await list_folders(bucket_, uuid));
@@ -154,8 +157,10 @@ class Emptying {
     report_.reason = report_.changed
                          ? fmt::format("{} {} from the trash.", dry_run_ ? "Would delete" : "Deleted", files)
                          : "No file in the trash is due for deletion.";
-    if (report_.skipped.contains(kNeeded))
+    if (report_.skipped.contains(kNeeded)) {
       report_.reason += " The table needs files that are in the trash: restore them.";
+      retry_later(report_, bucket_.clock.now_unix_ms());
+    }
     return std::move(report_);
   }
 
@@ -164,6 +169,10 @@ class Emptying {
 
   /// A table names a trashed file after a late commit to another catalog, or if old metadata was registered.
   Task<bool> may_delete(const LiveFiles& live, const TrashedFile& file) {
+    if (!file.original_key.empty() && !file.original_key.starts_with(prefix_)) {
+      ++report_.skipped["from another location"];
+      co_return false;
+    }
     if (!live.is_live(file.original_key)) co_return live.is_unreachable(file.original_key);
     CO_TRY_LET(const bool replaced, co_await exists(bucket_, file.original_key));
     if (!replaced) ++report_.skipped[kNeeded];
@@ -198,6 +207,7 @@ class Emptying {
 
   const TrashBucket& bucket_;
   bool dry_run_;
+  std::string prefix_;
   JobReport report_;
 };
 
@@ -205,6 +215,7 @@ Task<> empty_table_trash(const TableJob& job, Emptying& emptying, std::chrono::m
   CO_TRY_LET(const TableVersion version, co_await job.table.load());
   CO_TRY_LET(const TableScope scope, co_await scope_of(job, *version.metadata));
   LiveFiles live(job, scope);
+  emptying.limit_to(scope.prefix);
   co_return co_await emptying.run(scope.uuid, older_than, &live);
 }
 
@@ -265,7 +276,9 @@ Task<JobReport> empty_trash(const TableJob& job, std::chrono::milliseconds older
   const TrashBucket bucket = cleanup::bucket_of(job);
   cleanup::Emptying emptying(bucket, job.dry_run);
   const Result<> result = co_await cleanup::empty_table_trash(job, emptying, older_than);
-  co_return cleanup::conclude(emptying.report(), result);
+  JobReport report = emptying.report();
+  if (!result) cleanup::retry_later(report, job.clock.now_unix_ms());
+  co_return cleanup::conclude(std::move(report), result);
 }
 
 Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uuid,

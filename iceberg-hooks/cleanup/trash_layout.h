@@ -11,7 +11,7 @@
 ///   <time>/<key>                        a file that was moved at that time
 ///   <time>-long/<SHA-256 of key>        the same, if the first form would be too long a key
 ///   <time>-long/<SHA-256 of key>.key    its original key
-///   pending/<time>-<random>.json        an expiry whose files are not moved yet
+///   pending/<time>-<random>.<tag>.json  an expiry whose files are not moved yet; the tag is a hash of the location
 namespace firn::iceberg::cleanup {
 
 /// Hadoop, Hive and Spark skip names that begin with a dot.

@@ -207,6 +207,23 @@ def test_the_trash_keeps_a_file_that_the_table_needs(table):
     assert table.delete([data]) == {data}
 
 
+def test_a_copy_with_the_same_uuid_leaves_the_original_s_trash_and_pending_expiry(server, table):
+    [orphan] = table.data()
+    table.snapshot()
+    table.job("orphans", older_than="0s")
+    files_of(table, table.data())
+    table.snapshot()
+    table.guard("off")
+    table.expire_all()
+    pending = table.pending()
+    copy = Table(server, table.bucket, "copy")
+    metadata = table.metadata() | {"location": table.path("copy"), "metadata-log": []}
+    copy.register(table.path(table.put("copy/metadata/1.metadata.json", json.dumps(metadata))))
+    assert copy.job("empty-trash", older_than="0s")["skipped"] == {"from another location": 1}
+    copy.expire_all()
+    assert pending and table.pending() == pending and table.trashed() == {orphan}
+
+
 def test_without_the_guard_files_move_a_day_later(table):
     shared, rewritten = table.data(2)
     first = files_of(table, [shared, rewritten, *table.data()])
