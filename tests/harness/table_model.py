@@ -27,13 +27,15 @@ class ModelRow:
 class TableModel:
     """Each change sets `intended` before it commits. The caller then calls `settle`, or `resolve` after a failure."""
 
-    def __init__(self, server, warehouse, name, rng):
+    def __init__(self, server, warehouse, name, rng, large_files):
         self.rng, self.ids = rng, itertools.count()
         self.rows, self.intended, self.tags = {}, {}, {}
-        self.large_files = rng.random() < 0.2
-        order = {"write-order": BY_VALUE} if not self.large_files and rng.random() < 0.3 else {}
+        self.large_files = large_files
+        request = {"write-order": BY_VALUE} if rng.random() < 0.3 else {}
+        if large_files:
+            request = {"properties": {"write.target-file-size-bytes": str(2 << 20)}}
         columns = [*COLUMNS, column(4, "padding", "binary")]
-        self.table = TableWriter(server, warehouse, name).create(rng.choice([2, 2, 3]), columns, **order)
+        self.table = TableWriter(server, warehouse, name).create(rng.choice([2, 2, 3]), columns, **request)
         if rng.random() < 0.5:
             self.table.partition_by("region")
 
@@ -45,7 +47,7 @@ class TableModel:
             self.append: 40 if room else 0,
             self.upsert: 20 * by_key,
             self.delete_by_key: 8 * by_key,
-            self.delete_by_position: 3 if self.large_files and room else 12,
+            self.delete_by_position: 8 if self.large_files else 12,
             self.copy_on_write: 3,
             self.change_schema: 0.3 if self.large_files else 2,
             self.change_partitioning: 0.4,
@@ -80,7 +82,7 @@ class TableModel:
     def append(self):
         rows = [self.new_row(next(self.ids)) for _ in range(self.rng.randint(1, 6))]
         if self.large_files:
-            rows = [row | {"region": rows[0]["region"]} for row in rows]
+            rows = [row | {"region": rows[0]["region"]} for row in rows[:2]]
             rows[0]["padding"] = PADDING
         self.intend(rows)
         self.table.commit([self.table.data_file(rows, **PLAIN)] if self.large_files else self.table.data_files(rows))

@@ -38,7 +38,8 @@ class TableTrial:
 
     def run(self, steps):
         for first in range(0, steps, STEPS_PER_TABLE):
-            self.model = TableModel(self.server, self.warehouse, f"t{first}", self.rng)
+            large_files = first // STEPS_PER_TABLE % 8 == 1
+            self.model = TableModel(self.server, self.warehouse, f"t{first}", self.rng, large_files)
             for step in range(first, min(steps, first + STEPS_PER_TABLE)):
                 try:
                     self.step(step)
