@@ -212,6 +212,7 @@ def test_engines_go_on_after_maintenance(lake, case, writer):
     if expires and can(writer, "write", {"expiry"}):
         table.writer.expire(table.name)
         assert len(table.load().snapshots()) == 1
+    table.append(range(last + 21, last + 41))  # Copy-on-write may have left a partition with one file.
     lineage = is_format_3 and lake.lineage(table)
     lake.maintenance.compact(table, method="rewrite")
     if expires:
