@@ -36,8 +36,15 @@ class Catalog:
     def prepare(self, name: str, commits: int, content: inputs.Content) -> list[tuple[str, Any]]:
         """Creates a table, and writes the files of its appends."""
         table = TableWriter(self.server.firnd, WAREHOUSE, name)
-        request = {"name": name, "schema": {"type": "struct", "fields": inputs.EVENT_COLUMNS}}
-        table.metadata = self.send("/db/tables", request | {"properties": {"format-version": "2"}}).json()["metadata"]
+        request = {
+            "name": name,
+            "schema": {"type": "struct", "schema-id": 0, "fields": inputs.EVENT_COLUMNS},
+            "partition-spec": {"spec-id": 0, "fields": []},
+            "write-order": {"order-id": 0, "fields": []},
+            "stage-create": False,
+            "properties": {"format-version": "2"},
+        }
+        table.metadata = self.send("/db/tables", request).json()["metadata"]
         batches = [[table.raw_file(content[0], **content[1])] for _ in range(commits)]
         return [(f"/db/tables/{name}", body) for body in inputs.prepare_appends(table, batches)]
 
