@@ -5,7 +5,8 @@ import pytest
 from harness.catalog import Rest
 from harness.cluster import Unavailable
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
-from harness.table_jobs import WorkerGate, await_run, rows_of, runs, small_files
+from harness.table_jobs import await_run, rows_of, runs, small_files
+from harness.worker_gate import WorkerGate
 
 WAREHOUSES = ["lake-a", "lake-b", "lake-c", "lake-d"]
 
@@ -13,7 +14,7 @@ WAREHOUSES = ["lake-a", "lake-b", "lake-c", "lake-d"]
 def start_with_closed_gates(cluster):
     for node in cluster.nodes:
         node.environment |= AUTOMATIC
-        node.gate = WorkerGate(node)
+        node.gate = WorkerGate.of(node)
         node.gate.close()
     cluster.start()
     for warehouse in WAREHOUSES:

@@ -1,43 +1,8 @@
-"""Holds compactions in the middle, and waits for automatic jobs."""
+"""Writes small files, and waits for automatic jobs."""
 
-import pathlib
-import shlex
-
-from harness.server import FirnServer, find_binary
+from harness.server import FirnServer
 from harness.table_admin import Json, TableAdmin, wait_for
 from harness.table_writer import TableWriter
-
-
-class WorkerGate:
-    """Replaces a server's worker with a script that waits while the gate is closed. Create it before the start."""
-
-    def __init__(self, server: FirnServer) -> None:
-        self.closed = server.root / "gate-closed"
-        self.arrivals = server.root / "gate-arrivals"
-        self.arrivals.touch()
-        worker = find_binary().parent.parent / "lib" / "firn" / "firn-table-worker"
-        script = server.root / "gated-worker"
-        closed, arrivals, program = (shlex.quote(str(path)) for path in (self.closed, self.arrivals, worker))
-        script.write_text(
-            f"#!/bin/sh\necho $$ >> {arrivals}\n"
-            f"while [ -e {closed} ] && [ -d /proc/$PPID ]; do /bin/sleep 0.05; done\n"
-            f'exec {program} "$@"\n'
-        )
-        script.chmod(0o755)
-        server.environment = server.environment | {"FIRN_TABLE_WORKER": str(script)}
-
-    def close(self) -> None:
-        self.closed.touch()
-
-    def open(self) -> None:
-        self.closed.unlink(missing_ok=True)
-
-    def started(self) -> int:
-        """The number of workers that the server has started."""
-        return len(self.arrivals.read_text().split())
-
-    def holds_a_job(self) -> bool:
-        return any(pathlib.Path("/proc", pid).exists() for pid in self.arrivals.read_text().split())
 
 
 def rows_of(first: int, count: int = 1) -> list[Json]:

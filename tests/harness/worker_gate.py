@@ -5,13 +5,13 @@ import pathlib
 import shlex
 from collections.abc import Iterator
 
-from harness.server import find_binary
+from harness.server import FirnServer, find_binary
 from harness.table_admin import Json, TableAdmin, wait_for
 
 SCRIPT = """#!/bin/sh
 cd {folder} || exit 1
-echo >> starts
-while [ -e closed ]; do /bin/sleep 0.02; done
+echo $$ >> starts
+while [ -e closed ] && [ -d /proc/$PPID ]; do /bin/sleep 0.02; done
 exec {worker} "$@"
 """
 
@@ -27,14 +27,33 @@ class WorkerGate:
         (folder / "starts").touch()
         self.environment = {"FIRN_TABLE_WORKER": str(program)}
 
+    @classmethod
+    def of(cls, server: FirnServer) -> "WorkerGate":
+        """Call it before the server starts."""
+        gate = cls(server.root / "gate")
+        server.environment = server.environment | gate.environment
+        return gate
+
+    def close(self) -> None:
+        (self.folder / "closed").touch()
+
+    def open(self) -> None:
+        (self.folder / "closed").unlink(missing_ok=True)
+
+    def pids(self) -> list[str]:
+        return (self.folder / "starts").read_text().split()
+
     def starts(self) -> int:
         """The number of worker processes so far."""
-        return (self.folder / "starts").stat().st_size
+        return len(self.pids())
+
+    def holds_a_job(self) -> bool:
+        return any(pathlib.Path("/proc", pid).exists() for pid in self.pids())
 
     @contextlib.contextmanager
     def holding(self, admin: TableAdmin, table: str) -> Iterator[Json]:
         """Runs the block while a compaction waits for its worker. The yielded dict then receives the job's result."""
-        (self.folder / "closed").touch()
+        self.close()
         result: Json = {}
         try:
             before = self.starts()
@@ -42,5 +61,5 @@ class WorkerGate:
             wait_for(lambda: self.starts() > before)
             yield result
         finally:
-            (self.folder / "closed").unlink()
+            self.open()
         result |= admin.wait(request)

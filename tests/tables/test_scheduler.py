@@ -9,8 +9,9 @@ from harness.catalog_proxy import CatalogProxy
 from harness.firn import Firn
 from harness.small_catalog import SmallCatalog, error
 from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
-from harness.table_jobs import WorkerGate, await_checked, await_run, rows_of, runs, small_files
+from harness.table_jobs import await_checked, await_run, rows_of, runs, small_files
 from harness.table_writer import TableWriter
+from harness.worker_gate import WorkerGate
 
 CHANGED = 'firn_table_jobs_total{job_name="compact",outcome="changed"}'
 
@@ -19,7 +20,7 @@ class Lake:
     """A server with a gate before its worker, and one warehouse."""
 
     def __init__(self, server):
-        self.server, self.gate, self.admin = server, WorkerGate(server), TableAdmin(server)
+        self.server, self.gate, self.admin = server, WorkerGate.of(server), TableAdmin(server)
         self.name = f"lake-{uuid.uuid4().hex[:8]}"
         server.start()
         self.s3 = server.client()
@@ -187,7 +188,7 @@ def test_a_request_is_not_starved_by_an_automatic_job(lake):
     lake.gate.close()
     table = lake.table()
     for number, target in enumerate((other, table), 1):
-        wait_for(lambda number=number: lake.gate.started() == number)
+        wait_for(lambda number=number: lake.gate.starts() == number)
         assert lake.admin.show(table.full_name)["running"]["manual"] is False
         assert lake.admin.compact(table.full_name, dry_run=True)["outcome"] == "changed"
         assert lake.admin.expire(target.full_name)["outcome"] == "unchanged"
@@ -201,7 +202,7 @@ def test_a_node_runs_no_more_jobs_than_its_limit_and_one_per_table(make_lake):
     first, second, third = (lake.table(name, files=2) for name in "abc")
     lake.gate.close()
     requests = [lake.admin.start("compact", table.full_name) for table in (first, first, second, third)]
-    wait_for(lambda: lake.gate.started() == 2)
+    wait_for(lambda: lake.gate.starts() == 2)
     lake.await_passes("table-jobs", 3)
     assert [lake.admin.poll(request)["state"] for request in requests] == ["running", "queued", "running", "queued"]
     assert wait_for(lambda: lake.admin.poll(requests[0]).get("progress", {}).get("total")) == 2
@@ -216,7 +217,7 @@ def test_jobs_continue_after_a_restart(make_lake, end):
     lake.gate.close()
     automatic, requested = lake.table(), lake.table("requested", files=2)
     request = lake.admin.start("compact", requested.full_name)
-    wait_for(lambda: lake.gate.started() == 2)
+    wait_for(lambda: lake.gate.starts() == 2)
     assert not getattr(lake.server, end)()
     lake.gate.open()
     lake.server.start()

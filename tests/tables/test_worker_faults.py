@@ -176,14 +176,14 @@ def idle_worker(make_server, tmp_path):
     server = make_server(environment=gate.environment).start()
     table = new_table(server)
     table.commit(small_files(table, 2))
-    (gate.folder / "closed").touch()
+    gate.close()
     request = TableAdmin(server).start("compact", table.full_name)
     wait_for(gate.starts)
     (pid,) = workers(server)
     assert pathlib.Path(f"/proc/{pid}/environ").read_bytes() == b""
     server.process.send_signal(signal.SIGSTOP)
     wait_for(lambda: status_of(server.process.pid)[0] == "T")
-    (gate.folder / "closed").unlink()
+    gate.open()
     wait_for(lambda: is_confined(pid))
     return server, table, request, pid
 
