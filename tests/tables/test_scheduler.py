@@ -167,7 +167,7 @@ def test_dropped_tables_leave_no_rows(make_lake, mode):
 
 def test_a_failing_job_backs_off_and_a_commit_does_not_end_the_pause(make_lake):
     lake = make_lake()
-    (lake.server.root / "gated-worker").chmod(0o644)
+    (lake.gate.folder / "worker").chmod(0o644)
     table = lake.table()
     wait_for(lambda: len(runs(lake.admin, table, "compact", "failed")) >= 2)
     table.append(rows_of(10))
@@ -177,7 +177,7 @@ def test_a_failing_job_backs_off_and_a_commit_does_not_end_the_pause(make_lake):
     assert third["started_unix_ms"] - second["finished_unix_ms"] >= 2000
     assert lake.admin.show(table.full_name)["jobs"]["compact"]["status"].startswith("Backing off")
 
-    (lake.server.root / "gated-worker").chmod(0o755)
+    (lake.gate.folder / "worker").chmod(0o755)
     lake.admin.policy(table.full_name, min_input_files=5)
     await_run(lake.admin, table, "compact")
     assert await_checked(lake.admin, table.full_name)["jobs"]["compact"]["failures"] == 0
