@@ -262,12 +262,14 @@ Task<bool> Committer::send(const View* later) {
     ++unknown_outcomes_;
   } else if (result.code() == Errc::commit_conflict) {
     ++context_.report.counts["commit_conflicts"];
-  } else if (!in_doubt_ || result.code() == Errc::cancelled || result.code() == Errc::stale_attempt) {
+  } else if (result.code() == Errc::cancelled || result.code() == Errc::stale_attempt) {
     co_return result.error();
   } else {
     const auto current = co_await context_.inventory.refresh();
-    if (current && has_landed(**current)) co_return true;
-    co_return result.error();
+    if (current && in_doubt_ && has_landed(**current)) co_return true;
+    // No requirement covers the format version, so a commit that races with an upgrade is rejected as invalid.
+    const bool upgraded = current && (*current)->table().format_version() != head.table().format_version();
+    if (!upgraded) co_return result.error();
   }
   co_return false;
 }

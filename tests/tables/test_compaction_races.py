@@ -11,6 +11,7 @@ from harness.manifest_schemas import DATA, EQUALITY_DELETES, POSITION_DELETES
 from harness.server import FirnServer
 from harness.small_catalog import SmallCatalog
 from harness.table_admin import TableAdmin
+from harness.table_writer import TableWriter
 from harness.worker_gate import WorkerGate
 
 FORMATS = pytest.mark.parametrize("format_version", [2, 3])
@@ -173,6 +174,22 @@ def test_row_ids_that_a_format_upgrade_assigned_are_kept(race):
         lineage = table.lineage()
 
     assert result["counts"]["files_removed"] == 5 and table.lineage() == lineage, result
+
+
+def test_an_upgrade_just_before_the_commit_does_not_fail_the_job(server, warehouse):
+    """Upgrades as soon as the job has stored its output, which is usually after its last look at the table."""
+    admin, s3 = TableAdmin(server), server.wire()
+    for number in range(20):
+        table = TableWriter(server, warehouse, f"t{number}").create()
+        for key in range(3):
+            table.append(rows([key]))
+        output = {"list-type": "2", "prefix": table.metadata["location"].split("/", 3)[3] + "/data/firn-"}
+        request = admin.start("compact", table.full_name)
+        while not s3.get(f"/{warehouse}", query=output).texts("Contents/Key") and "result" not in admin.poll(request):
+            pass
+        table.update({"action": "upgrade-format-version", "format-version": 3})
+        result = admin.wait(request)
+        assert (result["outcome"], ids(table)) == ("changed", [0, 1, 2]), result
 
 
 def test_late_deletes_are_found_after_the_history_has_expired(race):
