@@ -85,7 +85,7 @@ def large_warehouse(server: Server, count: int) -> Iterator[tuple[str, Figures]]
 def scheduler(server: Server, count: int) -> Iterator[tuple[str, Figures]]:
     """Restarts the server with automatic jobs. Every table is due once, and then none."""
     server.firnd.stop()
-    server.firnd.environment |= {"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "0"}
+    server.firnd.environment |= {"FIRN_TABLE_MAINTENANCE": "auto"}
     server.firnd.start()
     while True:  # The scheduler may pause between batches of tables.
         server.await_rest()
