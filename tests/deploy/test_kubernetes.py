@@ -297,6 +297,7 @@ def test_kube_score_finds_nothing_critical(documents, tmp_path):
     assert "[OK]" in done.stdout, done.stderr
 
 
+@needs_tools
 def test_the_network_policy_takes_further_egress_rules():
     before = only(rendered(), "NetworkPolicy")["spec"]["egress"]
     after = only(rendered("--set=networkPolicy.extraEgress[0].ports[0].port=8181"), "NetworkPolicy")["spec"]["egress"]
