@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/predicate.hpp>
 #include <chrono>
 #include <utility>
 
@@ -13,21 +14,12 @@
 #include "trash_layout.h"
 
 namespace firn::iceberg::cleanup {
-namespace {
-
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), [](unsigned char byte) { return std::tolower(byte); });
-  return lower;
-}
-
-}  // namespace
 
 Error refusal(std::string reason) { return client_error(Errc::unprocessable, std::move(reason)); }
 
 Result<std::string> uuid_of(const TableMetadata& table) {
   if (table.uuid().empty()) return refusal("The table has no UUID.");
-  return to_lower(table.uuid());
+  return boost::to_lower_copy(std::string(table.uuid()));
 }
 
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
@@ -36,7 +28,7 @@ Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
         "Nessie keeps this table's history and branches, so only Nessie's garbage collector may remove files.");
   }
   // Java reads every value but "true" as false.
-  if (to_lower(table.property("gc.enabled").value_or("true")) != "true") {
+  if (!boost::iequals(table.property("gc.enabled").value_or("true"), "true")) {
     co_return refusal("The table property gc.enabled is false.");
   }
   if (!job.table.id() && table.property("nessie.commit.id")) {
