@@ -13,13 +13,16 @@ firn_library(admin
     routes/backup.cpp
     routes/decommission.cpp
     routes/drives.cpp
+    routes/event_targets.cpp
     routes/feature_level.cpp
     routes/feature_level.h
     routes/job_runs.cpp
+    routes/lifecycle.cpp
     routes/remote_catalogs.cpp
     routes/scrub.cpp
     routes/status.cpp
     routes/tables.cpp
+    routes/tiers.cpp
     routes/usage.cpp
     routes/verify.cpp
     status/drives.cpp
@@ -38,9 +41,10 @@ firn_library(admin
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
     include/firn/admin/count_schedule.h
+    include/firn/admin/mounted_services.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
-       iceberg_scheduler
+       iceberg_scheduler events lifecycle tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -12,15 +12,15 @@
 namespace firn::server {
 namespace {
 
-Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, iceberg::RemoteCatalogs& catalogs,
-                                   iceberg::TableCommands& tables, gateway::AdminRequest message) {
+Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, const MountedServices& mounted,
+                                   gateway::AdminRequest message) {
   auto match = find_route(message.method, message.path);
   if (!match) {
     co_return client_error(Errc::not_implemented,
                            "Unknown admin request: " + message.method + " " + message.path + ".");
   }
   const RouteRequest request{std::move(message), std::move(match->path)};
-  const RouteContext context{node, jobs, request, catalogs, tables};
+  const RouteContext context{node, jobs, request, mounted};
   CO_TRY_LET(const auto content, co_await match->route->handler(context));
   co_return gateway::AdminReply{match->route->status, boost::json::serialize(content) + "\n"};
 }
@@ -38,9 +38,8 @@ std::string_view AdminApi::action(std::string_view method, std::string_view path
 
 Task<gateway::AdminReply> AdminApi::handle(gateway::AdminRequest request) {
   // Jobs, drives and the cluster map belong to io thread 0.
-  auto reply = co_await boost::asio::co_spawn(node_.runtime().io(0),
-                                              dispatch(node_, *jobs_, *catalogs_, *tables_, std::move(request)),
-                                              boost::asio::use_awaitable);
+  auto reply = co_await boost::asio::co_spawn(
+      node_.runtime().io(0), dispatch(node_, *jobs_, *mounted_, std::move(request)), boost::asio::use_awaitable);
   if (reply || reply.error().detail.empty()) co_return reply;
   Error failure = reply.error();
   failure.message = describe_failure(failure);

@@ -31,6 +31,17 @@ JsonTask set_table_guard(const RouteRequest&, iceberg::TableCommands&);
 JsonTask list_catalogs(iceberg::RemoteCatalogs&, metadata::Client&);
 JsonTask add_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
 JsonTask remove_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
+JsonTask list_tiers(tiers::RemoteTiers&, tiers::Mover&);
+JsonTask add_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&);
+JsonTask remove_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&, metadata::Client&);
+JsonTask check_tier(const RouteRequest&, tiers::RemoteTiers&);
+JsonTask start_tier_recovery(const RouteRequest&, tiers::Mover&);
+JsonTask get_tier_recovery(const RouteRequest&, tiers::Mover&);
+JsonTask check_lifecycle(const RouteRequest&, lifecycle::Engine&);
+JsonTask list_event_targets(events::Notifier&);
+JsonTask add_event_target(const RouteRequest&, events::Notifier&);
+JsonTask remove_event_target(const RouteRequest&, events::Notifier&);
+JsonTask check_event_target(const RouteRequest&, events::Notifier&);
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -46,12 +57,14 @@ template <class Returned, class... Parameters>
 Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;
   const NodeServices& services = node.services();
+  const MountedServices& mounted = context.mounted;
   const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
                    objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
-                   iceberg::RemoteCatalogs&, iceberg::TableCommands&>
+                   iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
+                   lifecycle::Engine&, events::Notifier&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
-            context.catalogs, context.tables);
+            mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -102,6 +115,17 @@ constexpr Route kRoutes[]{
     {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
+    {"GET", "tiers", "firn:ListTiers", respond<list_tiers>},
+    {"PUT", "tiers/{name}", "firn:AddTier", respond<add_tier>},
+    {"DELETE", "tiers/{name}", "firn:RemoveTier", respond<remove_tier>},
+    {"POST", "tiers/{name}/check", "firn:CheckTier", respond<check_tier>},
+    {"POST", "tiers/{name}/recovery", "firn:RecoverTier", respond<start_tier_recovery>, kAccepted},
+    {"GET", "tiers/{name}/recovery", "firn:GetTierRecovery", respond<get_tier_recovery>},
+    {"GET", "lifecycle/{name}", "firn:CheckLifecycle", respond<check_lifecycle>},
+    {"GET", "event-targets", "firn:ListEventTargets", respond<list_event_targets>},
+    {"PUT", "event-targets/{name}", "firn:AddEventTarget", respond<add_event_target>},
+    {"DELETE", "event-targets/{name}", "firn:RemoveEventTarget", respond<remove_event_target>},
+    {"POST", "event-targets/{name}/check", "firn:CheckEventTarget", respond<check_event_target>},
 };
 
 }  // namespace

@@ -5,12 +5,8 @@
 #include <span>
 #include <string_view>
 
+#include "firn/admin/mounted_services.h"
 #include "route.h"
-
-namespace firn::iceberg {
-class RemoteCatalogs;
-class TableCommands;
-}  // namespace firn::iceberg
 
 namespace firn::server {
 
@@ -22,8 +18,7 @@ struct RouteContext {
   Node& node;
   OnDemandJobs& jobs;
   const RouteRequest& request;
-  iceberg::RemoteCatalogs& catalogs;
-  iceberg::TableCommands& tables;
+  const MountedServices& mounted;
 };
 
 /// One request of the admin API.

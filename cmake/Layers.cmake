@@ -17,7 +17,7 @@ set(ALLOW_volume             erasure volume_client volume_wire)
 set(ALLOW_metadata           metadata_client)
 set(ALLOW_metadata_transport metadata)
 set(ALLOW_objects            ${CLIENTS})
-set(ALLOW_gateway            objects metadata_client)
+set(ALLOW_gateway            event_rules lifecycle_rules objects metadata_client)
 
 # The control plane. Only `node` starts the metadata and volume servers.
 set(ALLOW_jobs               ${CLIENTS})
@@ -25,7 +25,17 @@ set(ALLOW_placement          erasure ${CLIENTS})
 set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
-set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler)
+set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
+                             event_rules events lifecycle lifecycle_rules outbound tier_mover tier_store)
+
+# Lifecycle, tiers and events.
+set(ALLOW_changelog          jobs metadata_client)
+set(ALLOW_tier_store         metadata_client objects outbound)
+set(ALLOW_tier_mover         jobs metadata_client objects tier_store)
+set(ALLOW_lifecycle_rules    metadata_client)
+set(ALLOW_lifecycle          changelog jobs lifecycle_rules metadata_client objects tier_mover)
+set(ALLOW_event_rules        metadata_client)
+set(ALLOW_events             changelog event_rules jobs metadata_client objects outbound)
 
 # Tables.
 set(ALLOW_iceberg_format     "")
@@ -45,13 +55,16 @@ set(ALLOW_iceberg_compaction ${TABLE_JOBS} iceberg_stitch iceberg_tasks iceberg_
 
 set(ALLOW_iceberg_cleanup    ${TABLE_JOBS})
 
+set(ALLOW_iceberg_tiering    ${TABLE_JOBS} iceberg_cleanup lifecycle lifecycle_rules tier_mover)
+
 set(ALLOW_outbound           "")
 set(ALLOW_iceberg_remote     ${TABLE_JOBS} outbound)
 
-set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_remote jobs)
+set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_remote
+                             iceberg_tiering jobs)
 
 # The programs without their `main`.
-set(ALLOW_server             ${ALLOW_admin} admin iceberg_catalog iceberg_pins)  # tools/firnd
+set(ALLOW_server             ${ALLOW_admin} admin changelog iceberg_catalog iceberg_pins iceberg_tiering)  # tools/firnd
 set(ALLOW_cli                config gateway node)   # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.

@@ -155,7 +155,7 @@ firn_library(gateway
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
-  DEPS base hash tls objects metadata_client
+  DEPS base hash tls event_rules lifecycle_rules objects metadata_client
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <memory> <optional> <span> <string> <string_view>
@@ -165,3 +165,6 @@ firn_library(gateway
     <boost/asio/use_awaitable.hpp>
     <boost/beast/http/empty_body.hpp> <boost/beast/http/fields.hpp> <boost/beast/http/parser.hpp>
     <boost/beast/http/verb.hpp>)
+
+add_subdirectory(s3/lifecycle)
+add_subdirectory(s3/notification)

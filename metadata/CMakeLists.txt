@@ -6,6 +6,7 @@ firn_library(metadata_client
     src/entries.cpp
     src/model.cpp
     src/table_queue.cpp
+    src/versions.cpp
     src/wire.cpp
   HEADERS
     include/firn/metadata/catalog.h
@@ -18,6 +19,11 @@ firn_library(metadata_client
     include/firn/metadata/model.h
     include/firn/metadata/table_queue.h
     include/firn/metadata/typed.h
+    include/firn/metadata/changes.h
+    include/firn/metadata/due_keys.h
+    include/firn/metadata/table_claims.h
+    include/firn/metadata/tiers.h
+    include/firn/metadata/versions.h
     include/firn/metadata/wire.h
   DEPS base hash
   LINKS xxHash::headers)
@@ -170,6 +176,8 @@ firn_library(metadata
     log/single_node_log.h
     query/catalog.cpp
     query/catalog.h
+    query/table_claims.cpp
+    query/table_claims.h
     query/table_locations.cpp
     query/table_locations.h
     query/check.cpp
@@ -264,3 +272,8 @@ firn_library(metadata
     <string_view> <thread> <unordered_map> <utility> <variant> <vector>
     <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
     <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
+
+add_subdirectory(changes)
+add_subdirectory(lifecycle)
+add_subdirectory(tiers)
+add_subdirectory(versions)

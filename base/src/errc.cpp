@@ -100,6 +100,14 @@ constexpr auto kNames = std::to_array<Name>({
     FIRN_NAME(location_conflict),
     FIRN_NAME(missing_table_file),
     FIRN_NAME(unprocessable),
+    FIRN_NAME(object_locked),
+    FIRN_NAME(invalid_bucket_state),
+    FIRN_NAME(invalid_retention_period),
+    FIRN_NAME(no_such_object_lock_configuration),
+    FIRN_NAME(consumer_lost),
+    FIRN_NAME(invalid_object_state),
+    FIRN_NAME(restore_in_progress),
+    FIRN_NAME(tier_unavailable),
 });
 
 #undef FIRN_NAME

@@ -282,6 +282,22 @@ Result<> take_tables(const Values& values, Config& config) {
   return {};
 }
 
+Result<> take_lifecycle(const Values& values, Config& config) {
+  constexpr std::uint64_t kDay = 86'400, kYear = 366 * kDay;
+  TRY_LET(const auto day, bounded(values, Key::lifecycle_day, 1, kDay));
+  TRY_LET(const auto delete_after, bounded(values, Key::tier_delete_after, 1, kYear));
+  TRY_LET(const auto sweep_period, bounded(values, Key::tier_sweep_period, 1, kYear));
+  TRY_LET(const auto log_age, bounded(values, Key::change_log_age, 1, kYear));
+  config.lifecycle_day = std::chrono::seconds(day);
+  config.tier_delete_after = std::chrono::seconds(delete_after);
+  config.tier_sweep_period = std::chrono::seconds(sweep_period);
+  config.change_log_age_max = std::chrono::seconds(log_age);
+  if (day != kDay) {
+    config.warnings.push_back("a lifecycle day lasts " + std::to_string(day) + " seconds: use this only in tests");
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<> check_root_credential(const Config::Credential& root) {
@@ -334,9 +350,9 @@ std::string to_string(erasure::Shape shape) { return std::to_string(shape.data) 
 
 Result<Config> understand(const Values& values) {
   Config config;
-  for (const auto take :
-       {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level, take_sizes,
-        take_resources, take_tables, take_cluster, take_parity, take_default_buckets, take_server_url}) {
+  for (const auto take : {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level,
+                          take_sizes, take_resources, take_tables, take_lifecycle, take_cluster, take_parity,
+                          take_default_buckets, take_server_url}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;

@@ -37,6 +37,7 @@ firn_library(objects
     include/firn/objects/pin_releaser.h
     include/firn/objects/store.h
     include/firn/objects/text_body.h
+    include/firn/objects/tier_source.h
   DEPS base hash metadata_client volume_client
   PCH
     <algorithm> <array> <chrono> <cstdint> <functional> <memory> <mutex> <optional> <span> <string> <string_view>

@@ -26,6 +26,7 @@ class Store;
 namespace firn::gateway {
 
 class DocumentMemory;
+class LifecycleCache;
 struct Operation;
 
 using Fields = boost::beast::http::fields;
@@ -93,6 +94,8 @@ struct Request {
   objects::Store* store = nullptr;
   DocumentMemory* documents = nullptr;  ///< Outlives the request.
   const Authorizer* authorizer = nullptr;
+  LifecycleCache* lifecycle = nullptr;  ///< Outlives the request.
+  std::string_view source_address;      ///< The client's IP address.
   // Set by run_operation, and valid while the handler runs.
   const Operation* operation = nullptr;
   const Result<metadata::Bucket>* found_bucket = nullptr;  ///< Null for CreateBucket and operations on the service.

@@ -140,6 +140,18 @@ inline constexpr auto kS3Errors = std::to_array<S3ErrorRow>({
     {Errc::location_conflict, 409, "LocationConflict", "The location overlaps another table's."},
     {Errc::missing_table_file, 400, "InvalidRequest", "The commit names a file that does not exist."},
     {Errc::unprocessable, 422, "UnprocessableEntity", "The request contradicts itself."},
+    {Errc::object_locked, 403, "AccessDenied", "Access Denied because object protected by object lock."},
+    {Errc::invalid_bucket_state, 409, "InvalidBucketState",
+     "The request is not valid with the current state of the bucket."},
+    {Errc::invalid_retention_period, 400, "InvalidRetentionPeriod",
+     "Default retention period must be a positive integer value."},
+    {Errc::no_such_object_lock_configuration, 404, "NoSuchObjectLockConfiguration",
+     "The specified object does not have a ObjectLock configuration"},
+    {Errc::consumer_lost, 409, "ChangeLogTrimmed", "The change log no longer has the requested changes."},
+    {Errc::invalid_object_state, 403, "InvalidObjectState",
+     "The operation is not valid for the object's storage class"},
+    {Errc::restore_in_progress, 409, "RestoreAlreadyInProgress", "Object restore is already in progress"},
+    {Errc::tier_unavailable, 503, "ServiceUnavailable", "The tier that stores this object is unavailable. Try again."},
 });
 
 /// Whether every Errc has its row, at its own number.

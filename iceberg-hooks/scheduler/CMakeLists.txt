@@ -35,7 +35,7 @@ firn_library(iceberg_scheduler
   HEADERS
     include/firn/iceberg/scheduler.h
     include/firn/iceberg/table_commands.h
-  DEPS base config iceberg_access iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_pins iceberg_remote jobs
-       metadata_client objects
+  DEPS base config iceberg_access iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_pins iceberg_remote
+       iceberg_tiering jobs metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -76,7 +76,9 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
                   .sets = sets_,
                   .outcome = outcome,
                   .order = {next.shard_epoch, index},
-                  .now_ms = next.time_ms};
+                  .now_ms = next.time_ms,
+                  .command_ms = command.time_ms,
+                  .request_id = command.request_id};
   if (command.shard_epoch != progress_.shard_epoch) {
     outcome.answer = error(Errc::stale_epoch, "command of shard epoch " + std::to_string(command.shard_epoch));
   } else {

@@ -18,6 +18,9 @@ struct Context {
   Outcome& outcome;
   VersionOrder order;  ///< Of this command.
   UnixMs now_ms = 0;   ///< Never lower than the previous command's, unless this one resets the time.
+  /// The proposer's clock. Locks and expiry go by it, so that one wrong clock does not affect later commands.
+  UnixMs command_ms = 0;
+  std::uint64_t request_id = 0;
 };
 
 // buckets.cpp
@@ -31,6 +34,8 @@ Result<> expect_bucket(const Context& context, BucketId bucket);
 /// What a command adds to a bucket's usage; negative where it takes away.
 struct UsageChange {
   std::int64_t objects = 0, bytes = 0, uploads = 0;
+  std::int64_t noncurrent_versions = 0, noncurrent_bytes = 0, delete_markers = 0;
+  std::int64_t tiered_versions = 0, tiered_bytes = 0;
 };
 Result<> change_usage(Context& context, BucketId bucket, UsageChange change);
 

@@ -131,7 +131,7 @@ bool parse_holder(std::string_view row, ExtentId& extent, HolderKind& holder_kin
   const auto number = in.big<std::uint8_t>();
   order.shard_epoch = in.big<std::uint32_t>();
   order.log_index = in.big<std::uint64_t>();
-  if (!in.done() || number < 1 || number > 2) return false;
+  if (!in.done() || number < 1 || number > 3) return false;
   holder_kind = static_cast<HolderKind>(number);
   return true;
 }

@@ -34,7 +34,7 @@ std::string completed_by_age_prefix();
 std::string inline_body(std::uint64_t log_index);
 
 // extents
-enum class HolderKind : std::uint8_t { object = 1, part = 2 };
+enum class HolderKind : std::uint8_t { object = 1, part = 2, change = 3 };
 std::string holder(const ExtentId& extent, HolderKind kind, const VersionOrder& order);
 std::string holders_prefix(const ExtentId& extent);
 std::string all_holders_prefix();

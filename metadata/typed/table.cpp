@@ -11,14 +11,9 @@ extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace
     kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles, kQueueTables;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
     kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
-    kListAllTables, kListEntriesTogether;
+    kListAllTables, kListEntriesTogether, kGetTableClaims;
 
 namespace {
-
-struct CommandRow {
-  std::uint32_t number;  ///< Stored in the log: never reuse one.
-  const CommandType* type;
-};
 
 constexpr auto kCommands = std::to_array<CommandRow>({
     {1, &kChangeEntries},
@@ -50,12 +45,29 @@ constexpr std::array kQueries{
     &kOverlapsTableLocation,
     &kListAllTables,
     &kListEntriesTogether,
+    &kGetTableClaims,
 };
+
+const std::array<RequestTable, 5>& all_tables() {
+  static const std::array tables{RequestTable{kCommands, kQueries}, version_requests(), change_requests(),
+                                 lifecycle_requests(), tier_requests()};
+  return tables;
+}
+
+/// Null if no row matches.
+template <class Row, class Matches>
+Row* find_row(std::span<Row> RequestTable::* rows, Matches matches) {
+  for (const RequestTable& table : all_tables()) {
+    const auto found = std::ranges::find_if(table.*rows, matches);
+    if (found != (table.*rows).end()) return &*found;
+  }
+  return nullptr;
+}
 
 const CommandRow& row_of(const std::any& command) {
   const auto* row =
-      std::ranges::find_if(kCommands, [&](const CommandRow& each) { return *each.type->type == command.type(); });
-  FIRN_ASSERT(row != kCommands.end());
+      find_row(&RequestTable::commands, [&](const CommandRow& each) { return *each.type->type == command.type(); });
+  FIRN_ASSERT(row != nullptr);
   return *row;
 }
 
@@ -64,8 +76,9 @@ const CommandRow& row_of(const std::any& command) {
 const CommandType& command_type_of(const std::any& command) { return *row_of(command).type; }
 
 const QueryType& query_type_of(const std::any& query) {
-  const auto* row = std::ranges::find_if(kQueries, [&](const QueryType* each) { return *each->type == query.type(); });
-  FIRN_ASSERT(row != kQueries.end());
+  const auto* row =
+      find_row(&RequestTable::queries, [&](const QueryType* each) { return *each->type == query.type(); });
+  FIRN_ASSERT(row != nullptr);
   return **row;
 }
 
@@ -75,8 +88,9 @@ TypedCommand encode_typed(const std::any& command) {
 }
 
 Answer apply(Context& context, TypedCommand&& command) {
-  const auto* row = std::ranges::find(kCommands, command.number, &CommandRow::number);
-  if (row == kCommands.end()) {
+  const auto* row =
+      find_row(&RequestTable::commands, [&](const CommandRow& each) { return each.number == command.number; });
+  if (row == nullptr) {
     return error(Errc::unsupported_version, "unknown typed command " + std::to_string(command.number));
   }
   TRY(check_level(context.progress.feature_level, row->type->level));

@@ -2,6 +2,7 @@
 
 #include <any>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <typeinfo>
@@ -32,6 +33,21 @@ struct QueryType {
   Snapshot snapshot;
   Result<TypedResponse> (*run)(const Reader& state, const std::any& query);
 };
+
+struct CommandRow {
+  std::uint32_t number;  ///< Stored in the log: never reuse one.
+  const CommandType* type;
+};
+
+/// The commands and queries of one feature. Each is defined in the requests.cpp of its folder.
+struct RequestTable {
+  std::span<const CommandRow> commands;
+  std::span<const QueryType* const> queries;
+};
+RequestTable version_requests();
+RequestTable change_requests();
+RequestTable lifecycle_requests();
+RequestTable tier_requests();
 
 /// The argument must be of a type that is in the tables.
 const CommandType& command_type_of(const std::any& command);

@@ -17,8 +17,10 @@ firn_library(cli
     commands/completion.cpp
     commands/decommission.cpp
     commands/drives.cpp
+    commands/event_target.cpp
     commands/force_membership.cpp
     commands/jobs.cpp
+    commands/lifecycle.cpp
     commands/manual.cpp
     commands/raise_level.cpp
     commands/scrub.cpp
@@ -30,6 +32,7 @@ firn_library(cli
     commands/table_jobs.cpp
     commands/table_settings.cpp
     commands/table_status.cpp
+    commands/tier.cpp
     commands/usage.cpp
     commands/verify.cpp
     help.cpp

@@ -11,6 +11,9 @@ extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTablePolicy, kTableGuard;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
+extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
+extern const Command kLifecycleCheck;
+extern const Command kEventTargetAdd, kEventTargetList, kEventTargetCheck, kEventTargetRemove;
 extern const Command kCompletion, kManual;
 
 namespace {
@@ -18,6 +21,10 @@ namespace {
 constexpr Command kCatalog{.name = "catalog", .summary = "Connect other Iceberg REST catalogs."};
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
 constexpr Command kTable{.name = "table", .summary = "Administer Iceberg tables."};
+constexpr Command kTier{.name = "tier", .summary = "Connect the S3 stores that lifecycle rules move data to."};
+constexpr Command kLifecycle{.name = "lifecycle", .summary = "Inspect lifecycle rules."};
+constexpr Command kEventTarget{.name = "event-target",
+                               .summary = "Connect the webhooks and Kafka topics that receive bucket events."};
 
 // clang-format off
 constexpr std::array kCommands{
@@ -53,6 +60,19 @@ constexpr std::array kCommands{
     &kTableTrash,
     &kTablePolicy,
     &kTableGuard,
+    &kTier,
+    &kTierAdd,
+    &kTierList,
+    &kTierCheck,
+    &kTierRemove,
+    &kTierRecover,
+    &kLifecycle,
+    &kLifecycleCheck,
+    &kEventTarget,
+    &kEventTargetAdd,
+    &kEventTargetList,
+    &kEventTargetCheck,
+    &kEventTargetRemove,
     &kCompletion,
     &kManual,
 };

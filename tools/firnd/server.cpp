@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "banner.h"
+#include "bucket_services.h"
 #include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
 #include "firn/admin/status_watch.h"
@@ -61,7 +62,8 @@ gateway::Server::Options gateway_options(const config::Config& config, const Ope
           .access_log_path = config.access_log_path,
           .metrics_public = config.metrics_public,
           .metrics_token = config.metrics_token,
-          .connections_max = files.connections};
+          .connections_max = files.connections,
+          .lifecycle_day = config.lifecycle_day};
 }
 
 std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files,
@@ -90,7 +92,7 @@ bool clock_is_right(const Cluster* cluster) {
   return 2 * differing <= std::ssize(others) + 1;
 }
 
-iceberg::SchedulerOptions scheduler_options(const config::Config& config, const Cluster* cluster) {
+iceberg::SchedulerOptions scheduler_options(const config::Config& config, const Cluster* cluster, tiers::Mover& mover) {
   const config::Config::Tables& tables = config.tables;
   return {.node = {config.cluster ? config.cluster->own : 0},
           .automatic = tables.automatic,
@@ -98,7 +100,9 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, const 
           .jobs_max = tables.jobs_max,
           .cpu_percent = tables.cpu_percent,
           .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes},
-          .clock_is_right = [cluster] { return clock_is_right(cluster); }};
+          .clock_is_right = [cluster] { return clock_is_right(cluster); },
+          .mover = &mover,
+          .lifecycle_day = config.lifecycle_day};
 }
 
 /// Names may come up later than the node.
@@ -167,6 +171,7 @@ class Process final : public Server {
   Task<config::Config::Credential> known_root();
   Result<> announce_root(const config::Config::Credential& pair);
   void create_buckets();
+  void start_bucket_services();
   void mount_catalog();
   void say_started();
 
@@ -179,6 +184,7 @@ class Process final : public Server {
   StatusWatch watch_;
   config::Config::Credential root_;
   std::string root_file_;
+  std::optional<BucketServices> buckets_;
   std::optional<iceberg::Pins> pins_;
   std::optional<iceberg::Catalog> catalog_;
   std::optional<iceberg::RestService> catalog_service_;
@@ -206,7 +212,10 @@ Result<> Process::open() {
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
   create_buckets();
+  start_bucket_services();
   mount_catalog();
+  admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
+                buckets_->notifier()});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   node_.set_serving();
   watch_.start();
@@ -242,6 +251,11 @@ void Process::create_buckets() {
     log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
 }
 
+void Process::start_bucket_services() {
+  buckets_.emplace(runtime_, node_.store(), config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
+  boost::asio::post(runtime_.io(0), [this] { buckets_->add_jobs(node_.jobs().runner()); });
+}
+
 void Process::mount_catalog() {
   pins_.emplace(runtime_, node_.store());
   boost::asio::post(runtime_.io(0), [this] { node_.jobs().runner().add(pins_->job()); });
@@ -249,9 +263,9 @@ void Process::mount_catalog() {
   catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region);
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());
-  scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_, scheduler_options(config_, node_.cluster()));
+  scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_,
+                     scheduler_options(config_, node_.cluster(), buckets_->mover()));
   boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
-  admin_.mount(*remotes_, scheduler_->commands());
 }
 
 void Process::say_started() {
@@ -273,6 +287,7 @@ void Process::stop() {
   node_.state().begin_close();
   if (remotes_) remotes_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
+  if (buckets_) buckets_->stop();
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
   if (scheduler_) {
     // Jobs get a moment to hand their tables back. After that they must not wait for a leader that has stopped too.

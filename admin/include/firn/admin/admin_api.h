@@ -1,14 +1,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
+#include "firn/admin/mounted_services.h"
 #include "firn/gateway/admin.h"
-
-namespace firn::iceberg {
-class RemoteCatalogs;
-class TableCommands;
-}  // namespace firn::iceberg
 
 namespace firn::server {
 
@@ -24,11 +21,8 @@ class AdminApi final : public gateway::AdminHandler {
   explicit AdminApi(Node& node);
   ~AdminApi() override;
 
-  /// Before the first request. The arguments must outlive the requests.
-  void mount(iceberg::RemoteCatalogs& catalogs, iceberg::TableCommands& tables) {
-    catalogs_ = &catalogs;
-    tables_ = &tables;
-  }
+  /// Before the first request.
+  void mount(const MountedServices& services) { mounted_.emplace(services); }
 
   std::string_view action(std::string_view method, std::string_view path) const override;
   Task<gateway::AdminReply> handle(gateway::AdminRequest request) override;
@@ -39,8 +33,7 @@ class AdminApi final : public gateway::AdminHandler {
  private:
   Node& node_;
   const std::unique_ptr<OnDemandJobs> jobs_;
-  iceberg::RemoteCatalogs* catalogs_ = nullptr;
-  iceberg::TableCommands* tables_ = nullptr;
+  std::optional<MountedServices> mounted_;
 };
 
 }  // namespace firn::server

@@ -112,6 +112,16 @@ enum class Errc : std::uint16_t {
   missing_table_file,  ///< A commit names a file that does not exist.
   unprocessable,       ///< A well-formed request that contradicts itself.
 
+  // Versions and tiers.
+  object_locked,  ///< Retention or a legal hold protects the version.
+  invalid_bucket_state,
+  invalid_retention_period,
+  no_such_object_lock_configuration,  ///< The version has no retention or legal hold.
+  consumer_lost,                      ///< The change log was trimmed beyond the consumer's cursor.
+  invalid_object_state,
+  restore_in_progress,
+  tier_unavailable,  ///< The remote store of a tier does not respond.
+
   kCount,
 };
 

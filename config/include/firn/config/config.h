@@ -78,6 +78,11 @@ struct Config {
   };
   Tables tables;
 
+  std::chrono::seconds lifecycle_day{0};
+  std::chrono::seconds tier_delete_after{0};
+  std::chrono::seconds tier_sweep_period{0};
+  std::chrono::seconds change_log_age_max{0};
+
   /// One of the list that every node is given.
   struct Node {
     std::string host;

@@ -73,6 +73,10 @@ enum class Key : std::uint8_t {
   table_cpu,
   table_worker,
   table_worker_memory,
+  lifecycle_day,
+  tier_delete_after,
+  tier_sweep_period,
+  change_log_age,
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
@@ -196,6 +200,15 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Path of the program that rewrites table files. By default firn-table-worker is found relative to firnd."},
     {Key::table_worker_memory, Kind::bytes, "table-worker-memory", "FIRN_TABLE_WORKER_MEMORY", "",
      "table_worker_memory", "BYTES", "512MiB", "Memory limit of each table worker process. A job has at most one."},
+    {Key::lifecycle_day, Kind::seconds, "lifecycle-day", "FIRN_LIFECYCLE_DAY", "", "lifecycle_day", "DURATION", "24h",
+     "For tests only: the length of a day in lifecycle rules and restores. A shorter day deletes objects sooner."},
+    {Key::tier_delete_after, Kind::seconds, "tier-delete-after", "FIRN_TIER_DELETE_AFTER", "", "tier_delete_after",
+     "DURATION", "168h",
+     "How long deleted data stays in a tier. Older metadata backups may refer to data that is gone."},
+    {Key::tier_sweep_period, Kind::seconds, "tier-sweep-period", "FIRN_TIER_SWEEP_PERIOD", "", "tier_sweep_period",
+     "DURATION", "168h", "How often each tier is listed to find objects that nothing refers to."},
+    {Key::change_log_age, Kind::seconds, "change-log-age", "FIRN_CHANGE_LOG_AGE", "", "change_log_age", "DURATION",
+     "168h", "How long undelivered events are kept for a target that is down."},
 }};
 
 namespace detail {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -75,6 +76,7 @@ class Server {
     /// Idle keep-alive connections of a few hundred Spark executors fit; 16 KiB each. Beyond it a new one takes the
     /// place of the one that has waited longest for a signed request; only when none waits is it told 503 SlowDown.
     std::size_t connections_max = 16'384;
+    std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);  ///< For expiry and restore dates.
   };
   struct Parts {
     Runtime& runtime;

@@ -46,28 +46,38 @@ struct PutObject {
   Attributes attributes;
   std::vector<PartInfo> parts;  ///< Kept by a copy of a multipart object.
   BodyRef body;
+  Cause cause = {};
 };
 struct Committed {
   VersionOrder order;
   UnixMs modified_ms = 0;
   std::string etag;
+  VersionId version = {};
 };
 
 struct DeleteObject {
   std::string key;
   Conditions conditions;  ///< if_match only.
+  /// Unset: deletes the key, which adds a delete marker in a versioned bucket. Set: removes that version for good.
+  std::optional<VersionId> version = {};
+  bool bypass_governance = false;
+  std::optional<std::uint64_t> if_match_size = {};  ///< Needs feature level 2.
+  std::optional<UnixMs> if_match_modified_ms = {};  ///< Compared in whole seconds. Needs feature level 2.
+  Cause cause = {};                                 ///< That of the first key counts for all.
 };
 struct Deleted {
-  /// precondition_failed, no_such_key under If-Match, object_pinned or table_unsettled.
+  /// precondition_failed, no_such_key under If-Match, object_pinned, table_unsettled or object_locked.
   std::optional<Errc> failure;
   bool existed = false;
   std::string message = {};  ///< For the client, if there is more to say than `failure`: names the pinning table.
+  std::optional<VersionId> marker = {};  ///< The delete marker that was added or removed.
 };
 
 struct RenameObject {
   BucketId bucket;
   std::string source_key, key;
   Conditions source_conditions, conditions;
+  Cause cause = {};
 };
 
 struct FoundObject {
@@ -90,6 +100,9 @@ struct ListEntry {
   std::string storage_class;
   ChecksumAlgorithm checksum_algorithm = ChecksumAlgorithm::none;
   ChecksumType checksum_type = ChecksumType::full_object;
+  std::string tier = {};  ///< Empty unless the version has moved to a tier.
+  bool restoring = false;
+  UnixMs restored_until_ms = 0;
 };
 /// Entries and common prefixes together count towards max_keys; each vector is in key order.
 struct ListPage {
@@ -140,6 +153,7 @@ struct CompleteUpload {
   Conditions conditions;
   std::string expected_checksum;  ///< Raw CRC of the whole that the client sent, of either type; empty if none.
   std::optional<std::uint64_t> expected_size;
+  Cause cause = {};
 };
 /// How a complete came out; a replay of one that succeeded answers the same again.
 struct Completed {
@@ -196,6 +210,7 @@ class Client {
   virtual Task<BucketUsage> usage(BucketId bucket) = 0;
 
   // Objects.
+  /// The current version. Errc::no_such_key also if that is a delete marker: see `delete_marker_of` in versions.h.
   virtual Task<FoundObject> find_object(BucketId bucket, std::string_view key, bool with_inline_bodies) = 0;
   virtual Task<Committed> put_object(PutObject put) = 0;
   virtual Task<std::vector<Deleted>> delete_objects(BucketId bucket, std::vector<DeleteObject> keys) = 0;

@@ -68,6 +68,16 @@ struct PartInfo {
 
 using NameValues = std::vector<std::pair<std::string, std::string>>;
 
+/// The numbers are on disk.
+enum class RetentionMode : std::uint8_t { none = 0, governance = 1, compliance = 2 };
+enum class LegalHold : std::uint8_t { unset = 0, off = 1, on = 2 };
+
+struct Retention {
+  RetentionMode mode = RetentionMode::none;
+  UnixMs until_ms = 0;
+  friend bool operator==(const Retention&, const Retention&) = default;
+};
+
 /// What a client may say of an object besides its bytes.
 struct Attributes {
   std::string content_type, content_encoding, content_disposition, content_language, cache_control, expires;
@@ -75,6 +85,47 @@ struct Attributes {
   std::string storage_class;  ///< Empty for STANDARD.
   NameValues user_metadata;   ///< Names without "x-amz-meta-", lower case, in the order sent.
   NameValues tags;
+  Retention retention = {};  ///< In a write: if unset, apply uses the bucket's default.
+  LegalHold legal_hold = LegalHold::unset;
+};
+
+/// Names one version of a key. versions.h converts it to and from the text of S3's version id.
+struct VersionId {
+  /// The bucket's sequence number of the change that created it: orders the versions of a key. In a request for the
+  /// null version it is ignored. It is 0 in records of buckets that do not count their changes.
+  std::uint64_t sequence = 0;
+  /// Random, because restoring a backup can repeat sequence numbers. 0 marks the null version.
+  std::uint64_t nonce = 0;
+  bool is_null() const { return nonce == 0; }
+  friend bool operator==(const VersionId& a, const VersionId& b) {
+    return a.nonce == b.nonce && (a.is_null() || a.sequence == b.sequence);
+  }
+};
+
+/// A run of bytes of an object in a tier's remote store. Offsets count payload, without the framing.
+struct TierSlice {
+  Uuid object;
+  std::uint64_t object_bytes = 0;  ///< The payload of the whole tier object.
+  std::uint64_t offset = 0;
+  std::uint64_t length = 0;
+  friend bool operator==(const TierSlice&, const TierSlice&) = default;
+};
+
+/// Where a version's bytes are after a transition.
+struct Tiered {
+  std::string tier;               ///< The tier's name.
+  std::vector<TierSlice> slices;  ///< In order; their lengths add up to the version's size.
+  bool restoring = false;         ///< A restore was requested and has not finished.
+  UnixMs restored_until_ms = 0;   ///< When the local copy of a restore ends; 0: there is none.
+};
+
+/// Who or what made a change, for events. Stored by position (wire.h): append only.
+struct Cause {
+  enum class Kind : std::uint8_t { request = 0, copy = 1, lifecycle = 2, maintenance = 3 };
+  Kind kind = Kind::request;
+  std::string principal = {};  ///< The access key. Empty for Firn's own jobs.
+  std::string source_address = {};
+  std::string request_id = {};
 };
 
 /// One object version: everything HEAD and GET answer from.
@@ -86,7 +137,17 @@ struct Object {
   Checksum checksum;
   Attributes attributes;
   std::vector<PartInfo> parts;  ///< Empty unless it came by multipart upload.
-  std::vector<Slice> slices;    ///< In order; their lengths add up to size_bytes.
+  std::vector<Slice> slices;    ///< In order; their lengths add up to size_bytes. Empty if `is_remote`.
+  VersionId version = {};
+  bool delete_marker = false;      ///< A marker has no bytes, entity tag or attributes.
+  UnixMs noncurrent_since_ms = 0;  ///< 0 for the newest version of a key.
+  /// The log index of the last change to its tags, lock or tier; 0 if there was none. With `order` it identifies the
+  /// state of the record.
+  std::uint64_t changed = 0;
+  std::optional<Tiered> tiered = {};
+
+  /// Its bytes are only in a tier.
+  bool is_remote() const { return tiered && slices.empty(); }
 };
 
 /// If-Match and If-None-Match of a write, decided in apply. Entity tags without quotes; "*" is any.
@@ -192,9 +253,14 @@ struct FreedExtent {
 inline constexpr std::uint64_t kNeverFreed = UINT64_MAX;
 
 struct BucketUsage {
-  std::uint64_t objects = 0;
+  std::uint64_t objects = 0;  ///< Current versions, without delete markers.
   std::uint64_t bytes = 0;
   std::uint64_t uploads = 0;
+  std::uint64_t noncurrent_versions = 0;
+  std::uint64_t noncurrent_bytes = 0;
+  std::uint64_t delete_markers = 0;
+  std::uint64_t tiered_versions = 0;  ///< Current or not. They also count above.
+  std::uint64_t tiered_bytes = 0;
 };
 
 }  // namespace firn::metadata

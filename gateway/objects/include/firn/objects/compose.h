@@ -24,6 +24,7 @@ struct ComposeRequest {
   std::string key;
   std::vector<ComposeSource> sources;
   std::string tail;  ///< Takes one slice, unless it is empty.
+  metadata::Attributes attributes = {};
 };
 
 /// The number of slices that the range adds to a composed object.

@@ -22,6 +22,7 @@ class BodyCache;
 class ExtentIds;
 class OpenReads;
 class PinReleaser;
+class TierSource;
 struct BodyPlace;
 struct ComposeRequest;
 
@@ -39,6 +40,7 @@ struct PutRequest {
   metadata::Conditions conditions;
   metadata::Attributes attributes;
   Integrity integrity;
+  metadata::Cause cause = {};
 };
 struct PutResult {
   metadata::Committed committed;
@@ -52,7 +54,8 @@ using SourceCheck = std::function<Result<>(const metadata::Object&)>;
 struct CopySource {
   BucketId bucket;
   std::string key;
-  SourceCheck check;  ///< May be empty.
+  SourceCheck check;                                ///< May be empty.
+  std::optional<metadata::VersionId> version = {};  ///< Unset: the current one.
 };
 struct CopyRequest {
   CopySource source;
@@ -63,6 +66,7 @@ struct CopyRequest {
   bool keep_attributes = true;      ///< Content-* headers and user metadata; never storage class or website redirect.
   bool keep_tags = true;
   ChecksumAlgorithm algorithm = ChecksumAlgorithm::none;  ///< none: the source's. Another: its bytes are read once.
+  metadata::Cause cause = {};
 };
 struct CopyResult {
   metadata::Committed committed;
@@ -85,6 +89,14 @@ struct PartCopyRequest {
   CopySource source;
   /// The range to copy, from the source as found. Empty: all of it.
   std::function<Result<ByteRange>(const metadata::Object&)> range;
+};
+
+/// Bytes that are durable on the drives and that no command refers to yet.
+struct StagedBody {
+  metadata::BodyRef ref;
+  /// Keep it until the command that takes `ref` has returned, and call it if that succeeded. Without a commit the
+  /// bytes are collected as orphans.
+  std::function<void()> committed;
 };
 
 /// S3 semantics without HTTP, over the metadata and the volume tier. Gateways, replication and hooks use it.
@@ -133,6 +145,8 @@ class Store {
 
   /// Writes that meet a pin of an unsettled table wait for `releaser`. Null: they fail at once.
   void set_pin_releaser(PinReleaser* releaser) { pin_releaser_ = releaser; }
+  /// Reads of versions that are only in a tier go to `source`. Null: they fail with Errc::tier_unavailable.
+  void set_tier_source(TierSource* source) { tier_source_ = source; }
   /// For typed commands and queries.
   metadata::Client& metadata() { return metadata_; }
 
@@ -146,9 +160,15 @@ class Store {
   // Objects.
   Task<metadata::FoundObject> find(BucketId bucket, std::string_view key);
   Task<metadata::FoundObject> find_with_bodies(BucketId bucket, std::string_view key);
+  /// The current version if `version` is unset. A version that is named may be a delete marker.
+  /// Errc::no_such_key, no_such_version.
+  Task<metadata::FoundObject> find_version(BucketId bucket, std::string_view key,
+                                           std::optional<metadata::VersionId> version, bool with_bodies);
   /// `found` must come from find_with_bodies (its bodies are shared); the range must lie within the object.
   Result<std::unique_ptr<ObjectReader>> read(const metadata::FoundObject& found, ByteRange range);
   Task<PutResult> put(PutRequest request, BodySource& body);
+  /// Writes a body of any size for a typed command of the bucket.
+  Task<StagedBody> stage(BucketId bucket, BodySource& body);
   /// By reference: no byte moves. They are written anew between buckets of two metadata groups, and where the copy
   /// would refer to too many pieces. A source that changes meanwhile is read again, a few times.
   Task<CopyResult> copy(CopyRequest request);
@@ -179,6 +199,7 @@ class Store {
   Options options_;
   std::atomic<bool> copies_cancelled_ = false;
   std::atomic<PinReleaser*> pin_releaser_ = nullptr;
+  std::atomic<TierSource*> tier_source_ = nullptr;
   std::vector<std::unique_ptr<ExtentIds>> extent_ids_;  // By metadata group.
   std::shared_ptr<BodyCache> body_cache_;               // Shared with readers, which may outlive the store by a moment.
   std::shared_ptr<OpenReads> open_reads_;               // The same.

@@ -18,6 +18,9 @@ class Runner;
 namespace objects {
 class Store;
 }
+namespace tiers {
+class Mover;
+}
 }  // namespace firn
 
 namespace firn::iceberg {
@@ -35,6 +38,8 @@ struct SchedulerOptions {
   WorkerOptions worker;
   /// While it is false, the node starts no job: with a wrong clock it would expire snapshots that are still young.
   std::function<bool()> clock_is_right = [] { return true; };
+  tiers::Mover* mover = nullptr;
+  std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);
 };
 
 /// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/decisions/0046.

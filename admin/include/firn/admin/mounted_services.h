@@ -1,0 +1,32 @@
+#pragma once
+
+namespace firn {
+namespace events {
+class Notifier;
+}
+namespace iceberg {
+class RemoteCatalogs;
+class TableCommands;
+}  // namespace iceberg
+namespace lifecycle {
+class Engine;
+}
+namespace tiers {
+class Mover;
+class RemoteTiers;
+}  // namespace tiers
+}  // namespace firn
+
+namespace firn::server {
+
+/// The services above the node that the admin API reaches. They must outlive its requests.
+struct MountedServices {
+  iceberg::RemoteCatalogs& catalogs;
+  iceberg::TableCommands& tables;
+  tiers::RemoteTiers& tiers;
+  tiers::Mover& mover;
+  lifecycle::Engine& lifecycle;
+  events::Notifier& notifier;
+};
+
+}  // namespace firn::server

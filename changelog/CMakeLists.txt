@@ -1,0 +1,10 @@
+# Follows and trims the buckets' change logs.
+firn_library(changelog
+  SOURCES
+    trim_job.cpp
+  HEADERS
+    include/firn/changelog/follower.h
+    include/firn/changelog/trim_job.h
+  DEPS base jobs metadata_client
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)

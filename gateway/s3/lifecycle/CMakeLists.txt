@@ -1,0 +1,4 @@
+target_sources(firn_gateway PRIVATE
+  handlers.cpp
+  handlers.h
+  lifecycle_cache.h)

@@ -1,0 +1,3 @@
+target_sources(firn_gateway PRIVATE
+  handlers.cpp
+  handlers.h)

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+
+#include "firn/base/result.h"
+
+namespace firn {
+class Runtime;
+namespace jobs {
+class Runner;
+}
+namespace objects {
+class Store;
+}
+}  // namespace firn
+namespace firn::tiers {
+class Mover;
+}
+
+namespace firn::lifecycle {
+
+class TableAdvisor;
+
+struct EngineOptions {
+  std::chrono::milliseconds day = std::chrono::hours(24);
+  /// While it is false, this node expires nothing.
+  std::function<bool()> clock_is_right = [] { return true; };
+};
+
+/// Enforces the lifecycle rules of the buckets whose metadata group this node leads.
+///
+/// Threads: io thread 0.
+class Engine {
+ public:
+  /// The arguments must outlive the engine.
+  Engine(Runtime& runtime, objects::Store& store, tiers::Mover& mover, TableAdvisor& tables, EngineOptions options);
+  ~Engine();
+
+  /// Adds the background jobs. This object must outlive the runner's last step.
+  void start(jobs::Runner& runner);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::lifecycle

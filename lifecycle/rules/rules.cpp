@@ -1,0 +1,3 @@
+#include "firn/lifecycle/rules.h"
+
+// SKELETON

@@ -1,0 +1,4 @@
+target_sources(firn_metadata PRIVATE
+  change_log.cpp
+  change_log.h
+  requests.cpp)

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "apply/context.h"
+#include "firn/metadata/changes.h"
+#include "query/check.h"
+
+/// The change log as the other commands use it. Below feature level 2 it reads and writes no row.
+namespace firn::metadata {
+
+/// The sequence number that the next `record_change` gets. The bucket counts its changes from now on.
+Result<std::uint64_t> reserve_sequence(Context& context, BucketId bucket);
+
+/// Call it once for each effect. `record` is the version after the change, if one remains.
+Result<> record_change(Context& context, BucketId bucket, Change change, const Object* record = nullptr);
+
+/// Call it before a version gives up its local or tiered bytes, and before `record_change` for that effect. `lost` has
+/// only the slices that go. Keeps them if a consumer needs them.
+Result<> keep_for_consumers(Context& context, BucketId bucket, std::string_view key, const Object& lost);
+
+/// Erases at most `limit` rows of a deleted bucket, and returns how many.
+Result<std::uint32_t> drop_change_rows(Context& context, BucketId bucket, std::uint32_t limit);
+
+/// The metadata check of the log, its consumers and the references of kind `change`.
+Result<> check_change_rows(const Reader& state, query::CheckReport& report);
+
+}  // namespace firn::metadata

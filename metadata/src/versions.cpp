@@ -1,0 +1,3 @@
+#include "firn/metadata/versions.h"
+
+// SKELETON

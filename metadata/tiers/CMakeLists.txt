@@ -1,0 +1,4 @@
+target_sources(firn_metadata PRIVATE
+  requests.cpp
+  tier_references.cpp
+  tier_references.h)

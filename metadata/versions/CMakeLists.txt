@@ -1,0 +1,3 @@
+target_sources(firn_metadata PRIVATE
+  key_versions.h
+  requests.cpp)

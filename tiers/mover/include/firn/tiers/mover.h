@@ -1,0 +1,90 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/metadata/versions.h"
+
+namespace firn {
+class Runtime;
+namespace jobs {
+class Runner;
+}
+namespace objects {
+class Store;
+}
+}  // namespace firn
+
+namespace firn::tiers {
+
+class RemoteTiers;
+
+struct MoverOptions {
+  std::chrono::milliseconds day = std::chrono::hours(24);  ///< For the end of restored copies.
+  std::chrono::seconds delete_after{};  ///< From the loss of a tier object's last reference to its deletion.
+  std::chrono::seconds sweep_period{};  ///< Between listings of a tier for orphans.
+};
+
+struct TransitionRequest {
+  BucketId bucket;
+  std::string tier;
+  std::vector<metadata::ExpectedVersion> versions;  ///< At most 1,000. Small ones are packed together.
+  std::optional<metadata::EntryFence> fence;        ///< Such as the revision of the rules.
+  bool for_table = false;                           ///< Otherwise keys that a table claims are rejected.
+  std::function<bool()> stopping = [] { return false; };
+};
+
+struct TierUsage {
+  std::uint64_t objects = 0, stored_bytes = 0;  ///< Tier objects with a reference.
+  std::uint64_t referenced_bytes = 0;
+  std::uint64_t pending_deletions = 0;
+  bool needs_recovery = false;  ///< The metadata was restored: nothing is deleted before `recover`.
+};
+
+struct RecoveryStatus {
+  bool running = false;
+  std::uint64_t objects_read = 0, versions_repointed = 0, objects_unreadable = 0;
+  std::string failure;
+};
+
+/// Moves versions to tiers and back, and deletes the tier objects that nothing refers to.
+///
+/// Threads: one coroutine per call, on any io thread.
+class Mover {
+ public:
+  /// The arguments must outlive the mover.
+  Mover(Runtime& runtime, objects::Store& store, RemoteTiers& remotes, MoverOptions options);
+  ~Mover();
+
+  /// Adds the background jobs. This object must outlive the runner's last step.
+  void start(jobs::Runner& runner);
+
+  /// For each version, why it was not moved: Errc::precondition_failed if it has changed, object_pinned, or the error
+  /// of reading it. A version may come from another tier. Empty versions and delete markers cannot move.
+  /// Errc::tier_unavailable, not_found (no such tier), stale_attempt, cancelled: some versions may have moved.
+  Task<std::vector<std::optional<Errc>>> transition(TransitionRequest request);
+  /// Moves a version back to the drives for good. Errc::precondition_failed if it has changed.
+  Task<> recall(BucketId bucket, metadata::ExpectedVersion version);
+
+  Task<TierUsage> usage(const std::string& tier);
+  /// Before a tier is added: allows transitions to it.
+  Task<> admit(const std::string& tier);
+  /// Before a tier is removed: forbids transitions to it. Errc::invalid_request while it has objects.
+  Task<> retire(const std::string& tier);
+
+  /// After a metadata restore: points records at the tier objects that hold their bytes. Continues in the background.
+  Task<> begin_recovery(const std::string& tier);
+  Task<RecoveryStatus> recovery_status(const std::string& tier);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::tiers

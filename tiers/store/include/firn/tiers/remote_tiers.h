@@ -1,0 +1,72 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "firn/base/result.h"
+#include "firn/metadata/client.h"
+#include "firn/objects/tier_source.h"
+
+namespace firn {
+class Runtime;
+}
+
+namespace firn::tiers {
+
+inline constexpr std::uint64_t kTierObjectBytesMax = 512 << 20;
+inline constexpr std::size_t kContentsBytesMax = 16 << 20;
+
+struct TierUpload {
+  std::string tier;
+  Uuid object;
+  std::uint64_t payload_bytes = 0;  ///< From 1 to kTierObjectBytesMax.
+  /// Opens the payload from its start. Called again for each pass and each retry.
+  std::function<Task<std::unique_ptr<objects::ObjectReader>>()> open;
+  std::string contents;  ///< Opaque here: says what the object holds. At most kContentsBytesMax.
+};
+
+struct TierContents {
+  std::uint64_t payload_bytes = 0;
+  std::string contents;
+};
+
+struct TierListing {
+  std::vector<Uuid> objects;
+  std::optional<std::string> next;  ///< Continues the listing.
+};
+
+/// The configured tiers, and the objects that this installation keeps in their remote stores.
+///
+/// Errors: Errc::not_found only for an unknown tier; tier_unavailable; corrupt for a missing or damaged object.
+/// Threads: any io thread.
+class RemoteTiers final : public objects::TierSource {
+ public:
+  /// The arguments must outlive it.
+  RemoteTiers(Runtime& runtime, metadata::Client& metadata);
+  ~RemoteTiers() override;
+
+  Task<std::vector<std::string>> names();
+
+  /// Returns after the store has confirmed the object and its end was read back. After a failure the object may
+  /// exist, or may still appear.
+  Task<> upload(const TierUpload& upload);
+  std::unique_ptr<objects::ObjectReader> read(const metadata::Tiered& location, ByteRange range) override;
+  Task<TierContents> read_contents(const std::string& tier, const Uuid& object);
+  /// Removes all remote versions and delete markers of the object. Succeeds if there are none.
+  Task<> remove(const std::string& tier, const Uuid& object);
+  /// This installation's objects of one metadata group, including those with only noncurrent remote versions.
+  Task<TierListing> list(const std::string& tier, metadata::GroupId group, std::optional<std::string> next);
+
+  /// Aborts the transfers under way, and later ones. From the main thread.
+  void stop();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::tiers

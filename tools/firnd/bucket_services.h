@@ -1,0 +1,41 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+
+#include "firn/config/config.h"
+#include "firn/events/notifier.h"
+#include "firn/lifecycle/engine.h"
+#include "firn/lifecycle/table_advisor.h"
+#include "firn/tiers/mover.h"
+#include "firn/tiers/remote_tiers.h"
+
+namespace firn::server {
+
+/// Tiers, lifecycle and events, connected to a store. Must outlive the job runner's last step.
+class BucketServices {
+ public:
+  BucketServices(Runtime& runtime, objects::Store& store, const config::Config& config,
+                 std::function<bool()> clock_is_right);
+
+  /// On io thread 0.
+  void add_jobs(jobs::Runner& runner);
+  /// Aborts the transfers to other systems. From the main thread, before the job runner stops.
+  void stop();
+
+  tiers::RemoteTiers& tiers() { return tiers_; }
+  tiers::Mover& mover() { return mover_; }
+  lifecycle::Engine& lifecycle() { return lifecycle_; }
+  events::Notifier& notifier() { return notifier_; }
+
+ private:
+  const std::chrono::seconds change_log_age_max_;
+  tiers::RemoteTiers tiers_;
+  tiers::Mover mover_;
+  const std::unique_ptr<lifecycle::TableAdvisor> advisor_;
+  lifecycle::Engine lifecycle_;
+  events::Notifier notifier_;
+};
+
+}  // namespace firn::server
