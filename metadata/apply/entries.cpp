@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "changes/change_log.h"
 #include "firn/metadata/table_queue.h"
 #include "typed/define.h"
 
@@ -29,6 +30,20 @@ Result<> check_form(const EntryChange& change) {
 Result<Revision> stored_revision(const Reader& state, BucketId scope, std::string_view suffix) {
   TRY_LET(const auto entry, kEntryRows.get<Entry>(state, scope, suffix));
   return entry ? entry->revision : kAbsent;
+}
+
+/// Call it before the change is made. Only buckets have a log.
+Result<> log_entry_change(Context& context, BucketId scope, const EntryChange& change) {
+  if (change.action == Action::check || within_group(scope.value) == 0) return {};
+  Change logged{.kind = Change::Kind::entry_removed, .key = change.key, .entry_kind = change.kind};
+  if (change.action == Action::put) {
+    logged.kind = Change::Kind::entry_put;
+    logged.value = change.value;
+  } else {
+    TRY_LET(const Revision found, stored_revision(context.state, scope, entry_suffix(change.kind, change.key)));
+    if (found == kAbsent) return {};
+  }
+  return record_change(context, scope, std::move(logged));
 }
 
 Result<Revision> apply_change_entries(Context& context, const ChangeEntries& command) {
@@ -96,6 +111,7 @@ Result<> apply_entry_changes(Context& context, BucketId scope, const std::vector
       TRY_LET(const Revision found, stored_revision(context.state, scope, suffix));
       if (found != *change.expected) return error(Errc::revision_mismatch, "entry of kind " + change.kind);
     }
+    TRY(log_entry_change(context, scope, change));
     if (change.action == Action::remove) kEntryRows.erase(context.state, scope, suffix);
     if (change.action != Action::put) continue;
     const Entry entry{.value = change.value, .revision = revision_of(context), .modified_ms = context.now_ms};

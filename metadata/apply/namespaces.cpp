@@ -1,4 +1,5 @@
 #include "apply/catalog.h"
+#include "changes/catalog_changes.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -6,12 +7,17 @@ namespace {
 
 constexpr std::uint64_t kOutcomeLifetimeMs = 24 * 3'600'000ULL;
 
-Result<> create_ancestors(Context& context, BucketId bucket, NamespaceName levels) {
-  for (levels.pop_back(); !levels.empty(); levels.pop_back()) {
-    const std::string suffix = namespace_suffix(levels);
-    TRY_LET(const auto existing, kNamespaceRows.get<Namespace>(context.state, bucket, suffix));
-    if (existing) break;
-    kNamespaceRows.put(context.state, bucket, suffix, Namespace{.version = revision_of(context)});
+Result<> store_namespace(Context& context, BucketId bucket, const NamespaceName& levels, const Namespace& row) {
+  kNamespaceRows.put(context.state, bucket, namespace_suffix(levels), row);
+  return record_namespace(context, bucket, levels, &row);
+}
+
+/// From the top down, so that the change log has parents before their children.
+Result<> create_ancestors(Context& context, BucketId bucket, const NamespaceName& levels) {
+  for (auto end = levels.begin() + 1; end != levels.end(); ++end) {
+    const NamespaceName ancestor(levels.begin(), end);
+    TRY_LET(const auto existing, kNamespaceRows.get<Namespace>(context.state, bucket, namespace_suffix(ancestor)));
+    if (!existing) TRY(store_namespace(context, bucket, ancestor, Namespace{.version = revision_of(context)}));
   }
   return {};
 }
@@ -27,8 +33,8 @@ Result<> put_namespace(Context& context, const PutNamespace& put) {
   }
   if (!existing && !(creates && existing.code() == Errc::no_such_namespace)) return existing.error();
   if (existing && existing->version != put.expected_version) return Errc::revision_mismatch;
-  kNamespaceRows.put(context.state, put.bucket, namespace_suffix(put.levels), row);
-  return create_ancestors(context, put.bucket, put.levels);
+  TRY(create_ancestors(context, put.bucket, put.levels));
+  return store_namespace(context, put.bucket, put.levels, row);
 }
 
 Result<> drop_namespace(Context& context, const DropNamespace& drop) {
@@ -40,7 +46,7 @@ Result<> drop_namespace(Context& context, const DropNamespace& drop) {
     }
   }
   kNamespaceRows.erase(context.state, drop.bucket, namespace_suffix(drop.levels));
-  return {};
+  return record_namespace(context, drop.bucket, drop.levels, nullptr);
 }
 
 }  // namespace

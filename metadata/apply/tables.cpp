@@ -2,6 +2,7 @@
 
 #include "apply/catalog.h"
 #include "apply/table_queue.h"
+#include "changes/catalog_changes.h"
 #include "query/table_locations.h"
 #include "typed/define.h"
 
@@ -108,6 +109,7 @@ Result<> change_table(Context& context, BucketId bucket, const TableChange& chan
   table.version = revision_of(context);
   table.modified_ms = context.now_ms;
   store_table(context, table);
+  TRY(record_table(context, table));
   return queue_table(context, table);
 }
 
@@ -133,7 +135,7 @@ Result<> rename_table(Context& context, const RenameTable& rename) {
   TRY(claim_name(context, table, rename.target));
   kNameRows.erase(context.state, rename.bucket, name_suffix(rename.kind, rename.source));
   store_table(context, table);
-  return {};
+  return record_table(context, table);
 }
 
 Result<> drop_table(Context& context, const DropTable& drop) {
@@ -148,6 +150,7 @@ Result<> drop_table(Context& context, const DropTable& drop) {
   table.version = revision_of(context);
   table.modified_ms = context.now_ms;
   store_table(context, table);
+  TRY(record_table(context, table));
   if (!drop.purge) TRY(forget_table(context, table));
   return queue_table(context, table);
 }
@@ -160,6 +163,7 @@ Result<Table> configure_table(Context& context, const ConfigureTable& configure)
   table->policy = configure.policy.value_or(table->policy);
   TRY(check_limit(table->policy.size(), kCatalogValueBytesMax, "bytes in a table's policy"));
   store_table(context, *table);
+  if (configure.guard_off || configure.policy) TRY(record_table(context, *table));
   return *std::move(table);
 }
 

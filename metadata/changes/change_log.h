@@ -10,6 +10,9 @@
 /// The change log as the other commands use it. Below feature level 2 it reads and writes no row.
 namespace firn::metadata {
 
+/// Costs one lookup. If false, `record_change` and `keep_for_consumers` do nothing, so a command may skip them.
+Result<bool> counts_changes(const Context& context, BucketId bucket);
+
 /// The sequence number that the next `record_change` gets. The bucket counts its changes from now on.
 Result<std::uint64_t> reserve_sequence(Context& context, BucketId bucket);
 
@@ -20,7 +23,7 @@ Result<> record_change(Context& context, BucketId bucket, Change change, const O
 /// only the slices that go. Keeps them if a consumer needs them.
 Result<> keep_for_consumers(Context& context, BucketId bucket, std::string_view key, const Object& lost);
 
-/// Erases at most `limit` rows of a deleted bucket, and returns how many.
+/// Erases at most `limit` rows of a deleted bucket, and returns how many. Returns `limit` if more may remain.
 Result<std::uint32_t> drop_change_rows(Context& context, BucketId bucket, std::uint32_t limit);
 
 /// The metadata check of the log, its consumers and the references of kind `change`.

@@ -3,16 +3,26 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/metadata/entries.h"
 #include "firn/metadata/versions.h"
 
-/// The change log of a bucket. Rows are written only while the bucket has a consumer.
+/// The change log of a bucket: docs/formats/change-log.md. Rows are written only while a consumer is not lost.
 ///
 /// Commands need feature level 2. Below it, queries find no consumers. Members of rows and commands are stored by
 /// position (wire.h): append only.
 namespace firn::metadata {
+
+inline constexpr std::size_t kConsumersPerBucketMax = 256;
+inline constexpr std::size_t kConsumerNameBytesMax = 256;
+inline constexpr std::size_t kConsumerStateBytesMax = 4 << 10;
+
+/// `Change::entry_kind` of a catalog change. Its value is `encode_value` of the row, without revisions and pin state.
+inline constexpr std::string_view kNamespaceChange = "namespace";           ///< Key: the levels, joined by 0x1F.
+inline constexpr std::string_view kNamespaceDropped = "namespace-dropped";  ///< The same key, and no value.
+inline constexpr std::string_view kTableChange = "table";  ///< Key: the id in hexadecimal. Also views and drops.
 
 /// Equal positions mean equal histories.
 struct Position {
@@ -57,8 +67,9 @@ struct Change {
   Position position = {};
   UnixMs time_ms = 0;
   std::uint64_t total_bytes = 0;      ///< The sizes of all versions that were put up to here.
-  std::uint64_t command = 0;          ///< Equal in the changes that one command made.
+  std::uint64_t command = 0;          ///< The sequence number of the first change that its command made.
   std::optional<Object> record = {};  ///< The version after the change, while a consumer has `holds_bytes`.
+  std::uint64_t record_hash = 0;      ///< Covers that version without its location, even if `record` is unset.
 };
 
 struct Consumer {
@@ -98,7 +109,8 @@ struct ChangeConsumers {
 };
 
 /// Command: stores `cursor`, the scan's progress and `state` of `consumer`, if its revision is still the stored one.
-/// Call it after the work is durable. Errc::revision_mismatch (also if it was removed), consumer_lost.
+/// Call it after the work is durable. Errc::revision_mismatch (also if it was removed), consumer_lost; invalid_argument
+/// if the cursor moves back or is not a position of this log.
 struct AdvanceConsumer {
   using Response = Consumer;
   BucketId bucket;
@@ -137,7 +149,9 @@ struct ListConsumers {
 
 struct ScanPage {
   Page<KeyedVersion> versions;
-  Position position;  ///< Of the snapshot.
+  Position position;  ///< The snapshot's.
+  /// Where the page begins; unset in the first one. It ends with its last version, or with the bucket if not truncated.
+  std::optional<ScanPoint> after = {};
 };
 
 /// Query: ScanVersions of the whole bucket, with the position at which the page is true.
@@ -146,6 +160,46 @@ struct ScanBucket {
   BucketId bucket;
   std::optional<ScanPoint> after;
   std::uint32_t limit = kPageRowsMax;
+};
+
+/// Query: makes the record of a change or a scan page readable, as `find_object` does. It succeeds while the cursor of
+/// a `holds_bytes` consumer is not beyond the position of that change or page. Errc::source_changed if local bytes are
+/// gone.
+struct FindHeldBytes {
+  using Response = FoundObject;
+  BucketId bucket;
+  Object record;
+};
+
+struct ChangeLogStatus {
+  BucketId bucket;
+  std::uint64_t rows = 0, row_bytes = 0;
+  std::uint64_t held_bytes = 0;      ///< Local bytes. They count even if another version shares them.
+  std::uint64_t slowest = 0;         ///< The lowest cursor that is not lost; the head if there is none.
+  std::uint64_t slowest_holder = 0;  ///< The same among the consumers with `holds_bytes`.
+  UnixMs oldest_ms = 0;              ///< The time of the first change after `slowest`; 0 if there is none.
+  std::uint32_t lost_consumers = 0;
+  bool trimmable = false;  ///< TrimChanges has work to do.
+};
+
+/// Query: the logs that have rows, held bytes or consumers with work, or had them since they were last trimmed.
+struct ListChangeLogs {
+  using Response = Page<ChangeLogStatus>;
+  BucketId scope;  ///< A `group_scope`.
+  BucketId after_bucket;
+};
+
+struct TrimmedChanges {
+  ChangeLogStatus status;
+  std::vector<std::string> lost;  ///< The consumers that this command marked.
+};
+
+/// Command: marks laggards lost, then erases a bounded number of rows and held bytes that no consumer needs.
+struct TrimChanges {
+  using Response = TrimmedChanges;
+  BucketId bucket;
+  std::uint64_t lose_below = 0;          ///< A consumer whose cursor is below this sequence number is lost.
+  std::uint64_t lose_holders_below = 0;  ///< The same for consumers with `holds_bytes`.
 };
 
 }  // namespace firn::metadata
