@@ -81,6 +81,7 @@ firn_library(gateway
     s3/bucket_tags.cpp
     s3/bucket_tags.h
     s3/buckets.cpp
+    s3/cause.h
     s3/checksum_headers.cpp
     s3/checksum_headers.h
     s3/complete_upload.cpp

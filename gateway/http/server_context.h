@@ -13,6 +13,7 @@
 #include "http/mount_table.h"
 #include "http/request_metrics.h"
 #include "s3/document_memory.h"
+#include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/operation.h"
 
 namespace firn::gateway {
@@ -42,6 +43,7 @@ struct ServerContext {
   /// For bodies that are read before their sender is authenticated, so that they cannot starve the others.
   DocumentMemory unverified_documents = {};
   RefusalLog refusals = {};
+  LifecycleCache lifecycle = LifecycleCache(options.lifecycle_day);
   /// When a thread's sweep last saw an upload that waits for memory.
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
   std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.

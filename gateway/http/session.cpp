@@ -43,6 +43,12 @@ std::uint64_t next_request_number() {
   return mixed ^ mixed >> 31;
 }
 
+/// The address in "10.0.0.1:4711" or "[::1]:4711".
+std::string_view address_of(std::string_view peer) {
+  const std::string_view host = peer.substr(0, peer.rfind(':'));
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
 Error thrown_error(const std::exception& thrown) {
   return error(Errc::internal, std::string("exception: ") + thrown.what());
 }
@@ -50,15 +56,19 @@ Error thrown_error(const std::exception& thrown) {
 }  // namespace
 
 Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport)
-    : context_(context), sessions_(sessions), connection_(std::move(transport), context.clock) {
+    : context_(context),
+      sessions_(sessions),
+      connection_(std::move(transport), context.clock),
+      peer_(connection_.transport().peer()) {
   sessions_.waiting.push_back(*this);
   context_.metrics.connections().add(1);
-  if (context_.access_log != nullptr) peer_ = connection_.transport().peer();
   request_.headers = &MessageHead::no_fields();
   request_.tls = !context_.options.tls_certificate_path.empty();
   request_.region = context_.options.region;
   request_.documents = &context_.documents;
   request_.authorizer = context_.authorizer;
+  request_.lifecycle = &context_.lifecycle;
+  request_.source_address = address_of(peer_);
 }
 
 Session::~Session() { context_.metrics.connections().add(-1); }
@@ -280,7 +290,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request() {
 boost::asio::awaitable<Reply> Session::reply_from_mount() {
   try {
     const RequestToSign to_sign = signed_parts();
-    MountedCall call({context_, *mount_, request_, to_sign, *body_}, connection_.transport().peer());
+    MountedCall call({context_, *mount_, request_, to_sign, *body_}, peer_);
     if (!call.operation().empty()) operation_ = call.operation();
     const auto known = co_await call.authenticate();
     if (!known) co_return failure_reply(known.error(), is_credential_failure(known.error().code));

@@ -92,8 +92,8 @@ class Session : public SessionHook {
   std::optional<BodyReader> body_;
   Request request_;
   EarlyAnswer early_;
-  std::string out_;   // The response's head; reused.
-  std::string peer_;  // Only while there is an access log.
+  std::string out_;  // The response's head; reused.
+  const std::string peer_;
   std::string_view raw_query_;
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
   std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.

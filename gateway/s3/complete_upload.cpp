@@ -5,6 +5,7 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
@@ -156,7 +157,7 @@ std::string location_of(const Request& request) {
 // CompleteMultipartUpload. Tags, sizes and the order of parts are checked in apply, against the parts as they are then.
 // A replay of a complete that succeeded answers the same again.
 Task<Reply> complete_multipart_upload(Request& request) {
-  metadata::CompleteUpload complete{.key = request.key};
+  metadata::CompleteUpload complete{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(complete.upload, upload_id(request));
   CO_TRY_LET(complete.conditions, write_conditions(request));
   CO_TRY(add_size(request, complete));

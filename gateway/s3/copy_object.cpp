@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
@@ -42,7 +43,7 @@ Result<> check_self_copy(const Request& request, const SourceName& source, const
 
 /// All that the headers say, before anything is looked up.
 Result<objects::CopyRequest> parse_copy(const Request& request, const SourceName& source) {
-  objects::CopyRequest copy{.key = request.key};
+  objects::CopyRequest copy{.key = request.key, .cause = cause_of(request, metadata::Cause::Kind::copy)};
   auto keep_attributes = keeps_source(request, "x-amz-metadata-directive", "metadata");
   if (!keep_attributes) return std::move(keep_attributes).error();
   copy.keep_attributes = *keep_attributes;

@@ -3,6 +3,7 @@
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/cause.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
@@ -78,6 +79,7 @@ Task<> delete_items(Request& request, std::vector<Item>& items) {
     if (!item.failure) deletes.push_back({.key = item.key, .conditions = {.if_match = item.etag}});
   }
   if (deletes.empty()) co_return Unit{};
+  deletes.front().cause = cause_of(request);
   CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   auto result = results.begin();
   for (Item& item : items) {
@@ -132,7 +134,7 @@ Task<Reply> delete_object(Request& request) {
   if (!conditions.if_none_match.empty()) co_return unsupported_header("If-None-Match");
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   std::vector<metadata::DeleteObject> deletes;
-  deletes.push_back({.key = request.key, .conditions = std::move(conditions)});
+  deletes.push_back({.key = request.key, .conditions = std::move(conditions), .cause = cause_of(request)});
   CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   if (results.size() != 1) co_return error(Errc::internal, "one delete, not one result");
   if (results.front().failure) co_return client_error(*results.front().failure, results.front().message);

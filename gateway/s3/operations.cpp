@@ -7,6 +7,8 @@
 #include "s3/conditions.h"
 #include "s3/cors.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/handlers.h"
+#include "s3/notification/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/request_checks.h"
 
@@ -119,11 +121,11 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketInventoryConfiguration", kDelete, kBucket, "inventory", "", "s3:PutInventoryConfiguration",
      Body::none, kAbsent},
     {"GetBucketLifecycleConfiguration", kGet, kBucket, "lifecycle", "", "s3:GetLifecycleConfiguration", Body::none,
-     kGetSetting},
+     get_bucket_lifecycle},
     {"PutBucketLifecycleConfiguration", kPut, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::document,
-     kPutSetting, reject_conditions},
+     put_bucket_lifecycle, reject_conditions},
     {"DeleteBucketLifecycle", kDelete, kBucket, "lifecycle", "", "s3:PutLifecycleConfiguration", Body::none,
-     kDeleteSetting, reject_conditions},
+     delete_bucket_lifecycle, reject_conditions},
     {"GetBucketLogging", kGet, kBucket, "logging", "", "s3:GetBucketLogging", Body::none, kAbsent},
     {"PutBucketLogging", kPut, kBucket, "logging", "", "s3:PutBucketLogging", Body::none, kAbsent},
     {"CreateBucketMetadataConfiguration", kPost, kBucket, "metadataConfiguration", "",
@@ -152,9 +154,9 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketMetricsConfiguration", kDelete, kBucket, "metrics", "", "s3:PutMetricsConfiguration", Body::none,
      kAbsent},
     {"GetBucketNotificationConfiguration", kGet, kBucket, "notification", "", "s3:GetBucketNotification", Body::none,
-     kAbsent},
-    {"PutBucketNotificationConfiguration", kPut, kBucket, "notification", "", "s3:PutBucketNotification", Body::none,
-     kAbsent},
+     get_notification_configuration},
+    {"PutBucketNotificationConfiguration", kPut, kBucket, "notification", "", "s3:PutBucketNotification",
+     Body::document, put_notification_configuration, reject_conditions},
     {"GetObjectLockConfiguration", kGet, kBucket, "object-lock", "", "s3:GetBucketObjectLockConfiguration", Body::none,
      kGetSetting},
     {"PutObjectLockConfiguration", kPut, kBucket, "object-lock", "", "s3:PutBucketObjectLockConfiguration",

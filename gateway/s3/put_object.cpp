@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
@@ -11,7 +12,7 @@ namespace firn::gateway {
 // PutObject. Everything that can be refused without the body is refused before it is asked for.
 Task<Reply> put_object(Request& request) {
   CO_TRY_LET(const std::uint64_t length, checked_length(request));
-  objects::PutRequest put{.key = request.key};
+  objects::PutRequest put{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(put.conditions, write_conditions(request));
   CO_TRY_LET(put.attributes, request_attributes(request));
   CO_TRY_LET(put.integrity, stated_integrity(request, ChecksumAlgorithm::crc64nvme));

@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/cause.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
 #include "s3/error_elements.h"
@@ -53,7 +54,7 @@ Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
 Task<Reply> rename_object(Request& request) {
   const std::string_view source = request.header("x-amz-rename-source");
   if (source.empty()) co_return missing_header("x-amz-rename-source");
-  metadata::RenameObject rename{.key = request.key};
+  metadata::RenameObject rename{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {
     co_return client_error(Errc::invalid_request, "An object cannot be renamed to its own name.");

@@ -27,6 +27,7 @@ struct Layout {
 
 Result<> add_source(const ComposeSource& source, Layout& layout) {
   const metadata::FoundObject& found = *source.found;
+  if (found.object.is_remote()) return error(Errc::invalid_object_state, "a source to compose is in a tier");
   const std::uint64_t size_bytes = found.object.size_bytes;
   if (source.range.offset > size_bytes || source.range.length > size_bytes - source.range.offset) {
     return error(Errc::invalid_range, "a range to compose exceeds its object");
@@ -81,8 +82,10 @@ Task<metadata::Committed> Store::compose(ComposeRequest request) {
                           .conditions = {.if_none_match = "*"},
                           .size_bytes = layout.size_bytes,
                           .etag = reference_etag(layout.slices) + "-1",
+                          .attributes = std::move(request.attributes),
                           .parts = {{.number = 1, .size_bytes = layout.size_bytes}},
-                          .body = {.extents = std::move(stored.ref.extents), .slices = std::move(layout.slices)}};
+                          .body = {.extents = std::move(stored.ref.extents), .slices = std::move(layout.slices)},
+                          .cause = {.kind = metadata::Cause::Kind::maintenance}};
   const GuardedWrite write{metadata_, pin_releaser_};
   auto committed = co_await write.put(std::move(put));
   if (committed && stored.ticket) stored.ticket->committed();

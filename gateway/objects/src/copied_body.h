@@ -21,9 +21,9 @@ struct SourceRange {
 };
 
 /// Reads a range of a source and writes it anew: for a copy whose bucket is of another metadata group, which can't
-/// refer to these extents, for one that would be of too many slices, and for a small part that would keep large
-/// extents. `kept` is computed on the way. Errc::source_changed when the source is no longer what was found. Memory:
-/// what a read and a write take.
+/// refer to these extents, for a source in a tier, for one that would be of too many slices, and for a small part that
+/// would keep large extents. `kept` is computed on the way. Errc::source_changed when the source is no longer what was
+/// found. Memory: what a read and a write take.
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept);
 
 /// Whether a copy in one may refer to extents of the other.

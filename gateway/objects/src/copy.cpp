@@ -15,6 +15,8 @@ metadata::Attributes attributes_of_copy(const CopyRequest& request, const metada
     attributes = source.attributes;
     attributes.storage_class = request.attributes.storage_class;
     attributes.website_redirect = request.attributes.website_redirect;
+    attributes.retention = request.attributes.retention;
+    attributes.legal_hold = request.attributes.legal_hold;
   }
   attributes.tags = request.keep_tags ? source.attributes.tags : request.attributes.tags;
   return attributes;
@@ -29,7 +31,8 @@ metadata::PutObject copy_of(const CopyRequest& request, const metadata::Object& 
           .checksum = source.checksum,
           .attributes = attributes_of_copy(request, source),
           .parts = source.parts,
-          .body = {.slices = source.slices}};
+          .body = {.slices = source.slices},
+          .cause = request.cause};
 }
 
 /// Decided for good when the copy is committed. But that may be minutes from now, when the client has long been told
@@ -54,7 +57,8 @@ Task<CopyResult> copy_once(Store& store, const GuardedWrite& write, const BodyPl
   const ByteRange whole{0, source.size_bytes};
   const bool other = request.algorithm != ChecksumAlgorithm::none && request.algorithm != source.checksum.algorithm;
   std::optional<ExtentIds::Ticket> ticket;  // Kept until the commit has returned.
-  const bool anew = !may_refer(request.bucket, request.source.bucket) || source.slices.size() > kCopySlicesMax;
+  const bool anew =
+      source.is_remote() || !may_refer(request.bucket, request.source.bucket) || source.slices.size() > kCopySlicesMax;
   if (anew || other) CO_TRY(co_await expect_conditions(metadata, request));
   if (anew) {
     const ChecksumAlgorithm kept = other ? request.algorithm : ChecksumAlgorithm::none;

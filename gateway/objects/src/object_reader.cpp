@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <optional>
 
+#include "firn/metadata/tiers.h"
 #include "firn/objects/store.h"
+#include "firn/objects/tier_source.h"
 #include "src/body_cache.h"
 #include "src/open_reads.h"
 
@@ -94,6 +96,32 @@ class SliceReader final : public ObjectReader {
   std::optional<OpenRead> open_;  // None where all bytes are at hand.
 };
 
+/// A tier's reader that counts among the open reads, because the deletion of tier objects waits for those.
+class RemoteReader final : public ObjectReader {
+ public:
+  RemoteReader(std::unique_ptr<ObjectReader> reader, std::shared_ptr<OpenReads> reads, metadata::GroupId group,
+               std::uint64_t next_freed)
+      : open_(std::move(reads), group, next_freed), reader_(std::move(reader)) {}
+
+  std::uint64_t length_bytes() const override { return reader_->length_bytes(); }
+  Task<> prepare() override { return reader_->prepare(); }
+  Task<ByteView> next() override { return reader_->next(); }
+
+ private:
+  OpenRead open_;
+  std::unique_ptr<ObjectReader> reader_;
+};
+
+Result<std::unique_ptr<ObjectReader>> read_remote(TierSource* tiers, std::shared_ptr<OpenReads> reads,
+                                                  const metadata::FoundObject& found, ByteRange range) {
+  if (tiers == nullptr) return error(Errc::tier_unavailable, "this process cannot read tiers");
+  const metadata::Tiered& location = *found.object.tiered;
+  if (location.slices.empty()) return error(Errc::corrupt, "a tiered version has no slices");
+  const metadata::GroupId group = metadata::group_of_tier_object(location.slices.front().object);
+  return std::unique_ptr<ObjectReader>(
+      std::make_unique<RemoteReader>(tiers->read(location, range), std::move(reads), group, found.next_freed));
+}
+
 void add_extent_part(const volume::ExtentPart& part, BodyCache& cache, std::vector<Run>& runs) {
   if (part.length_bytes <= BodyCache::kExtentBytesMax) {
     if (SharedBytes body = cache.find(part.id); body.owner && body.bytes.size() == part.length_bytes) {
@@ -113,6 +141,7 @@ void add_extent_part(const volume::ExtentPart& part, BodyCache& cache, std::vect
 
 Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& found, ByteRange range) {
   FIRN_ASSERT(range.end() <= found.object.size_bytes);
+  if (found.object.is_remote()) return read_remote(tier_source_, open_reads_, found, range);
   std::vector<Run> runs;
   std::uint64_t slice_begin = 0;
   std::size_t next_inline = 0;

@@ -58,8 +58,8 @@ Task<metadata::Part> copy_part_once(Store& store, metadata::Client& metadata, co
   metadata::PutPart put{.bucket = request.bucket, .key = request.key, .upload = request.upload.id};
   put.part.number = request.number;
   put.body.slices = cut(source.slices, range);
-  if (!may_refer(request.bucket, request.source.bucket) || put.body.slices.size() > kPartSlicesMax ||
-      keeps_too_much(put.body.slices, range.length)) {
+  if (source.is_remote() || !may_refer(request.bucket, request.source.bucket) ||
+      put.body.slices.size() > kPartSlicesMax || keeps_too_much(put.body.slices, range.length)) {
     // Its bytes are read, so its checksum and entity tag are those of any part.
     const ChecksumAlgorithm kept = request.upload.checksum_algorithm;
     const SourceRange from{request.source, source, range};

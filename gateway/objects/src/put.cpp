@@ -1,3 +1,6 @@
+#include <memory>
+#include <optional>
+
 #include "firn/objects/store.h"
 #include "src/body_writer.h"
 #include "src/guarded_write.h"
@@ -15,11 +18,25 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
                           .etag = std::move(stored.etag),
                           .checksum = std::move(stored.checksum),
                           .attributes = std::move(request.attributes),
-                          .body = std::move(stored.ref)};
+                          .body = std::move(stored.ref),
+                          .cause = std::move(request.cause)};
   const GuardedWrite write{metadata_, pin_releaser_};
   CO_TRY_LET(result.committed, co_await write.put(std::move(put)));
   if (stored.ticket) stored.ticket->committed();
   co_return result;
+}
+
+Task<StagedBody> Store::stage(BucketId bucket, BodySource& body) {
+  const BodyPlace to = place(bucket);
+  const Integrity integrity{.kept = ChecksumAlgorithm::none};
+  CO_TRY_LET(StoredBody stored, co_await store_body(to, integrity, body));
+  // Shared because std::function must be copyable. The ticket keeps the lease open until the last copy is destroyed.
+  auto ticket = std::make_shared<std::optional<ExtentIds::Ticket>>(std::move(stored.ticket));
+  StagedBody staged{.ref = std::move(stored.ref)};
+  staged.committed = [ticket = std::move(ticket)] {
+    if (*ticket) (*ticket)->committed();
+  };
+  co_return staged;
 }
 
 }  // namespace firn::objects
