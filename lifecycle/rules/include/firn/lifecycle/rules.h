@@ -18,6 +18,7 @@ struct Filter {
   std::optional<std::string> prefix;
   metadata::NameValues tags;
   std::optional<std::uint64_t> size_above, size_below;
+  bool is_conjunction = false;  ///< It was written with <And>.
 };
 
 struct Transition {
@@ -35,16 +36,27 @@ struct Rule {
   std::vector<Transition> noncurrent_transitions;
   std::optional<std::uint32_t> expiration_days;
   std::optional<UnixMs> expiration_date_ms;
+  std::optional<bool> expired_delete_marker = {};
+  std::optional<std::uint32_t> noncurrent_expiration_days = {};  ///< 0: the rule only limits the number of versions.
+  std::uint32_t newer_noncurrent_versions = 0;                   ///< So many noncurrent versions do not expire.
+  std::optional<std::uint32_t> abort_upload_days = {};
+  bool legacy_prefix = false;  ///< The prefix was written without <Filter>.
 };
 
 struct Rules {
   std::vector<Rule> rules;
+  /// Smaller versions move only by a rule with a size filter.
+  std::uint64_t transition_bytes_min = 0;
 };
 
 struct StoredRules {
   Rules rules;
   metadata::EntryFence fence;  ///< Holds while the rules are unchanged.
 };
+
+/// The value of the bucket's entry.
+std::string encode_rules(const Rules& rules);
+Result<Rules> decode_rules(std::string_view value);
 
 /// Nothing if the bucket has no rules.
 Task<std::optional<StoredRules>> read_rules(metadata::Client& metadata, BucketId bucket);
