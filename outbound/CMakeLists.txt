@@ -1,19 +1,29 @@
-# The HTTP client for all requests to other systems. See docs/decisions/0045.
+# The HTTP and S3 clients for all requests to other systems. See docs/decisions/0045 and 0051.
 firn_library(outbound
   SOURCES
     address_rule.cpp
-    address_rule.h
     client.cpp
+    connections.cpp
+    connections.h
     event_loop.cpp
     event_loop.h
     resolver.cpp
     resolver.h
+    s3/chunked_body.cpp
+    s3/chunked_body.h
+    s3/responses.cpp
+    s3/responses.h
+    s3/s3_client.cpp
+    s3/signer.cpp
+    s3/signer.h
     transfer.cpp
     transfer.h
     url.cpp
   HEADERS
+    include/firn/outbound/address_rule.h
     include/firn/outbound/client.h
+    include/firn/outbound/s3_client.h
     include/firn/outbound/url.h
   DEPS base
-  LINKS CURL::libcurl Boost::json  # Boost::json only to match the precompiled headers.
+  LINKS CURL::libcurl pugixml::pugixml Boost::json  # Boost::json only to match the precompiled headers.
   PCH_FROM services)

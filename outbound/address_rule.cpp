@@ -1,4 +1,4 @@
-#include "address_rule.h"
+#include "firn/outbound/address_rule.h"
 
 #include <arpa/inet.h>
 

@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "connections.h"
 #include "event_loop.h"
 #include "firn/base/random_bytes.h"
 #include "resolver.h"
@@ -38,59 +39,83 @@ bool is_transient(const Attempt& attempt) {
   return attempt.end == End::broken || status == 429 || (status >= 502 && status <= 504);
 }
 
-/// Counts its owner while it lives, and then wakes those who wait for the count to fall.
-class Counted {
- public:
-  explicit Counted(std::size_t& count, asio::steady_timer* waiters = nullptr) : count_(count), waiters_(waiters) {
-    ++count_;
-  }
-  ~Counted() {
-    --count_;
-    if (waiters_ != nullptr) waiters_->cancel();
-  }
-  Counted(const Counted&) = delete;
-  Counted& operator=(const Counted&) = delete;
+Error failure(const Target& target, Errc code, std::string_view reason) {
+  return client_error(code, fmt::format("{}: {}", target.origin.text(), reason));
+}
 
- private:
-  std::size_t& count_;
-  asio::steady_timer* waiters_;
+Error stream_failure(const Target& target, const Attempt& attempt) {
+  if (attempt.end == End::cancelled) return failure(target, Errc::cancelled, attempt.reason);
+  return failure(target, attempt.timed_out ? Errc::request_timeout : Errc::io_error, attempt.reason);
+}
+
+struct StreamedResponse final : Download {
+  StreamedResponse(const Target& given_target, Connections& connections, Request given_request)
+      : target(given_target), request(std::move(given_request)), slot(connections) {}
+
+  const Response& head() const override { return transfer->attempt().response; }
+
+  Task<std::size_t> read(MutableBytes into) override {
+    slot.set_idle(nullptr);
+    const std::size_t count = co_await transfer->read(into);
+    rest();
+    const bool failed = transfer->ended() && transfer->attempt().end != End::complete;
+    if (count == 0 && failed) co_return stream_failure(target, transfer->attempt());
+    co_return count;
+  }
+
+  void rest() {
+    if (transfer->ended()) return slot.release();
+    slot.set_idle(transfer.get());
+  }
+
+  const Target& target;
+  const Request request;
+  Connections::Slot slot;
+  std::unique_ptr<Transfer> transfer;
 };
 
 }  // namespace
+
+std::string_view Response::header(std::string_view name) const {
+  const auto found = std::ranges::find_if(headers, [name](const auto& each) { return each.first == name; });
+  return found == headers.end() ? std::string_view() : found->second;
+}
 
 struct Client::State {
   State(const asio::any_io_executor& executor, Target given)
       : target(std::move(given)),
         loop(std::make_shared<EventLoop>(executor, target.connections_max)),
         resolver(executor, target.origin.host),
-        connection_free(executor, asio::steady_timer::time_point::max()) {}
+        connections(executor, target) {}
 
-  Error failure(Errc code, std::string_view reason) const {
-    return client_error(code, fmt::format("{}: {}", target.origin.text(), reason));
-  }
+  Connections::Time stream_deadline() const { return std::chrono::steady_clock::now() + target.stall_timeout; }
 
-  Task<> wait_for_connection() {
-    if (waiting >= target.waiting_max) co_return failure(Errc::slow_down, "too many requests are waiting");
-    const Counted counted(waiting);
-    while (active >= target.connections_max && !closed) {
-      boost::system::error_code ignored;
-      co_await connection_free.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
-    }
+  Task<> admit(const Request& request, Connections::Slot& slot, Connections::Time deadline) const {
+    if (!is_well_formed(request))
+      co_return failure(target, Errc::invalid_argument, "the request has a control character");
+    const auto acquired = co_await slot.acquire(deadline);
+    if (!acquired) co_return failure(target, acquired.error().code, acquired.error().detail);
     co_return Unit{};
   }
 
-  /// Tries the addresses in turn, until one accepts a connection.
-  asio::awaitable<Attempt> attempt(const Request& request) {
-    const Attempt cancelled{.end = End::cancelled, .reason = "cancelled"};
-    if (closed) co_return cancelled;
+  std::unique_ptr<Transfer> never_started(const Request& request, End end, std::string reason) const {
+    auto transfer = std::make_unique<Transfer>(*loop, target, request, Streaming{});
+    transfer->end(end, std::move(reason));
+    return transfer;
+  }
+
+  /// Tries the addresses in turn, until one accepts a connection. The transfer may have ended.
+  asio::awaitable<std::unique_ptr<Transfer>> connect(const Request& request, Streaming streaming) {
+    if (connections.closed()) co_return never_started(request, End::cancelled, "cancelled");
     const auto addresses = co_await resolver.addresses(target.stall_timeout);
-    if (closed) co_return cancelled;
-    if (!addresses) co_return Attempt{.reason = addresses.error().detail};
-    Attempt last;
+    if (connections.closed()) co_return never_started(request, End::cancelled, "cancelled");
+    if (!addresses) co_return never_started(request, End::failed, addresses.error().detail);
+    std::unique_ptr<Transfer> last;
     for (const std::string& address : *addresses) {
-      if (closed) co_return cancelled;
-      last = co_await transfer(*loop, target, address, request);
-      if (last.end == End::unreachable && !last.sent) continue;
+      if (connections.closed()) co_return never_started(request, End::cancelled, "cancelled");
+      last = std::make_unique<Transfer>(*loop, target, request, streaming);
+      co_await last->connect(address);
+      if (last->attempt().end == End::unreachable && !last->attempt().sent) continue;
       resolver.prefer(address);
       co_return last;
     }
@@ -98,12 +123,17 @@ struct Client::State {
     co_return last;
   }
 
+  asio::awaitable<Attempt> attempt(const Request& request) {
+    const Streaming none;
+    const auto transfer = co_await connect(request, none);
+    co_await transfer->await_end();
+    co_return std::move(transfer->attempt());
+  }
+
   const Target target;
   const std::shared_ptr<EventLoop> loop;
   Resolver resolver;
-  asio::steady_timer connection_free;
-  std::size_t active = 0, waiting = 0;
-  bool closed = false;
+  Connections connections;
 };
 
 Client::Client(const asio::any_io_executor& executor, Target target)
@@ -113,9 +143,8 @@ Client::~Client() = default;
 
 Task<Response> Client::send(const Request& request) {
   State& state = *state_;
-  if (!is_well_formed(request)) co_return state.failure(Errc::invalid_argument, "the request has a control character");
-  if (state.active >= state.target.connections_max) CO_TRY(co_await state.wait_for_connection());
-  const Counted counted(state.active, &state.connection_free);
+  Connections::Slot slot(state.connections);
+  CO_TRY(co_await state.admit(request, slot, Connections::Time::max()));
   Attempt last = co_await state.attempt(request);
   auto pause = kFirstPause;
   for (int attempts = 1; attempts < kAttemptsMax && request.idempotent && is_transient(last); ++attempts, pause *= 2) {
@@ -125,14 +154,46 @@ Task<Response> Client::send(const Request& request) {
     last = co_await state.attempt(request);
   }
   if (last.end == End::complete) co_return std::move(last.response);
-  if (last.sent && !request.idempotent) co_return state.failure(Errc::ambiguous, last.reason);
-  co_return state.failure(last.end == End::cancelled ? Errc::cancelled : Errc::io_error, last.reason);
+  if (last.sent && !request.idempotent) co_return failure(state.target, Errc::ambiguous, last.reason);
+  co_return failure(state.target, last.end == End::cancelled ? Errc::cancelled : Errc::io_error, last.reason);
+}
+
+Task<Response> Client::upload(const Request& request, std::uint64_t length_bytes, BodyProducer& body) {
+  State& state = *state_;
+  Connections::Slot slot(state.connections);
+  CO_TRY(co_await state.admit(request, slot, state.stream_deadline()));
+  const Streaming streaming{.request_bytes = length_bytes};
+  const auto transfer = co_await state.connect(request, streaming);
+  for (std::uint64_t rest = length_bytes; rest > 0 && !transfer->ended();) {
+    CO_TRY_LET(const std::span<const ByteView> pieces, co_await body.next());
+    std::uint64_t bytes = 0;
+    for (const ByteView piece : pieces) bytes += piece.size();
+    if (pieces.empty() || bytes > rest) co_return error(Errc::internal, "a streamed body has the wrong length");
+    rest -= bytes;
+    co_await transfer->write(pieces);
+  }
+  co_await transfer->await_end();
+  Attempt& attempt = transfer->attempt();
+  if (attempt.end == End::complete) co_return std::move(attempt.response);
+  if (attempt.sent && !request.idempotent) co_return failure(state.target, Errc::ambiguous, attempt.reason);
+  co_return stream_failure(state.target, attempt);
+}
+
+Task<std::unique_ptr<Download>> Client::download(Request request) {
+  State& state = *state_;
+  auto response = std::make_unique<StreamedResponse>(state.target, state.connections, std::move(request));
+  CO_TRY(co_await state.admit(response->request, response->slot, state.stream_deadline()));
+  const Streaming streaming{.response = true};
+  response->transfer = co_await state.connect(response->request, streaming);
+  co_await response->transfer->await_head();
+  if (!response->transfer->has_head()) co_return stream_failure(state.target, response->transfer->attempt());
+  response->rest();
+  co_return std::unique_ptr<Download>(std::move(response));
 }
 
 void Client::close() {
-  state_->closed = true;
+  state_->connections.close();
   state_->resolver.close();
-  state_->connection_free.cancel();
   state_->loop->fail_all(CURLE_ABORTED_BY_CALLBACK);
 }
 

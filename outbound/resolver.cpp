@@ -12,8 +12,8 @@
 #include <mutex>
 #include <optional>
 
-#include "address_rule.h"
 #include "firn/base/spare_threads.h"
+#include "firn/outbound/address_rule.h"
 
 namespace firn::outbound {
 namespace {

@@ -1,27 +1,166 @@
-#include <boost/json/object.hpp>
+#include <fmt/format.h>
 
-#include "firn/admin/mounted_services.h"
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/metadata_file.h"
+#include "firn/lifecycle/rules.h"
 #include "firn/metadata/client.h"
+#include "firn/tiers/mover.h"
+#include "firn/tiers/remote_tiers.h"
+#include "firn/tiers/tier_settings.h"
 #include "route.h"
 
 namespace firn::server {
+namespace {
 
-// SKELETON
-Task<boost::json::object> list_tiers(tiers::RemoteTiers&, tiers::Mover&) { co_return error(Errc::not_implemented); }
-Task<boost::json::object> add_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&) {
-  co_return error(Errc::not_implemented);
+namespace json = boost::json;
+using iceberg::kOptional;
+using iceberg::Shape;
+
+constexpr std::size_t kBucketsPerPage = 1000;
+
+json::object tier_json(const tiers::Tier& tier) {
+  const tiers::TierSettings& settings = tier.record.settings;
+  return {{"name", tier.name},
+          {"url", settings.url},
+          {"bucket", settings.bucket},
+          {"prefix", settings.prefix},
+          {"region", settings.region},
+          {"storage_class", settings.storage_class},
+          {"timeout_seconds", settings.timeout_seconds},
+          {"upload_checksum", tier.record.checksum == tiers::UploadChecksum::crc32c ? "CRC32C" : "MD5"},
+          {"added_unix_ms", tier.record.added_ms}};
 }
-Task<boost::json::object> remove_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&, metadata::Client&) {
-  co_return error(Errc::not_implemented);
+
+Result<tiers::TierSettings> settings_of(const json::object& body) {
+  TRY(iceberg::check_shape(body, "request",
+                           {{"url", Shape::string},
+                            {"bucket", Shape::string},
+                            {"access_key", Shape::string},
+                            {"secret_key", Shape::string},
+                            {"prefix", Shape::string, kOptional},
+                            {"region", Shape::string, kOptional},
+                            {"ca_pem", Shape::string, kOptional},
+                            {"storage_class", Shape::string, kOptional},
+                            {"timeout_seconds", Shape::int32, kOptional},
+                            {"replace", Shape::boolean, kOptional}}));
+  const auto member = [&body](std::string_view name) {
+    return std::string(iceberg::optional_text(body, name).value_or(""));
+  };
+  return tiers::TierSettings{
+      .url = member("url"),
+      .bucket = member("bucket"),
+      .prefix = member("prefix"),
+      .region = member("region"),
+      .access_key = member("access_key"),
+      .secret_key = member("secret_key"),
+      .ca_pem = member("ca_pem"),
+      .storage_class = member("storage_class"),
+      .timeout_seconds = static_cast<std::uint32_t>(iceberg::optional_number(body, "timeout_seconds").value_or(0))};
 }
-Task<boost::json::object> check_tier(const RouteRequest&, tiers::RemoteTiers&) {
-  co_return error(Errc::not_implemented);
+
+/// These would be reported as 500, although the request is at fault.
+template <class T>
+Result<T> as_bad_request(Result<T> result) {
+  if (result.code() != Errc::not_found && result.code() != Errc::already_exists) return result;
+  return client_error(Errc::invalid_request, describe_failure(result.error()));
 }
-Task<boost::json::object> start_tier_recovery(const RouteRequest&, tiers::Mover&) {
-  co_return error(Errc::not_implemented);
+
+bool names_tier(const lifecycle::Rule& rule, const std::string& tier) {
+  const auto moves_there = [&tier](const lifecycle::Transition& transition) { return transition.tier == tier; };
+  return std::ranges::any_of(rule.transitions, moves_there) ||
+         std::ranges::any_of(rule.noncurrent_transitions, moves_there);
 }
-Task<boost::json::object> get_tier_recovery(const RouteRequest&, tiers::Mover&) {
-  co_return error(Errc::not_implemented);
+
+Task<> check_bucket_rules(metadata::Client& metadata, const metadata::Bucket& bucket, const std::string& tier) {
+  const auto stored = co_await lifecycle::read_rules(metadata, bucket.id);
+  if (stored.code() == Errc::no_such_bucket) co_return Unit{};
+  if (!stored) co_return stored.error();
+  if (!*stored) co_return Unit{};
+  for (const lifecycle::Rule& rule : (*stored)->rules.rules) {
+    if (!names_tier(rule, tier)) continue;
+    co_return client_error(Errc::invalid_request,
+                           fmt::format("Lifecycle rule \"{}\" of bucket {} names tier {}. Remove the rule first.",
+                                       rule.id, bucket.name, tier));
+  }
+  co_return Unit{};
+}
+
+Task<> check_no_rule_names(metadata::Client& metadata, const std::string& tier) {
+  const std::string any_prefix;
+  for (std::string after;;) {
+    CO_TRY_LET(const auto buckets, co_await metadata.list_buckets(after, any_prefix, kBucketsPerPage));
+    if (buckets.empty()) co_return Unit{};
+    for (const metadata::Bucket& bucket : buckets) CO_TRY(co_await check_bucket_rules(metadata, bucket, tier));
+    after = buckets.back().name;
+  }
+}
+
+}  // namespace
+
+Task<json::object> list_tiers(tiers::RemoteTiers& remotes, tiers::Mover& mover) {
+  CO_TRY_LET(const auto all, co_await remotes.tiers());
+  json::array rows;
+  for (const tiers::Tier& tier : all) {
+    CO_TRY_LET(const tiers::TierUsage usage, co_await mover.usage(tier.name));
+    json::object row = tier_json(tier);
+    row["objects"] = usage.objects;
+    row["stored_bytes"] = usage.stored_bytes;
+    row["referenced_bytes"] = usage.referenced_bytes;
+    row["pending_deletions"] = usage.pending_deletions;
+    row["needs_recovery"] = usage.needs_recovery;
+    rows.push_back(std::move(row));
+  }
+  co_return json::object{{"tiers", std::move(rows)}};
+}
+
+/// The settings come in the body, because the access log records the query.
+Task<json::object> add_tier(const RouteRequest& request, tiers::RemoteTiers& remotes, tiers::Mover& mover) {
+  CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
+  CO_TRY_LET(const tiers::TierSettings settings, settings_of(body));
+  const std::string& name = request.path.name;
+  const std::function<Task<>()> admit = [&mover, &name] { return mover.admit(name); };
+  const bool replace = iceberg::flag(body, "replace");
+  CO_TRY_LET(const tiers::Tier added, as_bad_request(co_await remotes.add(name, settings, replace, admit)));
+  co_return tier_json(added);
+}
+
+Task<json::object> remove_tier(const RouteRequest& request, tiers::RemoteTiers& remotes, tiers::Mover& mover,
+                               metadata::Client& metadata) {
+  const std::string& name = request.path.name;
+  CO_TRY(as_bad_request(co_await remotes.find(name)));
+  CO_TRY(co_await check_no_rule_names(metadata, name));
+  CO_TRY(co_await mover.retire(name));
+  CO_TRY(co_await remotes.erase(name));
+  co_return json::object{{"name", name}};
+}
+
+Task<json::object> check_tier(const RouteRequest& request, tiers::RemoteTiers& remotes) {
+  CO_TRY_LET(const tiers::Tier tier, as_bad_request(co_await remotes.check(request.path.name)));
+  co_return tier_json(tier);
+}
+
+Task<json::object> get_tier_recovery(const RouteRequest& request, tiers::Mover& mover) {
+  CO_TRY_LET(const tiers::RecoveryStatus status, as_bad_request(co_await mover.recovery_status(request.path.name)));
+  co_return json::object{{"name", request.path.name},
+                         {"running", status.running},
+                         {"objects_read", status.objects_read},
+                         {"versions_repointed", status.versions_repointed},
+                         {"objects_unreadable", status.objects_unreadable},
+                         {"failure", status.failure}};
+}
+
+Task<json::object> start_tier_recovery(const RouteRequest& request, tiers::Mover& mover) {
+  CO_TRY(as_bad_request(co_await mover.begin_recovery(request.path.name)));
+  co_return co_await get_tier_recovery(request, mover);
 }
 
 }  // namespace firn::server

@@ -61,6 +61,13 @@ class MinioServer(FirnServer):
         return super().health("/minio/health/cluster")
 
 
+def remote_store(kind, root, **options):
+    """A server that is not started yet."""
+    if kind == "minio":
+        return MinioServer(root, find_minio() or pytest.skip(NO_MINIO), credentials=CREDENTIALS, **options)
+    return FirnServer(root, credentials=CREDENTIALS, **options)
+
+
 class Tier:
     """A bucket of the started server `remote`, to be added to another server as the tier `name`."""
 
@@ -129,6 +136,13 @@ def transition_rule(tier, prefix="", days=0):
             "Transitions": [{"Days": days, "StorageClass": tier}]}
 
 
+def wait_until(holds, seconds=120):
+    deadline = time.monotonic() + seconds
+    while not holds():
+        assert time.monotonic() < deadline, "the condition never became true"
+        time.sleep(0.05)
+
+
 def await_tiered(server, bucket, count, seconds=120):
     """Waits until `count` versions of the bucket are in a tier."""
     deadline = time.monotonic() + seconds
@@ -148,11 +162,7 @@ def make_tier(tmp_path):
     made = []
 
     def make(kind="firn", name="COLD", versioned=False, **options):
-        root = tmp_path / f"tier-{len(made)}"
-        if kind == "minio":
-            remote = MinioServer(root, find_minio() or pytest.skip(NO_MINIO), credentials=CREDENTIALS, **options)
-        else:
-            remote = FirnServer(root, credentials=CREDENTIALS, **options)
+        remote = remote_store(kind, tmp_path / f"tier-{len(made)}", **options)
         made.append(remote)
         return Tier(remote.start(), name, versioned=versioned)
 

@@ -1,9 +1,26 @@
-# The configured tiers, and the objects in their remote stores.
+# The configured tiers, and the objects in their remote stores. See docs/decisions/0051.
 firn_library(tier_store
   SOURCES
+    format.cpp
+    format.h
+    object_upload.cpp
+    object_upload.h
+    probe.cpp
+    probe.h
+    range_stream.cpp
+    range_stream.h
+    reader.cpp
+    reader.h
+    registry.cpp
+    registry.h
     remote_tiers.cpp
+    remote_versions.cpp
+    remote_versions.h
+    session.cpp
+    session.h
   HEADERS
     include/firn/tiers/remote_tiers.h
+    include/firn/tiers/tier_settings.h
   DEPS base hash metadata_client objects outbound
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -1,12 +1,217 @@
 #include "firn/tiers/remote_tiers.h"
 
-namespace firn::tiers {
+#include <fmt/format.h>
 
-// SKELETON
-struct RemoteTiers::State {};
-RemoteTiers::RemoteTiers(Runtime&, metadata::Client&) {}
+#include <algorithm>
+#include <atomic>
+#include <boost/asio/post.hpp>
+#include <map>
+#include <utility>
+
+#include "firn/base/log.h"
+#include "firn/base/runtime.h"
+#include "object_upload.h"
+#include "probe.h"
+#include "reader.h"
+#include "registry.h"
+#include "remote_versions.h"
+#include "session.h"
+
+namespace firn::tiers {
+namespace {
+
+Tier without_credentials(Tier tier) {
+  tier.record.settings.access_key.clear();
+  tier.record.settings.secret_key.clear();
+  return tier;
+}
+
+/// The objects of a tier cannot move with it.
+Result<> check_replaceable(const Tier& old, const TierSettings& settings, bool replace) {
+  const TierSettings& kept = old.record.settings;
+  if (!replace) {
+    return client_error(Errc::already_exists,
+                        fmt::format("Tier {} exists. Use --replace to change its credentials.", old.name));
+  }
+  if (kept.url == settings.url && kept.bucket == settings.bucket && kept.prefix == settings.prefix) return {};
+  return client_error(Errc::invalid_request,
+                      fmt::format("Tier {} is at {}/{}/{}. --replace cannot change its URL, bucket or prefix.",
+                                  old.name, kept.url, kept.bucket, kept.prefix));
+}
+
+}  // namespace
+
+struct RemoteTiers::State {
+  struct Cached {
+    metadata::Revision revision = metadata::kAbsent;
+    std::shared_ptr<Session> session;
+  };
+  struct PerThread {
+    std::map<std::string, Cached> by_name;
+    std::vector<std::weak_ptr<Session>> all;  ///< Includes those that only a call under way holds.
+  };
+
+  State(Runtime& given_runtime, metadata::Client& given_metadata)
+      : runtime(given_runtime), metadata(given_metadata), threads(runtime.io_threads()) {}
+
+  PerThread& own() { return threads.at(Runtime::current()); }
+
+  std::shared_ptr<Session> new_session(Tier tier) {
+    auto created = std::make_shared<Session>(runtime.io(Runtime::current()).get_executor(), std::move(tier));
+    if (stopped) created->close();
+    std::erase_if(own().all, [](const auto& each) { return each.expired(); });
+    own().all.push_back(created);
+    return created;
+  }
+
+  /// Reads the entry for every call, so that a change on any node applies at once.
+  Task<std::shared_ptr<Session>> session(std::string name) {
+    const auto entry = co_await read_entry(metadata, name);
+    if (entry.code() == Errc::not_found) own().by_name.erase(name);
+    if (!entry) co_return entry.error();
+    Cached& cached = own().by_name[name];
+    if (cached.revision < entry->revision) {
+      CO_TRY_LET(Tier tier, decode(*entry));
+      cached = {entry->revision, new_session(std::move(tier))};
+    }
+    co_return cached.session;
+  }
+
+  Runtime& runtime;
+  metadata::Client& metadata;
+  std::vector<PerThread> threads;
+  std::atomic<bool> stopped = false;
+};
+
+RemoteTiers::RemoteTiers(Runtime& runtime, metadata::Client& metadata)
+    : state_(std::make_unique<State>(runtime, metadata)) {}
+
 RemoteTiers::~RemoteTiers() = default;
-std::unique_ptr<objects::ObjectReader> RemoteTiers::read(const metadata::Tiered&, ByteRange) { return nullptr; }
-void RemoteTiers::stop() {}
+
+void RemoteTiers::stop() {
+  state_->stopped = true;
+  for (std::size_t i = 0; i < state_->threads.size(); ++i) {
+    boost::asio::post(state_->runtime.io(i), [this] {
+      for (const auto& each : state_->own().all) {
+        if (const auto session = each.lock()) session->close();
+      }
+    });
+  }
+}
+
+Task<std::vector<std::string>> RemoteTiers::names() {
+  CO_TRY_LET(const auto entries, co_await read_entries(state_->metadata));
+  std::vector<std::string> all;
+  for (const metadata::Entry& entry : entries) all.push_back(entry.key);
+  co_return all;
+}
+
+Task<std::vector<Tier>> RemoteTiers::tiers() {
+  CO_TRY_LET(const auto entries, co_await read_entries(state_->metadata));
+  std::vector<Tier> all;
+  for (const metadata::Entry& entry : entries) {
+    CO_TRY_LET(Tier tier, decode(entry));
+    all.push_back(without_credentials(std::move(tier)));
+  }
+  co_return all;
+}
+
+Task<Tier> RemoteTiers::find(const std::string& tier) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  co_return without_credentials(session->tier());
+}
+
+Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& settings, bool replace,
+                            std::function<Task<>()> admit) {
+  CO_TRY_LET(const TierSettings normal, normalize(tier, settings));
+  const auto entry = co_await read_entry(state_->metadata, tier);
+  if (!entry && entry.code() != Errc::not_found) co_return entry.error();
+  Tier added{.name = tier};
+  if (entry) {
+    CO_TRY_LET(added, decode(*entry));
+    CO_TRY(check_replaceable(added, normal, replace));
+  } else {
+    CO_TRY_LET(const metadata::MapRecord map, co_await state_->metadata.cluster_map());
+    added.record.cluster = map.cluster;
+    added.record.added_ms = system_clock_source().now_unix_ms();
+  }
+  added.record.settings = normal;
+  const auto session = state_->new_session(added);
+  CO_TRY_LET(added.record.checksum, co_await probe(*session, state_->metadata, std::nullopt));
+  if (!entry) CO_TRY(co_await admit());
+  const metadata::Revision expected = entry ? entry->revision : metadata::kAbsent;
+  CO_TRY(co_await write_entry(state_->metadata, added, expected));
+  log::info("{} tier {} at {}/{}/{}", entry ? "changed" : "added", tier, normal.url, normal.bucket, normal.prefix);
+  co_return without_credentials(std::move(added));
+}
+
+Task<Tier> RemoteTiers::check(const std::string& tier) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  CO_TRY(co_await probe(*session, state_->metadata, session->tier().record.checksum));
+  co_return without_credentials(session->tier());
+}
+
+Task<> RemoteTiers::erase(const std::string& tier) {
+  CO_TRY(co_await erase_entry(state_->metadata, tier));
+  state_->own().by_name.erase(tier);
+  log::info("removed tier {}", tier);
+  co_return Unit{};
+}
+
+Task<> RemoteTiers::upload(const TierUpload& upload) {
+  if (upload.payload_bytes == 0 || upload.payload_bytes > kTierObjectBytesMax ||
+      upload.contents.size() > kContentsBytesMax) {
+    co_return error(Errc::internal, "a tier object is empty or too large");
+  }
+  CO_TRY_LET(const auto session, co_await state_->session(upload.tier));
+  const std::string key = session->key_of(upload.object);
+  ObjectUpload object(*session, upload, key);
+  Result<> done = co_await object.put(session->tier().record.checksum);
+  if (done) done = co_await object.read_back();
+  if (done) co_return done;
+  if (std::optional<Error> failure = object.payload_failure()) {
+    if (failure->code == Errc::not_found) failure->code = Errc::source_changed;
+    co_return *failure;
+  }
+  co_return session->report(done.error(), key);
+}
+
+std::unique_ptr<objects::ObjectReader> RemoteTiers::read(const metadata::Tiered& location, ByteRange range) {
+  return make_reader([state = state_.get(), tier = location.tier] { return state->session(tier); }, location, range);
+}
+
+Task<TierContents> RemoteTiers::read_contents(const std::string& tier, const Uuid& object) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string key = session->key_of(object);
+  auto contents = co_await fetch_contents(session->writes(), key, object);
+  if (!contents) co_return session->report(contents.error(), key);
+  co_return contents;
+}
+
+Task<> RemoteTiers::remove(const std::string& tier, const Uuid& object) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string key = session->key_of(object);
+  const auto removed = co_await remove_all_versions(session->writes(), key);
+  if (!removed) co_return session->report(removed.error(), key);
+  co_return Unit{};
+}
+
+Task<TierListing> RemoteTiers::list(const std::string& tier, metadata::GroupId group, std::optional<std::string> next) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string prefix = session->group_prefix(group), token = next.value_or("");
+  const auto page = co_await list_remote(session->writes(), prefix, token);
+  if (!page) co_return session->report(page.error(), prefix);
+  TierListing listing;
+  for (const outbound::S3Entry& entry : page->entries) {
+    Uuid object;
+    const bool ours = entry.key.starts_with(prefix) && parse(entry.key.substr(prefix.size()), object) &&
+                      session->key_of(object) == entry.key;
+    if (ours) listing.objects.push_back(object);
+  }
+  std::ranges::sort(listing.objects);
+  listing.objects.erase(std::unique(listing.objects.begin(), listing.objects.end()), listing.objects.end());
+  if (page->next) listing.next = page->next->token;
+  co_return listing;
+}
 
 }  // namespace firn::tiers

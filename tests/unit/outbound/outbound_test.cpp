@@ -8,14 +8,19 @@
 #include <cstdlib>
 #include <functional>
 #include <future>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
-#include "address_rule.h"
 #include "firn/base/wait_on.h"
+#include "firn/outbound/address_rule.h"
 #include "firn/outbound/client.h"
+#include "s3/responses.h"
+#include "s3/signer.h"
 
 namespace firn::outbound {
 namespace {
@@ -223,6 +228,91 @@ TEST_F(OutboundClient, AHangingTargetDelaysNoOtherAndIsAbortedByClose) {
   EXPECT_EQ(sent.get().code(), Errc::ambiguous);
   EXPECT_EQ(waiting.get().code(), Errc::cancelled);
   EXPECT_EQ(hanging.requests, 1);
+}
+
+struct CountingMeter final : Meter {
+  void count_request(std::string_view) override {}
+  void count_sent(std::size_t) override {}
+  void count_received(std::size_t bytes) override { received += bytes; }
+  std::atomic<std::size_t> received = 0;
+};
+
+/// Yields a megabyte `count` times, and then `last`.
+struct Megabytes final : BodyProducer {
+  Megabytes(int given_count, Result<ByteView> given_last) : count(given_count), last(std::move(given_last)) {}
+  Task<std::span<const ByteView>> next() override {
+    CO_TRY_LET(piece, count-- > 0 ? Result<ByteView>(as_bytes(megabyte)) : last);
+    co_return std::span<const ByteView>(&piece, 1);
+  }
+  const std::string megabyte = std::string(1 << 20, 'x');
+  int count;
+  Result<ByteView> last;
+  ByteView piece;
+};
+
+Task<std::size_t> drain(Download& download) {
+  Buffer buffer(100'000);
+  for (std::size_t total = 0;;) {
+    CO_TRY_LET(const std::size_t count, co_await download.read(buffer.span()));
+    if (count == 0) co_return total;
+    total += count;
+  }
+}
+
+TEST_F(OutboundClient, StreamsAnUploadAndAbortsItWhenItsSourceFails) {
+  Server server([](int) { return response(200, "", "ETag: tag\r\n"); });
+  Client& to = client({.origin = server.origin});
+  const Request put{.method = "PUT", .path = "/", .idempotent = true};
+  Megabytes whole(4, as_bytes("$")), failing(4, Errc::corrupt);
+  EXPECT_EQ(wait_on(runtime_.io(0), to.upload(put, (4 << 20) + 1, whole)).value().header("etag"), "tag");
+  EXPECT_EQ(wait_on(runtime_.io(0), to.upload(put, (4 << 20) + 1, failing)).code(), Errc::corrupt);
+  EXPECT_EQ(server.requests, 1);
+}
+
+TEST_F(OutboundClient, ADownloadThatNobodyReadsPausesAndYieldsItsConnection) {
+  constexpr std::size_t kBytes = 16 << 20;
+  Server server([](int) { return response(200, std::string(kBytes, 'x')); });
+  CountingMeter meter;
+  Client& to = client({.origin = server.origin, .connections_max = 1, .meter = &meter});
+  const auto idle = wait_on(runtime_.io(0), to.download(kGet)).value();
+  const auto second = wait_on(runtime_.io(0), to.download(kGet)).value();
+  EXPECT_LT(meter.received, 1U << 20);
+  EXPECT_EQ(wait_on(runtime_.io(0), drain(*second)).value(), kBytes);
+  EXPECT_EQ(wait_on(runtime_.io(0), drain(*idle)).code(), Errc::io_error);
+  const auto third = wait_on(runtime_.io(0), to.download(kGet)).value();
+  EXPECT_EQ(wait_on(runtime_.io(0), drain(*third)).value(), kBytes);
+  EXPECT_EQ(server.connections, 2);
+}
+
+TEST(SignatureV4, MatchesTheExampleOfAws) {
+  const S3Bucket bucket{"", "us-east-1", "AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
+  const Request request =
+      sign_v4({"GET", "/test.txt", {}, {{"range", "bytes=0-9"}, {"host", "examplebucket.s3.amazonaws.com"}}}, bucket,
+              1'369'353'600'000);
+  EXPECT_THAT(request.headers.back().second,
+              testing::EndsWith("f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"));
+}
+
+TEST(S3Responses, AListingIsCompleteOrRejected) {
+  const std::string start =
+      "<ListVersionsResult><Version><Key>a&amp;b</Key><VersionId>1</VersionId><Size>7</Size></Version>"
+      "<DeleteMarker><Key>c</Key><VersionId>2</VersionId></DeleteMarker>";
+  const std::string truncated = "<IsTruncated>true</IsTruncated>", end = "</ListVersionsResult>";
+  const S3Page page = parse_listing(start + truncated + "<NextKeyMarker>c</NextKeyMarker>" + end).value();
+  ASSERT_EQ(page.entries.size(), 2U);
+  EXPECT_EQ(page.entries[0].key, "a&b");
+  EXPECT_TRUE(page.entries[1].delete_marker);
+  EXPECT_EQ(page.next.value().token, "c");
+  for (const std::string& xml : {start, start + end, start + truncated + end, std::string("<html></html>")}) {
+    EXPECT_FALSE(parse_listing(xml)) << xml;
+  }
+}
+
+TEST(S3Responses, OnlyNoSuchKeyMeansThatAnObjectIsMissing) {
+  EXPECT_EQ(parse_error(404, "<Error><Code>NoSuchKey</Code></Error>", "").code, Errc::no_such_key);
+  EXPECT_EQ(parse_error(404, "<html>Not Found</html>", "").code, Errc::invalid_request);
+  EXPECT_EQ(parse_error(403, "<Error><Code>X</Code><Message>key\x1b</Message></Error>", "key").message,
+            "HTTP 403 X: ***?");
 }
 
 }  // namespace

@@ -1,12 +1,206 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <chrono>
+#include <cstdio>
+#include <string>
+#include <thread>
+#include <utility>
+
 #include "command.h"
+#include "firn/base/try.h"
+#include "firn/tls/tls_files.h"
+#include "json_fields.h"
+#include "remote_credentials.h"
+#include "request.h"
+#include "text.h"
 
 namespace firn::cli {
+namespace {
 
-// SKELETON
-extern const Command kTierAdd{.name = "tier add", .summary = "Not built."};
-extern const Command kTierList{.name = "tier list", .summary = "Not built."};
-extern const Command kTierCheck{.name = "tier check", .summary = "Not built."};
-extern const Command kTierRemove{.name = "tier remove", .summary = "Not built."};
-extern const Command kTierRecover{.name = "tier recover", .summary = "Not built."};
+using Kind = Option::Kind;
+using boost::json::object;
+
+constexpr std::chrono::milliseconds kPollMin{20};
+constexpr std::chrono::milliseconds kPollMax{2'000};
+
+constexpr Option kName{"NAME", Kind::text, "", "The tier's name, which is the storage class in lifecycle rules.", true};
+
+constexpr Option kAddOptions[]{
+    kName,
+    {"--url", Kind::text, "URL", "The S3 endpoint of the remote store.", true},
+    {"--bucket", Kind::text, "BUCKET", "An existing bucket of the remote store.", true},
+    {"--prefix", Kind::text, "PREFIX", "Keep the tier's objects below this prefix."},
+    {"--region", Kind::text, "REGION", "The bucket's region. The default is us-east-1."},
+    {"--storage-class", Kind::text, "CLASS", "The storage class at the remote store, such as GLACIER_IR."},
+    {"--credentials-file", Kind::existing_file, "FILE", "Read the two variables from this file's NAME=VALUE lines."},
+    {"--tier-ca-file", Kind::existing_file, "FILE", "Trust only these PEM certificates for the remote store."},
+    {"--timeout", Kind::number, "SECONDS", "How long a read may stall. The default is 10.", false, 1, 300},
+    {"--replace", Kind::flag, "", "Replace the credentials and options of a tier. Its location must stay the same."},
+};
+constexpr Option kNameOptions[]{kName};
+
+Result<std::string> path_of(const Arguments& arguments) {
+  const std::string& name = arguments.text("NAME");
+  if (name.empty() || name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
+    return client_error(Errc::invalid_argument,
+                        "a tier's name has only upper-case letters, digits, hyphens and underscores, such as COLD");
+  }
+  return "tiers/" + name;
+}
+
+std::string location_of(const object& tier) {
+  return fmt::format("{}/{}/{}", text_at(tier, "url"), text_at(tier, "bucket"), text_at(tier, "prefix"));
+}
+
+Result<object> request_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
+  if (given.access_key.empty()) given.access_key = prompt_for("Access key");
+  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
+  if (given.access_key.empty() || given.secret_key.empty()) {
+    return client_error(Errc::invalid_argument,
+                        "set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the remote store's credentials");
+  }
+  object body{{"url", arguments.text("--url")},
+              {"bucket", arguments.text("--bucket")},
+              {"prefix", arguments.text("--prefix")},
+              {"region", arguments.text("--region")},
+              {"storage_class", arguments.text("--storage-class")},
+              {"timeout_seconds", arguments.number("--timeout")},
+              {"replace", arguments.flag("--replace")},
+              {"access_key", given.access_key},
+              {"secret_key", given.secret_key}};
+  if (const std::string& file = arguments.text("--tier-ca-file"); !file.empty()) {
+    const auto trusted = read_tls_authorities({file, "--tier-ca-file"});
+    if (!trusted) return client_error(Errc::invalid_argument, trusted.error().detail);
+    body["ca_pem"] = *trusted;
+  }
+  return server.call("PUT", path, {}, boost::json::serialize(body));
+}
+
+Report render_add(const object& result, const Arguments&) {
+  return {
+      fmt::format("Tier {0} is at {1}. The store verifies uploads by {2}.\n"
+                  "To use it, name {0} as the storage class of a lifecycle transition.\n",
+                  text_at(result, "name"), location_of(result), text_at(result, "upload_checksum"))};
+}
+
+Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "GET", "tiers");
+}
+
+Report render_list(const object& result, const Arguments&) {
+  const auto tiers = array_at(result, "tiers");
+  if (tiers.empty()) return {"No tier is configured.\n"};
+  Table table({"NAME", "LOCATION", "OBJECTS", "STORED", "REFERENCED", "TO DELETE"}, {2, 3, 4, 5});
+  std::string warnings;
+  for (const auto& each : tiers) {
+    const auto& tier = each.as_object();
+    const std::string name = text_at(tier, "name");
+    table.add({name, location_of(tier), std::to_string(number_at(tier, "objects")),
+               format_bytes(number_at(tier, "stored_bytes")), format_bytes(number_at(tier, "referenced_bytes")),
+               std::to_string(number_at(tier, "pending_deletions"))});
+    if (!flag_at(tier, "needs_recovery")) continue;
+    warnings += fmt::format(
+        "Warning: the metadata was restored. Nothing is deleted in {0} until you run: firn tier recover {0}\n", name);
+  }
+  return {table.text() + warnings};
+}
+
+Result<object> request_check(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  return call(arguments, environment, "POST", path + "/check");
+}
+
+Report render_check(const object& result, const Arguments&) {
+  return {fmt::format("Tier {} is healthy: a probe object was written, read, listed and deleted at {}\n",
+                      text_at(result, "name"), location_of(result))};
+}
+
+Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  return call(arguments, environment, "DELETE", path);
+}
+
+Report render_remove(const object& result, const Arguments&) {
+  return {"Removed tier " + text_at(result, "name") + ".\n"};
+}
+
+std::string progress_of(const object& status) {
+  return fmt::format("{} read, {} repointed", format_count(number_at(status, "objects_read"), "tier object"),
+                     format_count(number_at(status, "versions_repointed"), "version"));
+}
+
+Result<object> request_recover(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string tier, path_of(arguments));
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const std::string path = tier + "/recovery";
+  TRY_LET(object status, server.call("POST", path, {}));
+  for (auto pause = kPollMin; flag_at(status, "running"); pause = std::min(2 * pause, kPollMax)) {
+    if (pause == kPollMax) fmt::print(stderr, "{}\n", progress_of(status));
+    std::this_thread::sleep_for(pause);
+    TRY_LET(status, server.call("GET", path, {}));
+  }
+  if (const std::string failure = text_at(status, "failure"); !failure.empty()) {
+    return client_error(Errc::io_error, "the recovery failed, and can be repeated: " + failure);
+  }
+  // A node that has restarted also reports that no recovery is running.
+  TRY_LET(const object all, server.call("GET", "tiers", {}));
+  for (const auto& each : array_at(all, "tiers")) {
+    if (!each.is_object() || text_at(each.as_object(), "name") != arguments.text("NAME")) continue;
+    if (flag_at(each.as_object(), "needs_recovery") && number_at(status, "objects_unreadable") == 0) {
+      return client_error(Errc::io_error, "the recovery was interrupted; run it again");
+    }
+  }
+  return status;
+}
+
+Report render_recover(const object& result, const Arguments&) {
+  const std::string text = fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), progress_of(result));
+  const std::uint64_t unreadable = number_at(result, "objects_unreadable");
+  if (unreadable == 0) return {text};
+  return {text + format_count(unreadable, "tier object") + " could not be read. The server's log names them.\n",
+          ExitCode::damage_found};
+}
+
+}  // namespace
+
+extern const Command kTierAdd{
+    .name = "tier add",
+    .summary = "Add a bucket of another S3 store as a tier.",
+    .options = kAddOptions,
+    .request = request_add,
+    .render = render_add,
+    .details =
+        "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the store's credentials, or enter them on the "
+        "terminal. The server first writes, reads, lists and deletes a probe object."};
+
+extern const Command kTierList{
+    .name = "tier list", .summary = "List the tiers and their usage.", .request = request_list, .render = render_list};
+
+extern const Command kTierCheck{.name = "tier check",
+                                .summary = "Write, read, list and delete a probe object in a tier.",
+                                .options = kNameOptions,
+                                .request = request_check,
+                                .render = render_check};
+
+extern const Command kTierRemove{.name = "tier remove",
+                                 .summary = "Remove an empty tier that no lifecycle rule names.",
+                                 .options = kNameOptions,
+                                 .request = request_remove,
+                                 .render = render_remove};
+
+extern const Command kTierRecover{
+    .name = "tier recover",
+    .summary = "After a metadata restore, find the versions that had moved to a tier.",
+    .options = kNameOptions,
+    .request = request_recover,
+    .render = render_recover,
+    .details =
+        "Reads the contents list of every object in the tier, and waits for the end. Until then Firn deletes "
+        "nothing in the tier. Exits with 3 if an object is damaged."};
 
 }  // namespace firn::cli

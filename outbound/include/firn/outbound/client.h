@@ -3,15 +3,28 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "firn/base/buffer.h"
 #include "firn/base/result.h"
 #include "firn/outbound/url.h"
 
 namespace firn::outbound {
+
+/// Counts the traffic of a target: every attempt, and the bytes of its bodies.
+class Meter {
+ public:
+  virtual ~Meter() = default;
+  virtual void count_request(std::string_view method) = 0;
+  virtual void count_sent(std::size_t bytes) = 0;
+  virtual void count_received(std::size_t bytes) = 0;
+};
 
 /// A server that an administrator has named, and the limits of each Client for it.
 struct Target {
@@ -20,7 +33,8 @@ struct Target {
   std::size_t connections_max = 4;
   std::size_t waiting_max = 256;                    ///< Requests that wait for a connection.
   std::chrono::milliseconds stall_timeout{30'000};  ///< Without a byte sent or received.
-  std::chrono::milliseconds timeout{300'000};       ///< For one attempt, however busy.
+  std::chrono::milliseconds timeout{300'000};       ///< For one attempt or one piece of a stream, however busy.
+  Meter* meter = nullptr;                           ///< Must outlive the client.
 };
 
 struct Request {
@@ -36,13 +50,37 @@ struct Request {
 struct Response {
   unsigned status = 0;
   std::string body;
+  std::vector<std::pair<std::string, std::string>> headers;  ///< Names are in lower case.
+
+  /// The first header of that name. Empty if there is none.
+  std::string_view header(std::string_view name) const;
+};
+
+/// Yields the body of a streamed request.
+class BodyProducer {
+ public:
+  virtual ~BodyProducer() = default;
+  /// The next pieces, valid until the next call. None at the end.
+  virtual Task<std::span<const ByteView>> next() = 0;
+};
+
+/// A response whose body is still arriving. The transfer pauses while nobody reads. Destroying it aborts the transfer.
+///
+/// Threads: one coroutine, on the client's io thread. The client must outlive it.
+class Download {
+ public:
+  virtual ~Download() = default;
+  /// The status and the headers.
+  virtual const Response& head() const = 0;
+  /// Fills `into`, unless the body ends or the transfer fails first. Then the next call returns 0 or the error.
+  virtual Task<std::size_t> read(MutableBytes into) = 0;
 };
 
 /// Sends HTTP/1.1 requests to one target. Follows no redirect, uses no proxy, and verifies certificates.
 ///
 /// Threads: the io thread of `executor`, which it never blocks. Destroy it there, or after that thread has ended, and
 /// only when no call is under way.
-/// Memory: `connections_max` responses.
+/// Memory: `connections_max` responses, or about 350 KiB for each of as many streams.
 class Client {
  public:
   Client(const boost::asio::any_io_executor& executor, Target target);
@@ -52,6 +90,15 @@ class Client {
   /// Errc::ambiguous: the request is not idempotent, and the server may have received it. After any other error such
   /// a request was not sent: Errc::io_error, slow_down (too many are waiting), invalid_argument, cancelled.
   Task<Response> send(const Request& request);
+
+  // Streams are attempted once, and wait at most `stall_timeout` for a connection. A stall is Errc::request_timeout.
+
+  /// Sends `length_bytes` from `body` in place of `request.body`. An error of `body` aborts the request and is returned
+  /// unchanged. The server may respond before it has received the body.
+  Task<Response> upload(const Request& request, std::uint64_t length_bytes, BodyProducer& body);
+  /// Returns when the headers have arrived. If other requests wait for a connection, a download that nobody has read
+  /// for a second is aborted with Errc::io_error. Slow readers therefore block nobody, and must be able to resume.
+  Task<std::unique_ptr<Download>> download(Request request);
 
   /// Aborts the calls under way. Later ones fail with Errc::cancelled.
   void close();

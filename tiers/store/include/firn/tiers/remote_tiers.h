@@ -17,6 +17,9 @@ class Runtime;
 
 namespace firn::tiers {
 
+struct Tier;
+struct TierSettings;
+
 inline constexpr std::uint64_t kTierObjectBytesMax = 512 << 20;
 inline constexpr std::size_t kContentsBytesMax = 16 << 20;
 
@@ -43,6 +46,7 @@ struct TierListing {
 ///
 /// Errors: Errc::not_found only for an unknown tier; tier_unavailable; corrupt for a missing or damaged object.
 /// Threads: any io thread.
+/// Memory: 256 KiB for each of a tier's first 32 readers on a thread, 32 KiB for any other, and the connections.
 class RemoteTiers final : public objects::TierSource {
  public:
   /// The arguments must outlive it.
@@ -50,9 +54,21 @@ class RemoteTiers final : public objects::TierSource {
   ~RemoteTiers() override;
 
   Task<std::vector<std::string>> names();
+  Task<std::vector<Tier>> tiers();
+  Task<Tier> find(const std::string& tier);
+
+  // The errors of `add` and `check` have a message for the administrator.
+
+  /// Probes the store and records the tier. For a new name it calls `admit` in between. With `replace`, the tier may
+  /// exist with the same URL, bucket and prefix.
+  Task<Tier> add(const std::string& tier, const TierSettings& settings, bool replace, std::function<Task<>()> admit);
+  /// Writes, reads, lists and deletes a probe object.
+  Task<Tier> check(const std::string& tier);
+  /// Forgets the tier and its credentials. The caller has made sure that nothing refers to it.
+  Task<> erase(const std::string& tier);
 
   /// Returns after the store has confirmed the object and its end was read back. After a failure the object may
-  /// exist, or may still appear.
+  /// exist, or may still appear. An error of the payload is returned as it is, but not_found as source_changed.
   Task<> upload(const TierUpload& upload);
   std::unique_ptr<objects::ObjectReader> read(const metadata::Tiered& location, ByteRange range) override;
   Task<TierContents> read_contents(const std::string& tier, const Uuid& object);

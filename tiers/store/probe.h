@@ -1,0 +1,14 @@
+#pragma once
+
+#include <optional>
+
+#include "firn/metadata/client.h"
+#include "session.h"
+
+namespace firn::tiers {
+
+/// Lists, writes, reads and deletes a small tier object, and returns the cheapest checksum that the store verifies.
+/// If `required` is set, it tries only that checksum. A failure of the store is Errc::invalid_request, with a message.
+Task<UploadChecksum> probe(Session& session, metadata::Client& metadata, std::optional<UploadChecksum> required);
+
+}  // namespace firn::tiers

@@ -1,0 +1,69 @@
+#include "range_stream.h"
+
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <chrono>
+#include <utility>
+
+namespace firn::tiers {
+namespace {
+
+constexpr int kAttemptsMax = 3;
+constexpr std::chrono::milliseconds kRetryPause{200};
+
+}  // namespace
+
+Task<> Retries::after(Error failure) {
+  if (failure.code != Errc::io_error || ++failures_ >= kAttemptsMax) co_return failure;
+  if (failures_ == 1) co_return Unit{};
+  boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor, kRetryPause);
+  co_await pause.async_wait(boost::asio::use_awaitable);
+  co_return Unit{};
+}
+
+RangeStream::RangeStream(outbound::S3Client& client, std::string key, outbound::S3Range range)
+    : client_(client), key_(std::move(key)), rest_(range) {}
+
+Task<> RangeStream::open() {
+  while (!body_) {
+    auto download = co_await client_.get(key_, rest_);
+    if (!download) {
+      CO_TRY(co_await retries_.after(download.error()));
+      continue;
+    }
+    if (rest_.offset && download->range.length != rest_.length) co_return error(Errc::corrupt, "it is truncated");
+    rest_ = {download->range.offset, download->range.length};
+    object_bytes_ = download->object_bytes;
+    body_ = std::move(download->body);
+  }
+  co_return Unit{};
+}
+
+Task<> RangeStream::fill(MutableBytes into) {
+  FIRN_ASSERT(into.size() <= rest_.length);
+  while (!into.empty()) {
+    CO_TRY(co_await open());
+    Result<std::size_t> count = co_await body_->read(into);
+    if (count && *count == 0) count = error(Errc::io_error, "the response ends before its range");
+    if (!count) {
+      body_.reset();
+      CO_TRY(co_await retries_.after(count.error()));
+      continue;
+    }
+    retries_.reset();
+    into = into.subspan(*count);
+    rest_ = {*rest_.offset + *count, rest_.length - *count};
+  }
+  if (rest_.length == 0) body_.reset();
+  co_return Unit{};
+}
+
+Task<std::string> RangeStream::read_rest() {
+  CO_TRY(co_await open());
+  std::string bytes(rest_.length, '\0');
+  CO_TRY(co_await fill(std::as_writable_bytes(std::span(bytes))));
+  co_return bytes;
+}
+
+}  // namespace firn::tiers

@@ -1,0 +1,163 @@
+#include "registry.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/metadata/tiers.h"
+#include "firn/outbound/url.h"
+
+namespace firn::tiers {
+namespace {
+
+using metadata::EntryChange;
+
+constexpr std::size_t kNameBytesMax = 63;
+constexpr std::size_t kPrefixBytesMax = 512;
+constexpr std::size_t kCredentialBytesMax = 1024;
+constexpr std::size_t kPemBytesMax = 128 << 10;
+constexpr std::uint32_t kTimeoutSecondsDefault = 10;
+constexpr std::uint32_t kTimeoutSecondsMax = 300;
+
+Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+bool is_upper(char letter) { return letter >= 'A' && letter <= 'Z'; }
+bool is_lower(char letter) { return letter >= 'a' && letter <= 'z'; }
+
+/// Whether it has only ASCII letters, digits and `punctuation`.
+bool is_plain(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [punctuation](char letter) {
+    return is_upper(letter) || is_lower(letter) || (letter >= '0' && letter <= '9') ||
+           punctuation.find(letter) != std::string_view::npos;
+  });
+}
+
+bool is_class_name(std::string_view name) {
+  return !name.empty() && name.size() <= kNameBytesMax && is_upper(name.front()) && is_plain(name, "_-") &&
+         std::ranges::none_of(name, is_lower);
+}
+
+/// Proxies and stores rewrite or reject empty segments, "." and "..".
+bool is_valid_prefix(const std::string& prefix) {
+  const std::string path = "/" + prefix;
+  return prefix.size() <= kPrefixBytesMax && is_plain(prefix, "/._-=") && path.find("//") == std::string::npos &&
+         path.find("/./") == std::string::npos && path.find("/../") == std::string::npos;
+}
+
+bool is_valid_credential(std::string_view text) {
+  return !text.empty() && text.size() <= kCredentialBytesMax &&
+         std::ranges::none_of(text, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; });
+}
+
+Result<> check_location(const TierSettings& settings) {
+  const std::string& bucket = settings.bucket;
+  if (bucket.size() < 3 || bucket.size() > kNameBytesMax || !is_plain(bucket, "._-")) {
+    return invalid("A bucket's name has 3 to 63 letters, digits, dots, hyphens and underscores");
+  }
+  if (!is_valid_prefix(settings.prefix)) {
+    return invalid(
+        fmt::format("A prefix has up to {} letters, digits and the characters / . _ - =. No part between "
+                    "slashes may be empty, . or ..",
+                    kPrefixBytesMax));
+  }
+  if (settings.region.size() > kNameBytesMax || !is_plain(settings.region, "._-")) {
+    return invalid("A region has up to 63 letters, digits, dots, hyphens and underscores");
+  }
+  const std::string& storage_class = settings.storage_class;
+  if (!storage_class.empty() && !is_class_name(storage_class)) return invalid("The remote storage class is malformed");
+  if (storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE") {
+    return invalid(storage_class + " is an archive class, and a tier must be readable at once. Use GLACIER_IR");
+  }
+  return {};
+}
+
+Error no_such_tier(std::string_view name) {
+  return client_error(Errc::not_found, fmt::format("There is no tier {}.", name));
+}
+
+Task<metadata::Revision> change(metadata::Client& client, EntryChange one) {
+  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
+  one.kind = metadata::kTierKind;
+  command.changes.push_back(std::move(one));
+  return metadata::change_entries(client, std::move(command));
+}
+
+}  // namespace
+
+Result<TierSettings> normalize(std::string_view name, TierSettings settings) {
+  if (!is_class_name(name)) {
+    return invalid(
+        "A tier's name has up to 63 upper-case letters, digits, hyphens and underscores, and starts with a "
+        "letter");
+  }
+  if (name == "STANDARD") return invalid("STANDARD is the storage class of the local drives. Choose another name");
+  TRY_LET(const outbound::Url url, outbound::parse_url(settings.url));
+  if (url.path != "/") return invalid("The URL cannot have a path. Use --bucket and --prefix");
+  settings.url = url.origin.text();
+  if (!settings.prefix.empty() && !settings.prefix.ends_with('/')) settings.prefix += '/';
+  if (settings.region.empty()) settings.region = "us-east-1";
+  if (settings.timeout_seconds == 0) settings.timeout_seconds = kTimeoutSecondsDefault;
+  TRY(check_location(settings));
+  if (!is_valid_credential(settings.access_key) || !is_valid_credential(settings.secret_key)) {
+    return invalid(fmt::format("The access key and the secret key have 1 to {} bytes, and no control characters",
+                               kCredentialBytesMax));
+  }
+  if (settings.ca_pem.size() > kPemBytesMax) return invalid(fmt::format("The CA file exceeds {} bytes", kPemBytesMax));
+  if (!settings.ca_pem.empty() && !url.origin.tls) return invalid("A CA file needs an https URL");
+  if (settings.timeout_seconds > kTimeoutSecondsMax) {
+    return invalid(fmt::format("The timeout exceeds {} s", kTimeoutSecondsMax));
+  }
+  return settings;
+}
+
+Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
+  if (!is_class_name(name)) co_return no_such_tier(name);
+  const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), name};
+  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await client.read(query));
+  if (!entry) co_return no_such_tier(name);
+  co_return *std::move(entry);
+}
+
+Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client) {
+  std::vector<metadata::Entry> entries;
+  metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(metadata::kTierKind)};
+  for (;;) {
+    CO_TRY_LET(const auto page, co_await client.read(query));
+    entries.insert(entries.end(), page.rows.begin(), page.rows.end());
+    if (!page.truncated) co_return entries;
+    query.start_after = page.rows.back().key;
+  }
+}
+
+Result<Tier> decode(const metadata::Entry& entry) {
+  auto record = metadata::decode_value<TierRecord>(entry.value);
+  if (!record || record->checksum > UploadChecksum::crc32c || !normalize(entry.key, record->settings)) {
+    return error(Errc::tier_unavailable, fmt::format("This version cannot read the settings of tier {}.", entry.key));
+  }
+  return Tier{entry.key, *std::move(record)};
+}
+
+Task<> write_entry(metadata::Client& client, const Tier& tier, metadata::Revision expected) {
+  const EntryChange put{.action = EntryChange::Action::put,
+                        .key = tier.name,
+                        .value = metadata::encode_value(tier.record),
+                        .expected = expected};
+  const auto written = co_await change(client, put);
+  if (written.code() == Errc::revision_mismatch) {
+    co_return client_error(Errc::already_exists, fmt::format("Tier {} was changed meanwhile.", tier.name));
+  }
+  if (!written) co_return written.error();
+  co_return Unit{};
+}
+
+Task<> erase_entry(metadata::Client& client, std::string name) {
+  const EntryChange removal{.action = EntryChange::Action::remove, .key = name};
+  CO_TRY(co_await change(client, removal));
+  co_return Unit{};
+}
+
+}  // namespace firn::tiers
