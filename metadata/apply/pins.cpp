@@ -3,6 +3,7 @@
 
 #include "apply/catalog.h"
 #include "apply/table_queue.h"
+#include "lifecycle/due_rows.h"
 #include "typed/define.h"
 
 namespace firn::metadata {
@@ -139,6 +140,7 @@ Result<> remove_pins(Context& context, const Table& table, const std::vector<std
     kTablePinRows.erase(context.state, table.bucket, encode(table.id) + key);
     if (pin->tables.empty()) {
       kPinRows.erase(context.state, table.bucket, key);
+      TRY(make_due(context, table.bucket, key));
     } else {
       kPinRows.put(context.state, table.bucket, key, *pin);
     }

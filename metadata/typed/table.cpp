@@ -11,7 +11,7 @@ extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace
     kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles, kQueueTables;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
     kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
-    kListAllTables, kListEntriesTogether, kGetTableClaims;
+    kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles;
 
 namespace {
 
@@ -46,6 +46,7 @@ constexpr std::array kQueries{
     &kListAllTables,
     &kListEntriesTogether,
     &kGetTableClaims,
+    &kGetTableFiles,
 };
 
 const std::array<RequestTable, 5>& all_tables() {
