@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "firn/base/gather.h"
+#include "firn/metadata/versions.h"
 
 namespace firn::server {
 namespace {
 
-/// Their reads share a question to the node that leads, and are few enough to be in no client's way.
-constexpr std::uint32_t kObjectsAtOnce = 64;
 constexpr std::size_t kBucketsAtOnce = 1'000;
 
 /// Of a hundred thousand objects with names of usual length. Results of jobs stay in memory, and travel as one answer.
@@ -17,19 +15,22 @@ constexpr std::size_t kNamesBytesMax = 8 << 20;
 
 using Extents = std::vector<ExtentId>;  // In order.
 
-Task<bool> lies_in(metadata::Client& metadata, BucketId bucket, std::string key, const Extents& extents) {
-  const auto found = co_await metadata.find_object(bucket, key, false);
-  if (found.code() == Errc::no_such_key) co_return false;  // Deleted since it was listed.
-  if (!found) co_return found.error();
-  co_return std::ranges::any_of(found->object.slices, [&extents](const metadata::Slice& slice) {
+bool lies_in(const metadata::Object& version, const Extents& extents) {
+  return std::ranges::any_of(version.slices, [&extents](const metadata::Slice& slice) {
     return std::ranges::binary_search(extents, slice.extent);
   });
 }
 
+std::string name_of(const metadata::Bucket& bucket, const metadata::KeyedVersion& version) {
+  std::string name = bucket.name + "/" + version.key;
+  if (!version.latest) name += " (noncurrent version " + to_string(version.object.version) + ")";
+  return name;
+}
+
 class Search {
  public:
-  Search(Runtime& runtime, metadata::Client& metadata, Extents extents, std::function<bool()> closing)
-      : runtime_(runtime), metadata_(metadata), extents_(std::move(extents)), closing_(std::move(closing)) {}
+  Search(metadata::Client& metadata, Extents extents, std::function<bool()> closing)
+      : metadata_(metadata), extents_(std::move(extents)), closing_(std::move(closing)) {}
 
   Task<UnreadableObjects> run() {
     std::string after;
@@ -46,23 +47,18 @@ class Search {
 
  private:
   Task<> search(const metadata::Bucket& bucket) {
-    std::string after;
+    metadata::ScanVersions scan;
+    scan.bucket = bucket.id;
     for (bool more = true; more;) {
       if (closing_()) co_return error(Errc::cancelled, "stopping");
-      metadata::ListQuery query;
-      query.bucket = bucket.id;
-      query.start_after = after;
-      query.max_keys = kObjectsAtOnce;
-      CO_TRY_LET(const auto page, co_await metadata_.list_objects(std::move(query)));
-      std::vector<Task<bool>> tasks;
-      for (const auto& entry : page.entries) tasks.push_back(lies_in(metadata_, bucket.id, entry.key, extents_));
-      const auto unreadable = co_await gather(runtime_, std::move(tasks));
-      for (std::size_t i = 0; i < unreadable.size(); ++i) {
-        if (!unreadable[i]) co_return unreadable[i].error();
-        if (*unreadable[i]) note(bucket.name + "/" + page.entries[i].key);
+      const auto page = co_await metadata_.read(scan);
+      if (page.code() == Errc::no_such_bucket) break;  // Deleted since it was listed.
+      if (!page) co_return page.error();
+      for (const metadata::KeyedVersion& version : page->rows) {
+        if (lies_in(version.object, extents_)) note(name_of(bucket, version));
       }
-      after = page.next;
-      more = page.truncated;
+      more = page->truncated;
+      if (more) scan.after = metadata::ScanPoint{page->rows.back().key, page->rows.back().object.version.sequence};
     }
     co_return Unit{};
   }
@@ -73,7 +69,6 @@ class Search {
     if (names_bytes_ <= kNamesBytesMax) found_.names.push_back(std::move(name));
   }
 
-  Runtime& runtime_;
   metadata::Client& metadata_;
   const Extents extents_;
   const std::function<bool()> closing_;
@@ -83,11 +78,11 @@ class Search {
 
 }  // namespace
 
-Task<UnreadableObjects> find_unreadable_objects(Runtime& runtime, metadata::Client& metadata,
-                                                std::vector<ExtentId> extents, std::function<bool()> closing) {
+Task<UnreadableObjects> find_unreadable_objects(metadata::Client& metadata, std::vector<ExtentId> extents,
+                                                std::function<bool()> closing) {
   if (extents.empty()) co_return UnreadableObjects{};
   std::ranges::sort(extents);
-  Search search(runtime, metadata, std::move(extents), std::move(closing));
+  Search search(metadata, std::move(extents), std::move(closing));
   co_return co_await search.run();
 }
 

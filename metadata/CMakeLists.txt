@@ -186,6 +186,7 @@ firn_library(metadata
     query/checker.h
     query/cluster.cpp
     query/entries.cpp
+    query/object_rows.h
     query/objects.cpp
     query/page.cpp
     query/page.h

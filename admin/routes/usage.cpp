@@ -5,6 +5,21 @@
 #include "route.h"
 
 namespace firn::server {
+namespace {
+
+boost::json::object to_json(const std::string& bucket, const metadata::BucketUsage& used) {
+  return {{"bucket", bucket},
+          {"objects", used.objects},
+          {"bytes", used.bytes},
+          {"uploads", used.uploads},
+          {"noncurrent_versions", used.noncurrent_versions},
+          {"noncurrent_bytes", used.noncurrent_bytes},
+          {"delete_markers", used.delete_markers},
+          {"tiered_versions", used.tiered_versions},
+          {"tiered_bytes", used.tiered_bytes}};
+}
+
+}  // namespace
 
 Task<boost::json::object> get_usage(const RouteRequest& request, metadata::Client& metadata) {
   constexpr std::size_t kPage = 1'000;
@@ -22,8 +37,7 @@ Task<boost::json::object> get_usage(const RouteRequest& request, metadata::Clien
       CO_TRY_LET(const auto used, co_await metadata.usage(each.id));
       objects += used.objects;
       bytes += used.bytes;
-      rows.push_back(boost::json::object{
-          {"bucket", each.name}, {"objects", used.objects}, {"bytes", used.bytes}, {"uploads", used.uploads}});
+      rows.push_back(to_json(each.name, used));
     }
   }
   if (!bucket.empty() && rows.empty()) co_return Errc::no_such_bucket;

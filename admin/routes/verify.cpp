@@ -22,8 +22,8 @@ boost::json::array to_json(const std::vector<std::string>& lines) {
 boost::asio::awaitable<boost::json::object> unreadable_objects(const NodeServices& node, std::vector<ExtentId> extents,
                                                                std::uint64_t all) {
   const bool more = all > extents.size();
-  const auto found = co_await find_unreadable_objects(node.runtime, node.metadata, std::move(extents),
-                                                      [&node] { return node.state.closing(); });
+  const auto found =
+      co_await find_unreadable_objects(node.metadata, std::move(extents), [&node] { return node.state.closing(); });
   if (!found) co_return boost::json::object{{"why_unknown", describe_failure(found.error())}};
   co_return boost::json::object{{"count", found->count}, {"more", more}, {"names", to_json(found->names)}};
 }

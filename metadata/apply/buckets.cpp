@@ -1,6 +1,8 @@
 #include <algorithm>
 
 #include "apply/context.h"
+#include "changes/change_log.h"
+#include "lifecycle/due_rows.h"
 #include "rows/scoped.h"
 
 namespace firn::metadata {
@@ -11,11 +13,16 @@ constexpr std::uint64_t kBucketsMax = 10'000;
 /// Rows of feature level 2 that go with the deletion itself. Any others are swept.
 constexpr std::uint32_t kRowsDroppedAtOnce = 100;
 
-/// Erases at most `limit` entries, tables and pins of a deleted bucket. Whether more may remain.
+/// Erases at most `limit` entries, tables, pins, changes and due rows of a deleted bucket. Whether more may remain.
 Result<bool> drop_scope(Context& context, BucketId bucket, std::uint32_t limit) {
   if (context.progress.feature_level < 2) return false;
-  TRY_LET(const std::uint32_t dropped, drop_scoped_rows(context.state, bucket, limit));
-  return dropped == limit;
+  TRY_LET(std::uint32_t dropped, drop_scoped_rows(context.state, bucket, limit));
+  for (const auto drop : {drop_change_rows, drop_due_rows}) {
+    if (dropped >= limit) break;
+    TRY_LET(const std::uint32_t more, drop(context, bucket, limit - dropped));
+    dropped += more;
+  }
+  return dropped >= limit;
 }
 
 }  // namespace
@@ -27,15 +34,22 @@ Result<> expect_bucket(const Context& context, BucketId bucket) {
 }
 
 Result<> change_usage(Context& context, BucketId bucket, UsageChange change) {
-  if (change.objects == 0 && change.bytes == 0 && change.uploads == 0) return {};
+  const bool changes_versions = (change.objects | change.bytes | change.noncurrent_versions | change.noncurrent_bytes |
+                                 change.delete_markers | change.tiered_versions | change.tiered_bytes) != 0;
+  if (!changes_versions && change.uploads == 0) return {};
   const std::string key = keys::bucket_usage(bucket);
   TRY_LET(const auto found, load<BucketUsage>(context.state, Family::buckets, key));
   // Uploads of a deleted bucket are swept after its usage row went.
-  if (!found) return {};
+  if (!found) return changes_versions ? Errc::no_such_bucket : Result<>();
   BucketUsage usage = *found;
   usage.objects += static_cast<std::uint64_t>(change.objects);
   usage.bytes += static_cast<std::uint64_t>(change.bytes);
   usage.uploads += static_cast<std::uint64_t>(change.uploads);
+  usage.noncurrent_versions += static_cast<std::uint64_t>(change.noncurrent_versions);
+  usage.noncurrent_bytes += static_cast<std::uint64_t>(change.noncurrent_bytes);
+  usage.delete_markers += static_cast<std::uint64_t>(change.delete_markers);
+  usage.tiered_versions += static_cast<std::uint64_t>(change.tiered_versions);
+  usage.tiered_bytes += static_cast<std::uint64_t>(change.tiered_bytes);
   store(context.state, Family::buckets, key, usage);
   return {};
 }
@@ -69,6 +83,9 @@ Answer apply(Context& context, DeleteBucket&& remove) {
   const std::string usage_key = keys::bucket_usage(bucket->id);
   TRY_LET(const auto usage, load<BucketUsage>(context.state, Family::buckets, usage_key));
   if (!usage) return corrupt_row(Family::buckets, usage_key, "missing");
+  if (usage->noncurrent_versions != 0 || usage->delete_markers != 0) {
+    return client_error(Errc::bucket_not_empty, "The bucket is not empty. Delete all versions and delete markers.");
+  }
   if (usage->objects != 0) return error(Errc::bucket_not_empty);
   TRY_LET(const bool is_warehouse, kNamespaceRows.any(context.state, bucket->id, {}));
   if (is_warehouse) return client_error(Errc::bucket_not_empty, "The bucket has Iceberg namespaces. Drop them first.");

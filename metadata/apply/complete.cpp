@@ -9,6 +9,7 @@
 #include "rows/bytes.h"
 #include "rows/proto_codec.h"
 #include "rows/record.h"
+#include "versions/version_writer.h"
 
 namespace firn::metadata {
 namespace {
@@ -184,16 +185,18 @@ Answer apply(Context& context, CompleteUpload&& complete) {
   if (!upload) return upload.error();
   TRY_LET(const Parts parts, load_parts(context, complete.upload));
   TRY_LET(const std::vector<const StoredPart*> named, named_parts(complete, parts));
-  TRY_LET(const std::optional<Object> current, load_object(context, complete.bucket, complete.key));
-  TRY_LET(const Object object, assemble(context, complete, *upload, named));
+  TRY_LET(std::optional<Object> current, load_object(context, complete.bucket, complete.key));
+  TRY_LET(Object object, assemble(context, complete, *upload, named));
   TRY(check_conditions(complete.conditions, current ? &*current : nullptr));
 
   // The object holds the extents before the parts let go of them.
-  TRY(put_current(context, complete.bucket, complete.key, object, current));
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, complete.bucket));
+  TRY(writer.add(complete.key, object, std::move(current),
+                 {.kind = Change::Kind::upload_completed, .cause = std::move(complete.cause)}));
   TRY(drop_upload(context, complete.bucket, *upload, static_cast<std::uint32_t>(parts.size()) + 1));
   CompletedRow row{.bucket = complete.bucket,
                    .key = complete.key,
-                   .completed = {.committed = {object.order, object.modified_ms, object.etag},
+                   .completed = {.committed = {object.order, object.modified_ms, object.etag, object.version},
                                  .checksum = object.checksum,
                                  .size_bytes = object.size_bytes}};
   TRY(remember(context, complete.upload, row));

@@ -1,6 +1,9 @@
 #include "apply/context.h"
 #include "apply/extents.h"
+#include "changes/change_log.h"
 #include "rows/record.h"
+#include "versions/object_lock.h"
+#include "versions/version_rows.h"
 
 namespace firn::metadata {
 namespace {
@@ -21,6 +24,10 @@ Answer apply(Context& context, CreateUpload&& create) {
   TRY(expect_bucket(context, create.bucket));
   std::uint8_t storage_class = 0;
   if (!storage_class_number(create.upload.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
+  if (has_lock(create.upload.attributes)) {
+    TRY_LET(const Versioning versioning, load_versioning(context.state, create.bucket));
+    TRY(check_requested_lock(versioning, create.upload.attributes, context.command_ms));
+  }
   Upload upload = std::move(create.upload);
   upload.initiated_ms = context.now_ms;
   const std::string row = keys::upload(create.bucket, upload.key, upload.id);
@@ -28,6 +35,8 @@ Answer apply(Context& context, CreateUpload&& create) {
   if (existing) return error(Errc::already_exists, "upload " + to_string(upload.id));
   store(context.state, Family::uploads, row, upload);
   TRY(change_usage(context, create.bucket, {.uploads = 1}));
+  TRY(record_change(context, create.bucket,
+                    {.kind = Change::Kind::upload_created, .key = upload.key, .value = to_string(upload.id)}));
   return AnswerValue(std::move(upload));
 }
 

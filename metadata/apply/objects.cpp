@@ -3,6 +3,10 @@
 #include "apply/context.h"
 #include "apply/extents.h"
 #include "rows/record.h"
+#include "versions/key_versions.h"
+#include "versions/object_lock.h"
+#include "versions/version_rows.h"
+#include "versions/version_writer.h"
 
 namespace firn::metadata {
 namespace {
@@ -14,14 +18,25 @@ Result<> check_form(const PutObject& put) {
   return {};
 }
 
-Holder holder_of(const Object& object) { return {keys::HolderKind::object, object.order}; }
+Committed committed(const Object& object) { return {object.order, object.modified_ms, object.etag, object.version}; }
 
-/// Removes the object from its key: record, holders and usage. Changes nothing if the object is pinned.
-Result<> remove_current(Context& context, BucketId bucket, std::string_view key, const Object& object) {
-  TRY(check_unpinned(context, bucket, key));
-  TRY(release(context, holder_of(object), object.slices));
-  context.state.erase(Family::current, keys::object(bucket, key));
-  return change_usage(context, bucket, {.objects = -1, .bytes = -static_cast<std::int64_t>(object.size_bytes)});
+Answer put_object(Context& context, PutObject&& put) {
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, put.bucket));
+  TRY(check_requested_lock(writer.versioning(), put.attributes, context.command_ms));
+  TRY_LET(std::optional<Object> current, load_object(context, put.bucket, put.key));
+  TRY(check_conditions(put.conditions, current ? &*current : nullptr));
+  TRY(check_form(put));
+  TRY_LET(std::vector<Slice> slices, take_body(context, std::move(put.body), put.size_bytes));
+  Object object{.order = context.order,
+                .size_bytes = put.size_bytes,
+                .modified_ms = context.now_ms,
+                .etag = std::move(put.etag),
+                .checksum = std::move(put.checksum),
+                .attributes = std::move(put.attributes),
+                .parts = std::move(put.parts),
+                .slices = std::move(slices)};
+  TRY(writer.add(put.key, object, std::move(current), {.kind = Change::Kind::put, .cause = std::move(put.cause)}));
+  return AnswerValue(committed(object));
 }
 
 /// From so many keys on it is looked ahead, a few in each read. An object of many extents does so for its own.
@@ -44,12 +59,13 @@ void read_ahead(const Context& context, const DeleteObjects& remove) {
                     .sets = context.sets,
                     .outcome = outcome,
                     .order = context.order,
-                    .now_ms = context.now_ms};
+                    .now_ms = context.now_ms,
+                    .command_ms = context.command_ms};
       for (std::size_t i = first; i < std::min(first + kKeysOfRead, remove.keys.size()); ++i) {
-        const std::string& key = remove.keys[i].key;
-        const auto current = load_object(aside, remove.bucket, key);
-        const bool few = current && *current && (*current)->slices.size() < kSlicesAhead;
-        if (few) (void)remove_current(aside, remove.bucket, key, **current);
+        const DeleteObject& wanted = remove.keys[i];
+        const auto found = load_version(forgotten, remove.bucket, wanted.key, wanted.version);
+        const bool few = found && *found && (*found)->object.slices.size() < kSlicesAhead;
+        if (few) (void)delete_key(aside, remove.bucket, wanted, {});
       }
     });
   }
@@ -59,45 +75,15 @@ void read_ahead(const Context& context, const DeleteObjects& remove) {
 }  // namespace
 
 Result<std::optional<Object>> load_object(const Context& context, BucketId bucket, std::string_view key) {
-  const std::string row = keys::object(bucket, key);
-  std::string value;
-  TRY_LET(const bool found, context.state.get(Family::current, row, value));
-  if (!found) return std::optional<Object>();
-  TRY_LET(Object object, decode_record(Family::current, row, value));
-  return std::optional<Object>(std::move(object));
-}
-
-Result<> put_current(Context& context, BucketId bucket, std::string_view key, const Object& object,
-                     const std::optional<Object>& replaced) {
-  if (replaced) TRY(check_unpinned(context, bucket, key));
-  TRY(hold(context, holder_of(object), object.slices));
-  UsageChange change{.objects = 1, .bytes = static_cast<std::int64_t>(object.size_bytes)};
-  if (replaced) {
-    TRY(release(context, holder_of(*replaced), replaced->slices));
-    change.objects -= 1;
-    change.bytes -= static_cast<std::int64_t>(replaced->size_bytes);
-  }
-  const std::string row = keys::object(bucket, key);
-  context.state.put(Family::current, row, encode_record(Family::current, row, object));
-  return change_usage(context, bucket, change);
+  return load_current(context.state, bucket, key);
 }
 
 Answer apply(Context& context, PutObject&& put) {
-  TRY(expect_bucket(context, put.bucket));
-  TRY_LET(const std::optional<Object> current, load_object(context, put.bucket, put.key));
-  TRY(check_conditions(put.conditions, current ? &*current : nullptr));
-  TRY(check_form(put));
-  TRY_LET(std::vector<Slice> slices, take_body(context, std::move(put.body), put.size_bytes));
-  const Object object{.order = context.order,
-                      .size_bytes = put.size_bytes,
-                      .modified_ms = context.now_ms,
-                      .etag = std::move(put.etag),
-                      .checksum = std::move(put.checksum),
-                      .attributes = std::move(put.attributes),
-                      .parts = std::move(put.parts),
-                      .slices = std::move(slices)};
-  TRY(put_current(context, put.bucket, put.key, object, current));
-  return AnswerValue(Committed{object.order, object.modified_ms, object.etag});
+  const BucketId bucket = put.bucket;
+  Answer answer = put_object(context, std::move(put));
+  // Without the bucket the update of its usage fails, so a successful write saves this lookup.
+  if (!answer) TRY(expect_bucket(context, bucket));
+  return answer;
 }
 
 /// Slices that one deletion lets go before it leaves the other keys to the next: two objects of the most parts.
@@ -109,22 +95,11 @@ Answer apply(Context& context, DeleteObjects&& remove) {
   read_ahead(context, remove);
   std::vector<Deleted> all;
   all.reserve(remove.keys.size());
-  std::size_t released = 0;
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, remove.bucket));
   for (const DeleteObject& wanted : remove.keys) {
-    if (released >= kReleasedSlicesMax) break;
-    TRY_LET(const std::optional<Object> current, load_object(context, remove.bucket, wanted.key));
-    Deleted& deleted = all.emplace_back();
-    const Result<> allowed = check_conditions({.if_match = wanted.conditions.if_match}, current ? &*current : nullptr);
-    deleted.failure = allowed.code();
-    if (!allowed || !current) continue;
-    const Result<> removed = remove_current(context, remove.bucket, wanted.key, *current);
-    if (removed.code() == Errc::object_pinned || removed.code() == Errc::table_unsettled) {
-      deleted = {.failure = removed.code(), .message = removed.error().message};
-      continue;
-    }
-    TRY(removed);
-    deleted.existed = true;
-    released += current->slices.size();
+    if (writer.moved_slices() >= kReleasedSlicesMax) break;
+    TRY_LET(Deleted deleted, writer.remove(wanted, remove.keys.front().cause));
+    all.push_back(std::move(deleted));
   }
   return AnswerValue(std::move(all));
 }
@@ -132,25 +107,35 @@ Answer apply(Context& context, DeleteObjects&& remove) {
 Answer apply(Context& context, RenameObject&& rename) {
   TRY(expect_bucket(context, rename.bucket));
   if (rename.source_key == rename.key) return error(Errc::invalid_request, "source and destination keys are the same");
-  TRY_LET(const std::optional<Object> source, load_object(context, rename.bucket, rename.source_key));
+  TRY_LET(std::optional<Object> source, load_object(context, rename.bucket, rename.source_key));
   if (!source) return error(Errc::no_such_key);
   TRY(check_conditions(rename.source_conditions, &*source));
-  TRY_LET(const std::optional<Object> current, load_object(context, rename.bucket, rename.key));
+  TRY_LET(std::optional<Object> current, load_object(context, rename.bucket, rename.key));
   TRY(check_conditions(rename.conditions, current ? &*current : nullptr));
-  Object object = *source;
-  object.order = context.order;
-  TRY(put_current(context, rename.bucket, rename.key, object, current));
-  TRY(remove_current(context, rename.bucket, rename.source_key, *source));
-  return AnswerValue(Committed{object.order, object.modified_ms, object.etag});
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, rename.bucket));
+
+  Object copy = *std::move(source);
+  copy.order = context.order;
+  copy.changed = 0;
+  // A lock belongs to the source version, which stays under a delete marker.
+  copy.attributes.retention = {};
+  copy.attributes.legal_hold = LegalHold::unset;
+  Change change{.kind = Change::Kind::put, .cause = rename.cause};
+  if (change.cause.kind == Cause::Kind::request) change.cause.kind = Cause::Kind::copy;
+  TRY(writer.add(rename.key, copy, std::move(current), std::move(change)));
+  TRY_LET(const Deleted deleted, writer.remove({.key = std::move(rename.source_key)}, rename.cause));
+  if (deleted.failure) return client_error(*deleted.failure, deleted.message);
+  return AnswerValue(committed(copy));
 }
 
 Answer apply(Context& context, PutTags&& tags) {
   TRY(expect_bucket(context, tags.bucket));
   TRY_LET(std::optional<Object> object, load_object(context, tags.bucket, tags.key));
   if (!object) return error(Errc::no_such_key);
+  const KeyedVersion before{.key = std::move(tags.key), .object = *object, .latest = true};
+  const auto kind = tags.tags.empty() ? Change::Kind::tags_removed : Change::Kind::tags_changed;
   object->attributes.tags = std::move(tags.tags);
-  const std::string row = keys::object(tags.bucket, tags.key);
-  context.state.put(Family::current, row, encode_record(Family::current, row, *object));
+  TRY(rewrite_version(context, tags.bucket, before, *std::move(object), {.kind = kind}));
   return AnswerValue(Unit{});
 }
 

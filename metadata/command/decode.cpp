@@ -13,6 +13,13 @@ void take(proto::Conditions& in, Conditions& out) {
   out.if_none_match = std::move(*in.mutable_if_none_match());
 }
 
+void take(proto::Cause& in, Cause& out) {
+  out.kind = static_cast<Cause::Kind>(in.kind());
+  out.principal = std::move(*in.mutable_principal());
+  out.source_address = std::move(*in.mutable_source_address());
+  out.request_id = std::move(*in.mutable_request_id());
+}
+
 void take(proto::Body& in, BodyRef& out) {
   out.inline_bytes = std::move(*in.mutable_inline_bytes());
   out.extents.reserve(static_cast<std::size_t>(in.extents_size()));
@@ -68,6 +75,7 @@ bool take(proto::PutObject& in, PutObject& out) {
   out.attributes = from_proto(in.attributes());
   for (const proto::PartInfo& part : in.parts()) out.parts.push_back(from_proto(part));
   take(*in.mutable_body(), out.body);
+  if (in.has_cause()) take(*in.mutable_cause(), out.cause);
   return from_proto(in.checksum(), out.checksum);
 }
 
@@ -78,7 +86,12 @@ bool take(proto::DeleteObjects& in, DeleteObjects& out) {
     DeleteObject& object = out.keys.emplace_back();
     object.key = std::move(*row.mutable_key());
     object.conditions.if_match = std::move(*row.mutable_if_match());
+    if (row.has_version()) object.version = VersionId{row.version().sequence(), row.version().nonce()};
+    object.bypass_governance = row.bypass_governance();
+    if (row.has_if_match_size()) object.if_match_size = row.if_match_size();
+    if (row.has_if_match_modified_ms()) object.if_match_modified_ms = row.if_match_modified_ms();
   }
+  if (in.has_cause() && !out.keys.empty()) take(*in.mutable_cause(), out.keys.front().cause);
   return true;
 }
 
@@ -88,6 +101,7 @@ bool take(proto::RenameObject& in, RenameObject& out) {
   out.key = std::move(*in.mutable_key());
   take(*in.mutable_source_conditions(), out.source_conditions);
   take(*in.mutable_conditions(), out.conditions);
+  if (in.has_cause()) take(*in.mutable_cause(), out.cause);
   return true;
 }
 
@@ -124,6 +138,7 @@ bool take(proto::CompleteUpload& in, CompleteUpload& out) {
   take(*in.mutable_conditions(), out.conditions);
   out.expected_checksum = std::move(*in.mutable_expected_checksum());
   if (in.has_expected_size()) out.expected_size = in.expected_size();
+  if (in.has_cause()) take(*in.mutable_cause(), out.cause);
   return from_bytes(in.upload(), out.upload);
 }
 

@@ -11,6 +11,17 @@ void fill(Conditions&& in, proto::Conditions& out) {
   out.set_if_none_match(std::move(in.if_none_match));
 }
 
+/// Feature level 1 has no change log, so its commands carry no cause.
+template <class Message>
+void fill_cause(Cause&& in, const proto::Command& command, Message& message) {
+  if (command.feature_level() < 2) return;
+  proto::Cause& out = *message.mutable_cause();
+  out.set_kind(static_cast<std::uint32_t>(in.kind));
+  out.set_principal(std::move(in.principal));
+  out.set_source_address(std::move(in.source_address));
+  out.set_request_id(std::move(in.request_id));
+}
+
 void fill(BodyRef&& in, proto::Body& out) {
   out.set_inline_bytes(std::move(in.inline_bytes));
   for (const NewExtent& extent : in.extents) {
@@ -69,6 +80,7 @@ void fill(PutObject&& in, proto::Command& command) {
   to_proto(in.attributes, *out.mutable_attributes());
   for (const PartInfo& part : in.parts) to_proto(part, *out.add_parts());
   fill(std::move(in.body), *out.mutable_body());
+  fill_cause(std::move(in.cause), command, out);
 }
 
 void fill(DeleteObjects&& in, proto::Command& command) {
@@ -78,7 +90,15 @@ void fill(DeleteObjects&& in, proto::Command& command) {
     proto::DeleteObjects::Key& key = *out.add_keys();
     key.set_key(std::move(object.key));
     key.set_if_match(std::move(object.conditions.if_match));
+    if (object.version) {
+      key.mutable_version()->set_sequence(object.version->sequence);
+      key.mutable_version()->set_nonce(object.version->nonce);
+    }
+    key.set_bypass_governance(object.bypass_governance);
+    if (object.if_match_size) key.set_if_match_size(*object.if_match_size);
+    if (object.if_match_modified_ms) key.set_if_match_modified_ms(*object.if_match_modified_ms);
   }
+  if (!in.keys.empty()) fill_cause(std::move(in.keys.front().cause), command, out);
 }
 
 void fill(RenameObject&& in, proto::Command& command) {
@@ -88,6 +108,7 @@ void fill(RenameObject&& in, proto::Command& command) {
   out.set_key(std::move(in.key));
   fill(std::move(in.source_conditions), *out.mutable_source_conditions());
   fill(std::move(in.conditions), *out.mutable_conditions());
+  fill_cause(std::move(in.cause), command, out);
 }
 
 void fill(PutTags&& in, proto::Command& command) {
@@ -129,6 +150,7 @@ void fill(CompleteUpload&& in, proto::Command& command) {
   fill(std::move(in.conditions), *out.mutable_conditions());
   out.set_expected_checksum(std::move(in.expected_checksum));
   if (in.expected_size) out.set_expected_size(*in.expected_size);
+  fill_cause(std::move(in.cause), command, out);
 }
 
 void fill(AbortUpload&& in, proto::Command& command) {

@@ -5,12 +5,24 @@
 
 #include "apply/context.h"
 #include "apply/extents.h"
+#include "changes/change_log.h"
+#include "lifecycle/due_rows.h"
 #include "query/checker.h"
 #include "rows/bytes.h"
 #include "rows/record.h"
+#include "tiers/tier_references.h"
+#include "versions/check_versions.h"
+#include "versions/version_rows.h"
 
 namespace firn::metadata::query {
 namespace {
+
+template <class Slices>
+std::uint64_t total_length(const Slices& slices) {
+  std::uint64_t length = 0;
+  for (const auto& slice : slices) length += slice.length;
+  return length;
+}
 
 class Check : Checker {
  public:
@@ -25,7 +37,11 @@ class Check : Checker {
     TRY(check_degraded());
     TRY(check_freed());
     TRY(check_counters());
-    return check_scoped_rows(state_, report_);
+    TRY(check_scoped_rows(state_, report_));
+    TRY(check_version_rows(state_, report_));
+    TRY(check_change_rows(state_, report_));
+    TRY(check_due_rows(state_, report_));
+    return check_tier_rows(state_, report_);
   }
 
  private:
@@ -131,36 +147,39 @@ class Check : Checker {
   }
 
   Result<> check_objects() {
-    return each(Family::current, {}, [&](std::string_view key, std::string_view value) -> Result<> {
+    TRY(each(Family::current, {}, [&](std::string_view key, std::string_view value) {
       ++report_.objects;
-      TRY_LET(const Object object, decode_record(Family::current, key, value));
-      ByteReader in(key);
-      const auto used = used_.find(BucketId{in.big<std::uint64_t>()});
-      expect(used != used_.end(), "object belongs to no bucket", key);
-      if (used != used_.end()) {
-        ++used->second.objects;
-        used->second.bytes += object.size_bytes;
-      }
-      std::uint64_t length = 0;
-      for (const Slice& slice : object.slices) length += slice.length;
-      expect(length == object.size_bytes, "slice lengths do not add up to the object size", key);
-      return check_held({keys::HolderKind::object, object.order}, object.slices, key);
+      return check_record(Family::current, BucketId{ByteReader(key).big<std::uint64_t>()}, key, value);
+    }));
+    return each(kVersionRows.family, kVersionRows.prefix(), [&](std::string_view key, std::string_view value) {
+      return check_record(kVersionRows.family, ScopedRows::scope_of(key), key, value);
     });
+  }
+
+  Result<> check_record(Family family, BucketId bucket, std::string_view key, std::string_view value) {
+    TRY_LET(const Object object, decode_record(family, key, value));
+    const auto used = used_.find(bucket);
+    expect(used != used_.end(), "object belongs to no bucket", key);
+    if (used != used_.end()) TRY(count_record(value, used->second));
+    expect(is_current(object) == (family == Family::current), "version is in the wrong column family", key);
+    expect(object.is_remote() || total_length(object.slices) == object.size_bytes,
+           "slice lengths do not add up to the object size", key);
+    expect(!object.tiered || total_length(object.tiered->slices) == object.size_bytes,
+           "tier slice lengths do not add up to the object size", key);
+    return check_held({keys::HolderKind::object, object.order}, object.slices, key);
   }
 
   Result<> check_usage() {
     std::uint64_t usages = 0;
-    TRY(each(Family::buckets, keys::bucket_usages_prefix(),
-             [&](std::string_view key, std::string_view value) -> Result<> {
-               ++usages;
-               TRY_LET(const BucketUsage counted, unseal_row<BucketUsage>(Family::buckets, key, value));
-               ByteReader in(key.substr(1));
-               const auto used = used_.find(BucketId{in.big<std::uint64_t>()});
-               expect(used != used_.end() && used->second.objects == counted.objects &&
-                          used->second.bytes == counted.bytes && used->second.uploads == counted.uploads,
-                      "wrong bucket usage counters", key);
-               return {};
-             }));
+    TRY(each(
+        Family::buckets, keys::bucket_usages_prefix(), [&](std::string_view key, std::string_view value) -> Result<> {
+          ++usages;
+          TRY_LET(const BucketUsage counted, unseal_row<BucketUsage>(Family::buckets, key, value));
+          ByteReader in(key.substr(1));
+          const auto used = used_.find(BucketId{in.big<std::uint64_t>()});
+          expect(used != used_.end() && encode(used->second) == encode(counted), "wrong bucket usage counters", key);
+          return {};
+        }));
     expect(usages == used_.size(), "bucket has no usage counters", {});
     return {};
   }
@@ -170,11 +189,12 @@ class Check : Checker {
     std::set<ExtentId> last;
     TRY(each(Family::extents, keys::all_holders_prefix(),
              [&](std::string_view key, std::string_view value) -> Result<> {
-               ++holders;
                ExtentId extent;
                Holder holder;
                if (!keys::parse_holder(key, extent, holder.kind, holder.order))
                  return corrupt_row(Family::extents, key, "key");
+               // `check_change_rows` accounts for the references of the change log.
+               holders += holder.kind == keys::HolderKind::change ? 0 : 1;
                TRY_LET(const HolderRow row, unseal_row<HolderRow>(Family::extents, key, value));
                if (last.contains(extent)) return {};
                last = {extent};

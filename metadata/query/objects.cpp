@@ -1,11 +1,13 @@
 #include <algorithm>
 
 #include "apply/context.h"
+#include "query/object_rows.h"
 #include "query/page.h"
 #include "query/query.h"
 #include "rows/keys.h"
 #include "rows/record.h"
 #include "rows/seal.h"
+#include "versions/version_rows.h"
 
 namespace firn::metadata::query {
 namespace {
@@ -29,7 +31,13 @@ Result<std::optional<SharedBytes>> load_inline(const Reader& state, const Slice&
   return std::optional<SharedBytes>(SharedBytes{owner, owner->view()});
 }
 
-/// Whether all bodies were there.
+Error missing_key(const Reader& state, BucketId bucket, std::string_view key) {
+  TRY_LET(const std::optional<VersionId> marker, find_latest_marker(state, bucket, key));
+  return marker ? delete_marker_error(*marker) : error(Errc::no_such_key);
+}
+
+}  // namespace
+
 Result<bool> load_inline_bodies(const Reader& state, FoundObject& found) {
   found.inline_bodies.clear();
   for (const Slice& slice : found.object.slices) {
@@ -43,23 +51,25 @@ Result<bool> load_inline_bodies(const Reader& state, FoundObject& found) {
 
 Result<ListEntry> entry_of(std::string_view key, std::string_view value) {
   TRY_LET(const RecordHeader header, read_record_header(value));
+  const RecordExtension extension = record_extension(value);
   return ListEntry{.key = std::string(key),
                    .size_bytes = header.size_bytes,
                    .modified_ms = header.modified_ms,
-                   .etag = etag_text(header),
+                   .etag = extension.has(RecordExtension::kDeleteMarker) ? std::string() : etag_text(header),
                    .storage_class = std::string(storage_class_name(header.storage_class)),
                    .checksum_algorithm = checksum_algorithm(header, value),
-                   .checksum_type = static_cast<ChecksumType>(header.checksum_type)};
+                   .checksum_type = static_cast<ChecksumType>(header.checksum_type),
+                   .tier = std::string(record_tier_name(value)),
+                   .restoring = extension.has(RecordExtension::kRestoring),
+                   .restored_until_ms = extension.restored_until_ms};
 }
-
-}  // namespace
 
 Result<FoundObject> find_object(const Reader& state, BucketId bucket, std::string_view key, bool with_inline_bodies) {
   const std::string row = keys::object(bucket, key);
   std::string value;
   for (int vanished = 0; vanished < kVanishedBodiesMax; ++vanished) {
     TRY_LET(const bool exists, state.get(Family::current, row, value));
-    if (!exists) return Errc::no_such_key;
+    if (!exists) return missing_key(state, bucket, key);
     FoundObject found;
     TRY_LET(found.object, decode_record(Family::current, row, value));
     if (!with_inline_bodies) return found;

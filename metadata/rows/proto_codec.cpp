@@ -36,6 +36,9 @@ void to_proto(const Attributes& attributes, proto::Attributes& out) {
   set(attributes.storage_class, &proto::Attributes::mutable_storage_class, out);
   to_proto(attributes.user_metadata, *out.mutable_user_metadata());
   to_proto(attributes.tags, *out.mutable_tags());
+  out.set_retention_mode(static_cast<std::uint32_t>(attributes.retention.mode));
+  out.set_retain_until_ms(attributes.retention.until_ms);
+  out.set_legal_hold(static_cast<std::uint32_t>(attributes.legal_hold));
 }
 
 Attributes from_proto(const proto::Attributes& in) {
@@ -48,7 +51,9 @@ Attributes from_proto(const proto::Attributes& in) {
           .website_redirect = in.website_redirect(),
           .storage_class = in.storage_class(),
           .user_metadata = from_proto(in.user_metadata()),
-          .tags = from_proto(in.tags())};
+          .tags = from_proto(in.tags()),
+          .retention = {static_cast<RetentionMode>(in.retention_mode()), in.retain_until_ms()},
+          .legal_hold = static_cast<LegalHold>(in.legal_hold())};
 }
 
 bool number_is_in_value(ChecksumAlgorithm algorithm) { return algorithm > ChecksumAlgorithm::sha256; }

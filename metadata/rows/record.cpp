@@ -12,7 +12,7 @@
 namespace firn::metadata {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kPlainVersion = 1, kExtendedVersion = 2;
 constexpr std::size_t kEtagDigits = 32;
 constexpr std::uint32_t kPartsMax = 10'000;
 
@@ -47,17 +47,94 @@ bool has_its_xxh3(Family family, std::string_view key, std::string_view value, c
   return xxh3(as_bytes(copy), row_seed(family, key)) == header.xxh3;
 }
 
+bool is_extended(std::string_view value) { return static_cast<std::uint8_t>(value.front()) == kExtendedVersion; }
+
+bool has_valid_extension(std::string_view value) {
+  constexpr std::size_t kFixedBytes = sizeof(RecordHeader) + sizeof(RecordExtension);
+  constexpr std::uint32_t kKnownFlags =
+      RecordExtension::kDeleteMarker | RecordExtension::kTiered | RecordExtension::kRestoring;
+  if (value.size() < kFixedBytes) return false;
+  const RecordExtension extension = record_extension(value);
+  return (extension.flags & ~kKnownFlags) == 0 && extension.tier_name_bytes <= value.size() - kFixedBytes;
+}
+
+std::string_view protobuf_tail(std::string_view value) {
+  if (!is_extended(value)) return value.substr(sizeof(RecordHeader));
+  return value.substr(sizeof(RecordHeader) + sizeof(RecordExtension) + record_extension(value).tier_name_bytes);
+}
+
+bool needs_extension(const Object& object) {
+  return object.version.sequence != 0 || !object.version.is_null() || object.delete_marker ||
+         object.noncurrent_since_ms != 0 || object.changed != 0 || object.tiered ||
+         object.attributes.retention != Retention{} || object.attributes.legal_hold != LegalHold::unset;
+}
+
+/// Returns the extension and the tier's name, and adds the tier's slices to `tail`.
+std::string encode_extension(const Object& object, proto::RecordTail& tail) {
+  RecordExtension extension{.sequence = object.version.sequence,
+                            .nonce = object.version.nonce,
+                            .noncurrent_since_ms = object.noncurrent_since_ms,
+                            .changed = object.changed,
+                            .flags = object.delete_marker ? RecordExtension::kDeleteMarker : 0};
+  std::string_view tier;
+  if (object.tiered) {
+    tier = object.tiered->tier;
+    extension.restored_until_ms = object.tiered->restored_until_ms;
+    extension.flags |= RecordExtension::kTiered | (object.tiered->restoring ? RecordExtension::kRestoring : 0);
+    extension.tier_name_bytes = static_cast<std::uint32_t>(tier.size());
+    for (const TierSlice& slice : object.tiered->slices) {
+      proto::TierSlice& out = *tail.add_tier_slices();
+      out.set_object(to_bytes(slice.object));
+      out.set_object_bytes(slice.object_bytes);
+      out.set_offset(slice.offset);
+      out.set_length(slice.length);
+    }
+  }
+  return std::string(reinterpret_cast<const char*>(&extension), sizeof extension).append(tier);
+}
+
+bool decode_extension(std::string_view value, const proto::RecordTail& tail, Object& object) {
+  const RecordExtension extension = record_extension(value);
+  object.version = {extension.sequence, extension.nonce};
+  object.delete_marker = extension.has(RecordExtension::kDeleteMarker);
+  object.noncurrent_since_ms = extension.noncurrent_since_ms;
+  object.changed = extension.changed;
+  if (object.delete_marker) object.etag.clear();
+  if (!extension.has(RecordExtension::kTiered)) return true;
+  object.tiered = Tiered{.tier = std::string(record_tier_name(value)),
+                         .restoring = extension.has(RecordExtension::kRestoring),
+                         .restored_until_ms = extension.restored_until_ms};
+  for (const proto::TierSlice& in : tail.tier_slices()) {
+    TierSlice slice{.object_bytes = in.object_bytes(), .offset = in.offset(), .length = in.length()};
+    if (!from_bytes(in.object(), slice.object)) return false;
+    object.tiered->slices.push_back(slice);
+  }
+  return true;
+}
+
 }  // namespace
+
+RecordExtension record_extension(std::string_view value) {
+  RecordExtension extension{};
+  if (is_extended(value)) std::memcpy(&extension, value.data() + sizeof(RecordHeader), sizeof extension);
+  return extension;
+}
+
+std::string_view record_tier_name(std::string_view value) {
+  if (!is_extended(value)) return {};
+  return value.substr(sizeof(RecordHeader) + sizeof(RecordExtension), record_extension(value).tier_name_bytes);
+}
 
 Result<RecordHeader> read_record_header(std::string_view value) {
   RecordHeader header;
   if (value.size() < sizeof header) return error(Errc::corrupt, "a record is too short");
   std::memcpy(&header, value.data(), sizeof header);
-  if (header.version != kVersion) {
+  if (header.version != kPlainVersion && header.version != kExtendedVersion) {
     return error(Errc::unsupported_version, "unsupported record version " + std::to_string(header.version));
   }
   if (header.tail_bytes != value.size() - sizeof header || header.storage_class >= std::size(kStorageClasses) ||
-      !valid_checksum_kind(header.checksum_algorithm, header.checksum_type)) {
+      !valid_checksum_kind(header.checksum_algorithm, header.checksum_type) ||
+      (is_extended(value) && !has_valid_extension(value))) {
     return error(Errc::corrupt, "invalid record header");
   }
   return header;
@@ -75,7 +152,7 @@ ChecksumAlgorithm checksum_algorithm(const RecordHeader& header, std::string_vie
   // A field of bytes has wire type 2. Fields come in the order of their numbers.
   constexpr std::uint32_t kAttributes = proto::RecordTail::kAttributesFieldNumber << 3 | 2;
   constexpr std::uint32_t kChecksum = proto::RecordTail::kChecksumFieldNumber << 3 | 2;
-  const std::string_view bytes = value.substr(sizeof header);
+  const std::string_view bytes = protobuf_tail(value);
   google::protobuf::io::CodedInputStream tail(reinterpret_cast<const std::uint8_t*>(bytes.data()),
                                               static_cast<int>(bytes.size()));
   int count = 0;
@@ -114,16 +191,19 @@ std::string encode_record(Family family, std::string_view key, const Object& obj
   tail.set_checksum(kept_value(object.checksum));
   for (const PartInfo& part : object.parts) to_proto(part, *tail.add_parts());
   for (const Slice& slice : object.slices) to_proto(slice, *tail.add_slices());
+  const std::string extension = needs_extension(object) ? encode_extension(object, tail) : std::string();
 
   RecordHeader header{};
-  std::string raw;
-  FIRN_ASSERT(parse_etag(object.etag, raw, header.etag_parts));
+  if (!object.delete_marker) {
+    std::string raw;
+    FIRN_ASSERT(parse_etag(object.etag, raw, header.etag_parts));
+    std::memcpy(header.etag, raw.data(), sizeof header.etag);
+  }
   FIRN_ASSERT(storage_class_number(object.attributes.storage_class, header.storage_class));
-  std::memcpy(header.etag, raw.data(), sizeof header.etag);
-  header.version = kVersion;
+  header.version = extension.empty() ? kPlainVersion : kExtendedVersion;
   header.checksum_algorithm = kept_algorithm(object.checksum.algorithm);
   header.checksum_type = static_cast<std::uint8_t>(object.checksum.type);
-  header.tail_bytes = static_cast<std::uint32_t>(tail.ByteSizeLong());
+  header.tail_bytes = static_cast<std::uint32_t>(extension.size() + tail.ByteSizeLong());
   header.size_bytes = object.size_bytes;
   header.modified_ms = object.modified_ms;
   header.log_index = object.order.log_index;
@@ -131,7 +211,7 @@ std::string encode_record(Family family, std::string_view key, const Object& obj
 
   std::string value;
   value.reserve(sizeof header + header.tail_bytes);
-  value.append(reinterpret_cast<const char*>(&header), sizeof header);
+  value.append(reinterpret_cast<const char*>(&header), sizeof header).append(extension);
   FIRN_ASSERT(tail.AppendToString(&value));
   set_xxh3(family, key, value);
   return value;
@@ -145,7 +225,7 @@ Result<Object> decode_record(Family family, std::string_view key, std::string_vi
   }
   proto::RecordTail tail;
   if (!has_its_xxh3(family, key, value, *header)) return corrupt_row(family, key, "checksum");
-  if (!parse(value.substr(sizeof(RecordHeader)), tail)) return corrupt_row(family, key, "tail");
+  if (!parse(protobuf_tail(value), tail)) return corrupt_row(family, key, "tail");
 
   Object object;
   object.order = {header->shard_epoch, header->log_index};
@@ -160,6 +240,7 @@ Result<Object> decode_record(Family family, std::string_view key, std::string_vi
   for (const proto::PartInfo& part : tail.parts()) object.parts.push_back(from_proto(part));
   object.slices.reserve(static_cast<std::size_t>(tail.slices_size()));
   for (const proto::Slice& slice : tail.slices()) object.slices.push_back(from_proto(slice));
+  if (is_extended(value) && !decode_extension(value, tail, object)) return corrupt_row(family, key, "tier slice");
   return object;
 }
 

@@ -25,6 +25,27 @@ struct RecordHeader {
 };
 static_assert(sizeof(RecordHeader) == 64 && std::has_unique_object_representations_v<RecordHeader>);
 
+/// In a record of version 2 this follows the header. Then come the tier's name and the protobuf tail.
+struct RecordExtension {
+  static constexpr std::uint32_t kDeleteMarker = 1, kTiered = 2, kRestoring = 4;
+
+  std::uint64_t sequence;
+  std::uint64_t nonce;
+  std::int64_t noncurrent_since_ms;
+  std::uint64_t changed;
+  std::int64_t restored_until_ms;
+  std::uint32_t flags;
+  std::uint32_t tier_name_bytes;
+
+  bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
+};
+static_assert(sizeof(RecordExtension) == 48 && std::has_unique_object_representations_v<RecordExtension>);
+
+/// All zero for a record of version 1. `value` must have passed `read_record_header`.
+RecordExtension record_extension(std::string_view value);
+/// Empty unless the version is in a tier. `value` must have passed `read_record_header`.
+std::string_view record_tier_name(std::string_view value);
+
 /// The header of a record whose lengths and numbers make sense. It is not verified: a reader that answers from the rest
 /// uses `decode_record`.
 Result<RecordHeader> read_record_header(std::string_view value);
@@ -39,7 +60,8 @@ std::string_view storage_class_name(std::uint8_t number);
 /// False when Firn knows no such class. Empty is STANDARD.
 bool storage_class_number(std::string_view name, std::uint8_t& number);
 
-/// The value of an object's row. The etag and the storage class must be valid.
+/// The value of an object's row. The etag and the storage class must be valid. The record has version 2 only if version
+/// 1 cannot hold it.
 std::string encode_record(Family family, std::string_view key, const Object& object);
 /// Errc::corrupt when the checksum is another; unsupported_version.
 Result<Object> decode_record(Family family, std::string_view key, std::string_view value);

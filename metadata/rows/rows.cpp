@@ -1,6 +1,7 @@
 #include "rows/rows.h"
 
 #include <algorithm>
+#include <array>
 
 #include "rows/bytes.h"
 #include "rows/keys.h"
@@ -135,6 +136,11 @@ std::string encode(const BucketUsage& usage) {
   append_little(out, usage.objects);
   append_little(out, usage.bytes);
   append_little(out, usage.uploads);
+  // Feature level 1 has only the three counters above.
+  const std::array more{usage.noncurrent_versions, usage.noncurrent_bytes, usage.delete_markers, usage.tiered_versions,
+                        usage.tiered_bytes};
+  if (more == decltype(more){}) return out;
+  for (const std::uint64_t counter : more) append_little(out, counter);
   return out;
 }
 
@@ -143,6 +149,12 @@ bool decode(std::string_view payload, BucketUsage& usage) {
   usage.objects = in.little<std::uint64_t>();
   usage.bytes = in.little<std::uint64_t>();
   usage.uploads = in.little<std::uint64_t>();
+  if (in.done()) return true;
+  usage.noncurrent_versions = in.little<std::uint64_t>();
+  usage.noncurrent_bytes = in.little<std::uint64_t>();
+  usage.delete_markers = in.little<std::uint64_t>();
+  usage.tiered_versions = in.little<std::uint64_t>();
+  usage.tiered_bytes = in.little<std::uint64_t>();
   return in.done();
 }
 
@@ -180,6 +192,8 @@ std::string encode(const CompletedRow& completed) {
   row.set_etag(completed.completed.committed.etag);
   to_proto(completed.completed.checksum, *row.mutable_checksum());
   row.set_size_bytes(completed.completed.size_bytes);
+  row.set_version_sequence(completed.completed.committed.version.sequence);
+  row.set_version_nonce(completed.completed.committed.version.nonce);
   return serialized(row);
 }
 
@@ -189,6 +203,7 @@ bool decode(std::string_view payload, CompletedRow& completed) {
   completed.bucket.value = row.bucket();
   completed.key = row.key();
   completed.completed.committed = {{row.shard_epoch(), row.log_index()}, row.modified_ms(), row.etag()};
+  completed.completed.committed.version = {row.version_sequence(), row.version_nonce()};
   completed.completed.size_bytes = row.size_bytes();
   return true;
 }

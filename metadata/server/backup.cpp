@@ -284,9 +284,9 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
   std::filesystem::rename(path, kept, code);
   TRY(sync_directory(directory));
   const ObjectCensus::Mismatch& first = mismatches->front();
-  return corrupt(
-      fmt::format("found {} objects in bucket {}, whose usage counter says {}; the incomplete backup is in {}",
-                  first.counted.objects, first.bucket.value, first.recorded.objects, code ? path.string() : kept));
+  return corrupt(fmt::format(
+      "found {} objects in bucket {}, whose usage counter says {}; the incomplete backup is in {}",
+      records_in(first.counted), first.bucket.value, records_in(first.recorded), code ? path.string() : kept));
 }
 
 Result<BackupHeader> read_backup_header(const std::filesystem::path& path) {

@@ -3,6 +3,7 @@
 #include "apply/extents.h"
 #include "firn/base/log.h"
 #include "rows/record.h"
+#include "versions/version_rows.h"
 
 namespace firn::metadata {
 namespace {
@@ -15,7 +16,7 @@ Result<> correct_usage(RocksStore& rocks, const ObjectCensus& census) {
   Transaction changes(reader);
   for (const ObjectCensus::Mismatch& bucket : census.mismatches()) {
     log::error("the backup is incomplete: it has {} of the {} objects of bucket {}; restore another one if you can",
-               bucket.counted.objects, bucket.recorded.objects, bucket.bucket.value);
+               records_in(bucket.counted), records_in(bucket.recorded), bucket.bucket.value);
     store(changes, Family::buckets, keys::bucket_usage(bucket.bucket), bucket.counted);
   }
   return rocks.commit(changes);
@@ -55,13 +56,17 @@ Result<> rebuild_references(RocksStore& rocks) {
     rebuilt += rows;
     return {};
   };
-  const auto objects = reader.scan(Family::current, {}, {});
-  for (; objects->valid(); objects->next()) {
-    TRY_LET(const Object object, decode_record(Family::current, objects->key(), objects->value()));
-    TRY(add_missing_references(changes, {keys::HolderKind::object, object.order}, object.slices));
-    TRY(commit_from(kRowsPerCommit));
-  }
-  TRY(objects->status());
+  const auto rebuild_for_objects = [&](Family family, std::string_view prefix) -> Result<> {
+    const auto objects = reader.scan(family, prefix, end_of_prefix(prefix));
+    for (; objects->valid(); objects->next()) {
+      TRY_LET(const Object object, decode_record(family, objects->key(), objects->value()));
+      TRY(add_missing_references(changes, {keys::HolderKind::object, object.order}, object.slices));
+      TRY(commit_from(kRowsPerCommit));
+    }
+    return objects->status();
+  };
+  TRY(rebuild_for_objects(Family::current, {}));
+  TRY(rebuild_for_objects(kVersionRows.family, kVersionRows.prefix()));
   const auto uploads = reader.scan(Family::uploads, {}, {});
   for (; uploads->valid(); uploads->next()) {
     std::uint32_t number = 0;

@@ -9,8 +9,10 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/metadata/upload_id.h"
+#include "firn/metadata/versions.h"
 #include "server/propose.h"
 #include "typed/table.h"
+#include "versions/object_lock.h"
 
 namespace firn::metadata {
 namespace {
@@ -26,6 +28,27 @@ constexpr std::chrono::milliseconds kTimeLook{5};
 
 Error stopping() { return error(Errc::cancelled, "the metadata service is stopping"); }
 Error closed() { return error(Errc::durability_unavailable, "the metadata state is closed"); }
+
+/// Runs `task` if `precondition` succeeds.
+template <class T>
+Task<T> after(Task<> precondition, Task<T> task) {
+  CO_TRY(co_await std::move(precondition));
+  co_return co_await std::move(task);
+}
+
+/// The previous release ignores these members, and would delete the current version. For the null version that is the
+/// same, because no bucket is versioned at feature level 1.
+bool needs_level_2(const DeleteObject& wanted) {
+  return (wanted.version && !wanted.version->is_null()) || wanted.if_match_size || wanted.if_match_modified_ms;
+}
+
+/// For a full drive: Errc::insufficient_storage if deleting a key of this bucket adds a delete marker.
+Task<> expect_no_markers(Client& client, BucketId bucket) {
+  CO_TRY_LET(const Versioning versioning, co_await read_versioning(client, bucket));
+  if (versioning.state == Versioning::State::off) co_return Unit{};
+  co_return client_error(Errc::insufficient_storage,
+                         "A metadata drive is full, so no delete marker can be added. Delete versions by their id.");
+}
 
 }  // namespace
 
@@ -245,22 +268,38 @@ Task<FoundObject> LocalClient::find_object(BucketId bucket, std::string_view key
   });
 }
 
-Task<Committed> LocalClient::put_object(PutObject put) { return command<Committed>(std::move(put), Grows::yes); }
+Task<Committed> LocalClient::put_object(PutObject put) {
+  if (!has_lock(put.attributes)) return command<Committed>(std::move(put), Grows::yes);
+  return after(require_level(2), command<Committed>(std::move(put), Grows::yes));
+}
 
 Task<std::vector<Deleted>> LocalClient::delete_objects(BucketId bucket, std::vector<DeleteObject> keys) {
+  if (std::ranges::any_of(keys, needs_level_2)) CO_TRY(co_await require_level(2));
+  Result<> markers;
+  if (parts_.reserve.short_of_space()) markers = co_await expect_no_markers(*this, bucket);
+  if (!markers && markers.code() != Errc::insufficient_storage) co_return markers.error();
+  const auto is_rejected = [&markers](const DeleteObject& wanted) { return !markers && !wanted.version; };
   std::vector<Deleted> all;
-  while (true) {
+  do {
     const std::span left = std::span(keys).subspan(all.size());
+    if (!left.empty() && is_rejected(left.front())) {
+      all.push_back({.failure = markers.code(), .message = markers.error().message});
+      continue;
+    }
     const std::span next = left.first(std::min(left.size(), kKeysDeletedAtOnce));
-    Operation operation = DeleteObjects{bucket, {next.begin(), next.end()}};
+    if (!all.empty()) next.front().cause = keys.front().cause;
+    Operation operation = DeleteObjects{bucket, {next.begin(), std::ranges::find_if(next, is_rejected)}};
     CO_TRY_LET(std::vector<Deleted> done, co_await command<std::vector<Deleted>>(std::move(operation), Grows::no));
+    if (done.empty()) break;
     all.insert(all.end(), done.begin(), done.end());
-    if (all.size() >= keys.size() || done.empty()) co_return all;
-  }
+  } while (all.size() < keys.size());
+  co_return all;
 }
 
 Task<Committed> LocalClient::rename_object(RenameObject rename) {
-  return command<Committed>(std::move(rename), Grows::no);
+  if (!parts_.reserve.short_of_space()) return command<Committed>(std::move(rename), Grows::no);
+  const BucketId bucket = rename.bucket;
+  return after(expect_no_markers(*this, bucket), command<Committed>(std::move(rename), Grows::no));
 }
 
 Task<> LocalClient::put_tags(BucketId bucket, std::string key, NameValues tags) {
@@ -275,7 +314,8 @@ Task<ListPage> LocalClient::list_objects(ListQuery query) {
 
 Task<Upload> LocalClient::create_upload(BucketId bucket, Upload upload) {
   upload.id = new_upload_id(parts_.clock.now_unix_ms());
-  return command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes);
+  if (!has_lock(upload.attributes)) return command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes);
+  return after(require_level(2), command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes));
 }
 
 Task<Upload> LocalClient::find_upload(BucketId bucket, std::string_view key, const Uuid& upload) {

@@ -10,10 +10,15 @@
 
 namespace firn::metadata {
 
+/// Current versions, noncurrent versions and delete markers.
+constexpr std::uint64_t records_in(const BucketUsage& usage) {
+  return usage.objects + usage.noncurrent_versions + usage.delete_markers;
+}
+
 /// Counts the object rows of one metadata group and compares them with the buckets' usage counters. The two are in
 /// different column families and change in one batch, so a difference means that rows are missing.
 ///
-/// Threads: one. Memory: two counters for each bucket.
+/// Threads: one. Memory: two sets of counters for each bucket.
 class ObjectCensus {
  public:
   struct Mismatch {

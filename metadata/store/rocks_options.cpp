@@ -126,7 +126,7 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
   out.level_compaction_dynamic_level_bytes = true;
   out.compression = family == Family::inline_bodies ? rocksdb::kNoCompression : rocksdb::kLZ4Compression;
   out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  if (family == Family::current || family == Family::extents) {
+  if (family == Family::current || family == Family::uploads || family == Family::extents) {
     out.table_properties_collector_factories.push_back(
         rocksdb::NewCompactOnDeletionCollectorFactory(kRemovalWindow, kRemovalTrigger));
   }

@@ -1,8 +1,17 @@
+#include <array>
+
 #include "typed/table.h"
 
 namespace firn::metadata {
 
-// Command numbers 20 to 29.
-RequestTable version_requests() { return {}; }
+extern const CommandType kConfigureVersioning, kChangeVersion;
+extern const QueryType kFindVersion, kListVersions, kScanVersions;
+
+RequestTable version_requests() {
+  // Command numbers 20 to 29.
+  static constexpr auto kCommands = std::to_array<CommandRow>({{20, &kConfigureVersioning}, {21, &kChangeVersion}});
+  static constexpr std::array kQueries{&kFindVersion, &kListVersions, &kScanVersions};
+  return {kCommands, kQueries};
+}
 
 }  // namespace firn::metadata

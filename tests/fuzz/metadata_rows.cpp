@@ -10,6 +10,7 @@
 #include "rows/record.h"
 #include "rows/rows.h"
 #include "rows/seal.h"
+#include "versions/version_rows.h"
 
 namespace {
 
@@ -49,6 +50,7 @@ void sealed(std::string_view payload) {
   small_row<SetHistory>(payload);
   small_row<std::uint64_t>(payload);
   small_row<Uuid>(payload);
+  small_row<VersionId>(payload);
 }
 
 void record(std::string_view input) {
@@ -58,7 +60,7 @@ void record(std::string_view input) {
   // With its version, length and checksum right, the rest is up to the decoder.
   RecordHeader header;
   std::memcpy(&header, value.data(), sizeof header);
-  header.version = 1;
+  header.version = header.version % 2 == 0 ? 2 : 1;
   header.tail_bytes = static_cast<std::uint32_t>(value.size() - sizeof header);
   header.xxh3 = 0;
   std::memcpy(value.data(), &header, sizeof header);
@@ -66,7 +68,8 @@ void record(std::string_view input) {
   std::memcpy(value.data(), &header, sizeof header);
   const auto object = decode_record(Family::current, kKey, value);
   if (!object) return;
-  if (!valid_etag(object->etag)) return;  // More parts than an upload has: apply refuses to write it.
+  // More parts than an upload has: apply refuses to write it.
+  if (!object->delete_marker && !valid_etag(object->etag)) return;
   const std::string once = encode_record(Family::current, kKey, *object);
   const auto again = decode_record(Family::current, kKey, once);
   FIRN_ASSERT(again && encode_record(Family::current, kKey, *again) == once);
@@ -94,6 +97,10 @@ void row_keys(std::string_view row) {
   std::uint64_t sequence = 0;
   if (keys::parse_freed(row, sequence)) FIRN_ASSERT(keys::freed(sequence) == row);
   BucketId bucket;
+  if (keys::parse_version(row, key, sequence)) {
+    FIRN_ASSERT(ScopedRows::suffix_of(keys::version(bucket, key, sequence)) == ScopedRows::suffix_of(row));
+  }
+  if (const auto version = parse_version_id(row)) FIRN_ASSERT(to_string(*version) == row);
   if (keys::parse_deleted_bucket(row, bucket)) FIRN_ASSERT(keys::deleted_bucket(bucket) == row);
 }
 

@@ -372,8 +372,9 @@ def test_usage_counts_what_the_buckets_hold(own, firn, rng):
     s3.put_object(Bucket="first", Key="a", Body=b"shorter")
     s3.delete_object(Bucket="first", Key="b")
     s3.create_multipart_upload(Bucket="first-too", Key="u")
-    first = {"bucket": "first", "objects": 2, "bytes": LARGE + 7, "uploads": 0}
-    second = {"bucket": "first-too", "objects": 2, "bytes": 2 * SMALL, "uploads": 1}
+    plain = dict.fromkeys(("noncurrent_versions", "noncurrent_bytes", "delete_markers", "tiered_versions", "tiered_bytes"), 0)
+    first = {"bucket": "first", "objects": 2, "bytes": LARGE + 7, "uploads": 0, **plain}
+    second = {"bucket": "first-too", "objects": 2, "bytes": 2 * SMALL, "uploads": 1, **plain}
     assert firn.json("usage") == {"buckets": [first, second], "objects": 4, "bytes": LARGE + 7 + 2 * SMALL}
     assert firn.json("usage", "first") == {"buckets": [first], "objects": 2, "bytes": LARGE + 7}
     shown = firn.text("usage").splitlines()

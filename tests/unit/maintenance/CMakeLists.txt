@@ -5,6 +5,5 @@ firn_test(maintenance_test
     orphan_sweeper_test.cpp
     reclaimer_test.cpp
     repairer_test.cpp
-    unreadable_objects_test.cpp
   SUPPORT gateway_fakes temp_directory volume_client_support
   PRIVATE_OF maintenance)

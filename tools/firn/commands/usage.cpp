@@ -14,6 +14,22 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   return call(arguments, environment, "GET", "usage", std::move(parameters));
 }
 
+/// A second table with the buckets that have noncurrent versions, delete markers or tiered versions. Empty if none has.
+std::string versions_table(const boost::json::array& buckets) {
+  Table table({"BUCKET", "NONCURRENT", "NONCURRENT SIZE", "DELETE MARKERS", "TIERED", "TIERED SIZE"}, {1, 2, 3, 4, 5});
+  bool any = false;
+  for (const auto& bucket : buckets) {
+    const auto& row = bucket.as_object();
+    const auto noncurrent = number_at(row, "noncurrent_versions"), markers = number_at(row, "delete_markers"),
+               tiered = number_at(row, "tiered_versions");
+    if (noncurrent == 0 && markers == 0 && tiered == 0) continue;
+    any = true;
+    table.add({text_at(row, "bucket"), std::to_string(noncurrent), format_bytes(number_at(row, "noncurrent_bytes")),
+               std::to_string(markers), std::to_string(tiered), format_bytes(number_at(row, "tiered_bytes"))});
+  }
+  return any ? "\n" + table.text() : std::string();
+}
+
 Report render(const boost::json::object& usage, const Arguments&) {
   Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
   const auto buckets = array_at(usage, "buckets");
@@ -26,7 +42,7 @@ Report render(const boost::json::object& usage, const Arguments&) {
     add(text_at(row, "bucket"), row, std::to_string(number_at(row, "uploads")));
   }
   if (buckets.size() != 1) add("total", usage, "");
-  return {table.text()};
+  return {table.text() + versions_table(buckets)};
 }
 
 }  // namespace

@@ -7,7 +7,6 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
-#include "firn/base/runtime.h"
 #include "firn/metadata/client.h"
 
 namespace firn::server {
@@ -20,14 +19,14 @@ inline constexpr std::size_t kUnreadableExtentsMax = 1'000'000;
 
 struct UnreadableObjects {
   std::uint64_t count = 0;
-  std::vector<std::string> names;  ///< "bucket/key" of the first of them.
+  std::vector<std::string> names;  ///< "bucket/key" of the first of them. A noncurrent version has its id appended.
 };
 
-/// The objects that have data in any of these extents. Metadata knows an extent's holders by number, not by name: the
-/// record of every object is read. Nothing is read where there are no extents.
+/// The object versions that have data in any of these extents. Metadata knows an extent's holders by number, not by
+/// name: the record of every version is read. Nothing is read where there are no extents.
 ///
 /// Threads: any io thread. Memory: 8 MiB of names. Errc::cancelled when `closing` begins to hold.
-Task<UnreadableObjects> find_unreadable_objects(Runtime& runtime, metadata::Client& metadata,
-                                                std::vector<ExtentId> extents, std::function<bool()> closing);
+Task<UnreadableObjects> find_unreadable_objects(metadata::Client& metadata, std::vector<ExtentId> extents,
+                                                std::function<bool()> closing);
 
 }  // namespace firn::server
