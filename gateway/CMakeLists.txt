@@ -80,6 +80,7 @@ firn_library(gateway
     s3/bucket_settings.h
     s3/bucket_tags.cpp
     s3/bucket_tags.h
+    s3/bucket_versioning.cpp
     s3/buckets.cpp
     s3/cause.h
     s3/checksum_headers.cpp
@@ -113,9 +114,12 @@ firn_library(gateway
     s3/list_token.cpp
     s3/list_token.h
     s3/list_uploads.cpp
+    s3/lock_headers.cpp
+    s3/lock_headers.h
     s3/object_attributes.cpp
     s3/object_headers.cpp
     s3/object_headers.h
+    s3/object_lock.cpp
     s3/object_tagging.cpp
     s3/operation.h
     s3/operations.cpp
@@ -133,6 +137,7 @@ firn_library(gateway
     s3/request_body.h
     s3/request_checks.cpp
     s3/request_checks.h
+    s3/restore_object.cpp
     s3/route.cpp
     s3/s3_errors.h
     s3/tagging.cpp
@@ -145,6 +150,10 @@ firn_library(gateway
     s3/upload_id.cpp
     s3/upload_id.h
     s3/upload_part.cpp
+    s3/version_documents.cpp
+    s3/version_documents.h
+    s3/version_ids.cpp
+    s3/version_ids.h
     s3/xml_reader.cpp
     s3/xml_reader.h
     s3/xml_writer.cpp

@@ -1,5 +1,7 @@
 #include "s3/authorization.h"
 
+#include <algorithm>
+#include <array>
 #include <optional>
 
 #include "firn/base/assert.h"
@@ -8,6 +10,29 @@
 #include "s3/operations.h"
 
 namespace firn::gateway {
+
+namespace {
+
+struct VersionAction {
+  std::string_view current, version;
+};
+constexpr auto kVersionActions = std::to_array<VersionAction>({
+    {"s3:GetObject", "s3:GetObjectVersion"},
+    {"s3:DeleteObject", "s3:DeleteObjectVersion"},
+    {"s3:GetObjectAttributes", "s3:GetObjectVersionAttributes"},
+    {"s3:GetObjectAcl", "s3:GetObjectVersionAcl"},
+    {"s3:PutObjectAcl", "s3:PutObjectVersionAcl"},
+    {"s3:GetObjectTagging", "s3:GetObjectVersionTagging"},
+    {"s3:PutObjectTagging", "s3:PutObjectVersionTagging"},
+    {"s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging"},
+});
+
+}  // namespace
+
+std::string_view action_on_version(std::string_view action) {
+  const auto* const row = std::ranges::find(kVersionActions, action, &VersionAction::current);
+  return row == kVersionActions.end() ? action : row->version;
+}
 
 Task<Reply> run_operation(const Operation& operation, Request& request) {
   request.operation = &operation;
@@ -26,8 +51,11 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
 }
 
 Result<> authorize_operation(const Operation& operation, const Request& request) {
-  return authorize(request, operation.action,
-                   {.bucket = request.bucket, .name = request.key, .any_key = operation.handle == delete_objects});
+  const Resource resource{.bucket = request.bucket, .name = request.key, .any_key = operation.handle == delete_objects};
+  // The document of DeleteObjects may name keys, versions or both.
+  if (resource.any_key && authorize(request, operation.action, resource)) return Unit{};
+  const bool of_version = resource.any_key || request.query.has("versionId");
+  return authorize(request, of_version ? action_on_version(operation.action) : operation.action, resource);
 }
 
 Result<> authorize(const Request& request, std::string_view action, const Resource& resource) {

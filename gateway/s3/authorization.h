@@ -20,6 +20,9 @@ Task<Reply> run_operation(const Operation& operation, Request& request);
 /// Step 1 alone. Errc::access_denied.
 Result<> authorize_operation(const Operation& operation, const Request& request);
 
+/// The action that replaces `action` when a request names a version, such as s3:GetObjectVersion.
+std::string_view action_on_version(std::string_view action);
+
 /// For a further resource that a handler touches. Errc::access_denied.
 Result<> authorize(const Request& request, std::string_view action, const Resource& resource);
 

@@ -37,7 +37,6 @@ constexpr auto kSettings = std::to_array<Setting>({
 
     {"encryption", "ServerSideEncryptionConfigurationNotFoundError",
      "The server side encryption configuration was not found"},
-    {"object-lock", "ObjectLockConfigurationNotFoundError", "Object Lock configuration does not exist for this bucket"},
     {"policy", "NoSuchBucketPolicy", "The bucket policy does not exist"},
     {"publicAccessBlock", "NoSuchPublicAccessBlockConfiguration",
      "The public access block configuration was not found"},

@@ -1,5 +1,8 @@
 #include <algorithm>
 
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
@@ -14,6 +17,7 @@
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
 #include "s3/tagging.h"
+#include "s3/version_ids.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -24,6 +28,7 @@ namespace {
 /// CreateBucketConfiguration holds one short name and up to 50 tags.
 constexpr std::size_t kConfigurationBytesMax = 128 * 1024;
 constexpr std::size_t kLocationBytesMax = 63;
+constexpr std::string_view kObjectLockHeader = "x-amz-bucket-object-lock-enabled";
 
 bool is_region_name(std::string_view name) {
   return !name.empty() && name.size() <= kLocationBytesMax && std::all_of(name.begin(), name.end(), [](char c) {
@@ -69,11 +74,21 @@ Task<Configuration> read_configuration(Request& request) {
   co_return configuration;
 }
 
+/// Adds the entry that turns on versioning and object lock, if the request asks for object lock.
+Result<> add_object_lock(const Request& request, Configuration& configuration) {
+  const std::string_view lock = request.header(kObjectLockHeader);
+  if (lock.empty() || boost::beast::iequals(lock, "false")) return Unit{};
+  if (!boost::beast::iequals(lock, "true")) return invalid_argument("Expected true or false.", kObjectLockHeader, lock);
+  for (const std::string_view action : {"s3:PutBucketVersioning", "s3:PutBucketObjectLockConfiguration"}) {
+    TRY(authorize(request, action, {.bucket = request.bucket}));
+  }
+  const metadata::Versioning locked{.state = metadata::Versioning::State::enabled, .object_lock = true};
+  configuration.settings.push_back({std::string(metadata::kVersioningKind), "", metadata::encode_value(locked)});
+  return Unit{};
+}
+
 /// Headers of CreateBucket that would make another kind of bucket.
 Result<> check_create_headers(const Request& request) {
-  constexpr std::string_view kLock = "x-amz-bucket-object-lock-enabled";
-  const std::string_view lock = request.header(kLock);
-  if (!lock.empty() && !boost::beast::iequals(lock, "false")) return unsupported_header(kLock);
   const std::string_view ownership = request.header("x-amz-object-ownership");
   if (!ownership.empty() && ownership != "BucketOwnerEnforced") return unsupported_header("x-amz-object-ownership");
   auto supported = reject_unsupported_write_headers(request);
@@ -148,13 +163,16 @@ Result<> validate_put_bucket_acl(const Request& request) {
 Task<Reply> create_bucket(Request& request) {
   CO_TRY_LET(const auto conditions, write_conditions(request));
   if (!conditions.if_match.empty()) co_return unsupported_header("If-Match");
-  CO_TRY_LET(const Configuration configuration, co_await read_configuration(request));
+  if (!conditions.if_none_match.empty() && conditions.if_none_match != "*")
+    co_return unsupported_header("If-None-Match");
+  CO_TRY_LET(Configuration configuration, co_await read_configuration(request));
+  CO_TRY(add_object_lock(request, configuration));
   const auto created =
       co_await request.store->create_bucket(request.bucket, configuration.location, configuration.settings);
   if (created.code() == Errc::bucket_already_owned_by_you && !conditions.if_none_match.empty()) {
     co_return Errc::precondition_failed;
   }
-  // With tags a repeat fails in every region, because they were not stored.
+  // With tags or object lock a repeat fails in every region, because they were not stored.
   const bool again = created.code() == Errc::bucket_already_owned_by_you && request.region == kUsEast1 &&
                      configuration.settings.empty();
   if (!again) CO_TRY(created);
@@ -192,12 +210,6 @@ Task<Reply> get_bucket_location(Request& request) {
   co_return xml_reply(std::move(xml));
 }
 
-// GetBucketVersioning: a bucket that never had versions answers an empty configuration.
-Task<Reply> get_bucket_versioning(Request& request) {
-  CO_TRY(bucket_id(request));
-  co_return xml_reply(XmlWriter("VersioningConfiguration"));
-}
-
 // GetBucketAcl.
 Task<Reply> get_bucket_acl(Request& request) {
   CO_TRY(bucket_id(request));
@@ -209,20 +221,25 @@ Task<Reply> put_bucket_acl(Request& request) { return put_acl(request); }
 
 // GetObjectAcl.
 Task<Reply> get_object_acl(Request& request) {
-  CO_TRY(check_version_id(request));
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(co_await request.store->find(bucket, request.key));
-  CO_TRY(co_await check_current_object(request, bucket));
-  co_return acl_reply(request);
+  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
+  CO_TRY(check_found_object(request, object));
+  Reply reply = acl_reply(request);
+  add_version_id(reply, object.version, version);
+  co_return reply;
 }
 
 // PutObjectAcl.
 Task<Reply> put_object_acl(Request& request) {
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(co_await request.store->find(bucket, request.key));
-  CO_TRY(co_await check_current_object(request, bucket));
+  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
+  CO_TRY(check_found_object(request, object));
   CO_TRY(reject_unsupported_write_headers(request));
-  co_return co_await put_acl(request);
+  CO_TRY_LET(Reply reply, co_await put_acl(request));
+  add_version_id(reply, object.version, version);
+  co_return reply;
 }
 
 }  // namespace firn::gateway

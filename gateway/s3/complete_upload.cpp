@@ -10,6 +10,7 @@
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
@@ -17,6 +18,7 @@
 #include "s3/timestamps.h"
 #include "s3/upload_checksum.h"
 #include "s3/upload_id.h"
+#include "s3/version_ids.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -184,7 +186,14 @@ Task<Reply> complete_multipart_upload(Request& request) {
   xml.element("Key", legible_in_xml(request.key));
   xml.etag(completed->committed.etag);
   write_checksum(xml, completed->checksum, complete.parts.size(), true);
-  co_return xml_reply(std::move(xml));
+  Reply reply = xml_reply(std::move(xml));
+  add_version_id(reply, completed->committed.version);
+  if (may_have_rules(request, bucket)) {
+    ExpiringObject object{.size_bytes = completed->size_bytes, .modified_ms = completed->committed.modified_ms};
+    if (upload) object.tags = &upload->attributes.tags;
+    co_await add_expiration(request, bucket, object, reply);
+  }
+  co_return reply;
 }
 
 // AbortMultipartUpload.

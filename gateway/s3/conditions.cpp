@@ -113,10 +113,8 @@ Result<metadata::Conditions> write_tags(const Request& request) {
   if (!if_match) return std::move(if_match).error();
   auto if_none_match = single_tag(request, kIfNoneMatch);
   if (!if_none_match) return std::move(if_none_match).error();
-  if (!if_none_match->empty() && *if_none_match != "*") {
-    // S3 knows no other form of it on a write.
-    return unsupported_header(kIfNoneMatch);
-  }
+  // Apply compares strong tags. An empty or weak one would never match, so the write would be unconditional.
+  if (*if_none_match == kNoObjectsTag || if_none_match->starts_with("W/")) return unsupported_header(kIfNoneMatch);
   return metadata::Conditions{.if_match = *std::move(if_match), .if_none_match = *std::move(if_none_match)};
 }
 
@@ -133,11 +131,16 @@ Task<> check_current_object(const Request& request, BucketId bucket) {
   const auto found = co_await request.store->find(bucket, request.key);
   if (found.code() == Errc::no_such_key && !conditions.if_match) co_return Unit{};
   if (!found) co_return found.error();
-  auto held = check_conditions(conditions, found->object);
-  if (held.code() != Errc::not_modified) co_return held;
+  co_return check_found_object(request, found->object);
+}
+
+Result<> check_found_object(const Request& request, const metadata::Object& object) {
+  const ReadConditions conditions = read_conditions(request);
+  auto held = check_conditions(conditions, object);
+  if (held.code() != Errc::not_modified) return held;
   // Tags can change while the entity tag stays the same, so a read gets the full response instead of 304.
-  if (request.method == Verb::get) co_return Unit{};
-  co_return failed(conditions.if_none_match ? kIfNoneMatch : kIfModifiedSince, conditions);
+  if (request.method == Verb::get) return Unit{};
+  return failed(conditions.if_none_match ? kIfNoneMatch : kIfModifiedSince, conditions);
 }
 
 std::string condition_tag(std::optional<std::string_view> stated) {

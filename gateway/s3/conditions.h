@@ -37,9 +37,11 @@ Result<metadata::Conditions> write_conditions(const Request& request);
 Result<metadata::Conditions> write_tags(const Request& request);
 /// For a write that cannot evaluate conditions: Errc::not_implemented if the request has one.
 Result<> reject_conditions(const Request& request);
-/// For a request that neither changes an object nor returns its bytes (the steps of a multipart upload, ACLs, reading
-/// tags): evaluates the conditions against the current object. Errc::precondition_failed, or no_such_key for If-Match.
+/// For a request that neither changes an object nor returns its bytes (the steps of a multipart upload): evaluates the
+/// conditions against the current object. Errc::precondition_failed, or no_such_key for If-Match.
 Task<> check_current_object(const Request& request, BucketId bucket);
+/// The same against a version that was read already, for ACLs and tags.
+Result<> check_found_object(const Request& request, const metadata::Object& object);
 /// The tag a client states as a condition, as metadata::Conditions has it: without quotes, and empty only if there is
 /// no condition. One that is stated but empty becomes a tag that no object has.
 std::string condition_tag(std::optional<std::string_view> stated);

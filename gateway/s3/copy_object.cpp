@@ -6,9 +6,12 @@
 #include "s3/copy_source.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/timestamps.h"
+#include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -28,9 +31,9 @@ Result<ChecksumAlgorithm> asked_algorithm(const Request& request) {
   return name.empty() ? Result<ChecksumAlgorithm>(ChecksumAlgorithm::none) : parse_checksum_algorithm(name);
 }
 
-/// An object may be copied onto itself only to change something about it.
+/// An object may be copied onto itself only to change something about it, or to make an older version current.
 Result<> check_self_copy(const Request& request, const SourceName& source, const objects::CopyRequest& copy) {
-  const bool onto_itself = source.bucket == request.bucket && source.key == request.key;
+  const bool onto_itself = source.bucket == request.bucket && source.key == request.key && !source.version;
   const bool changes = !copy.keep_attributes || request.has_header("x-amz-storage-class") ||
                        request.has_header("x-amz-website-redirect-location") ||
                        copy.algorithm != ChecksumAlgorithm::none;
@@ -70,14 +73,12 @@ Task<Reply> copy_object(Request& request) {
   CO_TRY_LET(auto source, authorized_copy_source(request));
   CO_TRY_LET(auto copy, parse_copy(request, source));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  if (has_lock(copy.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
   copy.bucket = bucket;
-  copy.source = {.bucket = source_bucket->id,
-                 .key = source.key,
-                 .check = [conditions = copy_source_conditions(request)](const metadata::Object& object) {
-                   return check_conditions(conditions, object);
-                 }};
+  CopiedVersion from;
+  copy.source = checked_source(request, source_bucket->id, source, from);
   request.may_take_long = true;  // Where bytes are moved or read.
   const auto copied = co_await request.store->copy(std::move(copy));
   if (!copied) co_return co_await copy_failure(request, copied.error(), std::move(source));
@@ -86,7 +87,14 @@ Task<Reply> copy_object(Request& request) {
   xml.plain("LastModified", iso8601(copied->committed.modified_ms));
   xml.etag(copied->committed.etag);
   write_checksum(xml, copied->checksum, copied->part_count, true);
-  co_return xml_reply(std::move(xml));
+  Reply reply = xml_reply(std::move(xml));
+  add_version_id(reply, copied->committed.version);
+  add_source_version(reply, source, from);
+  if (may_have_rules(request, bucket)) {
+    const ExpiringObject object{.size_bytes = from.size_bytes, .modified_ms = copied->committed.modified_ms};
+    co_await add_expiration(request, bucket, object, reply);
+  }
+  co_return reply;
 }
 
 }  // namespace firn::gateway

@@ -1,11 +1,13 @@
 #include "s3/copy_source.h"
 
 #include "auth/uri_encoding.h"
+#include "firn/base/try.h"
+#include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/conditions.h"
 #include "s3/error_reply.h"
-#include "s3/object_headers.h"
 
 namespace firn::gateway {
 
@@ -20,18 +22,17 @@ Error malformed(std::string_view header) {
 
 Task<> look_up(objects::Store& store, const SourceName& source) {
   CO_TRY_LET(const auto bucket, co_await store.find_bucket(source.bucket));
-  CO_TRY(co_await store.find(bucket.id, source.key));
+  CO_TRY(co_await store.find_version(bucket.id, source.key, source.version, false));
   co_return Unit{};
 }
 
 }  // namespace
 
 Result<SourceName> parse_copy_source(std::string_view header) {
+  AskedVersion version;
   // A '?' of the key itself is encoded, so the first literal one begins the version.
   if (const auto mark = header.find(kVersionMark); mark != std::string_view::npos) {
-    if (auto version = check_version_id(header.substr(mark + kVersionMark.size())); !version) {
-      return std::move(version).error();
-    }
+    TRY_LET(version, parse_asked_version(header.substr(mark + kVersionMark.size())));
     header = header.substr(0, mark);
   }
   std::string decoded;
@@ -39,7 +40,7 @@ Result<SourceName> parse_copy_source(std::string_view header) {
   const std::string_view path = std::string_view(decoded).substr(decoded.starts_with('/') ? 1 : 0);
   const auto slash = path.find('/');
   if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed(header);
-  SourceName source{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1))};
+  SourceName source{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1)), version};
   if (!objects::is_utf8(source.bucket)) return malformed(header);
   if (auto key = objects::check_key(source.key); !key) return std::move(key).error();
   return source;
@@ -49,12 +50,30 @@ Result<SourceName> authorized_copy_source(const Request& request) {
   if (auto owner = check_expected_owner(request, "x-amz-source-expected-bucket-owner"); !owner) return owner.error();
   auto source = parse_copy_source(request.header("x-amz-copy-source"));
   if (!source) return source;
-  auto allowed = authorize(request, "s3:GetObject", {.bucket = source->bucket, .name = source->key});
+  const std::string_view action = source->version ? "s3:GetObjectVersion" : "s3:GetObject";
+  auto allowed = authorize(request, action, {.bucket = source->bucket, .name = source->key});
   if (!allowed) return std::move(allowed).error();
   return source;
 }
 
+objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
+                                   CopiedVersion& copied) {
+  const auto check = [conditions = copy_source_conditions(request), &copied](const metadata::Object& object) {
+    copied = {.version = object.version, .size_bytes = object.size_bytes};
+    return check_conditions(conditions, object);
+  };
+  return {.bucket = bucket, .key = source.key, .check = check, .version = source.version};
+}
+
+void add_source_version(Reply& reply, const SourceName& source, const CopiedVersion& copied) {
+  add_version_id(reply, copied.version, source.version, "x-amz-copy-source-version-id");
+}
+
 Task<Reply> copy_failure(const Request& request, Error failure, SourceName source) {
+  if (failure.code == Errc::no_such_version && source.version) {
+    const ErrorElement version[] = {{"Key", source.key}, {"VersionId", metadata::to_string(*source.version)}};
+    co_return error_reply(failure, request, version);
+  }
   const bool no_bucket = failure.code == Errc::no_such_bucket;
   if (!no_bucket && failure.code != Errc::no_such_key) co_return failure;
   // The target may be missing as well: If-Match finds nothing there, or its bucket has just been deleted.

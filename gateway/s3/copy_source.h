@@ -1,23 +1,39 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "firn/base/result.h"
+#include "firn/objects/store.h"
 #include "s3/request.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
 /// Another object, as a header names it.
 struct SourceName {
   std::string bucket, key;
+  AskedVersion version = {};
 };
 
-/// x-amz-copy-source: "[/]bucket/key[?versionId=null]", percent-encoded; S3 reads '+' as a space there.
-/// Errc::invalid_argument, and what check_version_id answers.
+/// The source version that a copy read last.
+struct CopiedVersion {
+  metadata::VersionId version;
+  std::uint64_t size_bytes = 0;
+};
+
+/// x-amz-copy-source: "[/]bucket/key[?versionId=ID]", percent-encoded; S3 reads '+' as a space there.
+/// Errc::invalid_argument, no_such_version.
 Result<SourceName> parse_copy_source(std::string_view header);
 
 /// The request's copy source, after checking its expected owner and the right to read it. Errc::access_denied.
 Result<SourceName> authorized_copy_source(const Request& request);
+
+/// The source for the Store, with the request's conditions on it. `request` and `copied` must outlive the copy.
+objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
+                                   CopiedVersion& copied);
+/// Adds x-amz-copy-source-version-id.
+void add_source_version(Reply& reply, const SourceName& source, const CopiedVersion& copied);
 
 /// What a copy or rename that failed is answered: where it is the source that is missing, NoSuchBucket and NoSuchKey
 /// name that, and not the request's own object.

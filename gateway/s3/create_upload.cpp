@@ -3,6 +3,8 @@
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/xml_writer.h"
@@ -55,6 +57,7 @@ Task<Reply> create_multipart_upload(Request& request) {
   CO_TRY_LET(upload.attributes, request_attributes(request));
   CO_TRY(choose_checksum(request, upload));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  if (has_lock(upload.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
   CO_TRY(co_await check_current_object(request, bucket));  // minio-go sends the conditions of a PUT here.
   CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket, std::move(upload)));
 
@@ -67,6 +70,7 @@ Task<Reply> create_multipart_upload(Request& request) {
     reply.add("x-amz-checksum-algorithm", std::string(name_of(created.checksum_algorithm)));
     reply.add("x-amz-checksum-type", std::string(name_of(created.checksum_type)));
   }
+  if (may_have_rules(request, bucket)) co_await add_abort_date(request, bucket, created.initiated_ms, reply);
   co_return reply;
 }
 

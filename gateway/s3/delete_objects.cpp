@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include "firn/base/try.h"
+#include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
@@ -8,10 +10,13 @@
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/header_value.h"
-#include "s3/object_headers.h"
+#include "s3/lock_headers.h"
 #include "s3/owner.h"
+#include "s3/ranges.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
+#include "s3/timestamps.h"
+#include "s3/version_ids.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -23,23 +28,44 @@ constexpr std::size_t kKeysMax = 1000;  // S3's limit.
 /// A thousand keys of 1,024 bytes, half of them escaped, with tags and version ids.
 constexpr std::size_t kDocumentBytesMax = 4 << 20;
 
+constexpr std::string_view kSizeHeader = "x-amz-if-match-size";
+constexpr std::string_view kTimeHeader = "x-amz-if-match-last-modified-time";
+
 /// One <Object> of the request, and what has become of it.
 struct Item {
-  std::string key, version_id;
-  std::string etag;  ///< As metadata::Conditions has it.
+  metadata::DeleteObject command;
+  std::string version_id;  ///< As sent.
   std::optional<Error> failure;
+  std::optional<metadata::VersionId> marker;
 };
 
-Item parse_item(const XmlElement& object) {
-  Item item{.key = std::string(object.child_text("Key")), .version_id = std::string(object.child_text("VersionId"))};
-  if (const auto etag = object.child("ETag")) item.etag = condition_tag(etag->text());
-  if (object.child("LastModifiedTime") || object.child("Size")) {
-    item.failure = client_error(Errc::not_implemented, "Conditions on time and size are for directory buckets only");
-  } else if (auto key = objects::check_key(item.key); !key) {
-    item.failure = key.error();
-  } else if (auto version = check_version_id(item.version_id); !version) {
-    item.failure = version.error();
+Result<std::uint64_t> parse_size(std::string_view name, std::string_view text) {
+  if (const auto size = parse_decimal(text)) return *size;
+  return invalid_argument("The size is not a number.", name, text);
+}
+
+Result<UnixMs> parse_time(std::string_view name, std::string_view text) {
+  if (const auto time = parse_date(text)) return *time;
+  return invalid_argument("The last modified time is not a date.", name, text);
+}
+
+Result<> parse_command(const XmlElement& object, metadata::DeleteObject& command) {
+  command.key = object.child_text("Key");
+  TRY(objects::check_key(command.key));
+  TRY_LET(command.version, parse_asked_version(object.child_text("VersionId")));
+  if (const auto etag = object.child("ETag")) command.conditions.if_match = condition_tag(etag->text());
+  if (const auto size = object.child("Size")) {
+    TRY_LET(command.if_match_size, parse_size(size->name(), size->text()));
   }
+  if (const auto time = object.child("LastModifiedTime")) {
+    TRY_LET(command.if_match_modified_ms, parse_time(time->name(), time->text()));
+  }
+  return Unit{};
+}
+
+Item parse_item(const XmlElement& object) {
+  Item item{.version_id = std::string(object.child_text("VersionId"))};
+  if (auto parsed = parse_command(object, item.command); !parsed) item.failure = std::move(parsed).error();
   return item;
 }
 
@@ -68,15 +94,25 @@ Result<DeleteDocument> parse_document(std::string_view text) {
   return document;
 }
 
+void authorize_item(const Request& request, Item& item) {
+  const std::string_view action = request.operation->action;
+  auto allowed = authorize(request, item.version_id.empty() ? action : action_on_version(action),
+                           {.bucket = request.bucket, .name = item.command.key});
+  if (!allowed) item.failure = std::move(allowed).error();
+  item.command.bypass_governance = item.command.version && bypasses_governance(request, item.command.key);
+}
+
+bool needs_level_2(const metadata::DeleteObject& command) {
+  return command.if_match_size || command.if_match_modified_ms || (command.version && !command.version->is_null());
+}
+
 /// Deletes what can be deleted, in one command and in the order asked, and notes the failures.
 Task<> delete_items(Request& request, std::vector<Item>& items) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   std::vector<metadata::DeleteObject> deletes;
   deletes.reserve(items.size());
-  for (Item& item : items) {
-    auto allowed = authorize(request, request.operation->action, {.bucket = request.bucket, .name = item.key});
-    if (!allowed) item.failure = std::move(allowed).error();
-    if (!item.failure) deletes.push_back({.key = item.key, .conditions = {.if_match = item.etag}});
+  for (const Item& item : items) {
+    if (!item.failure) deletes.push_back(item.command);
   }
   if (deletes.empty()) co_return Unit{};
   deletes.front().cause = cause_of(request);
@@ -86,6 +122,7 @@ Task<> delete_items(Request& request, std::vector<Item>& items) {
     if (item.failure) continue;
     if (result == results.end()) co_return error(Errc::internal, "fewer results than deletes");
     if (result->failure) item.failure = client_error(*result->failure, result->message);
+    item.marker = result->marker;
     ++result;
   }
   co_return Unit{};
@@ -94,11 +131,48 @@ Task<> delete_items(Request& request, std::vector<Item>& items) {
 void write_failure(XmlWriter& xml, const Item& item) {
   const S3ErrorRow& row = s3_error(item.failure->code);
   xml.open("Error");
-  xml.element("Key", item.key);
+  xml.element("Key", item.command.key);
   xml.optional("VersionId", item.version_id);
   xml.plain("Code", row.code);
   xml.element("Message", item.failure->message.empty() ? row.message : std::string_view(item.failure->message));
   xml.close("Error");
+}
+
+void write_deleted(XmlWriter& xml, const Item& item) {
+  xml.open("Deleted");
+  xml.element("Key", item.command.key);
+  xml.optional("VersionId", item.version_id);
+  if (item.marker) {
+    xml.boolean("DeleteMarker", true);
+    xml.plain("DeleteMarkerVersionId", metadata::to_string(*item.marker));
+  }
+  xml.close("Deleted");
+}
+
+Result<metadata::DeleteObject> command_of_headers(const Request& request) {
+  metadata::DeleteObject command{.key = request.key, .cause = cause_of(request)};
+  if (request.has_header(kSizeHeader)) {
+    TRY_LET(command.if_match_size, parse_size(kSizeHeader, request.header(kSizeHeader)));
+  }
+  if (request.has_header(kTimeHeader)) {
+    TRY_LET(command.if_match_modified_ms, parse_time(kTimeHeader, request.header(kTimeHeader)));
+  }
+  TRY_LET(command.version, asked_version(request));
+  TRY_LET(command.conditions, write_conditions(request));
+  if (!command.conditions.if_none_match.empty()) return unsupported_header("If-None-Match");
+  command.bypass_governance = command.version && bypasses_governance(request, request.key);
+  return command;
+}
+
+/// The error of DeleteObject. Apply does not say which condition failed, so a header is named only if it is alone.
+Error delete_failure(const Request& request, const metadata::Deleted& result) {
+  Error failure = client_error(*result.failure, result.message);
+  const bool by_size = request.has_header(kSizeHeader);
+  const bool by_time = request.has_header(kTimeHeader);
+  if (failure.code != Errc::precondition_failed || (!by_size && !by_time)) return failure;
+  const bool alone = by_size != by_time && !request.has_header("If-Match");
+  const std::string_view header = by_size ? kSizeHeader : kTimeHeader;
+  return with_elements(std::move(failure), {{"Condition", std::string(alone ? header : "")}});
 }
 
 }  // namespace
@@ -108,37 +182,44 @@ Task<Reply> delete_objects(Request& request) {
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kDocumentBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
-  CO_TRY(co_await delete_items(request, document.items));
+  for (Item& item : document.items) authorize_item(request, item);
+  auto deleted = co_await delete_items(request, document.items);
+  if (deleted.code() == Errc::feature_level_required) {
+    for (Item& item : document.items) {
+      if (!item.failure && needs_level_2(item.command)) item.failure = deleted.error();
+    }
+    deleted = co_await delete_items(request, document.items);
+  }
+  CO_TRY(deleted);
 
   XmlWriter xml("DeleteResult");
   for (const Item& item : document.items) {
     if (item.failure) {
       write_failure(xml, item);
     } else if (!document.quiet) {
-      xml.open("Deleted");
-      xml.element("Key", item.key);
-      xml.optional("VersionId", item.version_id);
-      xml.close("Deleted");
+      write_deleted(xml, item);
     }
   }
   co_return xml_reply(std::move(xml));
 }
 
-// DeleteObject. Without a condition, removing what is not there succeeds.
+// DeleteObject. Without If-Match, removing what is not there succeeds.
 Task<Reply> delete_object(Request& request) {
-  for (const std::string_view name : {"x-amz-if-match-last-modified-time", "x-amz-if-match-size"}) {
-    if (request.has_header(name)) co_return unsupported_header(name);
-  }
-  CO_TRY(check_version_id(request));
-  CO_TRY_LET(auto conditions, write_conditions(request));
-  if (!conditions.if_none_match.empty()) co_return unsupported_header("If-None-Match");
+  std::vector<metadata::DeleteObject> deletes(1);
+  CO_TRY_LET(deletes.front(), command_of_headers(request));
+  const AskedVersion version = deletes.front().version;
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  std::vector<metadata::DeleteObject> deletes;
-  deletes.push_back({.key = request.key, .conditions = std::move(conditions), .cause = cause_of(request)});
   CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   if (results.size() != 1) co_return error(Errc::internal, "one delete, not one result");
-  if (results.front().failure) co_return client_error(*results.front().failure, results.front().message);
-  co_return Reply{.status = 204};
+  const metadata::Deleted& result = results.front();
+  if (result.failure) co_return delete_failure(request, result);
+  Reply reply{.status = 204};
+  if (result.marker) {
+    add_delete_marker(reply, *result.marker);
+  } else if (version) {
+    add_version_id(reply, *version, version);
+  }
+  co_return reply;
 }
 
 }  // namespace firn::gateway

@@ -7,6 +7,7 @@
 #include "firn/objects/names.h"
 #include "s3/conditions.h"
 #include "s3/s3_errors.h"
+#include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -73,7 +74,9 @@ std::vector<ErrorElement> known_elements(const Error& failure, const Request& re
 Reply error_reply(const Error& failure, const Request& request) {
   std::vector<ErrorElement> elements = elements_of(failure);
   if (elements.empty()) elements = known_elements(failure, request);
-  return error_reply(failure, request, elements);
+  Reply reply = error_reply(failure, request, elements);
+  add_marker_of_failure(reply, failure, request);
+  return reply;
 }
 
 Reply error_reply(const Error& failure, const Request& request, std::span<const ErrorElement> elements) {

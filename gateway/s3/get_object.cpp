@@ -5,9 +5,13 @@
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/part_range.h"
 #include "s3/ranges.h"
+#include "s3/timestamps.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
@@ -63,7 +67,12 @@ void add_asked_checksum(Reply& reply, const Request& request, const metadata::Ob
   }
 }
 
-Answer answer_for(const Request& request, const metadata::Object& object) {
+Answer answer_for(const Request& request, const metadata::Object& object, const AskedVersion& version) {
+  if (object.delete_marker) {
+    Answer answer = failed(marker_not_allowed(request), request, object);
+    answer.reply.add("Last-Modified", http_date(object.modified_ms));
+    return answer;
+  }
   if (auto held = check_conditions(read_conditions(request), object); !held) {
     return failed(held.error(), request, object);
   }
@@ -76,6 +85,8 @@ Answer answer_for(const Request& request, const metadata::Object& object) {
   Answer answer{.range = range->value_or(ByteRange{0, object.size_bytes})};
   Reply& reply = answer.reply;
   add_object_headers(reply, object);
+  add_version_id(reply, object.version, version);
+  add_lock_headers(reply, request, object.attributes);
   if (*range && answer.range->length > 0) {  // Part 1 of an empty object is all of it: there is no such Content-Range.
     reply.status = 206;
     reply.add("Content-Range", content_range(*answer.range, object.size_bytes));
@@ -87,41 +98,56 @@ Answer answer_for(const Request& request, const metadata::Object& object) {
   return answer;
 }
 
-Result<> check_read_request(const Request& request) {
+Result<AskedVersion> check_read_request(const Request& request) {
   const std::string_view mode = request.header(kChecksumMode);
   if (!mode.empty() && !iequals(mode, "ENABLED") && !iequals(mode, "DISABLED")) {
     return client_error(Errc::invalid_request, "Value for x-amz-checksum-mode header is invalid.");
   }
-  return check_version_id(request);
+  return asked_version(request);
+}
+
+/// x-amz-expiration is about current versions only.
+bool may_expire(const Request& request, BucketId bucket, const metadata::Object& object) {
+  return object.noncurrent_since_ms == 0 && may_have_rules(request, bucket);
+}
+
+ExpiringObject expiring(const metadata::Object& object) {
+  return {.size_bytes = object.size_bytes, .modified_ms = object.modified_ms, .tags = &object.attributes.tags};
 }
 
 }  // namespace
 
 // GetObject. The record decides all that the answer's head says; if the bytes it names are gone before the first of
-// them was fetched, the object was replaced meanwhile and everything is decided anew.
+// them was fetched, the object was replaced or moved to a tier meanwhile, and everything is decided anew for the same
+// version id.
 Task<Reply> get_object(Request& request) {
-  CO_TRY(check_read_request(request));
+  CO_TRY_LET(const AskedVersion version, check_read_request(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   for (int attempt = 1;; ++attempt) {
-    CO_TRY_LET(const auto found, co_await request.store->find_with_bodies(bucket, request.key));
-    Answer answer = answer_for(request, found.object);
+    CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, true));
+    Answer answer = answer_for(request, found.object, version);
     if (!answer.range) co_return std::move(answer.reply);
     CO_TRY_LET(auto reader, request.store->read(found, *answer.range));
     const auto prepared = co_await reader->prepare();
     if (prepared.code() == Errc::not_found && attempt < kAttemptsMax) continue;
     CO_TRY(prepared);
+    if (may_expire(request, bucket, found.object))
+      co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
     answer.reply.stream = std::make_unique<ObjectBody>(std::move(reader));
     co_return std::move(answer.reply);
   }
 }
 
-// HeadObject: GetObject without the bytes.
+// HeadObject: GetObject without the bytes. It never reads from a tier.
 Task<Reply> head_object(Request& request) {
-  CO_TRY(check_read_request(request));
+  CO_TRY_LET(const AskedVersion version, check_read_request(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket, request.key));
-  Answer answer = answer_for(request, found.object);
-  if (answer.range) answer.reply.head_length = answer.range->length;
+  CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, false));
+  Answer answer = answer_for(request, found.object, version);
+  if (!answer.range) co_return std::move(answer.reply);
+  answer.reply.head_length = answer.range->length;
+  if (may_expire(request, bucket, found.object))
+    co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
   co_return std::move(answer.reply);
 }
 

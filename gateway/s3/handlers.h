@@ -15,6 +15,9 @@ Task<Reply> head_bucket(Request& request);
 Task<Reply> delete_bucket(Request& request);
 Task<Reply> get_bucket_location(Request& request);
 Task<Reply> get_bucket_versioning(Request& request);
+Task<Reply> put_bucket_versioning(Request& request);
+Task<Reply> get_object_lock_configuration(Request& request);
+Task<Reply> put_object_lock_configuration(Request& request);
 Task<Reply> get_bucket_acl(Request& request);
 Task<Reply> put_bucket_acl(Request& request);
 
@@ -35,6 +38,11 @@ Task<Reply> put_object_acl(Request& request);
 Task<Reply> get_object_tagging(Request& request);
 Task<Reply> put_object_tagging(Request& request);
 Task<Reply> delete_object_tagging(Request& request);
+Task<Reply> get_object_retention(Request& request);
+Task<Reply> put_object_retention(Request& request);
+Task<Reply> get_object_legal_hold(Request& request);
+Task<Reply> put_object_legal_hold(Request& request);
+Task<Reply> restore_object(Request& request);
 
 Task<Reply> create_multipart_upload(Request& request);
 Task<Reply> upload_part(Request& request);

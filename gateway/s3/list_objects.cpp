@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
@@ -11,6 +12,7 @@
 #include "s3/owner.h"
 #include "s3/request_checks.h"
 #include "s3/timestamps.h"
+#include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -51,8 +53,17 @@ void reserve_for(XmlWriter& xml, const metadata::ListPage& page) {
   xml.reserve(bytes);
 }
 
+void write_restore_status(XmlWriter& xml, const metadata::ListEntry& entry) {
+  if (!entry.restoring && entry.restored_until_ms == 0) return;
+  xml.open("RestoreStatus");
+  xml.boolean("IsRestoreInProgress", entry.restoring);
+  if (!entry.restoring) xml.plain("RestoreExpiryDate", iso8601(entry.restored_until_ms));
+  xml.close("RestoreStatus");
+}
+
 /// What an object's entry holds after its key, alike in all three listings.
-void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const Identity* owner) {
+void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListParameters& parameters,
+                 const Identity* owner) {
   xml.plain("LastModified", iso8601(entry.modified_ms));
   xml.etag(entry.etag);
   if (entry.checksum_algorithm != ChecksumAlgorithm::none) {
@@ -61,7 +72,28 @@ void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const Identit
   }
   xml.number("Size", entry.size_bytes);
   if (owner) write_owner(xml, *owner);
-  xml.plain("StorageClass", shown_storage_class(entry.storage_class));
+  if (entry.tier.empty()) {
+    xml.plain("StorageClass", shown_storage_class(entry.storage_class));
+    return;
+  }
+  xml.element("StorageClass", storage_class_of_tier(entry.tier));
+  if (parameters.with_restore_status) write_restore_status(xml, entry);
+}
+
+void write_version(XmlWriter& xml, const metadata::VersionEntry& entry, const ListParameters& parameters,
+                   const Identity& owner) {
+  const std::string_view tag = entry.delete_marker ? "DeleteMarker" : "Version";
+  xml.open(tag);
+  xml.element("Key", parameters.shown(entry.object.key));
+  xml.plain("VersionId", metadata::to_string(entry.version));
+  xml.boolean("IsLatest", entry.latest);
+  if (entry.delete_marker) {
+    xml.plain("LastModified", iso8601(entry.object.modified_ms));
+    write_owner(xml, owner);
+  } else {
+    write_entry(xml, entry.object, parameters, &owner);
+  }
+  xml.close(tag);
 }
 
 void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListParameters& parameters,
@@ -73,13 +105,13 @@ void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListPa
     } else {
       xml.element("Key", entry.key);
     }
-    write_entry(xml, entry, owner);
+    write_entry(xml, entry, parameters, owner);
     xml.close("Contents");
   }
 }
 
-void write_common_prefixes(XmlWriter& xml, const metadata::ListPage& page, const ListParameters& parameters) {
-  for (const auto& prefix : page.common_prefixes) {
+void write_common_prefixes(XmlWriter& xml, const std::vector<std::string>& prefixes, const ListParameters& parameters) {
+  for (const auto& prefix : prefixes) {
     xml.open("CommonPrefixes");
     xml.element("Prefix", parameters.shown(prefix));
     xml.close("CommonPrefixes");
@@ -111,7 +143,8 @@ Result<> validate_list_object_versions(const Request& request) {
     return invalid_argument("A version-id marker cannot be specified without a key marker.", "version-id-marker",
                             version_marker);
   }
-  return check_version_id(version_marker);
+  if (auto version = parse_asked_version(version_marker); !version) return std::move(version).error();
+  return Unit{};
 }
 
 // ListObjects: pages by key; NextMarker only with a delimiter, as S3 documents it.
@@ -132,7 +165,7 @@ Task<Reply> list_objects(Request& request) {
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   write_contents(xml, page, parameters, &request.identity);
-  write_common_prefixes(xml, page, parameters);
+  write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), listing.region);
 }
 
@@ -162,43 +195,43 @@ Task<Reply> list_objects_v2(Request& request) {
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   const bool with_owner = boost::beast::iequals(parameter(request, "fetch-owner"), "true");
   write_contents(xml, page, parameters, with_owner ? &request.identity : nullptr);
-  write_common_prefixes(xml, page, parameters);
+  write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), listing.region);
 }
 
-// ListObjectVersions of a bucket without versions: each object is its own only version, "null". Tools that empty a
-// bucket ask for this listing whether or not it ever had versions.
+// ListObjectVersions. In a bucket that was never versioned, each object is the version "null".
 Task<Reply> list_object_versions(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
-  const std::string marker = parameter(request, "key-marker");
   const std::string version_marker = parameter(request, "version-id-marker");
-  CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
-  const metadata::ListPage& page = listing.page;
+  CO_TRY_LET(const auto bucket, *request.found_bucket);
+  metadata::ListVersions query{.bucket = bucket.id,
+                               .prefix = parameters.prefix,
+                               .delimiter = parameters.delimiter,
+                               .key_marker = parameter(request, "key-marker"),
+                               .max_keys = parameters.max_keys};
+  CO_TRY_LET(query.version_marker, parse_asked_version(version_marker));
+  metadata::VersionPage page;
+  if (parameters.max_keys > 0) {
+    CO_TRY_LET(page, co_await request.store->metadata().read(query));
+  }
 
   XmlWriter xml("ListVersionsResult");
-  reserve_for(xml, page);
+  xml.reserve(1024 + page.entries.size() * (kEntryBytes + parameters.prefix.size()));
   xml.element("Name", request.bucket);
   xml.element("Prefix", parameters.shown(parameters.prefix));
-  xml.element("KeyMarker", parameters.shown(marker));
+  xml.element("KeyMarker", parameters.shown(query.key_marker));
   xml.element("VersionIdMarker", version_marker);
   if (page.truncated) {
-    xml.element("NextKeyMarker", parameters.shown(page.next));
-    xml.element("NextVersionIdMarker", "null");
+    xml.element("NextKeyMarker", parameters.shown(page.next_key));
+    xml.plain("NextVersionIdMarker", page.next_version ? metadata::to_string(*page.next_version) : std::string());
   }
   xml.number("MaxKeys", parameters.max_keys);
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  for (const auto& entry : page.entries) {
-    xml.open("Version");
-    xml.element("Key", parameters.shown(entry.key));
-    xml.element("VersionId", "null");
-    xml.boolean("IsLatest", true);
-    write_entry(xml, entry, &request.identity);
-    xml.close("Version");
-  }
-  write_common_prefixes(xml, page, parameters);
-  co_return listing_reply(std::move(xml), listing.region);
+  for (const auto& entry : page.entries) write_version(xml, entry, parameters, request.identity);
+  write_common_prefixes(xml, page.common_prefixes, parameters);
+  co_return listing_reply(std::move(xml), std::string(bucket_region(bucket, request.region)));
 }
 
 }  // namespace firn::gateway

@@ -42,6 +42,7 @@ Result<ListParameters> list_parameters(const Request& request, std::string_view 
     }
     parameters.url_encoded = true;
   }
+  parameters.with_restore_status = request.header("x-amz-optional-object-attributes") == "RestoreStatus";
   auto count = page_size(request, max_name, kPageMax);
   if (!count) return std::move(count).error();
   parameters.max_keys = *count;

@@ -17,6 +17,7 @@ struct ListParameters {
   std::string prefix, delimiter;
   std::uint32_t max_keys = 0;
   bool url_encoded = false;
+  bool with_restore_status = false;  ///< From x-amz-optional-object-attributes.
   /// A key or prefix as this listing shows it.
   std::string shown(std::string_view text) const { return url_encoded ? url_encode_listing(text) : std::string(text); }
 };

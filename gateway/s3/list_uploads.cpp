@@ -4,6 +4,7 @@
 #include "s3/checksum_headers.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/list_query.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -139,7 +140,9 @@ Task<Reply> list_parts(Request& request) {
     }
     xml.close("Part");
   }
-  co_return xml_reply(std::move(xml));
+  Reply reply = xml_reply(std::move(xml));
+  if (may_have_rules(request, bucket)) co_await add_abort_date(request, bucket, page.upload.initiated_ms, reply);
+  co_return reply;
 }
 
 }  // namespace firn::gateway

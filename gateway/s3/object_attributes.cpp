@@ -2,7 +2,6 @@
 #include <array>
 
 #include "firn/objects/names.h"
-#include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
@@ -12,6 +11,7 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/timestamps.h"
+#include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -112,12 +112,11 @@ void write_parts(XmlWriter& xml, const metadata::Object& object, const PartsPage
 
 // GetObjectAttributes. ObjectParts exists for objects made of parts alone.
 Task<Reply> get_object_attributes(Request& request) {
-  CO_TRY(check_version_id(request));
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const auto wanted, parse_wanted(request));
   CO_TRY_LET(const auto page, parse_page(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket, request.key));
-  const metadata::Object& object = found.object;
+  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
   const auto held = check_conditions(read_conditions(request), object);
   if (held.code() == Errc::not_modified) co_return not_modified_reply(object, request);
   CO_TRY(held);
@@ -132,10 +131,12 @@ Task<Reply> get_object_attributes(Request& request) {
     xml.close("Checksum");
   }
   if (wanted.parts && !object.parts.empty()) write_parts(xml, object, page);
-  if (wanted.storage_class) xml.element("StorageClass", shown_storage_class(object.attributes.storage_class));
+  if (wanted.storage_class) xml.element("StorageClass", shown_storage_class(object));
   if (wanted.size) xml.number("ObjectSize", object.size_bytes);
   Reply reply = xml_reply(std::move(xml));
   reply.add("Last-Modified", http_date(object.modified_ms));
+  add_version_id(reply, object.version, version);
+  add_tier_headers(reply, object);
   co_return reply;
 }
 

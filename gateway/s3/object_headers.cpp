@@ -7,6 +7,7 @@
 
 #include "s3/error_reply.h"
 #include "s3/header_value.h"
+#include "s3/lock_headers.h"
 #include "s3/tagging.h"
 #include "s3/timestamps.h"
 
@@ -22,7 +23,7 @@ constexpr std::string_view kStandard = "STANDARD";
 constexpr auto kStorageClasses =
     std::to_array<std::string_view>({"REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING",
                                      "OUTPOSTS", "GLACIER_IR", "SNOW", "EXPRESS_ONEZONE"});
-/// Clients don't read such an object before RestoreObject has fetched it from the archive, and there is none.
+/// Clients don't read such an object before RestoreObject has fetched it from the archive.
 constexpr auto kArchives = std::to_array<std::string_view>({"GLACIER", "DEEP_ARCHIVE"});
 
 /// Content-Encoding without "aws-chunked", which is how the request was framed and no property of the object. The rest
@@ -120,11 +121,21 @@ Result<metadata::Attributes> request_attributes(const Request& request) {
   auto tags = parse_tagging_header(request.header("x-amz-tagging"));
   if (!tags) return std::move(tags).error();
   attributes.tags = *std::move(tags);
+  if (auto lock = read_lock_headers(request, attributes); !lock) return std::move(lock).error();
   return attributes;
 }
 
 std::string_view shown_storage_class(std::string_view stored) {
   return stored.empty() || std::ranges::find(kArchives, stored) != kArchives.end() ? kStandard : stored;
+}
+
+std::string_view storage_class_of_tier(std::string_view tier) {
+  return std::ranges::find(kArchives, tier) != kArchives.end() ? "GLACIER_IR" : tier;
+}
+
+std::string_view shown_storage_class(const metadata::Object& object) {
+  if (object.tiered) return storage_class_of_tier(object.tiered->tier);
+  return shown_storage_class(object.attributes.storage_class);
 }
 
 Result<std::string> parse_storage_class(std::string_view name) {
@@ -153,11 +164,23 @@ void add_object_headers(Reply& reply, const metadata::Object& object) {
   optional("Cache-Control", attributes.cache_control);
   optional("Expires", attributes.expires);
   optional("x-amz-website-redirect-location", attributes.website_redirect);
-  const std::string_view storage_class = shown_storage_class(attributes.storage_class);
+  const std::string_view storage_class = shown_storage_class(object);
   if (storage_class != kStandard) reply.add("x-amz-storage-class", std::string(storage_class));
   for (const auto& [name, value] : attributes.user_metadata)
     reply.add(std::string(kMetadataPrefix).append(name), value);
   if (!attributes.tags.empty()) reply.add("x-amz-tagging-count", std::to_string(attributes.tags.size()));
+  add_tier_headers(reply, object);
+}
+
+void add_tier_headers(Reply& reply, const metadata::Object& object) {
+  if (!object.tiered) return;
+  const metadata::Tiered& tiered = *object.tiered;
+  reply.add("x-firn-tier", tiered.tier);
+  if (tiered.restoring) {
+    reply.add("x-amz-restore", R"(ongoing-request="true")");
+  } else if (tiered.restored_until_ms != 0) {
+    reply.add("x-amz-restore", R"(ongoing-request="false", expiry-date=")" + http_date(tiered.restored_until_ms) + '"');
+  }
 }
 
 Reply not_modified_reply(const metadata::Object& object, const Request& request) {
@@ -199,12 +222,14 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
   return Unit{};
 }
 
-Result<> reject_unsupported_write_headers(const Request& request) {
+Result<> reject_unsupported_write_headers(const Request& request, std::span<const std::string_view> supported) {
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
     if (!boost::algorithm::istarts_with(name, "x-amz-")) continue;
     for (const std::string_view prefix : kUnsupportedPrefixes) {
-      if (boost::algorithm::istarts_with(name, prefix)) return unsupported_header(name);
+      if (!boost::algorithm::istarts_with(name, prefix)) continue;
+      const auto is_it = [name](std::string_view known) { return boost::algorithm::iequals(name, known); };
+      if (std::ranges::none_of(supported, is_it)) return unsupported_header(name);
     }
   }
   if (!says_nothing_new(request.header("x-amz-acl"))) return Errc::access_control_list_not_supported;
@@ -215,20 +240,6 @@ Result<> reject_unsupported_read_headers(const Request& request) {
   constexpr std::string_view kCustomerAlgorithm = "x-amz-server-side-encryption-customer-algorithm";
   if (request.has_header(kCustomerAlgorithm)) return unsupported_header(kCustomerAlgorithm);
   return Unit{};
-}
-
-Result<> check_version_id(const Request& request) {
-  const std::string* version = request.query.find("versionId");
-  if (!version) return Unit{};
-  if (version->empty()) return invalid_argument("Version id cannot be the empty string", "versionId", "");
-  return check_version_id(*version);
-}
-
-Result<> check_version_id(std::string_view version_id) {
-  constexpr std::size_t kVersionIdBytes = 32;  // Of every version id S3 gives out.
-  if (version_id.empty() || version_id == "null") return Unit{};
-  if (version_id.size() == kVersionIdBytes) return Errc::no_such_version;
-  return invalid_argument("Invalid version id specified", "versionId", version_id);
 }
 
 }  // namespace firn::gateway

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -13,16 +14,23 @@ namespace firn::gateway {
 inline constexpr std::size_t kUserMetadataBytesMax = 2 * 1024;
 
 /// What a write says of its object besides the bytes: Content-* and caching headers, x-amz-meta-*, storage class,
-/// redirect, x-amz-tagging. Errc::metadata_too_large, invalid_storage_class, invalid_tag, invalid_argument.
+/// redirect, x-amz-tagging, object lock. Errc::metadata_too_large, invalid_storage_class, invalid_tag,
+/// invalid_argument, access_denied.
 Result<metadata::Attributes> request_attributes(const Request& request);
 
 /// STANDARD when empty, as S3 shows it in listings, and for the archives that earlier versions took.
 std::string_view shown_storage_class(std::string_view stored);
+/// The storage class of a version in a tier. Clients skip objects in GLACIER and DEEP_ARCHIVE, so these two names are
+/// shown as GLACIER_IR, which they read.
+std::string_view storage_class_of_tier(std::string_view tier);
+std::string_view shown_storage_class(const metadata::Object& object);
 /// Errc::invalid_storage_class unless S3 knows it and can read from it at once; STANDARD becomes empty.
 Result<std::string> parse_storage_class(std::string_view name);
 
 /// ETag, Last-Modified, Content-* and all else HEAD and GET say of an object, its checksum apart.
 void add_object_headers(Reply& reply, const metadata::Object& object);
+/// x-firn-tier and x-amz-restore, if the version is in a tier.
+void add_tier_headers(Reply& reply, const metadata::Object& object);
 /// 304 with the validators and the caching headers that a 200 would have (RFC 9110, 15.4.5).
 Reply not_modified_reply(const metadata::Object& object, const Request& request);
 /// "\"…\"", as the ETag header needs it.
@@ -33,13 +41,10 @@ std::string quoted(std::string_view etag);
 Result<> apply_response_overrides(Reply& reply, const Request& request);
 
 /// Errc::not_implemented for headers that would change what a write means and that Firn does not offer (server-side
-/// encryption, object lock, grants, appends), access_control_list_not_supported for ACLs but `private`.
-Result<> reject_unsupported_write_headers(const Request& request);
+/// encryption, grants, appends) or that the operation does not take (object lock), unless they are `supported`.
+/// Errc::access_control_list_not_supported for ACLs but `private`.
+Result<> reject_unsupported_write_headers(const Request& request, std::span<const std::string_view> supported = {});
 /// The same for reads: SSE-C keys.
 Result<> reject_unsupported_read_headers(const Request& request);
-
-/// versionId: nothing or "null" while buckets have no versions. Errc::invalid_argument or no_such_version otherwise.
-Result<> check_version_id(const Request& request);
-Result<> check_version_id(std::string_view version_id);
 
 }  // namespace firn::gateway

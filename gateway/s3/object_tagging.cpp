@@ -1,10 +1,14 @@
+#include <utility>
+
+#include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
-#include "s3/object_headers.h"
+#include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/tagging.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
@@ -13,37 +17,45 @@ namespace {
 /// Ten tags of 128 and 256 characters, escaped.
 constexpr std::size_t kDocumentBytesMax = 64 * 1024;
 
-}  // namespace
-
-// GetObjectTagging.
-Task<Reply> get_object_tagging(Request& request) {
-  CO_TRY(check_version_id(request));
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(co_await check_current_object(request, bucket));
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket, request.key));
-  Reply reply;
-  reply.add("Content-Type", "application/xml");
-  reply.content = write_tagging_document(found.object.attributes.tags);
-  co_return reply;
-}
-
-// PutObjectTagging: replaces all tags.
-Task<Reply> put_object_tagging(Request& request) {
-  CO_TRY(check_version_id(request));
-  CO_TRY(reject_conditions(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
-  CO_TRY_LET(auto tags, parse_tagging_document(document.text));
+Task<Reply> replace_tags(const Request& request, metadata::NameValues tags) {
+  metadata::ChangeVersion change{.sets_tags = true, .tags = tags};
+  auto reply = co_await change_asked_version(request, std::move(change));
+  if (reply.code() != Errc::feature_level_required) co_return reply;
+  // At feature level 1 every object is a null version.
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
+  if (version && !version->is_null()) co_return Errc::no_such_version;
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY(co_await request.store->put_tags(bucket, request.key, std::move(tags)));
   co_return Reply{};
 }
 
+}  // namespace
+
+// GetObjectTagging.
+Task<Reply> get_object_tagging(Request& request) {
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
+  CO_TRY(check_found_object(request, object));
+  Reply reply = xml_reply(write_tagging_document(object.attributes.tags));
+  add_version_id(reply, object.version, version);
+  co_return reply;
+}
+
+// PutObjectTagging: replaces all tags.
+Task<Reply> put_object_tagging(Request& request) {
+  CO_TRY(asked_version(request));
+  CO_TRY(reject_conditions(request));
+  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(auto tags, parse_tagging_document(document.text));
+  co_return co_await replace_tags(request, std::move(tags));
+}
+
 // DeleteObjectTagging.
 Task<Reply> delete_object_tagging(Request& request) {
-  CO_TRY(check_version_id(request));
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(co_await request.store->put_tags(bucket, request.key, {}));
-  co_return Reply{.status = 204};
+  CO_TRY_LET(Reply reply, co_await replace_tags(request, metadata::NameValues()));
+  reply.status = 204;
+  co_return reply;
 }
 
 }  // namespace firn::gateway

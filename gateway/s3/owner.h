@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -17,12 +18,13 @@ inline void write_owner(XmlWriter& xml, const Identity& identity, std::string_vi
 }
 
 /// 200 with a document.
-inline Reply xml_reply(XmlWriter xml) {
+inline Reply xml_reply(std::string document) {
   Reply reply;
   reply.add("Content-Type", "application/xml");
-  reply.content = std::move(xml).finish();
+  reply.content = std::move(document);
   return reply;
 }
+inline Reply xml_reply(XmlWriter xml) { return xml_reply(std::move(xml).finish()); }
 
 /// 200 with a listing of a bucket in `region`.
 inline Reply listing_reply(XmlWriter xml, std::string region) {

@@ -4,8 +4,11 @@
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
+#include "s3/lifecycle/lifecycle_cache.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/request_body.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
@@ -18,6 +21,8 @@ Task<Reply> put_object(Request& request) {
   CO_TRY_LET(put.integrity, stated_integrity(request, ChecksumAlgorithm::crc64nvme));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   put.bucket = bucket;
+  if (has_lock(put.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
+  const metadata::NameValues tags = put.attributes.tags;
 
   HttpBodySource source(*request.body, length, put.integrity.stated);
   CO_TRY_LET(const auto stored, co_await request.store->put(std::move(put), source));
@@ -26,6 +31,11 @@ Task<Reply> put_object(Request& request) {
   reply.headers.reserve(4);
   reply.add("ETag", gateway::quoted(stored.committed.etag));
   add_checksum_headers(reply, stored.checksum, 0);
+  add_version_id(reply, stored.committed.version);
+  if (may_have_rules(request, bucket)) {
+    const ExpiringObject object{.size_bytes = length, .modified_ms = stored.committed.modified_ms, .tags = &tags};
+    co_await add_expiration(request, bucket, object, reply);
+  }
   co_return reply;
 }
 

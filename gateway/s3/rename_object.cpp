@@ -6,6 +6,7 @@
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
@@ -31,7 +32,7 @@ bool is_list_or_weak(std::optional<std::string_view> tags) {
 }
 
 /// Decides what can be decided here, and has the metadata do the rest.
-Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
+Task<metadata::Committed> rename_if_allowed(Request& request, metadata::RenameObject rename) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   rename.bucket = bucket;
   const ReadConditions of_source = rename_source_conditions(request);
@@ -44,8 +45,7 @@ Task<> rename_if_allowed(Request& request, metadata::RenameObject rename) {
   if (has_dates(of_target)) {
     CO_TRY_LET(rename.conditions.if_match, co_await check_dates(request, bucket, rename.key, of_target));
   }
-  CO_TRY(co_await request.store->rename(std::move(rename)));
-  co_return Unit{};
+  co_return co_await request.store->rename(std::move(rename));
 }
 
 }  // namespace
@@ -66,7 +66,9 @@ Task<Reply> rename_object(Request& request) {
   SourceName from{request.bucket, rename.source_key};
   const auto renamed = co_await rename_if_allowed(request, std::move(rename));
   if (!renamed) co_return co_await copy_failure(request, renamed.error(), std::move(from));
-  co_return Reply{};
+  Reply reply;
+  add_version_id(reply, renamed->version);
+  co_return reply;
 }
 
 }  // namespace firn::gateway

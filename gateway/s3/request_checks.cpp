@@ -2,12 +2,19 @@
 
 #include "firn/objects/names.h"
 #include "s3/error_elements.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/upload_id.h"
+#include "s3/version_ids.h"
 
 namespace firn::gateway {
 
 Result<> validate_key(const Request& request) { return objects::check_key(request.key); }
+
+Result<> validate_version(const Request& request) {
+  if (auto version = asked_version(request); !version) return std::move(version).error();
+  return Unit{};
+}
 
 Result<> validate_read(const Request& request) {
   if (auto key = validate_key(request); !key) return key;
@@ -16,7 +23,7 @@ Result<> validate_read(const Request& request) {
 
 Result<> validate_write(const Request& request) {
   if (auto key = validate_key(request); !key) return key;
-  return reject_unsupported_write_headers(request);
+  return reject_unsupported_write_headers(request, kLockHeaders);
 }
 
 Result<> validate_put_object(const Request& request) {
@@ -24,7 +31,7 @@ Result<> validate_put_object(const Request& request) {
   if (const std::string* version = request.query.find("versionId")) {
     return invalid_argument("This operation does not accept a version-id.", "versionId", *version);
   }
-  return reject_unsupported_write_headers(request);
+  return reject_unsupported_write_headers(request, kLockHeaders);
 }
 
 Result<> validate_part(const Request& request) {

@@ -8,6 +8,7 @@ namespace firn::gateway {
 // Values for Operation::validate: the checks whose errors take precedence over a wrong expected owner.
 
 Result<> validate_key(const Request& request);
+Result<> validate_version(const Request& request);
 Result<> validate_read(const Request& request);   ///< The key, and no SSE-C.
 Result<> validate_write(const Request& request);  ///< The key, and no unsupported header.
 Result<> validate_put_object(const Request& request);

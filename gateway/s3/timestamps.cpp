@@ -82,6 +82,25 @@ class Scanner {
   void skip_digits() {
     while (ok_ && !text_.empty() && text_.front() >= '0' && text_.front() <= '9') text_.remove_prefix(1);
   }
+  /// Reads the digits of a fraction of a second.
+  unsigned milliseconds() {
+    unsigned value = 100 * number(1);
+    for (unsigned unit = 10; unit > 0 && ok_ && !text_.empty() && text_.front() >= '0' && text_.front() <= '9';
+         unit /= 10) {
+      value += unit * number(1);
+    }
+    skip_digits();
+    return value;
+  }
+  void date_and_time(Calendar& c) {
+    c.year = static_cast<int>(number(4));
+    literal("-");
+    c.month = number(2);
+    literal("-");
+    c.day = number(2);
+    literal("T");
+    time(c);
+  }
   void time(Calendar& c) {
     c.hour = number(2);
     literal(":");
@@ -153,13 +172,7 @@ std::optional<UnixMs> parse_asctime(std::string_view text) {
 std::optional<UnixMs> parse_iso8601(std::string_view text) {
   Scanner scan(text);
   Calendar c;
-  c.year = static_cast<int>(scan.number(4));
-  scan.literal("-");
-  c.month = scan.number(2);
-  scan.literal("-");
-  c.day = scan.number(2);
-  scan.literal("T");
-  scan.time(c);
+  scan.date_and_time(c);
   if (scan.next_is('.')) {
     scan.literal(".");
     scan.skip_digits();
@@ -207,6 +220,38 @@ std::optional<UnixMs> parse_date(std::string_view text) {
     if (const auto time = parse(text)) return time;
   }
   return std::nullopt;
+}
+
+std::string rfc3339(UnixMs time) {
+  std::string text = iso8601(time);
+  put_digits(text.data() + 20, static_cast<unsigned>(time % 1000), 3);
+  return text;
+}
+
+std::optional<UnixMs> parse_rfc3339(std::string_view text) {
+  constexpr UnixMs kYear10000 = 253'402'300'800'000;
+  Scanner scan(text);
+  Calendar c;
+  scan.date_and_time(c);
+  UnixMs shift_ms = 0;
+  if (scan.next_is('.')) {
+    scan.literal(".");
+    shift_ms = scan.milliseconds();
+  }
+  if (scan.next_is('Z')) {
+    scan.literal("Z");
+  } else {
+    const bool east = scan.next_is('+');
+    scan.literal(east ? "+" : "-");
+    const UnixMs hours = scan.number(2);
+    scan.literal(":");
+    const UnixMs minutes = scan.number(2);
+    if (hours > 23 || minutes > 59) return std::nullopt;
+    shift_ms += (east ? -60'000 : 60'000) * (hours * 60 + minutes);
+  }
+  const auto local = scan.done() ? time_of(c) : std::nullopt;
+  if (!local || *local + shift_ms < 0 || *local + shift_ms >= kYear10000) return std::nullopt;
+  return *local + shift_ms;
 }
 
 std::optional<UnixMs> parse_amz_date(std::string_view text) {

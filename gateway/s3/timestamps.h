@@ -17,6 +17,10 @@ std::string http_date(UnixMs time);
 std::string amz_date(UnixMs time);
 /// Any of HTTP's three spellings, or ISO 8601 as some S3 headers use it. Nothing if it is none of them.
 std::optional<UnixMs> parse_date(std::string_view text);
+/// `iso8601` with milliseconds, for retention dates.
+std::string rfc3339(UnixMs time);
+/// ISO 8601 with "Z" or an offset, from 1970 to 9999. Keeps milliseconds.
+std::optional<UnixMs> parse_rfc3339(std::string_view text);
 /// What `amz_date` writes, and nothing else.
 std::optional<UnixMs> parse_amz_date(std::string_view text);
 /// HTTP dates have whole seconds: comparisons with them must too.

@@ -81,11 +81,8 @@ Task<Reply> upload_part_copy(Request& request) {
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
 
   objects::PartCopyRequest copy{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};
-  copy.source = {.bucket = source_bucket->id,
-                 .key = source.key,
-                 .check = [conditions = copy_source_conditions(request)](const metadata::Object& object) {
-                   return check_conditions(conditions, object);
-                 }};
+  CopiedVersion from;
+  copy.source = checked_source(request, source_bucket->id, source, from);
   if (request.has_header("x-amz-copy-source-range")) {
     copy.range = [range = request.header("x-amz-copy-source-range")](const metadata::Object& object) {
       return resolve_copy_range(range, object.size_bytes);
@@ -99,7 +96,9 @@ Task<Reply> upload_part_copy(Request& request) {
   xml.plain("LastModified", iso8601(part->modified_ms));
   xml.etag(part->etag);
   if (upload_has_algorithm) write_part_checksum(xml, *part);
-  co_return xml_reply(std::move(xml));
+  Reply reply = xml_reply(std::move(xml));
+  add_source_version(reply, source, from);
+  co_return reply;
 }
 
 }  // namespace firn::gateway

@@ -30,7 +30,7 @@ def test_a_batch_delete_with_a_wrong_etag_removes_nothing(wire, bucket):
 def test_unknown_sub_resources_do_not_empty_the_object(wire, bucket):
     wire.put(f"/{bucket}/k", body=b"kept")
     for name in ("renameobject", "annotation", "brandNew", "legal-hold", "retention"):
-        assert wire.put(f"/{bucket}/k", query=[(name, None)]).status == 501
+        assert wire.put(f"/{bucket}/k", query=[(name, None)]).status == (400 if name in ("legal-hold", "retention") else 501)
         assert wire.get(f"/{bucket}/k").body == b"kept"
 
 

@@ -116,8 +116,16 @@ def test_a_conditional_complete_keeps_the_parts_when_it_fails(s3, wire, bucket):
     assert wire.get(path).body == b"part"
 
 
-@pytest.mark.parametrize("value", ['"abc"', "abc"])
-def test_only_the_star_is_understood_by_if_none_match_of_a_write(wire, bucket, value):
+def test_if_none_match_of_a_write_takes_an_entity_tag(wire, bucket):
+    etag = wire.put(f"/{bucket}/k", body=b"old", headers={"if-none-match": '"abc"'}).headers["etag"]
+    for value in (etag, etag.strip('"')):
+        assert wire.put(f"/{bucket}/k", body=b"new", headers={"if-none-match": value}).status == 412
+    assert wire.get(f"/{bucket}/k").body == b"old"
+    assert wire.put(f"/{bucket}/k", body=b"new", headers={"if-none-match": '"abc"'}).status == 200
+
+
+@pytest.mark.parametrize("value", ['W/"abc"', '"a", "b"'])
+def test_if_none_match_of_a_write_takes_no_weak_tag_or_list(wire, bucket, value):
     answer = wire.put(f"/{bucket}/k", body=b"x", headers={"if-none-match": value})
     assert (answer.status, answer.code) == (501, "NotImplemented")
 

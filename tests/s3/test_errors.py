@@ -3,10 +3,10 @@
 import pytest
 
 # AWS's sub-resources that Firn does not have. Asked by any method, the plain verb must not run.
-BUCKET_SUBRESOURCES = ["accelerate", "analytics", "encryption", "intelligent-tiering", "inventory", "lifecycle", "logging",
-                       "metrics", "notification", "ownershipControls", "publicAccessBlock", "replication", "requestPayment",
-                       "website", "object-lock", "policyStatus", "metadataTable", "session"]
-OBJECT_SUBRESOURCES = ["legal-hold", "retention", "torrent", "restore", "select", "encryption", "annotation"]
+BUCKET_SUBRESOURCES = ["accelerate", "analytics", "encryption", "intelligent-tiering", "inventory", "logging",
+                       "metrics", "ownershipControls", "publicAccessBlock", "replication", "requestPayment",
+                       "website", "policyStatus", "metadataTable", "session"]
+OBJECT_SUBRESOURCES = ["torrent", "select", "encryption", "annotation"]
 
 
 @pytest.mark.parametrize("name", BUCKET_SUBRESOURCES)

@@ -138,9 +138,10 @@ def test_an_unknown_checksum_mode_is_rejected(wire, path):
 
 def test_booleans_have_no_letter_case(wire, bucket, path):
     locked = f"/{bucket}-locked"
-    assert wire.put(locked, headers={"x-amz-bucket-object-lock-enabled": "True"}).status == 501
-    assert wire.head(locked).status == 404
-    assert wire.put(locked, headers={"x-amz-bucket-object-lock-enabled": "False"}).status == 200
+    assert wire.put(locked, headers={"x-amz-bucket-object-lock-enabled": "True"}).status == 200
+    assert wire.get(locked, query={"object-lock": None}).status == 200
+    assert wire.put(f"/{bucket}-plain", headers={"x-amz-bucket-object-lock-enabled": "False"}).status == 200
+    assert wire.get(f"/{bucket}-plain", query={"object-lock": None}).status == 404
     assert wire.get(f"/{bucket}", query={"list-type": "2", "fetch-owner": "True"}).text("Contents/Owner/ID")
     body = b"<Delete><Quiet>True</Quiet><Object><Key>k</Key></Object></Delete>"
     deleted = wire.post(f"/{bucket}", body=body, query=[("delete", None)], headers={"content-md5": md5_header(body)})

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/source.h"
+
 namespace firn::objects {
 namespace {
 
@@ -32,9 +34,7 @@ class ReaderSource final : public BodySource {
 }  // namespace
 
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept) {
-  CO_TRY_LET(const auto found, co_await store.find_with_bodies(from.source.bucket, from.source.key));
-  if (found.object.order != from.found.order)
-    co_return error(Errc::source_changed, "the source was overwritten before it was read");
+  CO_TRY_LET(const auto found, co_await find_source_again(store, from.source, from.found));
   CO_TRY_LET(const auto reader, store.read(found, from.range));
   ReaderSource body(store, *reader);
   const Integrity integrity{.kept = kept, .stated = kept, .md5 = {}, .checksum = {}};

@@ -47,7 +47,7 @@ Task<> expect_conditions(metadata::Client& metadata, const CopyRequest& request)
 Task<CopyResult> copy_once(Store& store, const GuardedWrite& write, const BodyPlace& place,
                            const CopyRequest& request) {
   metadata::Client& metadata = write.metadata;
-  CO_TRY_LET(const auto source, co_await find_source(metadata, request.source));
+  CO_TRY_LET(const auto source, co_await find_source(store, request.source));
   if (source.size_bytes > kPutBytesMax) {
     co_return client_error(Errc::invalid_request,
                            "The specified copy source is larger than the maximum allowable size for a copy source: " +

@@ -50,7 +50,7 @@ Task<metadata::Part> put_stored(metadata::Client& metadata, metadata::PutPart pu
 
 Task<metadata::Part> copy_part_once(Store& store, metadata::Client& metadata, const BodyPlace& place,
                                     const PartCopyRequest& request) {
-  CO_TRY_LET(const auto source, co_await find_source(metadata, request.source));
+  CO_TRY_LET(const auto source, co_await find_source(store, request.source));
   ByteRange range{0, source.size_bytes};
   if (request.range) {
     CO_TRY_LET(range, request.range(source));

@@ -2,17 +2,28 @@
 
 namespace firn::objects {
 
-Task<metadata::Object> find_source(metadata::Client& metadata, const CopySource& source) {
-  CO_TRY_LET(auto found, co_await metadata.find_object(source.bucket, source.key, false));
+Task<metadata::Object> find_source(Store& store, const CopySource& source) {
+  CO_TRY_LET(auto found, co_await store.find_version(source.bucket, source.key, source.version, false));
+  if (found.object.delete_marker) {
+    co_return client_error(Errc::invalid_request,
+                           "The source of a copy request may not specifically refer to a delete marker by version id.");
+  }
   if (source.check) CO_TRY(source.check(found.object));
   co_return std::move(found.object);
 }
 
+Task<metadata::FoundObject> find_source_again(Store& store, const CopySource& source,
+                                              const metadata::Object& expected) {
+  auto found = co_await store.find_version(source.bucket, source.key, source.version, true);
+  if (found && found->object.order != expected.order) {
+    co_return error(Errc::source_changed, "the source was overwritten before it was read");
+  }
+  co_return found;
+}
+
 Task<metadata::Checksum> checksum_of_range(Store& store, const CopySource& source, const metadata::Object& expected,
                                            ByteRange range, ChecksumAlgorithm algorithm) {
-  CO_TRY_LET(const auto found, co_await store.find_with_bodies(source.bucket, source.key));
-  if (found.object.order != expected.order)
-    co_return error(Errc::source_changed, "the source was overwritten while it was read");
+  CO_TRY_LET(const auto found, co_await find_source_again(store, source, expected));
   CO_TRY_LET(const auto reader, store.read(found, range));
   RunningChecksum checksum(algorithm);
   while (true) {

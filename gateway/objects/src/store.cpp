@@ -1,5 +1,6 @@
 #include "firn/objects/store.h"
 
+#include "firn/metadata/versions.h"
 #include "src/body_cache.h"
 #include "src/body_writer.h"
 #include "src/extent_ids.h"
@@ -74,6 +75,13 @@ Task<metadata::FoundObject> Store::find(BucketId bucket, std::string_view key) {
 
 Task<metadata::FoundObject> Store::find_with_bodies(BucketId bucket, std::string_view key) {
   return metadata_.find_object(bucket, key, true);
+}
+
+Task<metadata::FoundObject> Store::find_version(BucketId bucket, std::string_view key,
+                                                std::optional<metadata::VersionId> version, bool with_bodies) {
+  if (!version) return metadata_.find_object(bucket, key, with_bodies);
+  return metadata_.read(metadata::FindVersion{
+      .bucket = bucket, .key = std::string(key), .version = *version, .with_inline_bodies = with_bodies});
 }
 
 Task<metadata::Committed> Store::rename(metadata::RenameObject rename) {

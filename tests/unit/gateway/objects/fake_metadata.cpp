@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "firn/base/digest.h"
+#include "firn/metadata/versions.h"
 #include "typed_state.h"
 
 namespace firn::test {
@@ -95,11 +96,38 @@ TypedState& FakeMetadata::typed() {
 }
 
 Task<TypedResponse> FakeMetadata::execute_typed(TypedRequest request) {
+  if (const auto* change = std::any_cast<ChangeVersion>(&request.value);
+      change && change->sets_tags && feature_level > 1) {
+    CO_TRY(co_await put_tags(change->bucket, change->key, change->tags));
+    co_return TypedResponse{VersionId{}};
+  }
   wrote();
   co_return typed().execute(request.value);
 }
 
-Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) { co_return typed().read(query.value); }
+Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) {
+  if (query.value.type() == typeid(FindVersion) || query.value.type() == typeid(ListVersions)) {
+    co_return co_await read_null_versions(std::move(query));
+  }
+  co_return typed().read(query.value);
+}
+
+Task<TypedResponse> FakeMetadata::read_null_versions(TypedRequest query) {
+  if (const auto* find = std::any_cast<FindVersion>(&query.value)) {
+    auto found = co_await find_object(find->bucket, find->key, find->with_inline_bodies);
+    if (!found || !find->version.is_null()) co_return Errc::no_such_version;
+    co_return TypedResponse{*std::move(found)};
+  }
+  const auto& list = std::any_cast<const ListVersions&>(query.value);
+  const ListQuery keys{list.bucket, list.prefix, list.delimiter, list.key_marker, list.max_keys};
+  CO_TRY_LET(const ListPage page, co_await list_objects(keys));
+  VersionPage versions{.common_prefixes = page.common_prefixes,
+                       .truncated = page.truncated,
+                       .next_key = page.next,
+                       .next_version = VersionId{}};
+  for (const ListEntry& entry : page.entries) versions.entries.push_back({.object = entry, .latest = true});
+  co_return TypedResponse{std::move(versions)};
+}
 
 Task<Bucket> FakeMetadata::create_bucket(std::string name, std::string location) {
   return create_bucket_with_entries(std::move(name), std::move(location), {});
@@ -171,13 +199,18 @@ Task<Committed> FakeMetadata::put_object(PutObject put) {
 }
 
 Task<std::vector<Deleted>> FakeMetadata::delete_objects(BucketId bucket, std::vector<DeleteObject> keys) {
+  const auto has_size = [](const DeleteObject& each) { return each.if_match_size.has_value(); };
+  if (feature_level < 2 && std::ranges::any_of(keys, has_size)) co_return Errc::feature_level_required;
   wrote();
   std::vector<Deleted> results;
   for (const DeleteObject& wanted : keys) {
+    deletes.push_back(wanted);
     const Object* current = find_current(bucket, wanted.key);
     Deleted deleted{.existed = current != nullptr};
     if (auto held = check_conditions(wanted.conditions, current); !held) {
       deleted.failure = held.error().code;
+    } else if (current && wanted.if_match_size.value_or(current->size_bytes) != current->size_bytes) {
+      deleted.failure = Errc::precondition_failed;
     } else if (current) {
       objects_[bucket].erase(wanted.key);
     }

@@ -20,8 +20,9 @@ class FakeMetadata : public metadata::Client {
  public:
   /// Called before each write is applied: lets a test change the world between a gateway's read and its write.
   std::function<void()> before_write;
-  std::optional<Errc> write_failure;  ///< Of the next put_object or put_part.
-  std::size_t finds = 0;              ///< find_object calls.
+  std::optional<Errc> write_failure;            ///< Of the next put_object or put_part.
+  std::size_t finds = 0;                        ///< find_object calls.
+  std::vector<metadata::DeleteObject> deletes;  ///< All that were applied.
   std::vector<LeaseId> closed_leases;
   std::uint16_t group_count = 1;    ///< All of them have the same here.
   std::uint32_t feature_level = 2;  ///< For typed commands and queries, which run the real apply.
@@ -89,6 +90,8 @@ class FakeMetadata : public metadata::Client {
   Result<std::vector<metadata::Slice>> take_body(metadata::BodyRef& body);
   Result<metadata::Committed> install(BucketId bucket, const std::string& key, metadata::Object object);
   Result<StoredUpload*> find_stored(BucketId bucket, const std::string& key, const Uuid& upload);
+  /// Buckets here are never versioned: each object is its null version.
+  Task<metadata::TypedResponse> read_null_versions(metadata::TypedRequest query);
   void wrote();
   metadata::TypedState& typed();
 

@@ -45,7 +45,9 @@ TEST_F(Authorization, PrecedesEveryOperationOfTheTable) {
                                  : operation.scope == Scope::object  ? " bucket/key"
                                  : operation.name == "DeleteObjects" ? " bucket/*"
                                                                      : " bucket/";
-    EXPECT_EQ(authorizer.asked, Questions{std::string(operation.action) + resource}) << operation.name;
+    Questions expected{std::string(operation.action) + resource};
+    if (operation.name == "DeleteObjects") expected.push_back("s3:DeleteObjectVersion" + resource);
+    EXPECT_EQ(authorizer.asked, expected) << operation.name;
   }
   EXPECT_EQ(send("GET /missing/key").code(), "AccessDenied");
   authorizer.denies = nullptr;
@@ -94,6 +96,63 @@ TEST_F(Authorization, CoversEachKeyOfDeleteObjects) {
   EXPECT_EQ(answer.elements("Code"), Questions{"AccessDenied"});
   EXPECT_EQ(send("GET /bucket/key").status, 200U);
   EXPECT_EQ(send("GET /bucket/source").status, 404U);
+}
+
+TEST_F(Authorization, AsksForAnotherActionOnAVersion) {
+  const Headers cases = {{"GET /bucket/key?", "s3:GetObjectVersion"},
+                         {"HEAD /bucket/key?", "s3:GetObjectVersion"},
+                         {"DELETE /bucket/key?", "s3:DeleteObjectVersion"},
+                         {"GET /bucket/key?attributes&", "s3:GetObjectVersionAttributes"},
+                         {"GET /bucket/key?acl&", "s3:GetObjectVersionAcl"},
+                         {"PUT /bucket/key?acl&", "s3:PutObjectVersionAcl"},
+                         {"GET /bucket/key?tagging&", "s3:GetObjectVersionTagging"},
+                         {"PUT /bucket/key?tagging&", "s3:PutObjectVersionTagging"},
+                         {"DELETE /bucket/key?tagging&", "s3:DeleteObjectVersionTagging"},
+                         {"PUT /bucket/key?retention&", "s3:PutObjectRetention"}};
+  for (const auto& [line, action] : cases) {
+    deny(action + " bucket/key");
+    EXPECT_EQ(send(line + "versionId=null").status, 403U) << line;
+  }
+  deny("s3:GetObjectVersion bucket/source");
+  EXPECT_EQ(send("PUT /bucket/key", {{"x-amz-copy-source", "bucket/source?versionId=null"}}).status, 403U);
+  deny("s3:DeleteObjectVersion bucket/key");
+  const std::string body = "<Delete><Object><Key>key</Key><VersionId>null</VersionId></Object></Delete>";
+  EXPECT_EQ(send("POST /bucket?delete", with_md5(body), body).code(), "AccessDenied");
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
+}
+
+TEST_F(Authorization, DecidesWhetherGovernanceIsBypassed) {
+  deny("s3:BypassGovernanceRetention bucket/key");
+  for (const std::string key : {"key", "source"}) {
+    const std::string body = "<Delete><Object><Key>" + key + "</Key><VersionId>null</VersionId></Object></Delete>";
+    Headers bypass = with_md5(body);
+    bypass.emplace_back("x-amz-bypass-governance-retention", "true");
+    EXPECT_EQ(send("POST /bucket?delete", bypass, body).status, 200U);
+    EXPECT_EQ(metadata.deletes.back().bypass_governance, key == "source");
+    EXPECT_EQ(send("DELETE /bucket/" + key + "?versionId=null", bypass).status, 204U);
+    EXPECT_EQ(metadata.deletes.back().bypass_governance, key == "source");
+  }
+}
+
+TEST_F(Authorization, CoversSettingAndShowingLocks) {
+  const Headers create{{"x-amz-bucket-object-lock-enabled", "true"}};
+  deny("s3:PutBucketObjectLockConfiguration locked/");
+  EXPECT_EQ(send("PUT /locked", create).status, 403U);
+  authorizer.denies = nullptr;
+  ASSERT_EQ(send("PUT /locked", create).status, 200U);
+  const Headers lock{{"x-amz-object-lock-mode", "GOVERNANCE"},
+                     {"x-amz-object-lock-retain-until-date", "2140-01-01T00:00:00Z"},
+                     {"x-amz-object-lock-legal-hold", "ON"}};
+  for (const std::string action : {"s3:PutObjectRetention", "s3:PutObjectLegalHold"}) {
+    deny(action + " locked/key");
+    EXPECT_EQ(send("PUT /locked/key", lock).status, 403U);
+    EXPECT_EQ(send("POST /locked/key?uploads", lock).status, 403U);
+  }
+  deny("s3:GetObjectRetention locked/key");
+  ASSERT_EQ(send("PUT /locked/key", lock).status, 200U);
+  const Answer head = send("HEAD /locked/key");
+  EXPECT_EQ(head.header("x-amz-object-lock-mode"), "");
+  EXPECT_EQ(head.header("x-amz-object-lock-legal-hold"), "ON");
 }
 
 }  // namespace

@@ -45,7 +45,7 @@ TEST_F(Buckets, RefuseBadNamesLocationsAndDocuments) {
                 .code(),
             "InvalidLocationConstraint");
   EXPECT_EQ(send("PUT /other", {}, "<CreateBucketConfiguration><Bucket/></CreateBucketConfiguration>").status, 501U);
-  EXPECT_EQ(send("PUT /other", {{"x-amz-bucket-object-lock-enabled", "true"}}).status, 501U);
+  EXPECT_EQ(send("PUT /other", {{"x-amz-bucket-object-lock-enabled", "yes"}}).status, 400U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-object-ownership", "ObjectWriter"}}).status, 501U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-acl", "public-read"}}).code(), "InvalidBucketAclWithObjectOwnership");
   EXPECT_EQ(send("HEAD /other").status, 404U);
@@ -126,9 +126,9 @@ TEST_F(Buckets, TakeTheAclTheyHaveAndNoOther) {
 
 TEST_F(Buckets, SayWhatFirnDoesNotOffer) {
   for (const char* line :
-       {"PUT /bucket?versioning", "PUT /bucket?lifecycle", "GET /bucket?logging", "PUT /bucket?policy",
-        "PUT /bucket?encryption", "POST /bucket", "PUT /bucket?unknown", "DELETE /bucket?unknown",
-        "GET /bucket?ping=10&events=s3%3AObjectCreated%3A%2A", "GET /?events=s3%3AObjectCreated%3A%2A"}) {
+       {"GET /bucket?logging", "PUT /bucket?policy", "PUT /bucket?encryption", "POST /bucket", "PUT /bucket?unknown",
+        "DELETE /bucket?unknown", "GET /bucket?ping=10&events=s3%3AObjectCreated%3A%2A",
+        "GET /?events=s3%3AObjectCreated%3A%2A"}) {
     const auto answer = send(line, {}, "<x/>");
     EXPECT_EQ(answer.status, 501U) << line;
     EXPECT_EQ(answer.code(), "NotImplemented") << line;

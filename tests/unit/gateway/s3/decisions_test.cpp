@@ -217,6 +217,23 @@ TEST(StorageClass, IsNoArchiveFromWhichNothingIsRestored) {
   }
 }
 
+TEST(StorageClass, OfATierNeverMakesClientsSkipTheObject) {
+  EXPECT_EQ(storage_class_of_tier("COLD"), "COLD");
+  for (const std::string_view archive : {"GLACIER", "DEEP_ARCHIVE"})
+    EXPECT_EQ(storage_class_of_tier(archive), "GLACIER_IR");
+}
+
+TEST(RetentionDate, KeepsMillisecondsAndHonoursOffsets) {
+  for (const char* text : {"2030-01-02T03:04:05.5Z", "2030-01-02T03:04:05.500999Z", "2030-01-02T08:34:05.50+05:30",
+                           "2030-01-01T23:04:05.500-04:00"}) {
+    EXPECT_EQ(rfc3339(parse_rfc3339(text).value_or(0)), "2030-01-02T03:04:05.500Z") << text;
+  }
+  for (const char* text : {"", "2030-01-02", "2030-01-02T03:04:05", "2030-01-02T03:04:05.Z",
+                           "2030-01-02T03:04:05+24:00", "1969-12-31T23:59:59Z", "9999-12-31T23:59:59-01:00"}) {
+    EXPECT_FALSE(parse_rfc3339(text)) << text;
+  }
+}
+
 TEST(S3Errors, NameEveryFailureOnce) {
   for (const S3ErrorRow& row : kS3Errors) {
     EXPECT_GE(row.status, 300U) << row.code;

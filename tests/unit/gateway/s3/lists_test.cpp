@@ -161,10 +161,20 @@ TEST_F(DeleteObjects, HoldsTheConditionOfEachKey) {
   const std::string etag = send("HEAD /bucket/b").header("ETag");
   const auto answer =
       remove("<Delete><Object><Key>a</Key><ETag>\"other\"</ETag></Object><Object><Key>b</Key><ETag>" + etag +
-             "</ETag></Object><Object><Key>c</Key><ETag>x</ETag></Object><Object><Key>a</Key><Size>1</Size></Object></"
+             "</ETag></Object><Object><Key>c</Key><ETag>x</ETag></Object><Object><Key>a</Key><Size>99</Size></Object></"
              "Delete>");
-  EXPECT_EQ(answer.elements("Code"), (Names{"PreconditionFailed", "NoSuchKey", "NotImplemented"}));
+  EXPECT_EQ(answer.elements("Code"), (Names{"PreconditionFailed", "NoSuchKey", "PreconditionFailed"}));
   EXPECT_EQ(answer.elements("Deleted").size(), 1U);
+  EXPECT_EQ(send("GET /bucket").elements("Key"), Names{"a"});
+}
+
+TEST_F(DeleteObjects, FailsOnlyTheKeysThatNeedFeatureLevel2) {
+  put({"a", "b"});
+  metadata.feature_level = 1;
+  const auto answer =
+      remove("<Delete><Object><Key>a</Key><Size>1</Size></Object><Object><Key>b</Key></Object></Delete>");
+  EXPECT_EQ(answer.elements("Code"), Names{"NotImplemented"});
+  EXPECT_NE(answer.element("Message").find("firn raise-level"), std::string::npos);
   EXPECT_EQ(send("GET /bucket").elements("Key"), Names{"a"});
 }
 

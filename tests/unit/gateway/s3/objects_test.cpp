@@ -97,9 +97,8 @@ TEST_F(Objects, RefuseHeadersThatPromiseMoreThanFirnKeeps) {
   EXPECT_EQ(send("PUT /bucket/k", {{"x-amz-meta-a", std::string(2'047, 'v')}}, "x").status, 200U);
   EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-storage-class", "TAPE"}}).code(), "InvalidStorageClass");
   EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-tagging", "aws:a=1"}}).code(), "InvalidTag");
-  for (const char* name :
-       {"x-amz-server-side-encryption", "x-amz-server-side-encryption-customer-algorithm", "x-amz-object-lock-mode",
-        "x-amz-object-lock-legal-hold", "x-amz-grant-read", "x-amz-write-offset-bytes"}) {
+  for (const char* name : {"x-amz-server-side-encryption", "x-amz-server-side-encryption-customer-algorithm",
+                           "x-amz-object-lock-unknown", "x-amz-grant-read", "x-amz-write-offset-bytes"}) {
     const auto refused = send("PUT /bucket/k2", {{name, "AES256"}}, "x");
     EXPECT_EQ(refused.status, 501U) << name;
     EXPECT_NE(refused.element("Message").find(name), std::string::npos) << refused.body;
@@ -339,7 +338,8 @@ TEST_F(Objects, AreDeletedOnlyUnderTheirCondition) {
   const auto failed = send("DELETE /bucket/k", {{"If-Match", "\"other\""}});
   EXPECT_EQ(failed.status, 412U);
   EXPECT_EQ(send("GET /bucket/k").body, "text");
-  EXPECT_EQ(send("DELETE /bucket/k", {{"x-amz-if-match-size", "99"}}).status, 501U);
+  EXPECT_EQ(send("DELETE /bucket/k", {{"x-amz-if-match-size", "99"}}).element("Condition"), "x-amz-if-match-size");
+  EXPECT_EQ(send("DELETE /bucket/k", {{"x-amz-if-match-size", ""}}).status, 400U);
   EXPECT_EQ(send("DELETE /bucket/k", {{"If-None-Match", "*"}}).status, 501U);
   const std::string etag = send("HEAD /bucket/k").header("ETag");
   EXPECT_EQ(send("DELETE /bucket/k", {{"If-Match", etag}}).status, 204U);
@@ -383,9 +383,8 @@ TEST_F(Objects, AreReadAgainWhenTheirExtentIsGoneBeforeTheFirstByte) {
 TEST_F(Objects, AreNotEmptiedByASubResourceNobodyKnows) {
   put("k", "text");
   for (const char* line :
-       {"PUT /bucket/k?unknown", "PUT /bucket/k?renameObjects", "PUT /bucket/k?legal-hold", "PUT /bucket/k?retention",
-        "POST /bucket/k?restore", "POST /bucket/k?select&select-type=2", "DELETE /bucket/k?unknown",
-        "PUT /bucket/k?encryption", "GET /bucket/k?annotation&annotationName=n",
+       {"PUT /bucket/k?unknown", "PUT /bucket/k?renameObjects", "POST /bucket/k?select&select-type=2",
+        "DELETE /bucket/k?unknown", "PUT /bucket/k?encryption", "GET /bucket/k?annotation&annotationName=n",
         "DELETE /bucket/k?annotation&annotationName=n"}) {
     EXPECT_EQ(send(line).status, 501U) << line;
   }

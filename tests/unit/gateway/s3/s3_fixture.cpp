@@ -140,6 +140,7 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   request.store = &store;
   request.documents = &documents;
   request.authorizer = &authorizer;
+  request.lifecycle = &lifecycle;
 
   const Operation& operation = route(request.method, scope_of(request), request.query, fields);
   auto result = run(run_operation(operation, request));

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "fake_volumes.h"
 #include "firn/objects/store.h"
 #include "s3/document_memory.h"
+#include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/operation.h"
 #include "s3/request.h"
 
@@ -53,6 +55,7 @@ struct S3Fixture : ::testing::Test {
   FakeVolumes volumes;
   objects::Store store{metadata, volumes, {.gateway = Uuid{{7}}}};
   gateway::DocumentMemory documents;
+  gateway::LifecycleCache lifecycle{std::chrono::hours(24)};
   RecordingAuthorizer authorizer;
   std::string region = "us-east-1";
   UnixMs received_ms = metadata.now_ms + 3'600'000;  ///< Later than the writes of any test.

@@ -1,0 +1,85 @@
+#include "s3/version_ids.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "firn/metadata/versions.h"
+#include "firn/objects/store.h"
+#include "s3/authorization.h"
+#include "s3/cause.h"
+#include "s3/error_elements.h"
+
+namespace firn::gateway {
+namespace {
+
+constexpr std::string_view kDeleteMarker = "DeleteMarker";
+
+bool is_marker_not_allowed(const Error& failure) {
+  return failure.code == Errc::method_not_allowed &&
+         std::ranges::any_of(elements_of(failure), [](const ErrorElement& each) { return each.text == kDeleteMarker; });
+}
+
+}  // namespace
+
+Result<AskedVersion> asked_version(const Request& request) {
+  const std::string* text = request.query.find("versionId");
+  if (text == nullptr) return AskedVersion();
+  if (text->empty()) return invalid_argument("Version id cannot be the empty string", "versionId", "");
+  return parse_asked_version(*text);
+}
+
+Result<AskedVersion> parse_asked_version(std::string_view text) {
+  constexpr std::size_t kVersionIdBytes = 32;  // The length of AWS's version ids, and of ours.
+  if (text.empty()) return AskedVersion();
+  if (const AskedVersion version = metadata::parse_version_id(text)) return version;
+  if (text.size() == kVersionIdBytes) return Errc::no_such_version;
+  return invalid_argument("Invalid version id specified", "versionId", text);
+}
+
+Task<metadata::Object> find_asked_version(const Request& request, BucketId bucket, AskedVersion version) {
+  CO_TRY_LET(auto found, co_await request.store->find_version(bucket, request.key, version, false));
+  if (found.object.delete_marker) co_return marker_not_allowed(request);
+  co_return std::move(found.object);
+}
+
+Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion change) {
+  CO_TRY_LET(const AskedVersion version, asked_version(request));
+  CO_TRY_LET(change.bucket, bucket_id(request));
+  change.key = request.key;
+  change.version = version;
+  change.cause = cause_of(request);
+  const auto changed = co_await request.store->metadata().execute(std::move(change));
+  if (changed.code() == Errc::method_not_allowed) co_return marker_not_allowed(request);
+  if (!changed) co_return changed.error();
+  Reply reply;
+  add_version_id(reply, *changed, version);
+  co_return reply;
+}
+
+void add_version_id(Reply& reply, const metadata::VersionId& version, const AskedVersion& asked,
+                    std::string_view header) {
+  if (asked || !version.is_null()) reply.add(std::string(header), metadata::to_string(version));
+}
+
+void add_delete_marker(Reply& reply, const metadata::VersionId& marker) {
+  reply.add("x-amz-delete-marker", "true");
+  add_version_id(reply, marker, marker);
+}
+
+Error marker_not_allowed(const Request& request) {
+  return with_elements(error(Errc::method_not_allowed),
+                       {{"Method", std::string(boost::beast::http::to_string(request.method))},
+                        {"ResourceType", std::string(kDeleteMarker)}});
+}
+
+void add_marker_of_failure(Reply& reply, const Error& failure, const Request& request) {
+  if (const auto marker = metadata::delete_marker_of(failure)) {
+    add_delete_marker(reply, *marker);
+  } else if (is_marker_not_allowed(failure)) {
+    reply.add("Allow", "DELETE");
+    if (const auto named = asked_version(request); named && *named) add_delete_marker(reply, **named);
+  }
+}
+
+}  // namespace firn::gateway
