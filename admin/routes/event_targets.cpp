@@ -1,21 +1,125 @@
+#include <algorithm>
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
 
-#include "firn/admin/mounted_services.h"
-#include "firn/metadata/client.h"
+#include "firn/base/try.h"
+#include "firn/events/notifier.h"
+#include "firn/events/targets.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/metadata_file.h"
 #include "route.h"
 
 namespace firn::server {
+namespace {
 
-// SKELETON
-Task<boost::json::object> list_event_targets(events::Notifier&) { co_return error(Errc::not_implemented); }
-Task<boost::json::object> add_event_target(const RouteRequest&, events::Notifier&) {
-  co_return error(Errc::not_implemented);
+namespace json = boost::json;
+using events::Target;
+using iceberg::kOptional;
+using iceberg::Shape;
+
+/// Without the credentials.
+json::object target_json(const std::string& name, const Target& target) {
+  json::object row{
+      {"name", name}, {"type", events::type_name(target.type)}, {"arn", events::format_arn(name, target.type)}};
+  if (target.type == Target::Type::webhook) {
+    row["url"] = target.url;
+    row["auth"] = target.secret.empty() ? "none" : "bearer";
+  } else {
+    row["brokers"] = target.brokers;
+    row["topic"] = target.topic;
+    row["tls"] = target.tls;
+    row["auth"] = target.sasl.empty() ? "none" : target.sasl;
+  }
+  return row;
 }
-Task<boost::json::object> remove_event_target(const RouteRequest&, events::Notifier&) {
-  co_return error(Errc::not_implemented);
+
+json::object status_json(const events::TargetStatus& status) {
+  json::object row{{"name", status.name}, {"type", "missing"}};
+  if (status.target) row = target_json(status.name, *status.target);
+  json::array buckets;
+  events::BucketStatus total;
+  for (const events::BucketStatus& bucket : status.buckets) {
+    buckets.push_back(json::object{{"bucket", bucket.bucket},
+                                   {"configured", bucket.configured},
+                                   {"lag_changes", bucket.lag_changes},
+                                   {"lag_seconds", bucket.lag_seconds},
+                                   {"last_error", bucket.error},
+                                   {"gaps", bucket.gaps},
+                                   {"skipped_changes", bucket.skipped_changes},
+                                   {"last_gap_unix_ms", bucket.last_gap_ms}});
+    total.lag_changes += bucket.lag_changes;
+    total.lag_seconds = std::max(total.lag_seconds, bucket.lag_seconds);
+    total.gaps += bucket.gaps;
+    if (total.error.empty()) total.error = bucket.error;
+  }
+  row["lag_changes"] = total.lag_changes;
+  row["lag_seconds"] = total.lag_seconds;
+  row["last_error"] = total.error;
+  row["gaps"] = total.gaps;
+  row["buckets"] = std::move(buckets);
+  return row;
 }
-Task<boost::json::object> check_event_target(const RouteRequest&, events::Notifier&) {
-  co_return error(Errc::not_implemented);
+
+Result<Target> target_of(const json::object& body) {
+  TRY(iceberg::check_shape(body, "request",
+                           {{"url", Shape::string, kOptional},
+                            {"brokers", Shape::string, kOptional},
+                            {"topic", Shape::string, kOptional},
+                            {"tls", Shape::boolean, kOptional},
+                            {"sasl", Shape::string, kOptional},
+                            {"user", Shape::string, kOptional},
+                            {"secret", Shape::string, kOptional},
+                            {"ca_pem", Shape::string, kOptional},
+                            {"replace", Shape::boolean, kOptional},
+                            {"skip_check", Shape::boolean, kOptional}}));
+  const auto member = [&body](std::string_view name) {
+    return std::string(iceberg::optional_text(body, name).value_or(""));
+  };
+  if (member("url").empty() == member("brokers").empty()) {
+    return iceberg::invalid("give either a webhook's URL or Kafka's brokers");
+  }
+  return Target{.type = member("url").empty() ? Target::Type::kafka : Target::Type::webhook,
+                .url = member("url"),
+                .brokers = member("brokers"),
+                .topic = member("topic"),
+                .tls = iceberg::flag(body, "tls"),
+                .sasl = member("sasl"),
+                .user = member("user"),
+                .secret = member("secret"),
+                .ca_pem = member("ca_pem")};
+}
+
+}  // namespace
+
+Task<json::object> list_event_targets(events::Notifier& notifier) {
+  CO_TRY_LET(const auto all, co_await notifier.targets().list());
+  json::array rows;
+  for (const events::TargetStatus& status : all) rows.push_back(status_json(status));
+  co_return json::object{{"targets", std::move(rows)}};
+}
+
+/// The settings come in the body, because the access log records the query.
+Task<json::object> add_event_target(const RouteRequest& request, events::Notifier& notifier) {
+  CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
+  CO_TRY_LET(const Target target, target_of(body));
+  const events::Targets::AddOptions options{.replace = iceberg::flag(body, "replace"),
+                                            .connect = !iceberg::flag(body, "skip_check")};
+  CO_TRY(co_await notifier.targets().add(request.path.name, target, options));
+  co_return target_json(request.path.name, target);
+}
+
+Task<json::object> remove_event_target(const RouteRequest& request, events::Notifier& notifier) {
+  CO_TRY_LET(const std::uint64_t discarded, co_await notifier.targets().remove(request.path.name));
+  co_return json::object{{"name", request.path.name}, {"discarded_changes", discarded}};
+}
+
+Task<json::object> check_event_target(const RouteRequest& request, events::Notifier& notifier) {
+  CO_TRY(co_await notifier.targets().check(request.path.name));
+  co_return json::object{{"name", request.path.name}};
 }
 
 }  // namespace firn::server

@@ -1,1 +1,148 @@
 #include "firn/events/rules.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/algorithm/string/predicate.hpp>
+#include <locale>
+#include <set>
+#include <utility>
+
+#include "firn/base/digest.h"
+#include "firn/base/try.h"
+
+namespace firn::events {
+namespace {
+
+// S3's limits.
+constexpr std::size_t kRulesMax = 100;
+constexpr std::size_t kIdBytesMax = 255;
+constexpr std::size_t kFilterBytesMax = 1024;
+/// Each target of a bucket reads the whole change log.
+constexpr std::size_t kBucketTargetsMax = 16;
+/// Twice as many as there are names. Bounds the work for each change.
+constexpr std::size_t kRuleEventsMax = 40;
+
+struct EventName {
+  std::string_view name, wildcard;
+};
+/// In the order of EventType. The last two are MinIO's; AWS's wildcard does not select them.
+constexpr auto kEventNames = std::to_array<EventName>({
+    {"s3:ObjectCreated:Put", "s3:ObjectCreated:*"},
+    {"s3:ObjectCreated:Copy", "s3:ObjectCreated:*"},
+    {"s3:ObjectCreated:CompleteMultipartUpload", "s3:ObjectCreated:*"},
+    {"s3:ObjectRemoved:Delete", "s3:ObjectRemoved:*"},
+    {"s3:ObjectRemoved:DeleteMarkerCreated", "s3:ObjectRemoved:*"},
+    {"s3:ObjectTagging:Put", "s3:ObjectTagging:*"},
+    {"s3:ObjectTagging:Delete", "s3:ObjectTagging:*"},
+    {"s3:ObjectRestore:Post", "s3:ObjectRestore:*"},
+    {"s3:ObjectRestore:Completed", "s3:ObjectRestore:*"},
+    {"s3:ObjectRestore:Delete", "s3:ObjectRestore:*"},
+    {"s3:LifecycleExpiration:Delete", "s3:LifecycleExpiration:*"},
+    {"s3:LifecycleExpiration:DeleteMarkerCreated", "s3:LifecycleExpiration:*"},
+    {"s3:LifecycleTransition", ""},
+    {"s3:ObjectCreated:PutRetention", ""},
+    {"s3:ObjectCreated:PutLegalHold", ""},
+});
+static_assert(kEventNames.size() == static_cast<std::size_t>(EventType::legal_hold_put) + 1);
+
+bool selects(std::string_view pattern, const EventName& event) {
+  return !pattern.empty() && (pattern == event.name || pattern == event.wildcard);
+}
+
+bool selects(const Rule& rule, const EventName& event) {
+  return std::ranges::any_of(rule.events, [&event](const std::string& pattern) { return selects(pattern, event); });
+}
+
+bool is_named(const FilterRule& filter, std::string_view name) {
+  return boost::iequals(filter.name, name, std::locale::classic());
+}
+
+std::string url_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (std::string byte; text[i] == '%' && i + 2 < text.size() && from_hex(text.substr(i + 1, 2), byte)) {
+      decoded += byte;
+      i += 2;
+    } else {
+      decoded += text[i] == '+' ? ' ' : text[i];
+    }
+  }
+  return decoded;
+}
+
+bool accepts(const FilterRule& filter, std::string_view key) {
+  const auto has = [key, prefix = is_named(filter, "prefix")](std::string_view value) {
+    return prefix ? key.starts_with(value) : key.ends_with(value);
+  };
+  return has(filter.value) || (filter.value.find_first_of("%+") != std::string::npos && has(url_decoded(filter.value)));
+}
+
+/// Whether a key can pass both filters.
+bool overlap(const FilterRule& a, const FilterRule& b) {
+  return is_named(a, "prefix") != is_named(b, "prefix") || accepts(a, b.value) || accepts(b, a.value) ||
+         accepts(a, url_decoded(b.value)) || accepts(b, url_decoded(a.value));
+}
+
+bool overlap(const Rule& a, const Rule& b) {
+  if (a.target != b.target) return false;
+  for (const FilterRule& filter : a.filters) {
+    if (!std::ranges::all_of(b.filters, [&filter](const FilterRule& other) { return overlap(filter, other); })) {
+      return false;
+    }
+  }
+  return std::ranges::any_of(kEventNames, [&](const EventName& name) { return selects(a, name) && selects(b, name); });
+}
+
+Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+Result<> check_rule(const Rule& rule) {
+  if (rule.id.size() > kIdBytesMax) return invalid("ID length exceeded allowed limit of 255");
+  if (rule.events.size() > kRuleEventsMax) return invalid("A configuration cannot name more than 40 events.");
+  std::set<std::string> names;
+  for (const FilterRule& filter : rule.filters) {
+    const std::string name = is_named(filter, "prefix") ? "prefix" : "suffix";
+    if (!is_named(filter, name)) return invalid("filter rule name must be either prefix or suffix");
+    if (!names.insert(name).second) return invalid("Cannot specify more than one " + name + " rule in a filter.");
+    if (filter.value.size() > kFilterBytesMax) {
+      return invalid("Size of filter rule value cannot exceed 1024 bytes in UTF-8 representation");
+    }
+  }
+  return Unit{};
+}
+
+}  // namespace
+
+std::string_view event_name(EventType type) { return kEventNames.at(static_cast<std::size_t>(type)).name.substr(3); }
+
+bool is_supported_event(std::string_view pattern) {
+  return std::ranges::any_of(kEventNames, [pattern](const EventName& event) { return selects(pattern, event); });
+}
+
+Result<> check_rules(std::span<const Rule> rules) {
+  if (rules.size() > kRulesMax) return invalid("A bucket cannot have more than 100 notification configurations.");
+  std::set<std::string_view> ids, targets;
+  for (std::size_t i = 0; i < rules.size(); ++i) {
+    const Rule& rule = rules[i];
+    TRY(check_rule(rule));
+    if (!ids.insert(rule.id).second) return invalid("Same ID used for multiple configurations. IDs must be unique.");
+    targets.insert(rule.target);
+    if (std::ranges::any_of(rules.first(i), [&rule](const Rule& earlier) { return overlap(earlier, rule); })) {
+      return invalid(
+          "Configuration is ambiguously defined. Cannot have overlapping suffixes in two rules if the prefixes are "
+          "overlapping for the same event type.");
+    }
+  }
+  if (targets.size() > kBucketTargetsMax) return invalid("A bucket cannot send events to more than 16 targets.");
+  return Unit{};
+}
+
+const Rule* find_rule(std::span<const Rule> rules, EventType type, std::string_view key) {
+  const EventName& event = kEventNames.at(static_cast<std::size_t>(type));
+  const auto found = std::ranges::find_if(rules, [&](const Rule& rule) {
+    return selects(rule, event) &&
+           std::ranges::all_of(rule.filters, [key](const FilterRule& filter) { return accepts(filter, key); });
+  });
+  return found == rules.end() ? nullptr : &*found;
+}
+
+}  // namespace firn::events

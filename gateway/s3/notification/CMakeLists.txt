@@ -1,3 +1,5 @@
 target_sources(firn_gateway PRIVATE
+  document.cpp
+  document.h
   handlers.cpp
   handlers.h)

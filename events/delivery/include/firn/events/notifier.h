@@ -17,6 +17,8 @@ class Store;
 
 namespace firn::events {
 
+class Targets;
+
 /// Delivers the events of the buckets whose metadata group this node leads, at least once.
 ///
 /// Threads: io thread 0.
@@ -30,6 +32,9 @@ class Notifier {
   void start(jobs::Runner& runner);
   /// Aborts the deliveries under way, and later ones. From the main thread, before the runner stops.
   void stop();
+
+  /// From any io thread.
+  Targets& targets();
 
  private:
   struct State;

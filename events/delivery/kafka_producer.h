@@ -1,0 +1,53 @@
+#pragma once
+
+#include <librdkafka/rdkafka.h>
+
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "firn/events/target.h"
+#include "message.h"
+
+namespace firn::events {
+
+/// A librdkafka producer for one topic. It connects on first use.
+///
+/// Threads: any, also several at once. All calls but the constructor and `abort` block, including the destructor.
+/// Durability: a message is confirmed when all in-sync replicas have it.
+class KafkaProducer {
+ public:
+  explicit KafkaProducer(Target target);
+  ~KafkaProducer();
+
+  /// Sets `confirmed` in the messages that were acknowledged. Fails unless all were.
+  Result<> produce(std::span<Message> messages);
+  /// Succeeds once every partition of the topic has a leader.
+  Result<> find_topic();
+  /// Makes the calls under way return soon.
+  void abort();
+
+ private:
+  static void on_event(rd_kafka_t* handle, rd_kafka_event_t* event, void* opaque);
+  Result<> open();
+  Error failure(rd_kafka_resp_err_t code);
+
+  const Target target_;
+  std::mutex opening_;  // Guards the next two members until they are set.
+  rd_kafka_t* handle_ = nullptr;
+  rd_kafka_topic_t* topic_ = nullptr;
+
+  std::mutex mutex_;  // Guards the rest. Never held while librdkafka is called.
+  std::condition_variable reported_;
+  /// The delivery reports that `produce` waits for, by the number that each message carries.
+  std::map<std::uintptr_t, std::optional<rd_kafka_resp_err_t>> reports_;
+  std::uintptr_t next_number_ = 1;
+  std::string connection_error_;
+  bool aborted_ = false;
+};
+
+}  // namespace firn::events

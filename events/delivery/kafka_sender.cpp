@@ -1,0 +1,116 @@
+#include <boost/asio/post.hpp>
+#include <boost/asio/redirect_error.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <exception>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "firn/base/spare_threads.h"
+#include "kafka_producer.h"
+#include "sender.h"
+
+namespace firn::events {
+namespace {
+
+namespace asio = boost::asio;
+
+/// One blocking call. Shared with its spare thread, which may outlive the sender and the io thread.
+struct Call {
+  std::vector<Message> messages;  ///< The spare thread's until `outcome` is set. Empty: look for the topic.
+  std::mutex mutex;
+  std::optional<Result<>> outcome;
+  std::function<void()> notify;  ///< Cleared when the caller stops waiting.
+
+  void run(KafkaProducer& producer) {
+    Result<> result;
+    try {
+      result = messages.empty() ? producer.find_topic() : producer.produce(messages);
+    } catch (const std::exception& thrown) {
+      result = error(Errc::internal, thrown.what());
+    }
+    const std::lock_guard lock(mutex);
+    outcome = std::move(result);
+    if (notify) std::exchange(notify, nullptr)();
+  }
+
+  bool finished() {
+    const std::lock_guard lock(mutex);
+    return outcome.has_value();
+  }
+
+  void abandon() {
+    const std::lock_guard lock(mutex);
+    notify = nullptr;
+  }
+};
+
+/// The last owner may be an io thread, and rd_kafka_destroy waits for name lookups and connections.
+void destroy_on_spare_thread(KafkaProducer* producer) {
+  run_on_spare_thread([producer] { delete producer; });
+}
+
+class KafkaSender final : public Sender {
+ public:
+  KafkaSender(const asio::any_io_executor& executor, Target target)
+      : target_(std::move(target)),
+        finished_(std::make_shared<asio::steady_timer>(executor, asio::steady_timer::time_point::max())) {
+    give_up_on_call();
+  }
+
+  Task<> send(std::span<Message* const> messages) override {
+    const auto call = std::make_shared<Call>();
+    for (const Message* message : messages) call->messages.push_back(*message);
+    Result<> outcome = co_await run(call);
+    if (!call->finished()) co_return outcome;
+    for (std::size_t i = 0; i < messages.size(); ++i) messages[i]->confirmed = call->messages[i].confirmed;
+    co_return outcome;
+  }
+
+  Task<> connect() override { return run(std::make_shared<Call>()); }
+  Task<> check() override { return connect(); }
+
+  void close() override {
+    closed_ = true;
+    if (producer_) std::exchange(producer_, nullptr)->abort();
+    finished_->cancel();
+  }
+
+ private:
+  Task<> run(std::shared_ptr<Call> call) {
+    if (closed_) co_return Errc::cancelled;
+    if (!producer_) producer_.reset(new KafkaProducer(target_), destroy_on_spare_thread);
+    const std::shared_ptr<KafkaProducer> producer = producer_;
+    call->notify = [executor = finished_->get_executor(), weak = std::weak_ptr(finished_)] {
+      asio::post(executor, [weak] {
+        if (const auto timer = weak.lock()) timer->cancel();
+      });
+    };
+    const std::unique_ptr<Call, void (*)(Call*)> waiting(call.get(), [](Call* left) { left->abandon(); });
+    run_on_spare_thread([call, producer] { call->run(*producer); });
+    while (!call->finished()) {
+      if (closed_) co_return Errc::cancelled;
+      boost::system::error_code ignored;
+      co_await finished_->async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+    }
+    // A producer remembers a missing topic or a denied write for minutes, and a fatal error for good.
+    if (!*call->outcome && producer_ == producer) producer_ = nullptr;
+    co_return *call->outcome;
+  }
+
+  const Target target_;
+  std::shared_ptr<KafkaProducer> producer_;             ///< Shared with the calls under way.
+  const std::shared_ptr<asio::steady_timer> finished_;  ///< A queued notification refers to it weakly.
+  bool closed_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Sender> make_kafka_sender(const asio::any_io_executor& executor, const Target& target) {
+  return std::make_unique<KafkaSender>(executor, target);
+}
+
+}  // namespace firn::events

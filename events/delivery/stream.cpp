@@ -1,0 +1,134 @@
+#include "stream.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "firn/metadata/entry_value.h"
+
+namespace firn::events {
+namespace {
+
+using metadata::ConsumerChange;
+using metadata::ConsumerStatus;
+using metadata::EntryChange;
+
+constexpr std::string_view kGapsKind = "event-gaps";
+/// Leaves room for other changes in the command that removes them.
+constexpr std::uint32_t kGenerationsPerPage = metadata::kEntryChangesMax / 2;
+
+EntryChange removal(std::string_view kind, std::string key) {
+  return {.action = EntryChange::Action::remove, .kind = std::string(kind), .key = std::move(key)};
+}
+
+}  // namespace
+
+Result<StreamState> state_of(const metadata::Consumer& consumer) {
+  if (consumer.state.empty()) return StreamState{};
+  return metadata::decode_value<StreamState>(consumer.state);
+}
+
+std::string target_of(const metadata::Consumer& consumer) { return consumer.name.substr(kConsumerPrefix.size()); }
+
+std::uint64_t lag_changes(const ConsumerStatus& status) {
+  return status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
+}
+
+std::uint64_t lag_seconds(const ConsumerStatus& status, UnixMs now_ms) {
+  return status.oldest_ms == 0 ? 0 : std::max<UnixMs>(now_ms - status.oldest_ms, 0) / 1000;
+}
+
+Task<std::vector<ConsumerStatus>> list_streams(metadata::Client& metadata, metadata::GroupId group,
+                                               bool only_with_work) {
+  metadata::ListConsumers query{.scope = metadata::group_scope(group),
+                                .name_prefix = std::string(kConsumerPrefix),
+                                .only_with_work = only_with_work};
+  std::vector<ConsumerStatus> all;
+  for (;;) {
+    CO_TRY_LET(const auto page, co_await metadata.read(query));
+    all.insert(all.end(), page.rows.begin(), page.rows.end());
+    if (!page.truncated || page.rows.empty()) co_return all;
+    query.after_bucket = all.back().consumer.bucket;
+    query.after_name = all.back().consumer.name;
+  }
+}
+
+Task<std::optional<ConsumerStatus>> Stream::status() const {
+  const metadata::ListConsumers query{
+      .scope = bucket_, .name_prefix = std::string(kConsumerPrefix) + target_, .limit = 1};
+  CO_TRY_LET(auto page, co_await metadata_.read(query));
+  std::optional<ConsumerStatus> found;
+  if (!page.rows.empty() && page.rows.front().consumer.name == query.name_prefix) found = std::move(page.rows.front());
+  co_return found;
+}
+
+Task<Configuration> Stream::rules(std::uint64_t generation) const {
+  if (generation == 0) co_return Configuration{};
+  const metadata::GetEntry query{bucket_, std::string(kGenerationKind), generation_key(target_, generation)};
+  CO_TRY_LET(const auto entry, co_await metadata_.read(query));
+  if (!entry) co_return error(Errc::revision_mismatch, "the rules at the cursor were removed");
+  co_return metadata::decode_value<Configuration>(entry->value);
+}
+
+Task<Gaps> Stream::gaps() const {
+  const metadata::GetEntry query{bucket_, std::string(kGapsKind), target_};
+  CO_TRY_LET(const auto entry, co_await metadata_.read(query));
+  if (!entry) co_return Gaps{};
+  co_return metadata::decode_value<Gaps>(entry->value);
+}
+
+Task<> Stream::skip_gap(const ConsumerStatus& status, const StoredConfiguration& current) const {
+  CO_TRY_LET(const Gaps before, co_await gaps());
+  const Gaps after{before.count + 1, before.changes + lag_changes(status), system_clock_source().now_unix_ms()};
+  metadata::ChangeConsumers command{.bucket = bucket_};
+  command.consumers.push_back(
+      {.action = ConsumerChange::Action::restart, .name = status.consumer.name, .expected = status.consumer.revision});
+  // The rules are the first change that the restarted consumer reads.
+  command.entries.push_back(current.unchanged());
+  command.entries.push_back(put_generation(current.configuration, target_));
+  command.entries.push_back({EntryChange::Action::put, std::string(kGapsKind), target_, metadata::encode_value(after)});
+  CO_TRY(co_await metadata_.execute(command));
+  co_return Unit{};
+}
+
+Task<metadata::Page<metadata::Entry>> Stream::generations() const {
+  return metadata_.read(metadata::ListEntries{
+      .scope = bucket_, .kind = std::string(kGenerationKind), .prefix = target_ + '/', .limit = kGenerationsPerPage});
+}
+
+Task<> Stream::prune(std::uint64_t generation) const {
+  for (const std::string kept = generation_key(target_, generation);;) {
+    CO_TRY_LET(const auto page, co_await generations());
+    metadata::ChangeEntries command{.scope = bucket_};
+    for (const metadata::Entry& entry : page.rows) {
+      if (entry.key < kept) command.changes.push_back(removal(kGenerationKind, entry.key));
+    }
+    if (command.changes.empty()) co_return Unit{};
+    CO_TRY(co_await metadata_.execute(command));
+  }
+}
+
+Task<> Stream::remove(const StoredConfiguration& current) const {
+  metadata::ChangeConsumers command{.bucket = bucket_};
+  command.consumers.push_back(
+      {.action = ConsumerChange::Action::remove, .name = std::string(kConsumerPrefix) + target_});
+  for (bool more = true; more; command.consumers.clear()) {
+    CO_TRY_LET(const auto page, co_await generations());
+    command.entries.assign(1, current.unchanged());
+    command.entries.push_back(removal(kGapsKind, target_));
+    for (const metadata::Entry& entry : page.rows) command.entries.push_back(removal(kGenerationKind, entry.key));
+    CO_TRY(co_await metadata_.execute(command));
+    more = page.truncated;
+  }
+  co_return Unit{};
+}
+
+Task<> Stream::remove_if_drained(std::uint64_t generation) const {
+  CO_TRY_LET(const StoredConfiguration current, co_await read_configuration(metadata_, bucket_));
+  CO_TRY_LET(const auto page, co_await generations());
+  if (page.truncated || page.rows.empty() || page.rows.back().key != generation_key(target_, generation)) {
+    co_return Unit{};
+  }
+  co_return co_await remove(current);
+}
+
+}  // namespace firn::events

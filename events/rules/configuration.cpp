@@ -1,0 +1,85 @@
+#include "firn/events/configuration.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "firn/metadata/changes.h"
+#include "firn/metadata/entry_value.h"
+
+namespace firn::events {
+namespace {
+
+using metadata::EntryChange;
+
+constexpr int kAttemptsMax = 5;
+
+metadata::ChangeConsumers replacement(BucketId bucket, const StoredConfiguration& old, const Configuration& next) {
+  metadata::ChangeConsumers command{.bucket = bucket};
+  EntryChange& entry = command.entries.emplace_back(old.unchanged());
+  entry.action = EntryChange::Action::put;
+  entry.value = metadata::encode_value(next);
+  std::set<std::string> targets;
+  for (const Rule& rule : old.configuration.rules) targets.insert(rule.target);
+  for (const Rule& rule : next.rules) targets.insert(rule.target);
+  for (const std::string& target : targets) {
+    if (old.configuration.only(target).rules == next.only(target).rules) continue;
+    command.consumers.push_back({.name = std::string(kConsumerPrefix) + target});
+    command.entries.push_back(put_generation(next, target));
+  }
+  return command;
+}
+
+}  // namespace
+
+bool Configuration::names(std::string_view target) const {
+  return std::ranges::find(rules, target, &Rule::target) != rules.end();
+}
+
+Configuration Configuration::only(std::string_view target) const {
+  Configuration part = *this;
+  std::erase_if(part.rules, [target](const Rule& rule) { return rule.target != target; });
+  return part;
+}
+
+std::string generation_key(std::string_view target, std::uint64_t generation) {
+  return fmt::format("{}/{:016x}", target, generation);
+}
+
+EntryChange put_generation(const Configuration& configuration, std::string_view target) {
+  return {.action = EntryChange::Action::put,
+          .kind = std::string(kGenerationKind),
+          .key = generation_key(target, configuration.generation),
+          .value = metadata::encode_value(configuration.only(target))};
+}
+
+EntryChange StoredConfiguration::unchanged() const {
+  return {.kind = std::string(kConfigurationKind), .expected = revision};
+}
+
+Task<StoredConfiguration> read_configuration(metadata::Client& metadata, BucketId bucket) {
+  const metadata::GetEntry query{.scope = bucket, .kind = std::string(kConfigurationKind)};
+  CO_TRY_LET(const auto entry, co_await metadata.read(query));
+  StoredConfiguration stored;
+  if (!entry) co_return stored;
+  CO_TRY_LET(stored.configuration, metadata::decode_value<Configuration>(entry->value));
+  stored.revision = entry->revision;
+  co_return stored;
+}
+
+Task<> write_configuration(metadata::Client& metadata, BucketId bucket, Configuration configuration) {
+  for (int attempt = 1;; ++attempt) {
+    CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
+    if (old.configuration.rules == configuration.rules) co_return Unit{};
+    configuration.generation = old.configuration.generation + 1;
+    const metadata::ChangeConsumers command = replacement(bucket, old, configuration);
+    const auto written = co_await metadata.execute(command);
+    if (written) co_return Unit{};
+    const bool repeatable = written.code() == Errc::revision_mismatch || written.code() == Errc::ambiguous;
+    if (!repeatable || attempt == kAttemptsMax) co_return written.error();
+  }
+}
+
+}  // namespace firn::events
