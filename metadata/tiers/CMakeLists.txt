@@ -1,4 +1,12 @@
 target_sources(firn_metadata PRIVATE
+  check.cpp
+  moves.cpp
+  queries.cpp
+  recovery.cpp
   requests.cpp
+  restores.cpp
+  tier_objects.cpp
   tier_references.cpp
-  tier_references.h)
+  tier_references.h
+  tier_rows.cpp
+  tier_rows.h)

@@ -1,8 +1,32 @@
+#include <array>
+
 #include "typed/table.h"
 
 namespace firn::metadata {
 
-// Command numbers 50 to 59.
-RequestTable tier_requests() { return {}; }
+extern const CommandType kChangeTier, kBeginTierUpload, kChangeTierObjects, kMoveVersions, kRecallVersion,
+    kRequestRestore, kFinishRestore, kEndRestores, kAdvanceRecovery, kRepointVersions;
+extern const QueryType kListTiers, kListTierWork, kListTierReferences, kFilterTierObjects, kFindTierCopies;
+
+namespace {
+
+constexpr auto kCommands = std::to_array<CommandRow>({
+    {50, &kChangeTier},
+    {51, &kBeginTierUpload},
+    {52, &kChangeTierObjects},
+    {53, &kMoveVersions},
+    {54, &kRecallVersion},
+    {55, &kRequestRestore},
+    {56, &kFinishRestore},
+    {57, &kEndRestores},
+    {58, &kAdvanceRecovery},
+    {59, &kRepointVersions},
+});
+
+constexpr std::array kQueries{&kListTiers, &kListTierWork, &kListTierReferences, &kFilterTierObjects, &kFindTierCopies};
+
+}  // namespace
+
+RequestTable tier_requests() { return {kCommands, kQueries}; }
 
 }  // namespace firn::metadata

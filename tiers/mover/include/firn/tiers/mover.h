@@ -29,6 +29,8 @@ struct MoverOptions {
   std::chrono::milliseconds day = std::chrono::hours(24);  ///< For the end of restored copies.
   std::chrono::seconds delete_after{};  ///< From the loss of a tier object's last reference to its deletion.
   std::chrono::seconds sweep_period{};  ///< Between listings of a tier for orphans.
+  /// Store::reads_since over all nodes. Called on io thread 0 of the cluster's leader. Unset: this node's.
+  std::function<std::uint64_t(metadata::GroupId)> reads_since = {};
 };
 
 struct TransitionRequest {
@@ -56,6 +58,8 @@ struct RecoveryStatus {
 /// Moves versions to tiers and back, and deletes the tier objects that nothing refers to.
 ///
 /// Threads: one coroutine per call, on any io thread.
+/// Durability: a version changes its place in one command, after the new copy is durable. See docs/decisions/0050.
+/// Memory: a transition holds one pack of at most 32 MiB. Larger versions are streamed.
 class Mover {
  public:
   /// The arguments must outlive the mover.
@@ -65,8 +69,9 @@ class Mover {
   /// Adds the background jobs. This object must outlive the runner's last step.
   void start(jobs::Runner& runner);
 
-  /// For each version, why it was not moved: Errc::precondition_failed if it has changed, object_pinned, or the error
-  /// of reading it. A version may come from another tier. Empty versions and delete markers cannot move.
+  /// For each version, why it was not moved: Errc::precondition_failed if it has changed, object_pinned,
+  /// table_unsettled (ask again later), invalid_object_state (empty, or a delete marker), or the error of reading it. A
+  /// version may come from another tier. One that is in this tier already counts as moved.
   /// Errc::tier_unavailable, not_found (no such tier), stale_attempt, cancelled: some versions may have moved.
   Task<std::vector<std::optional<Errc>>> transition(TransitionRequest request);
   /// Moves a version back to the drives for good. Errc::precondition_failed if it has changed.

@@ -1,0 +1,112 @@
+// The jobs that delete the tier objects that nothing refers to.
+
+#include <cstdlib>
+
+#include "concurrency.h"
+#include "firn/base/log.h"
+#include "tier_job.h"
+
+namespace firn::tiers {
+namespace {
+
+using metadata::TierQueue;
+using Action = metadata::ChangeTierObjects::Action;
+
+constexpr std::uint32_t kDeletionsPerPass = 256;
+constexpr std::size_t kDeletionsInFlight = 8;
+/// A sweep is recorded at most this often, so that a short period causes no writes on an idle system.
+constexpr UnixMs kSweepRecordPeriodMs = 3'600'000;
+
+UnixMs before_now(const Lane& lane, std::chrono::milliseconds age) { return lane.now_ms() - age.count(); }
+UnixMs uploads_due(const Lane& lane) { return before_now(lane, lane.services.upload_timeout()); }
+UnixMs deletions_due(const Lane& lane) { return before_now(lane, lane.services.options.delete_after); }
+
+bool has_deletions(const Lane& lane) {
+  return !lane.tier.needs_recovery() && (lane.tier.has_due(TierQueue::uploads, uploads_due(lane)) ||
+                                         lane.tier.has_due(TierQueue::deletions, deletions_due(lane)));
+}
+
+Task<> abandon_expired_uploads(const Lane& lane) {
+  CO_TRY_LET(const auto page, co_await lane.list(TierQueue::uploads, uploads_due(lane), metadata::kPageRowsMax));
+  std::vector<Uuid> objects;
+  for (const metadata::TierWork& work : page.rows) objects.push_back(work.object);
+  if (!objects.empty()) CO_TRY(co_await lane.change(Action::abandon_upload, std::move(objects)));
+  co_return Unit{};
+}
+
+Task<> remove_object(Lane& lane, const metadata::TierWork& work, std::vector<Uuid>& removed) {
+  if (lane.stopping()) co_return error(Errc::cancelled, "stopping");
+  // The next pass continues here also after a failure, so that an object that cannot be deleted blocks no others.
+  lane.cursor = work.position;
+  CO_TRY(co_await lane.services.remotes.remove(lane.tier.name, work.object));
+  removed.push_back(work.object);
+  co_return Unit{};
+}
+
+Task<> delete_due(Lane& lane) {
+  CO_TRY(co_await abandon_expired_uploads(lane));
+  CO_TRY_LET(auto page, co_await lane.list(TierQueue::deletions, deletions_due(lane), kDeletionsPerPass, lane.cursor));
+  const std::uint64_t reads_since = lane.services.options.reads_since(lane.group);
+  std::erase_if(page.rows, [&](const metadata::TierWork& work) { return work.freed_sequence >= reads_since; });
+  if (page.rows.empty() && lane.cursor) {
+    lane.cursor.reset();
+    co_return co_await delete_due(lane);
+  }
+  std::vector<Uuid> removed;
+  const std::function<Task<>(std::size_t)> remove = [&](std::size_t i) {
+    return remove_object(lane, page.rows[i], removed);
+  };
+  const auto result = co_await run_concurrently(lane.services.runtime, page.rows.size(), kDeletionsInFlight, remove);
+  if (!removed.empty()) {
+    CO_TRY_LET(lane.done, co_await lane.change(Action::forget, std::move(removed)));
+    tier_counter("firn_tier_deleted_objects_total", "Objects deleted from the tier.", lane.tier.name).add(lane.done);
+  }
+  co_return result;
+}
+
+bool is_sweep_due(const Lane& lane) {
+  if (lane.tier.needs_recovery()) return false;
+  // A time in the future stems from a wrong clock.
+  const auto is_recent = [&lane](UnixMs time_ms) {
+    return time_ms > before_now(lane, lane.services.options.sweep_period) &&
+           time_ms < lane.now_ms() + kSweepRecordPeriodMs;
+  };
+  return !is_recent(lane.tier.swept_ms) && !is_recent(lane.finished_ms);
+}
+
+/// An object has a row before its PUT begins. So a listed object without one is an orphan for good.
+Task<> queue_orphans(Lane& lane, std::vector<Uuid> listed) {
+  metadata::FilterTierObjects filter{.scope = lane.scope(), .objects = std::move(listed)};
+  CO_TRY_LET(auto orphans, co_await lane.services.metadata.read(std::move(filter)));
+  if (orphans.empty()) co_return Unit{};
+  CO_TRY_LET(const std::uint64_t queued, co_await lane.change(Action::queue_orphan, std::move(orphans)));
+  log::info("tier {}: {} orphaned objects are queued for deletion", lane.tier.name, queued);
+  tier_counter("firn_tier_orphans_total", "Objects without a row that a sweep found.", lane.tier.name).add(queued);
+  lane.done += queued;
+  co_return Unit{};
+}
+
+Task<> sweep(Lane& lane) {
+  std::optional<std::string> next;
+  do {
+    if (lane.stopping()) co_return error(Errc::cancelled, "stopping");
+    CO_TRY_LET(TierListing listing, co_await lane.services.remotes.list(lane.tier.name, lane.group, next));
+    CO_TRY(co_await queue_orphans(lane, std::move(listing.objects)));
+    next = std::move(listing.next);
+  } while (next);
+  lane.finished_ms = lane.now_ms();
+  if (std::abs(lane.finished_ms - lane.tier.swept_ms) < kSweepRecordPeriodMs) co_return Unit{};
+  const metadata::ChangeTier note{lane.scope(), lane.tier.name, metadata::ChangeTier::Action::note_sweep};
+  co_return co_await lane.services.metadata.execute(note);
+}
+
+}  // namespace
+
+// Only the cluster's leader knows the readers of all nodes.
+TierJob deletion_job() {
+  return {"tier-delete", jobs::Scope::cluster_leader, "objects deleted", has_deletions, delete_due};
+}
+
+TierJob sweep_job() { return {"tier-sweep", jobs::Scope::group_leader, "orphans found", is_sweep_due, sweep}; }
+
+}  // namespace firn::tiers

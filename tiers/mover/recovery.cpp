@@ -1,0 +1,236 @@
+// The job behind `firn tier recover`: docs/decisions/0050.
+
+#include "concurrency.h"
+#include "contents.h"
+#include "firn/base/log.h"
+#include "tier_job.h"
+#include "version_bytes.h"
+
+namespace firn::tiers {
+namespace {
+
+using metadata::AdvanceRecovery;
+using metadata::Repointing;
+using Slices = std::vector<metadata::TierSlice>;
+
+constexpr std::size_t kReadsInFlight = 8;
+constexpr std::size_t kBucketsPerPage = 1000;
+
+/// Whether a failed read says nothing about the bytes.
+bool is_inconclusive(const Result<>& read) { return read.code() == Errc::cancelled || read.code() == Errc::slow_down; }
+
+/// First indexes the tier objects that the restored metadata does not know. Then gives their bytes to the versions
+/// that have lost theirs. Can start again at any point.
+class Recovery {
+ public:
+  explicit Recovery(Lane& lane) : lane_(lane), services_(lane.services), tier_(lane.tier.name) {}
+
+  Task<> run() {
+    Result<> result = co_await index_objects();
+    // A version that is renamed during a walk can evade it.
+    for (bool again = indexed_ || lane_.tier.queue(metadata::TierQueue::restored).length > 0; result && again;) {
+      const std::uint64_t before = lane_.done;
+      result = co_await walk_buckets();
+      again = lane_.done != before;
+    }
+    if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
+    if (!result && result.code() != Errc::tier_unavailable && result.code() != Errc::corrupt) co_return result;
+    if (!result) report_.failure = std::string(to_string(result.error().code)) + ": " + result.error().detail;
+    if (report_.failure.empty()) {
+      log::info("tier {} is recovered: {} versions repointed", tier_, lane_.done);
+    } else {
+      log::error("the recovery of tier {} has failed: {}", tier_, report_.failure);
+    }
+    co_return co_await end();
+  }
+
+  /// For a tier that was added after the restore: it needs no recovery if its store holds nothing of this group.
+  Task<> skip_if_empty() {
+    std::optional<std::string> next;
+    do {
+      CO_TRY_LET(TierListing listing, co_await services_.remotes.list(tier_, lane_.group, next));
+      if (!listing.objects.empty()) {
+        lane_.finished_ms = lane_.now_ms();
+        co_return Unit{};
+      }
+      next = std::move(listing.next);
+    } while (next);
+    const metadata::ChangeTier begin{lane_.scope(), tier_, metadata::ChangeTier::Action::begin_recovery};
+    CO_TRY(co_await services_.metadata.execute(begin));
+    co_return co_await end();
+  }
+
+ private:
+  Task<bool> advance(AdvanceRecovery::Action action, std::vector<metadata::FoundPiece> pieces = {}) {
+    return services_.metadata.execute(AdvanceRecovery{lane_.scope(), tier_, action, report_, std::move(pieces)});
+  }
+
+  Task<> end() {
+    const auto action = report_.failure.empty() ? AdvanceRecovery::Action::finish : AdvanceRecovery::Action::fail;
+    for (bool done = false; !done;) {
+      CO_TRY_LET(done, co_await advance(action));
+    }
+    co_return Unit{};
+  }
+
+  Task<> index_objects() {
+    std::optional<std::string> next;
+    do {
+      CO_TRY_LET(TierListing listing, co_await services_.remotes.list(tier_, lane_.group, next));
+      next = std::move(listing.next);
+      metadata::FilterTierObjects filter{lane_.scope(), std::move(listing.objects), true};
+      CO_TRY_LET(const auto unknown, co_await services_.metadata.read(std::move(filter)));
+      const std::function<Task<>(std::size_t)> index = [&](std::size_t i) { return index_object(unknown[i]); };
+      CO_TRY(co_await run_concurrently(services_.runtime, unknown.size(), kReadsInFlight, index));
+    } while (next);
+    co_return Unit{};
+  }
+
+  Task<> index_object(Uuid object) {
+    if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
+    const auto contents = co_await services_.remotes.read_contents(tier_, object);
+    using Items = Result<std::vector<ContentsItem>>;
+    const Items items =
+        contents ? decode_contents(contents->contents, contents->payload_bytes) : Items(contents.error());
+    if (items.code() == Errc::corrupt || items.code() == Errc::unsupported_version) {
+      // It may hold the only copy of a version, so the recovery must not finish and let the sweep delete it.
+      log::error("tier {}: cannot read object {}: {}", tier_, to_string(object), items.error().detail);
+      ++report_.objects_unreadable;
+      report_.failure = "object " + to_string(object) + " is unreadable; repair or remove it in the remote store";
+      co_return Unit{};
+    }
+    if (!items) co_return items.error();
+    std::vector<metadata::FoundPiece> pieces;
+    for (const ContentsItem& item : *items) {
+      pieces.push_back(
+          {item.content, item.version_offset, {object, contents->payload_bytes, item.object_offset, item.length}});
+    }
+    ++report_.objects_read;
+    indexed_ = true;
+    CO_TRY(co_await advance(AdvanceRecovery::Action::report, std::move(pieces)));
+    co_return Unit{};
+  }
+
+  Task<> walk_buckets() {
+    for (std::string after;;) {
+      CO_TRY_LET(const auto buckets, co_await services_.metadata.list_buckets(after, std::string(), kBucketsPerPage));
+      if (buckets.empty()) co_return Unit{};
+      for (const metadata::Bucket& bucket : buckets) {
+        if (metadata::group_of(bucket.id) != lane_.group) continue;
+        const auto walked = co_await walk_bucket(bucket.id);
+        if (!walked && walked.code() != Errc::no_such_bucket) co_return walked;
+      }
+      after = buckets.back().name;
+    }
+  }
+
+  Task<> walk_bucket(BucketId bucket) {
+    metadata::ScanVersions scan{.bucket = bucket};
+    for (bool more = true; more;) {
+      if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
+      CO_TRY_LET(const auto page, co_await services_.metadata.read(scan));
+      metadata::FindTierCopies find{.scope = lane_.scope(), .tier = tier_};
+      for (const auto& row : page.rows) find.contents.emplace_back(content_id(row.object), row.object.size_bytes);
+      CO_TRY_LET(const auto copies, co_await services_.metadata.read(std::move(find)));
+      CO_TRY(co_await repoint(bucket, page.rows, copies));
+      more = page.truncated;
+      if (more) scan.after = metadata::ScanPoint{page.rows.back().key, page.rows.back().object.version.sequence};
+    }
+    co_return Unit{};
+  }
+
+  Task<> repoint(BucketId bucket, const std::vector<metadata::KeyedVersion>& rows, const std::vector<Slices>& copies) {
+    constexpr std::size_t kSlicesPerCommand = 10'000;
+    metadata::RepointVersions command{.scope = lane_.scope(), .tier = tier_};
+    std::size_t slices = 0;
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      const metadata::Object& object = rows[i].object;
+      const bool has_other_copy = !copies[i].empty() && (!object.tiered || object.tiered->slices != copies[i]);
+      const bool is_restored = object.tiered && object.tiered->tier == tier_ && !object.is_remote();
+      if (has_other_copy || is_restored) {
+        Repointing wanted{.version = {bucket, rows[i].key, object.version, object.order}};
+        if (has_other_copy) wanted.found = copies[i];
+        CO_TRY_LET(const bool needed, co_await decide(wanted));
+        if (needed) slices += command.versions.emplace_back(std::move(wanted)).found.size();
+      }
+      if (command.versions.empty() || (slices < kSlicesPerCommand && i + 1 < rows.size())) continue;
+      CO_TRY_LET(const std::uint64_t repointed, co_await services_.metadata.execute(command));
+      lane_.done += repointed;
+      command.versions.clear();
+      slices = 0;
+    }
+    co_return Unit{};
+  }
+
+  /// Sets `wanted.keep`. Returns false if the version stays as it is.
+  Task<bool> decide(Repointing& wanted) {
+    const auto found = co_await find_referred(services_, wanted.version);
+    if (found.code() == Errc::precondition_failed) co_return false;
+    if (!found) co_return found.error();
+    const metadata::Object& object = found->object;
+    Result<> local = Errc::not_found;
+    if (!object.is_remote()) local = co_await read_whole(services_.store.read(*found, {0, object.size_bytes}), object);
+    if (is_inconclusive(local)) co_return local.error();
+    if (local && (!object.tiered || object.tiered->tier != tier_)) co_return false;
+    if (!object.tiered) co_return !wanted.found.empty();
+
+    const Result<> remote = co_await probe(*object.tiered);
+    if (remote) {
+      wanted.keep = Repointing::Keep::tiered;
+      co_return !local && !object.is_remote();
+    }
+    if (remote.code() != Errc::corrupt) {
+      if (is_inconclusive(remote) || object.tiered->tier == tier_) co_return remote.error();
+      // The other tier may be gone for good, or only down. Its copy is given up only for one that is verified.
+      if (wanted.found.empty()) co_return false;
+      const metadata::Tiered location{.tier = tier_, .slices = wanted.found};
+      CO_TRY(co_await read_whole(services_.remotes.read(location, {0, object.size_bytes}), object));
+    }
+    if (local) wanted.keep = Repointing::Keep::local;
+    co_return local || !wanted.found.empty();
+  }
+
+  /// A removal may have reached only some drives, so a sample would prove nothing.
+  Task<> read_whole(Result<std::unique_ptr<objects::ObjectReader>> reader, const metadata::Object& object) {
+    if (!reader) co_return reader.error();
+    const std::function<Result<>(ByteView)> discard = [this](ByteView) {
+      return lane_.stopping() ? Result<>(Errc::cancelled) : Result<>();
+    };
+    co_return co_await read_verified(**reader, object, discard);
+  }
+
+  /// Reads one byte of each tier object.
+  Task<> probe(const metadata::Tiered& location) {
+    ByteRange range{0, 1};
+    for (const metadata::TierSlice& slice : location.slices) {
+      const auto reader = services_.remotes.read(location, range);
+      CO_TRY(co_await reader->prepare());
+      CO_TRY(co_await reader->next());
+      range.offset += slice.length;
+    }
+    co_return Unit{};
+  }
+
+  Lane& lane_;
+  const Services& services_;
+  const std::string tier_;
+  metadata::RecoveryReport report_;
+  bool indexed_ = false;
+};
+
+bool has_work(const Lane& lane) {
+  const metadata::TierState& tier = lane.tier;
+  return tier.recovering() || (tier.needs_recovery() && tier.admitted_epoch == tier.epoch && lane.finished_ms == 0);
+}
+
+Task<> pass(Lane& lane) {
+  Recovery recovery(lane);
+  if (lane.tier.recovering()) co_return co_await recovery.run();
+  co_return co_await recovery.skip_if_empty();
+}
+
+}  // namespace
+
+TierJob recovery_job() { return {"tier-recover", jobs::Scope::group_leader, "versions repointed", has_work, pass}; }
+
+}  // namespace firn::tiers

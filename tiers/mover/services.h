@@ -1,0 +1,41 @@
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include "firn/base/metrics.h"
+#include "firn/base/runtime.h"
+#include "firn/metadata/tiers.h"
+#include "firn/objects/store.h"
+#include "firn/tiers/mover.h"
+#include "firn/tiers/remote_tiers.h"
+
+namespace firn::tiers {
+
+/// The dependencies of the mover's parts.
+struct Services {
+  Runtime& runtime;
+  objects::Store& store;
+  metadata::Client& metadata;
+  RemoteTiers& remotes;
+  MoverOptions options;
+
+  /// An upload that is not renewed for this long is abandoned.
+  std::chrono::milliseconds upload_timeout() const {
+    return std::clamp(options.delete_after, std::chrono::seconds(10), std::chrono::seconds(600));
+  }
+  /// How often idle jobs poll their queues. Shorter only if a setting is.
+  std::chrono::milliseconds poll_interval() const {
+    using std::chrono::milliseconds;
+    const auto shortest = std::min<milliseconds>({options.day, options.delete_after, options.sweep_period});
+    return std::clamp(shortest / 4, milliseconds(250), milliseconds(5'000));
+  }
+};
+
+/// A counter with the label `tier`.
+inline Counter& tier_counter(const std::string& name, const std::string& help, const std::string& tier) {
+  return metrics().counter(name, help, {{"tier", tier}});
+}
+
+}  // namespace firn::tiers

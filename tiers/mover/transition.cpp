@@ -1,0 +1,337 @@
+#include "transition.h"
+
+#include <memory>
+#include <utility>
+
+#include "concurrency.h"
+#include "contents.h"
+#include "firn/base/log.h"
+#include "firn/base/random_bytes.h"
+#include "firn/metadata/table_claims.h"
+#include "version_bytes.h"
+
+namespace firn::tiers {
+namespace {
+
+using metadata::ChangeTierObjects;
+using ReaderPointer = std::unique_ptr<objects::ObjectReader>;
+
+constexpr std::uint64_t kPackedBytesMax = (1 << 20) - 1;
+/// A pack is held in memory, so that one unreadable version does not fail the others.
+constexpr std::uint64_t kPackBytesMax = 32 << 20;
+/// A version of 5 TiB has 20,480 pieces, which take 0.7 MB of a command's 4 MiB.
+constexpr std::uint64_t kPieceBytesMax = 256 << 20;
+/// Hides the latency of two commands and two requests for each large version.
+constexpr std::size_t kUploadsInFlight = 4;
+
+/// The tier objects that one MoveVersions command will name.
+class Uploads {
+ public:
+  Uploads(const Services& services, const TransitionRequest& request)
+      : services_(services), request_(request), group_(metadata::group_of(request.bucket)) {}
+
+  /// Registers a new object, and then uploads it.
+  Task<Uuid> add(TierUpload upload) {
+    upload.tier = request_.tier;
+    upload.object = random_uuid();
+    upload.object.bytes[0] = static_cast<std::uint8_t>(group_.value);
+    objects_.push_back(upload.object);
+    const metadata::BeginTierUpload begin{metadata::group_scope(group_), upload.tier, upload.object,
+                                          upload.payload_bytes};
+    CO_TRY(co_await services_.metadata.execute(begin));
+    registered_ = true;
+    CO_TRY(co_await services_.remotes.upload(upload));
+    co_return upload.object;
+  }
+
+  /// Call it as the bytes flow. Fails if the upload cannot be committed any more.
+  Task<> keep_alive() {
+    if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
+    const auto now = std::chrono::steady_clock::now();
+    if (now - renewed_ < services_.upload_timeout() / 4) co_return Unit{};
+    renewed_ = now;
+    const auto renewed = co_await change(ChangeTierObjects::Action::renew_upload);
+    if (renewed && *renewed < objects_.size()) co_return error(Errc::tier_unavailable, "the upload has expired");
+    co_return Unit{};
+  }
+
+  /// Has no effect on objects that were committed. If it fails, the uploads expire.
+  boost::asio::awaitable<void> abandon() {
+    if (!registered_) co_return;
+    const auto abandoned = co_await change(ChangeTierObjects::Action::abandon_upload);
+    if (!abandoned) log::debug("cannot abandon an upload to tier {}: {}", request_.tier, abandoned.error().detail);
+  }
+
+ private:
+  Task<std::uint64_t> change(ChangeTierObjects::Action action) {
+    return services_.metadata.execute(
+        ChangeTierObjects{metadata::group_scope(group_), request_.tier, action, objects_});
+  }
+
+  const Services& services_;
+  const TransitionRequest& request_;
+  metadata::GroupId group_;
+  std::vector<Uuid> objects_;
+  bool registered_ = false;
+  std::chrono::steady_clock::time_point renewed_ = std::chrono::steady_clock::now();
+};
+
+/// The versions of one MoveVersions command.
+struct Batch {
+  std::vector<std::size_t> indexes;  ///< In the request.
+  std::vector<metadata::VersionMove> moves;
+};
+
+struct Pack {
+  std::vector<std::size_t> indexes;
+  std::vector<ContentsItem> items;
+  std::vector<std::string> bodies;
+  std::uint64_t bytes = 0;
+};
+
+class PackReader final : public objects::ObjectReader {
+ public:
+  PackReader(const Pack& pack, Uploads& uploads) : pack_(pack), uploads_(uploads) {}
+  static Task<ReaderPointer> open(const Pack& pack, Uploads& uploads) {
+    co_return ReaderPointer(std::make_unique<PackReader>(pack, uploads));
+  }
+
+  std::uint64_t length_bytes() const override { return pack_.bytes; }
+  Task<> prepare() override { co_return Unit{}; }
+  Task<ByteView> next() override {
+    if (next_ == pack_.bodies.size()) co_return ByteView{};
+    CO_TRY(co_await uploads_.keep_alive());
+    co_return as_bytes(pack_.bodies[next_++]);
+  }
+
+ private:
+  const Pack& pack_;
+  Uploads& uploads_;
+  std::size_t next_ = 0;
+};
+
+/// A large version on its way to the tier.
+struct Stream {
+  objects::Store& store;
+  const metadata::FoundObject& found;
+  Uploads& uploads;
+  VersionVerifier verifier;
+  std::optional<Error> read_failure = {};  ///< Tells a failure of the source from one of the tier.
+
+  template <class T>
+  Result<T> watch(Result<T> result) {
+    if (!result) read_failure = result.error();
+    return result;
+  }
+};
+
+class PieceReader final : public objects::ObjectReader {
+ public:
+  PieceReader(Stream& stream, ReaderPointer source, std::uint64_t offset)
+      : stream_(stream), source_(std::move(source)), offset_(offset) {}
+  static Task<ReaderPointer> open(Stream& stream, ByteRange range) {
+    CO_TRY_LET(auto source, stream.watch(stream.store.read(stream.found, range)));
+    co_return ReaderPointer(std::make_unique<PieceReader>(stream, std::move(source), range.offset));
+  }
+
+  std::uint64_t length_bytes() const override { return source_->length_bytes(); }
+  Task<> prepare() override { co_return stream_.watch(co_await source_->prepare()); }
+  Task<ByteView> next() override {
+    CO_TRY(co_await stream_.uploads.keep_alive());
+    CO_TRY_LET(const ByteView bytes, stream_.watch(co_await source_->next()));
+    stream_.verifier.update(offset_, bytes);
+    offset_ += bytes.size();
+    co_return bytes;
+  }
+
+ private:
+  Stream& stream_;
+  ReaderPointer source_;
+  std::uint64_t offset_;
+};
+
+class Transition {
+ public:
+  Transition(const Services& services, TransitionRequest request, MoveReason reason)
+      : services_(services), request_(std::move(request)), reason_(reason), results_(request_.versions.size()) {}
+
+  Task<std::vector<std::optional<Errc>>> run() {
+    if (results_.size() > kContentsItemsMax) co_return error(Errc::invalid_argument, "too many versions");
+    if (!request_.for_table) CO_TRY(co_await reject_claimed());
+    for (std::size_t index = 0; index < results_.size(); ++index) {
+      if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
+      if (!results_[index]) CO_TRY(co_await sort_in(index));
+    }
+    CO_TRY(co_await move_pack());
+    const std::function<Task<>(std::size_t)> move = [this](std::size_t i) { return move_large(large_[i]); };
+    CO_TRY(co_await run_concurrently(services_.runtime, large_.size(), kUploadsInFlight, move));
+    co_return std::move(results_);
+  }
+
+ private:
+  /// Saves uploads. Apply decides.
+  Task<> reject_claimed() {
+    metadata::GetTableClaims query{.bucket = request_.bucket};
+    for (const auto& version : request_.versions) query.keys.push_back(version.key);
+    CO_TRY_LET(const auto claims, co_await services_.metadata.read(std::move(query)));
+    for (std::size_t i = 0; i < claims.size(); ++i) {
+      if (claims[i] == metadata::TableClaim::none) continue;
+      results_[i] = claims[i] == metadata::TableClaim::undecided ? Errc::table_unsettled : Errc::object_pinned;
+    }
+    co_return Unit{};
+  }
+
+  /// Nothing if the version needs no upload. Its result is then set.
+  Task<std::optional<metadata::FoundObject>> find(std::size_t index) {
+    const metadata::ExpectedVersion& expected = request_.versions[index];
+    const metadata::VersionRef ref{request_.bucket, expected.key, expected.version, expected.order};
+    auto found = co_await find_referred(services_, ref);
+    if (!found && found.code() != Errc::precondition_failed) co_return found.error();
+    std::optional<metadata::FoundObject> movable;
+    if (!found || found->object.changed != expected.changed) {
+      results_[index] = Errc::precondition_failed;
+    } else if (found->object.size_bytes == 0) {
+      results_[index] = Errc::invalid_object_state;
+    } else if (reason_ == MoveReason::repack || !found->object.tiered || found->object.tiered->tier != request_.tier) {
+      movable = std::move(*found);
+    }
+    co_return movable;
+  }
+
+  /// Records why a version could not be read, or returns the failure if it would hit the others too.
+  Result<> note_unreadable(std::size_t index, const Error& failure) {
+    if (failure.code == Errc::cancelled || failure.code == Errc::tier_unavailable) return failure;
+    log::warn("cannot read {} to move it to tier {}: {} {}", request_.versions[index].key, request_.tier,
+              to_string(failure.code), failure.detail);
+    results_[index] = failure.code;
+    return {};
+  }
+
+  ContentsItem item_of(std::size_t index, const metadata::Object& object, ByteRange range) const {
+    return {.content = content_id(object),
+            .version_offset = range.offset,
+            .length = range.length,
+            .size_bytes = object.size_bytes,
+            .bucket = request_.bucket,
+            .key = request_.versions[index].key,
+            .version = object.version};
+  }
+
+  /// Adds a small version to the pack, and notes a large one for later.
+  Task<> sort_in(std::size_t index) {
+    CO_TRY_LET(const auto found, co_await find(index));
+    if (!found) co_return Unit{};
+    const ByteRange whole{0, found->object.size_bytes};
+    if (whole.length > kPackedBytesMax) {
+      large_.push_back(index);
+      co_return Unit{};
+    }
+    auto reader = services_.store.read(*found, whole);
+    if (!reader) co_return note_unreadable(index, reader.error());
+    std::string body;
+    body.reserve(whole.length);
+    const std::function<Result<>(ByteView)> append = [&body](ByteView bytes) {
+      body.append(as_text(bytes));
+      return Result<>();
+    };
+    const auto read = co_await read_verified(**reader, found->object, append);
+    if (!read) co_return note_unreadable(index, read.error());
+    reader->reset();
+    if (pack_.bytes + whole.length > kPackBytesMax) CO_TRY(co_await move_pack());
+    pack_.indexes.push_back(index);
+    pack_.items.push_back(item_of(index, found->object, whole));
+    pack_.items.back().object_offset = pack_.bytes;
+    pack_.bodies.push_back(std::move(body));
+    pack_.bytes += whole.length;
+    co_return Unit{};
+  }
+
+  Task<> move_pack() {
+    const Pack pack = std::exchange(pack_, {});
+    if (pack.items.empty()) co_return Unit{};
+    Uploads uploads(services_, request_);
+    const auto moved = co_await upload_pack(pack, uploads);
+    if (!moved) co_await uploads.abandon();
+    co_return moved;
+  }
+
+  Task<> upload_pack(const Pack& pack, Uploads& uploads) {
+    TierUpload upload{.payload_bytes = pack.bytes, .contents = encode_contents(pack.items)};
+    upload.open = [&pack, &uploads] { return PackReader::open(pack, uploads); };
+    CO_TRY_LET(const Uuid object, co_await uploads.add(std::move(upload)));
+    Batch batch{.indexes = pack.indexes};
+    for (std::size_t i = 0; i < pack.items.size(); ++i) {
+      const metadata::TierSlice slice{object, pack.bytes, pack.items[i].object_offset, pack.items[i].length};
+      batch.moves.push_back({request_.versions[pack.indexes[i]], {slice}});
+    }
+    co_return co_await commit(batch);
+  }
+
+  Task<> move_large(std::size_t index) {
+    if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
+    CO_TRY_LET(const auto found, co_await find(index));
+    if (!found) co_return Unit{};
+    Uploads uploads(services_, request_);
+    Stream stream{services_.store, *found, uploads, VersionVerifier(found->object)};
+    const auto moved = co_await upload_pieces(index, stream);
+    if (moved) co_return Unit{};
+    co_await uploads.abandon();
+    if (stream.read_failure) co_return note_unreadable(index, *stream.read_failure);
+    co_return moved;
+  }
+
+  Task<> upload_pieces(std::size_t index, Stream& stream) {
+    const metadata::Object& object = stream.found.object;
+    metadata::VersionMove move{.expected = request_.versions[index]};
+    for (std::uint64_t offset = 0; offset < object.size_bytes; offset += kPieceBytesMax) {
+      const ByteRange range{offset, std::min(kPieceBytesMax, object.size_bytes - offset)};
+      TierUpload upload{.payload_bytes = range.length, .contents = encode_contents({item_of(index, object, range)})};
+      upload.open = [&stream, range] { return PieceReader::open(stream, range); };
+      CO_TRY_LET(const Uuid id, co_await stream.uploads.add(std::move(upload)));
+      stream.read_failure.reset();
+      move.slices.push_back({id, range.length, 0, range.length});
+    }
+    CO_TRY(stream.watch(stream.verifier.finish()));
+    const Batch batch{{index}, {std::move(move)}};
+    co_return co_await commit(batch);
+  }
+
+  Task<> commit(const Batch& batch) {
+    using Kind = metadata::Cause::Kind;
+    metadata::MoveVersions command{request_.bucket, request_.tier, batch.moves, request_.fence, request_.for_table};
+    command.cause.kind = reason_ == MoveReason::repack ? Kind::maintenance : Kind::lifecycle;
+    CO_TRY_LET(const auto outcomes, co_await services_.metadata.execute(std::move(command)));
+    std::uint64_t versions = 0, bytes = 0;
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
+      results_[batch.indexes[i]] = outcomes[i];
+      if (outcomes[i]) continue;
+      ++versions;
+      for (const auto& slice : batch.moves[i].slices) bytes += slice.length;
+    }
+    const std::string& tier = request_.tier;
+    if (reason_ == MoveReason::repack) {
+      tier_counter("firn_tier_repacked_bytes_total", "Bytes moved out of half-empty packs.", tier).add(bytes);
+    } else {
+      tier_counter("firn_tier_transitioned_versions_total", "Versions moved to the tier.", tier).add(versions);
+      tier_counter("firn_tier_transitioned_bytes_total", "Bytes of the versions moved to the tier.", tier).add(bytes);
+    }
+    co_return Unit{};
+  }
+
+  const Services& services_;
+  const TransitionRequest request_;
+  const MoveReason reason_;
+  std::vector<std::optional<Errc>> results_;
+  Pack pack_;
+  std::vector<std::size_t> large_;
+};
+
+}  // namespace
+
+Task<std::vector<std::optional<Errc>>> move_to_tier(const Services& services, TransitionRequest request,
+                                                    MoveReason reason) {
+  Transition transition(services, std::move(request), reason);
+  co_return co_await transition.run();
+}
+
+}  // namespace firn::tiers
