@@ -60,7 +60,8 @@ Result<> update_restore_queues(Context& context, const TierOwner& owner, const O
   const std::optional<RestoreSlot> to = restore_slot(after);
   if (from == to) return {};
   if (to) {
-    TRY_LET(TierWork work, inherited_work(context.state, from, *to));
+    const bool same_version = from && before->order == after->order;
+    TRY_LET(TierWork work, inherited_work(context.state, same_version ? from : std::nullopt, *to));
     work.position = to->position;
     work.version = ref_of(owner, *after);
     TRY_LET(TierState tier, load_tier(context.state, to->tier));
