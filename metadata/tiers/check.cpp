@@ -39,8 +39,8 @@ class TierCheck : query::Checker {
     std::uint64_t rows = 0;
     TRY(each(kTierFamily, prefix, [&](std::string_view key, std::string_view value) -> Result<> {
       ++rows;
-      TRY(unseal_row<Row>(kTierFamily, key, value));
-      return {};
+      const Result<Row> row = unseal_row<Row>(kTierFamily, key, value);
+      return row ? Result<>() : row.error();
     }));
     expect(rows == expected, what, {});
     return {};

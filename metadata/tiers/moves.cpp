@@ -49,8 +49,9 @@ Result<std::optional<Errc>> move_version(Context& context, const MoveVersions& c
   }
   after.tiered->tier = command.tier;
   after.tiered->slices = move.slices;
-  TRY(rewrite_version(context, command.bucket, *before, std::move(after),
-                      {.kind = Change::Kind::transitioned, .key = before->key, .cause = command.cause}));
+  TRY(rewrite_version(
+      context, command.bucket, *before, std::move(after),
+      {.kind = Change::Kind::transitioned, .key = before->key, .cause = command.cause, .value = command.tier}));
   return std::optional<Errc>();
 }
 

@@ -79,6 +79,7 @@ Result<Unit> finish_restore(Context& context, const FinishRestore& command) {
     after.tiered->restored_until_ms = end_of_copy(context, work);
     change.kind = Change::Kind::restored;
     change.cause = work.cause;
+    change.value = after.tiered->tier;
   }
   return rewrite_version(context, command.version.bucket, *before, std::move(after), std::move(change));
 }

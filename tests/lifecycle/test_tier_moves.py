@@ -4,10 +4,18 @@ import hashlib
 import pathlib
 
 import pytest
-
 from harness import tiers
 from harness.firn import Firn
-from harness.tier_trial import FAST, SIZES, TieredBucket, expect_exact, flags, live_bytes, usage, wait_until
+from harness.tier_trial import (
+    FAST,
+    SIZES,
+    TieredBucket,
+    expect_exact,
+    flags,
+    live_bytes,
+    usage,
+    wait_until,
+)
 
 make_tier = tiers.make_tier
 

@@ -4,11 +4,18 @@ import shutil
 
 import pytest
 from botocore.exceptions import ClientError
-from s3.test_restore_again import restore_and_start
-
 from harness import tiers
 from harness.firn import Firn
-from harness.tier_trial import FAST, SIZES, TieredBucket, expect_exact, live_bytes, usage, wait_until
+from harness.tier_trial import (
+    FAST,
+    SIZES,
+    TieredBucket,
+    expect_exact,
+    live_bytes,
+    usage,
+    wait_until,
+)
+from s3.test_restore_again import restore_and_start
 
 make_tier = tiers.make_tier
 
