@@ -35,7 +35,8 @@ Result<std::optional<Errc>> move_version(Context& context, const MoveVersions& c
   const Result<KeyedVersion> before = load_expected(context, command.bucket, move.expected);
   if (before.code() == Errc::precondition_failed) return before.code();
   if (!before) return before.error();
-  if (!command.for_table) {
+  // Tables read only the current version of a key.
+  if (!command.for_table && before->latest) {
     TRY_LET(const TableClaim claim, query::table_claim(context.state, command.bucket, before->key));
     if (claim == TableClaim::undecided) return std::optional(Errc::table_unsettled);
     if (claim != TableClaim::none) return std::optional(Errc::object_pinned);

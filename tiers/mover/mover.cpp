@@ -4,6 +4,7 @@
 
 #include "firn/base/log.h"
 #include "firn/jobs/runner.h"
+#include "firn/tiers/tier_settings.h"
 #include "services.h"
 #include "tier_job.h"
 #include "transition.h"
@@ -87,10 +88,12 @@ Task<> Mover::retire(const std::string& tier) {
 }
 
 Task<> Mover::begin_recovery(const std::string& tier) {
-  return change_in_all_groups(state_->services.metadata, tier, Action::begin_recovery);
+  CO_TRY(co_await state_->services.remotes.find(tier));
+  co_return co_await change_in_all_groups(state_->services.metadata, tier, Action::begin_recovery);
 }
 
 Task<RecoveryStatus> Mover::recovery_status(const std::string& tier) {
+  CO_TRY(co_await state_->services.remotes.find(tier));
   CO_TRY_LET(auto tiers, co_await summarize_tiers(state_->services.metadata));
   co_return tiers[tier].recovery;
 }

@@ -175,7 +175,7 @@ class Transition {
     for (const auto& version : request_.versions) query.keys.push_back(version.key);
     CO_TRY_LET(const auto claims, co_await services_.metadata.read(std::move(query)));
     for (std::size_t i = 0; i < claims.size(); ++i) {
-      if (claims[i] == metadata::TableClaim::none) continue;
+      if (claims[i] == metadata::TableClaim::none || !request_.versions[i].latest) continue;
       results_[i] = claims[i] == metadata::TableClaim::undecided ? Errc::table_unsettled : Errc::object_pinned;
     }
     co_return Unit{};
