@@ -1,14 +1,12 @@
 #include <boost/json/object.hpp>
 
-#include "firn/admin/mounted_services.h"
-#include "firn/metadata/client.h"
+#include "firn/lifecycle/engine.h"
 #include "route.h"
 
 namespace firn::server {
 
-// SKELETON
-Task<boost::json::object> check_lifecycle(const RouteRequest&, lifecycle::Engine&) {
-  co_return error(Errc::not_implemented);
+Task<boost::json::object> check_lifecycle(const RouteRequest& request, lifecycle::Engine& engine) {
+  return engine.check(request.path.name);
 }
 
 }  // namespace firn::server

@@ -1,7 +1,19 @@
 # Enforces lifecycle rules.
 firn_library(lifecycle
   SOURCES
+    clock_watch.cpp
+    clock_watch.h
     engine.cpp
+    expiry_job.cpp
+    forecast.cpp
+    forecast.h
+    index_job.cpp
+    key_plan.cpp
+    key_plan.h
+    pace.h
+    services.cpp
+    services.h
+    transition_job.cpp
   HEADERS
     include/firn/lifecycle/engine.h
     include/firn/lifecycle/table_advisor.h

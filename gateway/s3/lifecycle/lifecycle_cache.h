@@ -7,6 +7,10 @@
 #include "firn/metadata/model.h"
 #include "s3/request.h"
 
+namespace firn::lifecycle {
+struct Rules;
+}
+
 namespace firn::gateway {
 
 /// The buckets' lifecycle rules for response headers. Another node's change shows within a second.
@@ -16,6 +20,13 @@ class LifecycleCache {
  public:
   explicit LifecycleCache(std::chrono::milliseconds day);
   ~LifecycleCache();
+
+  std::chrono::milliseconds day() const;
+  bool known_without_rules(BucketId bucket, UnixMs now_ms) const;
+  /// Null if the bucket has no rules, or if they cannot be read. Shared, because the cache may drop them meanwhile.
+  boost::asio::awaitable<std::shared_ptr<const lifecycle::Rules>> rules(const Request& request, BucketId bucket);
+  /// Call it after this node has changed any bucket's rules.
+  void invalidate();
 
  private:
   struct State;

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "firn/base/result.h"
 
@@ -40,6 +42,10 @@ class Engine {
 
   /// Adds the background jobs. This object must outlive the runner's last step.
   void start(jobs::Runner& runner);
+
+  /// The JSON of `firn lifecycle check`: docs/lifecycle.md. Reads a bounded number of versions. From any io thread.
+  /// Errc::no_such_bucket.
+  Task<boost::json::object> check(std::string bucket);
 
  private:
   struct State;

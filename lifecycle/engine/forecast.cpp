@@ -1,0 +1,199 @@
+#include "forecast.h"
+
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "firn/lifecycle/table_advisor.h"
+#include "firn/metadata/changes.h"
+
+namespace firn::lifecycle {
+namespace {
+
+using metadata::TableClaim;
+
+/// Shared between the rules' prefixes. Reading so many takes about a second.
+constexpr std::uint64_t kVersionsMax = 100'000;
+constexpr std::uint64_t kUploadsMax = 10'000;
+
+/// The prefixes of the enabled rules, without those that another one covers.
+std::vector<std::string> covering_prefixes(const Rules& rules) {
+  std::set<std::string> all;
+  for (const Rule& rule : rules.rules) {
+    if (rule.enabled) all.insert(rule.filter.prefix.value_or(""));
+  }
+  std::vector<std::string> prefixes;
+  for (const std::string& prefix : all) {
+    if (prefixes.empty() || !prefix.starts_with(prefixes.back())) prefixes.push_back(prefix);
+  }
+  return prefixes;
+}
+
+/// Adds up the next expiry and the next transition of each version under the rules' prefixes.
+class Forecast {
+ public:
+  Forecast(Services& services, BucketId bucket, const Rules& rules, UnixMs now_ms)
+      : metadata_(services.metadata),
+        bucket_(bucket),
+        rules_(rules),
+        evaluator_(rules, services.options.day),
+        now_ms_(now_ms) {}
+
+  Task<> read() {
+    const std::vector<std::string> prefixes = covering_prefixes(rules_);
+    for (const std::string& prefix : prefixes) {
+      CO_TRY(co_await read_versions(prefix, kVersionsMax / prefixes.size()));
+      CO_TRY(co_await read_uploads(prefix, kUploadsMax / prefixes.size()));
+    }
+    co_return Unit{};
+  }
+
+  void write(boost::json::object& result) const {
+    boost::json::array rules;
+    for (const Rule& rule : rules_.rules) {
+      rules.push_back(boost::json::object{{"id", rule.id},
+                                          {"enabled", rule.enabled},
+                                          {"prefix", rule.filter.prefix.value_or("")},
+                                          {"actions", actions_of(rule)}});
+    }
+    result["rules"] = std::move(rules);
+    result["examined_versions"] = examined_;
+    result["table_versions"] = table_versions_;
+    result["sample"] = is_sample_;
+  }
+
+ private:
+  struct Total {
+    std::uint64_t count = 0, bytes = 0, due = 0;
+    UnixMs first_ms = kNever, last_ms = 0;
+  };
+
+  boost::json::array actions_of(const Rule& rule) const {
+    boost::json::array actions;
+    for (const auto& [action, total] : totals_) {
+      if (std::get<0>(action) != &rule) continue;
+      actions.push_back(boost::json::object{{"action", to_string(std::get<1>(action))},
+                                            {"tier", std::get<2>(action)},
+                                            {"count", total.count},
+                                            {"bytes", total.bytes},
+                                            {"due_now", total.due},
+                                            {"first_unix_ms", total.first_ms},
+                                            {"last_unix_ms", total.last_ms}});
+    }
+    return actions;
+  }
+
+  void add(const std::optional<Action>& action, std::uint64_t size_bytes) {
+    if (!action) return;
+    Total& total = totals_[{action->rule, action->kind, action->tier}];
+    ++total.count;
+    total.bytes += size_bytes;
+    total.due += action->due_ms <= now_ms_ ? 1 : 0;
+    total.first_ms = std::min(total.first_ms, std::max(action->due_ms, now_ms_));
+    total.last_ms = std::max({total.last_ms, action->due_ms, now_ms_});
+  }
+
+  void add_version(const metadata::KeyedVersion& found, TableClaim claim, bool is_oldest) {
+    position_ = found.latest ? 0 : position_ + 1;
+    ++examined_;
+    if (claim == TableClaim::pinned || claim == TableClaim::undecided) {
+      ++table_versions_;
+      return;
+    }
+    const Version version{found.key, found.object, found.latest, found.latest && is_oldest,
+                          newer_noncurrent_at(position_)};
+    add(evaluator_.expiry(version), found.object.size_bytes);
+    if (claim == TableClaim::none) add(evaluator_.transition(version, now_ms_), found.object.size_bytes);
+  }
+
+  Task<> read_versions(const std::string& prefix, std::uint64_t budget) {
+    metadata::ScanVersions scan{.bucket = bucket_, .prefix = prefix};
+    for (const std::uint64_t end = examined_ + budget; examined_ < end;) {
+      scan.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(end - examined_, metadata::kPageRowsMax));
+      CO_TRY_LET(auto page, co_await metadata_.read(scan));
+      std::vector<metadata::KeyedVersion>& rows = page.rows;
+      // Only the next row tells whether a delete marker is alone.
+      if (page.truncated && rows.size() > 1 && rows.back().latest && rows.back().object.delete_marker) rows.pop_back();
+      metadata::GetTableClaims query{.bucket = bucket_};
+      for (const auto& row : rows) query.keys.push_back(row.key);
+      CO_TRY_LET(const auto claims, co_await metadata_.read(query));
+      for (std::size_t i = 0; i < rows.size(); ++i) {
+        add_version(rows[i], claims[i], i + 1 == rows.size() ? !page.truncated : rows[i + 1].latest);
+      }
+      if (!page.truncated) co_return Unit{};
+      scan.after = metadata::ScanPoint{rows.back().key, rows.back().object.version.sequence};
+    }
+    is_sample_ = true;
+    co_return Unit{};
+  }
+
+  Task<> read_uploads(const std::string& prefix, std::uint64_t budget) {
+    if (std::ranges::none_of(rules_.rules, [](const Rule& rule) { return rule.abort_upload_days.has_value(); })) {
+      co_return Unit{};
+    }
+    metadata::UploadQuery query{.bucket = bucket_, .prefix = prefix};
+    for (; budget > 0; budget -= query.max_uploads) {
+      query.max_uploads = static_cast<std::uint32_t>(std::min<std::uint64_t>(budget, metadata::kPageRowsMax));
+      CO_TRY_LET(const metadata::UploadPage page, co_await metadata_.list_uploads(query));
+      for (const metadata::Upload& upload : page.uploads) add(evaluator_.abort(upload.key, upload.initiated_ms), 0);
+      if (!page.truncated) co_return Unit{};
+      query.key_marker = page.next_key_marker;
+      query.upload_id_marker = page.next_upload_id_marker;
+    }
+    is_sample_ = true;
+    co_return Unit{};
+  }
+
+  metadata::Client& metadata_;
+  const BucketId bucket_;
+  const Rules& rules_;
+  const Evaluator evaluator_;
+  const UnixMs now_ms_;
+  std::map<std::tuple<const Rule*, Action::Kind, std::string_view>, Total> totals_;
+  std::uint64_t position_ = 0;  ///< Of the last version among those of its key.
+  std::uint64_t examined_ = 0, table_versions_ = 0;
+  bool is_sample_ = false;
+};
+
+Task<boost::json::object> scan_status(metadata::Client& metadata, BucketId bucket) {
+  const metadata::ListConsumers query{.scope = bucket, .name_prefix = std::string(metadata::kLifecycleConsumer)};
+  CO_TRY_LET(const auto page, co_await metadata.read(query));
+  CO_TRY_LET(const metadata::BucketUsage usage, co_await metadata.usage(bucket));
+  boost::json::object status;
+  if (page.rows.empty()) co_return status;
+  const metadata::Consumer& consumer = page.rows.front().consumer;
+  status["running"] = consumer.scanning || consumer.lost;
+  status["scanned_versions"] = consumer.scanned_versions;
+  status["total_versions"] = count_versions(usage);
+  status["pending_changes"] = page.rows.front().head.sequence - consumer.cursor.sequence;
+  co_return status;
+}
+
+}  // namespace
+
+Task<boost::json::object> forecast(Services& services, std::string bucket_name) {
+  CO_TRY_LET(const metadata::Bucket bucket, co_await services.metadata.find_bucket(bucket_name));
+  CO_TRY_LET(const auto stored, co_await read_rules(services.metadata, bucket.id));
+  const UnixMs now_ms = system_clock_source().now_unix_ms();
+  boost::json::object result;
+  result["bucket"] = bucket.name;
+  result["now_unix_ms"] = now_ms;
+  result["rules"].emplace_array();
+  if (!stored) co_return result;
+
+  Forecast actions(services, bucket.id, stored->rules, now_ms);
+  CO_TRY(co_await actions.read());
+  actions.write(result);
+  CO_TRY_LET(boost::json::object scan, co_await scan_status(services.metadata, bucket.id));
+  result["scan"] = std::move(scan);
+  result["paused"] = services.paused(system_clock_source());
+  CO_TRY_LET(const TableFindings findings, co_await services.tables.examine(bucket, stored->rules));
+  result["warnings"] = boost::json::array(findings.warnings.begin(), findings.warnings.end());
+  result["notes"] = boost::json::array(findings.notes.begin(), findings.notes.end());
+  co_return result;
+}
+
+}  // namespace firn::lifecycle
