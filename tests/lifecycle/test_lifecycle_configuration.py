@@ -4,9 +4,15 @@ import datetime
 import email.utils
 
 import pytest
-
 from harness.firn import Firn
-from harness.lifecycle_rules import PAST, await_equal, await_indexed, keys_of, put_rules, rule
+from harness.lifecycle_rules import (
+    PAST,
+    await_equal,
+    await_indexed,
+    keys_of,
+    put_rules,
+    rule,
+)
 
 EXPIRE = "<Expiration><Days>5</Days></Expiration>"
 TAG = "<Tag><Key>k</Key><Value>v</Value></Tag>"

@@ -7,11 +7,19 @@ import time
 import uuid
 
 import pytest
-
 from harness import tiers
 from harness.cluster import clock_of
 from harness.firn import Firn
-from harness.lifecycle_rules import PAST, SHORT_DAY, await_days, await_equal, await_indexed, keys_of, put_rules, rule
+from harness.lifecycle_rules import (
+    PAST,
+    SHORT_DAY,
+    await_days,
+    await_equal,
+    await_indexed,
+    keys_of,
+    put_rules,
+    rule,
+)
 from harness.server import FirnServer
 
 make_tier = tiers.make_tier
