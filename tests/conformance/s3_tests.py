@@ -8,6 +8,7 @@ requirements. By hand only: no test of ours calls it. Ends with 0 when exactly t
 """
 
 import collections
+import contextlib
 import hashlib
 import os
 import pathlib
@@ -21,8 +22,13 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
 from harness.server import ACCESS_KEY, SECRET_KEY, FirnServer  # noqa: E402
+from harness.tiers import CREDENTIALS, Tier  # noqa: E402
 
 FILES = ("test_s3.py", "test_headers.py")
+TIERS = ("WARM", "COLD")
+# The suite waits in multiples of its interval. A rule is due up to one day after its days have passed, as on AWS.
+DAY_SECONDS, INTERVAL_SECONDS = 7, 8
+WAITING_PROCESSES = 8
 
 # The first that fits a test's name is its group; what fits none is about objects and nothing more.
 GROUPS = [
@@ -36,10 +42,10 @@ GROUPS = [
     ("usage", r"usage"),
     ("policy", r"policy|public_block|block_public|ignore_public|ownership|restrict_public|create_bucket_object_writer|"
                r"create_bucket_bucket_owner"),
-    ("tagging", r"tag"),
+    ("tagging", r"(?<![en])tag"),
     ("checksums", r"checksum|cksum"),
-    ("versioning", r"version|delete_marker"),
     ("conditional", r"if_?(none?)?_?match|ifmodified|ifunmodified"),
+    ("versioning", r"version|delete_marker"),
     ("ACL", r"acl|grants|access_bucket|anon_put_write"),
     ("multi-delete", r"multi_object"),
     ("range", r"ranged"),
@@ -51,7 +57,8 @@ GROUPS = [
     ("bucket-basic", r"bucket"),
 ]
 WANTED = ("bucket-basic", "object-basic", "list v1", "list v2", "range", "copy", "multipart", "multi-delete", "conditional",
-          "checksums", "presigned", "metadata", "tagging", "authentication headers")
+          "checksums", "presigned", "metadata", "tagging", "authentication headers", "CORS", "versioning",
+          "object lock", "lifecycle")
 
 
 def group_of(name, file):
@@ -72,8 +79,9 @@ def firn_users():
     owner = hashlib.sha256(b"firn root account").hexdigest()
     user = {"display_name": "root", "user_id": owner, "email": "root@example.com", "access_key": ACCESS_KEY,
             "secret_key": SECRET_KEY}
-    return {"s3 main": user | {"api_name": "default"}, "s3 alt": user, "s3 tenant": user | {"tenant": "none"}, "iam": user,
-            "iam root": user, "iam alt root": user}
+    lifecycle = {"storage_classes": ",".join(TIERS), "lc_debug_interval": INTERVAL_SECONDS}
+    return {"s3 main": user | {"api_name": "default"} | lifecycle, "s3 alt": user,
+            "s3 tenant": user | {"tenant": "none"}, "iam": user, "iam root": user, "iam alt root": user}
 
 
 def configuration(port, users):
@@ -88,11 +96,11 @@ def certificate(folder):
                     folder / "tls.key", "-out", folder / "tls.pem"], check=True, capture_output=True)
 
 
-def firn_over_tls(folder):
+def firn_over_tls(folder, flags=()):
     """A server that has started, with its drives in `folder`."""
     certificate(folder)
     return FirnServer(folder / "data", scheme="https", ca_file=folder / "tls.pem",
-                      flags=["--tls-cert", str(folder / "tls.pem"), "--tls-key", str(folder / "tls.key")]).start()
+                      flags=["--tls-cert", str(folder / "tls.pem"), "--tls-key", str(folder / "tls.key"), *flags]).start()
 
 
 def run_suite(suite, folder, port, users, arguments):
@@ -114,27 +122,55 @@ def outcomes_in(report):
         yield case.get("name"), group_of(case.get("name"), case.get("classname")), outcome
 
 
+@contextlib.contextmanager
+def firn_with_tiers(folder, flags):
+    """A server whose tiers are buckets of a second one."""
+    folder.mkdir()
+    with contextlib.ExitStack() as running:
+        remote = FirnServer(folder / "remote", credentials=CREDENTIALS).start()
+        running.callback(remote.stop)
+        server = firn_over_tls(folder, flags)
+        running.callback(server.stop)
+        for name in TIERS:
+            Tier(remote, name, name.lower()).add(server)
+        yield server
+
+
+def tests_of(checkout):
+    """The file and name of every test."""
+    for file in (f"s3tests/functional/{file}" for file in FILES):
+        names = re.findall(r"^def (test_\w+)", (pathlib.Path(checkout) / file).read_text(), re.MULTILINE)
+        yield from ((file, name) for name in dict.fromkeys(names))
+
+
+def needs_short_day(file, name):
+    """The tests of x-amz-expiration compare it with real days."""
+    return group_of(name, file) == "lifecycle" and "_header_" not in name
+
+
 def run_claimed(checkout, python, folder, arguments):
-    """All but the tests that are left out, on firnd."""
-    files = [f"s3tests/functional/{file}" for file in FILES]
-    deselected = [f"--deselect={file}::{name}" for file in files for name in listed("s3-tests-excluded.txt")]
-    server = firn_over_tls(folder)
-    try:
-        return list(run_suite((checkout, python), folder, server.port, firn_users(), [*deselected, *files, *arguments]))
-    finally:
-        server.stop()
+    """All but the tests that are left out, on firnd. Those that wait for lifecycle rules run in parallel."""
+    excluded = listed("s3-tests-excluded.txt")
+    claimed = [(file, name) for file, name in tests_of(checkout) if name not in excluded]
+    for short_day, flags, options in [(False, [], []), (True, ["--lifecycle-day", f"{DAY_SECONDS}s"], [f"-n{WAITING_PROCESSES}"])]:
+        tests = [f"{file}::{name}" for file, name in claimed if needs_short_day(file, name) == short_day]
+        inner = folder / ("short-day" if short_day else "real-day")
+        with firn_with_tiers(inner, flags) as server:
+            yield from run_suite((checkout, python), inner, server.port, firn_users(), [*options, *tests, *arguments])
 
 
 def main(checkout, python, *arguments):
-    known = listed("s3-tests-failures.txt")
-    counts, surprises = collections.Counter(), []
+    known, excluded = listed("s3-tests-failures.txt"), listed("s3-tests-excluded.txt")
+    counts = collections.Counter((group_of(name, file), "excluded") for file, name in tests_of(checkout) if name in excluded)
+    surprises = []
     with tempfile.TemporaryDirectory(prefix="firn-s3-tests-") as folder:
         for name, group, outcome in run_claimed(checkout, python, pathlib.Path(folder), arguments):
             counts[group, outcome] += 1
             if (outcome == "failed") != (name in known) and outcome != "skipped":
                 surprises.append(f"{name}: {outcome}")
     for group in WANTED:
-        print(f"{group:24}" + "".join(f"{counts[group, outcome]:4} {outcome}" for outcome in ("passed", "failed", "skipped")))
+        outcomes = ("passed", "failed", "skipped", "excluded")
+        print(f"{group:24}" + "".join(f"{counts[group, outcome]:4} {outcome}" for outcome in outcomes))
     print(*surprises or ["as listed"], sep="\n")
     return 1 if surprises else 0
 

@@ -9,7 +9,7 @@ from harness.versions import failure, list_versions, put, read, set_versioning, 
 
 DENIED = (403, "AccessDenied")
 DAY = datetime.timedelta(days=1)
-LATER = datetime.datetime(2140, 1, 2, 3, 4, 5, 678_000, tzinfo=datetime.UTC)
+LATER = datetime.datetime(2140, 1, 2, 3, 4, 5, tzinfo=datetime.UTC)
 MODES = ["GOVERNANCE", "COMPLIANCE"]
 
 
