@@ -8,6 +8,7 @@
 #include "changes/change_log.h"
 #include "changes/change_rows.h"
 #include "query/checker.h"
+#include "tiers/tier_rows.h"
 
 namespace firn::metadata {
 namespace {
@@ -119,6 +120,12 @@ class ChangeLogCheck : query::Checker {
       TRY_LET(const auto row, load<HolderRow>(state_, Family::extents, reference));
       expect(row && row->set == slice.set && row->extent_bytes == slice.extent_bytes,
              "missing or wrong extent reference", key);
+    }
+    if (!object.tiered) return {};
+    for (const TierSlice& slice : object.tiered->slices) {
+      const std::string reference = keys::tier_reference(slice.object, keys::HolderKind::change, object.order);
+      TRY_LET(const bool found, has(kTierFamily, reference));
+      expect(found, "missing tier reference", key);
     }
     return {};
   }

@@ -85,8 +85,7 @@ Result<ScanPage> scan_bucket(const Reader& state, const ScanBucket& query) {
   TRY(expect_scope(state, query.bucket));
   TRY_LET(const LogHead head, load_head(state, query.bucket));
   const ScanVersions scan{.bucket = query.bucket, .after = query.after, .limit = query.limit};
-  TRY_LET(TypedResponse response, run_typed(state, scan));
-  auto versions = std::any_cast<Page<KeyedVersion>>(std::move(response.value));
+  TRY_LET(Page<KeyedVersion> versions, scan_versions(state, scan));
   return ScanPage{.versions = std::move(versions), .position = head.position, .after = query.after};
 }
 
