@@ -8,6 +8,7 @@ firn_library(iceberg_access
     include/firn/iceberg/table_access.h
     include/firn/iceberg/table_files.h
     include/firn/iceberg/table_job.h
+    include/firn/iceberg/wording.h
   DEPS base iceberg_format iceberg_model iceberg_pins metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -10,6 +10,7 @@
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/objects/names.h"
@@ -138,7 +139,7 @@ Task<ManifestLayout> read_manifest(const TableJob& job, const ManifestFile& mani
 
 Task<> write_file(const TableJob& job, std::string_view path, std::string bytes) {
   CO_TRY_LET(const std::string_view key, key_of(job, path));
-  objects::PutRequest request{.bucket = job.bucket.id, .key = std::string(key)};
+  objects::PutRequest request{.bucket = job.bucket.id, .key = std::string(key), .cause = maintenance_cause()};
   request.conditions.if_none_match = "*";
   objects::TextBody body(bytes);
   CO_TRY(co_await job.store.put(std::move(request), body));
@@ -146,17 +147,27 @@ Task<> write_file(const TableJob& job, std::string_view path, std::string bytes)
 }
 
 Task<> discard_files(const TableJob& job, std::vector<std::string> paths) {
-  for (std::size_t first = 0; first < paths.size(); first += kBatchRecordsMax) {
-    std::vector<metadata::DeleteObject> keys;
-    for (std::size_t i = first; i < std::min(paths.size(), first + kBatchRecordsMax); ++i) {
-      if (const auto key = key_of(job, paths[i])) keys.push_back({.key = std::string(*key)});
-    }
-    if (keys.empty()) continue;
-    const auto removed = co_await job.store.remove(job.bucket.id, std::move(keys));
-    if (!removed)
-      log::warn("cannot delete unused files of table {}: {}", job.table.name(), to_string(removed.error().code));
+  std::vector<std::string> keys;
+  for (const std::string& path : paths) {
+    if (const auto key = key_of(job, path)) keys.emplace_back(*key);
+  }
+  const auto removed = co_await delete_own_objects(job.store, job.bucket.id, std::move(keys));
+  if (!removed) {
+    log::warn("cannot delete unused files of table {}: {}", job.table.name(), to_string(removed.error().code));
   }
   co_return Unit{};
+}
+
+Task<TableFiles> find_files(const TableJob& job, std::span<const std::string> keys, bool with_sharers) {
+  TableFiles files;
+  while (!keys.empty()) {
+    const std::span<const std::string> batch = keys.first(std::min(keys.size(), metadata::kPinFilesMax));
+    keys = keys.subspan(batch.size());
+    metadata::GetTableFiles query{job.bucket.id, {batch.begin(), batch.end()}, with_sharers};
+    CO_TRY_LET(TableFiles found, co_await job.store.metadata().read(std::move(query)));
+    std::ranges::move(found, std::back_inserter(files));
+  }
+  co_return files;
 }
 
 }  // namespace firn::iceberg

@@ -3,6 +3,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/iceberg/other_formats.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/objects/store.h"
 #include "locations.h"
@@ -136,9 +137,8 @@ Task<bool> Planner::has_other_format(const Document& document) {
 }
 
 Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std::string& prefix) {
-  static constexpr std::array kFolders{"_delta_log/", ".hoodie/"};
-  for (const char* folder : kFolders) {
-    const metadata::ListQuery query{.bucket = bucket, .prefix = prefix + folder, .max_keys = 1};
+  for (const OtherFormat& format : kOtherFormats) {
+    const metadata::ListQuery query{.bucket = bucket, .prefix = prefix + std::string(format.folder), .max_keys = 1};
     CO_TRY_LET(const metadata::ListPage page, co_await store.list(query));
     if (!page.entries.empty()) co_return true;
   }

@@ -6,6 +6,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/objects/store.h"
@@ -31,7 +32,7 @@ constexpr auto kRejections = std::to_array({Errc::revision_mismatch, Errc::preco
 Task<std::vector<Loaded>> Publisher::publish(const std::vector<Plan>& plans) {
   const Result<metadata::Revision> revision = co_await write_and_swap(plans);
   if (!revision) {
-    if (!maybe_applied_) (void)co_await remove(written_);
+    if (!maybe_applied_) (void)co_await discard_written();
     co_return revision.error();
   }
   for (std::size_t i = 0; i < plans.size(); ++i) {
@@ -108,6 +109,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
 Task<metadata::PinnedFile> Publisher::write(const std::string& key, const Document& document) {
   objects::PutRequest request{.bucket = caller_.warehouse.id, .key = key};
   request.attributes.content_type = "application/json";
+  request.cause = cause();
   objects::TextBody body(document.text);
   CO_TRY_LET(const objects::PutResult put, co_await store_.put(std::move(request), body));
   written_.push_back(key);
@@ -136,11 +138,24 @@ std::vector<std::string> Publisher::expired_metadata_files(const Plan& plan) con
   return keys;
 }
 
+/// Only the commits of table jobs have a fence.
+metadata::Cause Publisher::cause() const { return caller_.fence ? maintenance_cause() : metadata::Cause{}; }
+
 /// A failure leaves orphans and nothing worse, so callers go on.
+Task<> Publisher::discard_written() {
+  const auto deleted = co_await delete_own_objects(store_, caller_.warehouse.id, written_);
+  if (!deleted) {
+    log::warn("cannot delete the metadata files of a failed commit in {}: {}", caller_.warehouse.name,
+              to_string(deleted.error().code));
+  }
+  co_return Unit{};
+}
+
+/// In a versioned bucket the files stay as noncurrent versions, as if an engine had deleted them.
 Task<> Publisher::remove(const std::vector<std::string>& keys) {
   if (keys.empty()) co_return Unit{};
   std::vector<metadata::DeleteObject> objects;
-  for (const std::string& key : keys) objects.push_back({.key = key});
+  for (const std::string& key : keys) objects.push_back({.key = key, .cause = cause()});
   const auto removed = co_await store_.remove(caller_.warehouse.id, std::move(objects));
   if (!removed) {
     log::warn("cannot delete {} unused metadata files in {}: {}", keys.size(), caller_.warehouse.name,

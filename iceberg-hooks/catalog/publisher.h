@@ -38,6 +38,8 @@ class Publisher {
   Task<metadata::TableChange> prepare(const Plan& plan);
   Task<metadata::PinnedFile> write(const std::string& key, const Document& document);
   std::vector<std::string> expired_metadata_files(const Plan& plan) const;
+  metadata::Cause cause() const;
+  Task<> discard_written();
   Task<> remove(const std::vector<std::string>& keys);
 
   objects::Store& store_;

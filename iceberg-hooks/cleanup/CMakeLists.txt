@@ -20,6 +20,8 @@ firn_library(iceberg_cleanup
     trash_layout.h
     trash_mover.cpp
     trash_mover.h
+    trash_versions.cpp
+    trash_versions.h
   HEADERS
     include/firn/iceberg/cleanup.h
   DEPS base iceberg_access iceberg_format iceberg_model iceberg_pins metadata_client objects

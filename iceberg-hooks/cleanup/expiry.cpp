@@ -12,6 +12,7 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pause.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/wording.h"
 #include "firn/objects/names.h"
 #include "trash_mover.h"
 
@@ -274,6 +275,12 @@ Task<JobReport> run_expiry(const TableJob& job, const ExpiryOptions* options) {
 
 Task<JobReport> expire_snapshots(const TableJob& job, const ExpiryOptions& options) {
   co_return co_await cleanup::run_expiry(job, &options);
+}
+
+std::set<std::int64_t> snapshots_expiring(const TableMetadata& table, const ExpiryOptions& options, UnixMs time) {
+  if (!cleanup::is_gc_enabled(table)) return {};
+  auto plan = cleanup::plan_expiry(table, options, time);
+  return plan ? std::move(plan->snapshots) : cleanup::SnapshotIds();
 }
 
 Task<JobReport> finish_expiry(const TableJob& job) { return cleanup::run_expiry(job, nullptr); }

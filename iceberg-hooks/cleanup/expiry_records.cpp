@@ -8,6 +8,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/store.h"
 #include "trash_layout.h"
@@ -73,9 +74,8 @@ Task<std::string> store_record(const TableJob& job, const TableScope& scope, con
 
 Task<> delete_record(const TableJob& job, std::string key) {
   if (key.empty()) co_return Unit{};
-  std::vector<metadata::DeleteObject> keys(1);
-  keys.front().key = std::move(key);
-  CO_TRY(co_await job.store.remove(job.bucket.id, std::move(keys)));
+  std::vector<std::string> keys(1, key);
+  CO_TRY(co_await delete_own_objects(job.store, job.bucket.id, std::move(keys)));
   co_return Unit{};
 }
 

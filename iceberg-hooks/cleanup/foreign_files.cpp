@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/other_formats.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/objects/store.h"
 #include "trash_layout.h"
@@ -46,7 +47,9 @@ Task<bool> is_foreign_metadata(const TableJob& job, std::string_view uuid, const
 Task<bool> is_foreign(const TableJob& job, const TableScope& scope, const metadata::ListEntry& file) {
   if (file.key.starts_with(kTrashRoot)) co_return false;
   const std::string path = '/' + file.key.substr(scope.prefix.size());
-  if (path.find("/_delta_log/") != std::string::npos || path.find("/.hoodie/") != std::string::npos) co_return true;
+  for (const OtherFormat& format : kOtherFormats) {
+    if (path.find('/' + std::string(format.folder)) != std::string::npos) co_return true;
+  }
   if (!path.ends_with(".metadata.json") && !path.ends_with(".metadata.json.gz")) co_return false;
   CO_TRY(co_await job.control.checkpoint());
   const Result<bool> foreign = co_await is_foreign_metadata(job, scope.uuid, file);

@@ -5,6 +5,7 @@
 
 #include "expiry_records.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/wording.h"
 #include "firn/objects/store.h"
 #include "foreign_files.h"
 #include "trash_layout.h"

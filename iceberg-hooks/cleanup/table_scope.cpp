@@ -22,15 +22,17 @@ Result<std::string> uuid_of(const TableMetadata& table) {
   return boost::to_lower_copy(std::string(table.uuid()));
 }
 
+bool is_gc_enabled(const TableMetadata& table) {
+  // Java reads every value but "true" as false.
+  return boost::iequals(table.property("gc.enabled").value_or("true"), "true");
+}
+
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table) {
   if (table.property("nessie.catalog.content-id")) {
     co_return refusal(
         "Nessie keeps this table's history and branches, so only Nessie's garbage collector may remove files.");
   }
-  // Java reads every value but "true" as false.
-  if (!boost::iequals(table.property("gc.enabled").value_or("true"), "true")) {
-    co_return refusal("The table property gc.enabled is false.");
-  }
+  if (!is_gc_enabled(table)) co_return refusal("The table property gc.enabled is false.");
   if (!job.table.id() && table.property("nessie.commit.id")) {
     co_return refusal("Nessie shows only one snapshot of the table. Use Nessie's own garbage collection.");
   }
@@ -60,10 +62,6 @@ Result<JobReport> conclude(JobReport report, const Result<>& result) {
 void retry_later(JobReport& report, UnixMs now) {
   const UnixMs tomorrow = now + std::chrono::milliseconds(std::chrono::hours(24)).count();
   report.due_again = std::min(report.due_again.value_or(tomorrow), tomorrow);
-}
-
-std::string counted(std::uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 Task<> for_each_page(objects::Store& store, metadata::ListQuery query, std::function<Task<>(metadata::ListPage)> page) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -23,6 +22,7 @@ Error refusal(std::string reason);
 
 /// The table's UUID in lower case. Errc::unprocessable if it has none.
 Result<std::string> uuid_of(const TableMetadata& table);
+bool is_gc_enabled(const TableMetadata& table);
 /// Errc::unprocessable if the table's properties or location forbid all removal.
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table);
 
@@ -30,8 +30,6 @@ Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table);
 Result<JobReport> conclude(JobReport report, const Result<>& result);
 /// Makes the job due within a day, since the cause of a rejection may pass without a commit.
 void retry_later(JobReport& report, UnixMs now);
-/// "1 file", "2 files".
-std::string counted(std::uint64_t count, std::string_view noun);
 
 /// Passes each page of a listing to `page`.
 Task<> for_each_page(objects::Store& store, metadata::ListQuery query, std::function<Task<>(metadata::ListPage)> page);

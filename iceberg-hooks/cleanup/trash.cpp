@@ -1,18 +1,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <limits>
 #include <utility>
 
 #include "firn/base/gather.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/read_object.h"
+#include "firn/iceberg/wording.h"
 #include "firn/metadata/catalog.h"
+#include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "live_files.h"
 #include "trash_layout.h"
 #include "trash_mover.h"
+#include "trash_versions.h"
 
 namespace firn::iceberg {
 namespace cleanup {
@@ -92,14 +97,14 @@ Task<> visit_folder(const TrashBucket& bucket, const Folder& folder, const FileV
 
 /// Deletes key files whose file is gone.
 Task<> delete_key_files_of(const TrashBucket& bucket, metadata::ListPage page) {
-  std::vector<metadata::DeleteObject> unused;
+  std::vector<std::string> unused;
   for (const metadata::ListEntry& entry : page.entries) {
     if (!entry.key.ends_with(kKeyFileSuffix)) continue;
     const std::string file = entry.key.substr(0, entry.key.size() - kKeyFileSuffix.size());
     CO_TRY_LET(const bool used, co_await exists(bucket, file));
-    if (!used) unused.push_back({.key = entry.key});
+    if (!used) unused.push_back(entry.key);
   }
-  if (!unused.empty()) CO_TRY(co_await bucket.store.remove(bucket.id, std::move(unused)));
+  CO_TRY(co_await delete_own_objects(bucket.store, bucket.id, std::move(unused)));
   co_return Unit{};
 }
 
@@ -110,11 +115,11 @@ Task<> delete_key_files(const TrashBucket& bucket, const Folder& folder) {
 }
 
 Task<> delete_records_of(const TrashBucket& bucket, UnixMs time_max, metadata::ListPage page) {
-  std::vector<metadata::DeleteObject> old;
+  std::vector<std::string> old;
   for (const metadata::ListEntry& entry : page.entries) {
-    if (entry.modified_ms <= time_max) old.push_back({.key = entry.key});
+    if (entry.modified_ms <= time_max) old.push_back(entry.key);
   }
-  if (!old.empty()) CO_TRY(co_await bucket.store.remove(bucket.id, std::move(old)));
+  CO_TRY(co_await delete_own_objects(bucket.store, bucket.id, std::move(old)));
   co_return Unit{};
 }
 
@@ -152,6 +157,16 @@ class Emptying {
     co_return Unit{};
   }
 
+  /// In a versioned bucket, frees what `run` and earlier jobs have only hidden.
+  Task<> remove_hidden(std::string_view uuid) {
+    if (dry_run_) co_return Unit{};
+    CO_TRY_LET(const std::uint64_t locked, co_await remove_hidden_versions(bucket_, trash_prefix(uuid)));
+    if (locked == 0) co_return Unit{};
+    report_.skipped["locked, and kept as a noncurrent version"] = locked;
+    retry_later(report_, bucket_.clock.now_unix_ms());
+    co_return Unit{};
+  }
+
   JobReport report() {
     const std::string files = counted(report_.counts["files_deleted"], "file");
     report_.reason = report_.changed
@@ -181,22 +196,26 @@ class Emptying {
 
   Task<> delete_files(LiveFiles* live, std::vector<TrashedFile> files) {
     if (live) CO_TRY(co_await live->refresh());
-    std::vector<metadata::DeleteObject> keys;
+    std::vector<std::string> keys;
     std::vector<std::uint64_t> sizes;
     for (const TrashedFile& file : files) {
       if (live) {
         CO_TRY_LET(const bool deletes, co_await may_delete(*live, file));
         if (!deletes) continue;
       }
-      keys.push_back({.key = file.entry.key});
+      keys.push_back(file.entry.key);
       sizes.push_back(file.entry.size_bytes);
     }
     std::vector<metadata::Deleted> results(keys.size(), {.existed = true});
     if (!dry_run_ && !keys.empty()) {
-      CO_TRY_LET(results, co_await bucket_.store.remove(bucket_.id, std::move(keys)));
+      CO_TRY_LET(results, co_await delete_own_objects(bucket_.store, bucket_.id, std::move(keys)));
     }
     for (std::size_t i = 0; i < results.size(); ++i) {
-      if (results[i].failure) ++report_.skipped["live in a table"];
+      if (results[i].failure == Errc::insufficient_storage) {
+        ++report_.skipped["locked, and the drives have no room for a delete marker"];
+      } else if (results[i].failure) {
+        ++report_.skipped["live in a table"];
+      }
       if (!results[i].existed) continue;
       report_.changed = true;
       ++report_.counts["files_deleted"];
@@ -216,7 +235,8 @@ Task<> empty_table_trash(const TableJob& job, Emptying& emptying, std::chrono::m
   CO_TRY_LET(const TableScope scope, co_await scope_of(job, *version.metadata));
   LiveFiles live(job, scope);
   emptying.limit_to(scope.prefix);
-  co_return co_await emptying.run(scope.uuid, older_than, &live);
+  CO_TRY(co_await emptying.run(scope.uuid, older_than, &live));
+  co_return co_await emptying.remove_hidden(scope.uuid);
 }
 
 Task<> restore_file(const TableJob& job, const TrashBucket& bucket, const TrashedFile& file) {
@@ -225,7 +245,17 @@ Task<> restore_file(const TableJob& job, const TrashBucket& bucket, const Trashe
     CO_TRY_LET(const bool taken, co_await exists(bucket, file.original_key));
     co_return taken ? Result<>(Errc::precondition_failed) : Result<>();
   }
+  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(job.store.metadata(), bucket.id));
+  if (versioning.state != metadata::Versioning::State::off) {
+    CO_TRY_LET(const bool undeleted, co_await undelete(bucket, file.original_key, file.entry.etag));
+    if (undeleted) {
+      std::vector<std::string> copy(1, file.entry.key);
+      CO_TRY(co_await delete_own_objects(job.store, bucket.id, std::move(copy)));
+      co_return Unit{};
+    }
+  }
   metadata::RenameObject rename{.bucket = bucket.id, .source_key = file.entry.key, .key = file.original_key};
+  rename.cause = maintenance_cause();
   rename.conditions.if_none_match = "*";
   CO_TRY(co_await job.store.rename(std::move(rename)));
   co_return Unit{};
@@ -286,15 +316,29 @@ Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uui
   cleanup::Emptying emptying(bucket, false);
   CO_TRY(co_await emptying.run(uuid, older_than, nullptr));
   CO_TRY(co_await cleanup::delete_records(bucket, uuid, bucket.clock.now_unix_ms() - older_than.count()));
+  CO_TRY(co_await emptying.remove_hidden(uuid));
   co_return emptying.report();
 }
 
+Task<bool> has_trash(metadata::Client& client, BucketId bucket, std::string uuid) {
+  const metadata::ListVersions query{
+      .bucket = bucket, .prefix = cleanup::trash_prefix(boost::to_lower_copy(uuid)), .max_keys = 1};
+  CO_TRY_LET(const metadata::VersionPage page, co_await client.read(query));
+  co_return !page.entries.empty();
+}
+
 Task<std::vector<std::string>> list_trash_owners(const TrashBucket& bucket) {
-  CO_TRY_LET(std::vector<std::string> owners,
-             co_await cleanup::list_prefixes(bucket, std::string(cleanup::kTrashRoot)));
-  for (std::string& owner : owners) {
-    owner.erase(0, cleanup::kTrashRoot.size());
-    owner.pop_back();
+  std::vector<std::string> owners;
+  // By versions, because a trash may have only locked ones under delete markers.
+  metadata::ListVersions query{.bucket = bucket.id, .prefix = std::string(cleanup::kTrashRoot), .delimiter = "/"};
+  for (bool more = true; more;) {
+    CO_TRY_LET(const metadata::VersionPage page, co_await bucket.store.metadata().read(query));
+    more = page.truncated;
+    query.key_marker = page.next_key;
+    query.version_marker = page.next_version;
+    for (const std::string& prefix : page.common_prefixes) {
+      owners.push_back(prefix.substr(query.prefix.size(), prefix.size() - query.prefix.size() - 1));
+    }
   }
   co_return owners;
 }
@@ -314,8 +358,9 @@ Task<JobReport> restore_trash(const TableJob& job) {
     CO_TRY(co_await cleanup::visit_folder(bucket, *folder, visit));
     if (!job.dry_run) CO_TRY(co_await cleanup::delete_key_files(bucket, *folder));
   }
+  if (!job.dry_run) CO_TRY(co_await cleanup::remove_hidden_versions(bucket, cleanup::trash_prefix(uuid)));
   report.reason = fmt::format("{} {} from the trash.", job.dry_run ? "Would restore" : "Restored",
-                              cleanup::counted(report.counts["files_restored"], "file"));
+                              counted(report.counts["files_restored"], "file"));
   co_return report;
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "firn/base/clock.h"
+#include "firn/metadata/table_claims.h"
 
 /// The keys of the trash, below `.firn-trash/<table uuid>/`:
 ///
@@ -14,8 +15,7 @@
 ///   pending/<time>-<random>.<tag>.json  an expiry whose files are not moved yet; the tag is a hash of the location
 namespace firn::iceberg::cleanup {
 
-/// Hadoop, Hive and Spark skip names that begin with a dot.
-inline constexpr std::string_view kTrashRoot = ".firn-trash/";
+using metadata::kTrashRoot;
 inline constexpr std::string_view kPendingFolder = "pending/";
 inline constexpr std::string_view kLongKeysSuffix = "-long/";
 inline constexpr std::string_view kKeyFileSuffix = ".key";

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pause.h"
 #include "firn/iceberg/pin_owners.h"
 #include "firn/objects/store.h"
@@ -24,12 +25,14 @@ Task<std::uint64_t> move_file(const TableJob& job, std::string key, TrashKey tar
   if (options.only_count) co_return found.object.size_bytes;
   if (target.needs_key_file) {
     objects::PutRequest request{.bucket = job.bucket.id, .key = target.key + std::string(kKeyFileSuffix)};
+    request.cause = maintenance_cause();
     objects::TextBody body(key);
     CO_TRY(co_await job.store.put(std::move(request), body));
   }
   metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key, .key = target.key};
   rename.source_conditions.if_match = found.object.etag;
   rename.conditions.if_none_match = "*";
+  rename.cause = maintenance_cause();
   CO_TRY(co_await job.store.rename(std::move(rename)));
   co_return found.object.size_bytes;
 }
@@ -41,6 +44,8 @@ Result<> count_move(const Result<std::uint64_t>& moved, JobReport& report) {
     report.changed = true;
   } else if (moved.code() == Errc::object_pinned) {
     ++report.skipped["live in a table"];
+  } else if (moved.code() == Errc::object_locked) {
+    ++report.skipped["locked"];
   } else if (moved.code() == Errc::precondition_failed) {
     ++report.skipped["written again"];
   } else if (moved.code() != Errc::no_such_key) {

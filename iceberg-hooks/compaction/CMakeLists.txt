@@ -21,6 +21,8 @@ firn_library(iceberg_compaction
     manifest_groups.cpp
     manifest_groups.h
     node_cache.h
+    object_locks.cpp
+    object_locks.h
     output_writer.cpp
     output_writer.h
     planner.cpp
@@ -33,7 +35,6 @@ firn_library(iceberg_compaction
     table_schemas.h
     view.cpp
     view.h
-    wording.h
   HEADERS
     include/firn/iceberg/compaction.h
   DEPS base iceberg_access iceberg_format iceberg_model iceberg_pins iceberg_stitch iceberg_tasks iceberg_worker

@@ -8,9 +8,9 @@
 
 #include "committer.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/wording.h"
 #include "output_writer.h"
 #include "planner.h"
-#include "wording.h"
 
 namespace firn::iceberg {
 namespace compaction {

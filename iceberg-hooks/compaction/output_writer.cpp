@@ -10,6 +10,8 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/stitch.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/objects/store.h"
+#include "object_locks.h"
 
 namespace firn::iceberg::compaction {
 namespace {
@@ -49,10 +51,72 @@ OutputWriter::OutputWriter(Context& context, const Limits& limits, Batch& batch)
 
 Task<> OutputWriter::write(std::span<const Bin> bins) {
   CO_TRY_LET(std::vector<Bin> live, co_await prepare(bins));
+  const TableJob& job = context_.job;
+  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(job.store.metadata(), job.bucket.id));
   for (Bin& bin : live) {
-    CO_TRY(co_await context_.job.control.checkpoint());
+    CO_TRY(co_await job.control.checkpoint());
+    CO_TRY(co_await skip_tiered(bin));
+    if (versioning.object_lock) CO_TRY(co_await skip_conflicting_locks(bin, versioning.default_retention));
     if (limits_.stitch) CO_TRY(co_await stitch_some(bin));
     if (is_worthwhile(bin)) CO_TRY(co_await rewrite_isolating(std::move(bin)));
+  }
+  // Last, because a locked output that is discarded cannot be deleted.
+  if (versioning.object_lock) CO_TRY(co_await lock_outputs());
+  co_return Unit{};
+}
+
+std::vector<std::string> OutputWriter::keys_of(const Files& files) const {
+  std::vector<std::string> keys;
+  for (const LiveFile* file : files) {
+    keys.emplace_back(key_of(context_.job, batch_.entries.at(file->id).file.path).value_or(""));
+  }
+  return keys;
+}
+
+Task<> OutputWriter::skip_tiered(Bin& bin) {
+  const Files inputs = files_of(bin);
+  Files needed = inputs;
+  const std::function<Result<>()> add_deletes = [&] {
+    for (const Files& deletes : {view_.position_deletes_for(inputs), view_.equality_deletes_for(inputs)}) {
+      needed.insert(needed.end(), deletes.begin(), deletes.end());
+    }
+    return Unit{};
+  };
+  if (!view_.delete_files().empty()) CO_TRY(co_await run_charged(context_.job, add_deletes));
+  const std::vector<std::string> keys = keys_of(needed);
+  CO_TRY_LET(const TableFiles found, co_await find_files(context_.job, keys));
+  Files tiered;
+  for (std::size_t i = 0; i < needed.size(); ++i) {
+    const auto& file = found[i];
+    if (!file || file->tier.empty()) continue;
+    tiered.push_back(needed[i]);
+    leave_out(*needed[i], bin);
+  }
+  set_aside(tiered, "The file, or a delete file that applies, is in a tier.", kSuspectPause);
+  co_return Unit{};
+}
+
+Task<> OutputWriter::skip_conflicting_locks(Bin& bin, const metadata::DefaultRetention& bucket_default) {
+  const Files inputs = files_of(bin);
+  const std::vector<std::string> keys = keys_of(inputs);
+  CO_TRY_LET(const TableFiles found, co_await find_files(context_.job, keys));
+  const std::vector<bool> outlasts = outlasts_compliance(found, bucket_default, context_.job.clock.now_unix_ms());
+  Files conflicting;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (!outlasts[i]) continue;
+    conflicting.push_back(inputs[i]);
+    leave_out(*inputs[i], bin);
+  }
+  set_aside(conflicting, "The file's governance retention would become compliance retention.", kFaultPause);
+  co_return Unit{};
+}
+
+Task<> OutputWriter::lock_outputs() {
+  for (const Output& output : batch_.outputs) {
+    if (!output.file) continue;
+    CO_TRY_LET(const std::string_view key, key_of(context_.job, output.file->path));
+    const std::vector<std::string> inputs = keys_of(output.inputs);
+    CO_TRY(co_await inherit_locks(context_.job, inputs, std::string(key)));
   }
   co_return Unit{};
 }
@@ -243,10 +307,14 @@ bool OutputWriter::blame(const std::string& message, Bin& bin) {
   }
   if (!culprit) return false;
   note_failure({culprit}, shortened(message), kFaultPause);
-  std::erase_if(bin, [&](const Input& input) {
-    return culprit->kind == FileKind::data ? input.file == culprit : view_.applies(*culprit, *input.file);
-  });
+  leave_out(*culprit, bin);
   return true;
+}
+
+void OutputWriter::leave_out(const LiveFile& file, Bin& bin) const {
+  std::erase_if(bin, [&](const Input& input) {
+    return file.kind == FileKind::data ? input.file == &file : view_.applies(file, *input.file);
+  });
 }
 
 void OutputWriter::suspend(Context& context, std::span<const Bin> bins) {
@@ -257,12 +325,16 @@ void OutputWriter::suspend(Context& context, std::span<const Bin> bins) {
   }
 }
 
-void OutputWriter::note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause) {
+void OutputWriter::set_aside(const Files& files, const std::string& message, std::chrono::milliseconds pause) {
   const auto reason = std::make_shared<const std::string>(message);
   const UnixMs retry_at = context_.job.clock.now_unix_ms() + pause.count();
   for (const LiveFile* file : files) context_.notes.failed[file->id] = {reason, retry_at};
+}
+
+void OutputWriter::note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause) {
+  set_aside(files, message, pause);
   log::warn("table {}: compaction skips {} (files: {}): {}", context_.job.table.name(),
-            batch_.entries.at(files.front()->id).file.path, files.size(), *reason);
+            batch_.entries.at(files.front()->id).file.path, files.size(), message);
 }
 
 }  // namespace firn::iceberg::compaction

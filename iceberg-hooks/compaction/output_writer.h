@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "batch.h"
+#include "firn/metadata/versions.h"
 #include "planner.h"
 
 namespace firn::iceberg::compaction {
@@ -33,6 +34,11 @@ class OutputWriter {
   };
 
   Task<std::vector<Bin>> prepare(std::span<const Bin> bins);
+  std::vector<std::string> keys_of(const Files& files) const;
+  /// Removes from `bin` the inputs that depend on a file in a tier.
+  Task<> skip_tiered(Bin& bin);
+  Task<> skip_conflicting_locks(Bin& bin, const metadata::DefaultRetention& bucket_default);
+  Task<> lock_outputs();
   Task<std::vector<Shape>> find_shapes(const Bin& bin);
   /// Removes from `bin` the inputs that it stitched.
   Task<> stitch_some(Bin& bin);
@@ -41,6 +47,10 @@ class OutputWriter {
   Task<Output> rewrite(const Bin& bin);
   /// Removes from `bin` the inputs that depend on a file that `message` names. False if it names none.
   bool blame(const std::string& message, Bin& bin);
+  /// Removes from `bin` a data file, or the inputs to which a delete file applies.
+  void leave_out(const LiveFile& file, Bin& bin) const;
+  /// Automatic runs leave the files alone for `pause`.
+  void set_aside(const Files& files, const std::string& message, std::chrono::milliseconds pause);
   void note_failure(const Files& files, const std::string& message, std::chrono::milliseconds pause);
 
   Context& context_;

@@ -10,9 +10,9 @@
 
 #include "activity.h"
 #include "firn/iceberg/stitch.h"
+#include "firn/iceberg/wording.h"
 #include "firn/iceberg/worker_tasks.h"
 #include "manifest_groups.h"
-#include "wording.h"
 
 namespace firn::iceberg::compaction {
 namespace {

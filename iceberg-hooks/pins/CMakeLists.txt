@@ -4,6 +4,7 @@ firn_library(iceberg_pins
     commit_pins.h
     file_walk.cpp
     file_walk.h
+    own_objects.cpp
     pending_tables.cpp
     pending_tables.h
     pin_batches.h
@@ -24,6 +25,8 @@ firn_library(iceberg_pins
     warehouse_files.cpp
     warehouse_files.h
   HEADERS
+    include/firn/iceberg/other_formats.h
+    include/firn/iceberg/own_objects.h
     include/firn/iceberg/pause.h
     include/firn/iceberg/pin_owners.h
     include/firn/iceberg/pins.h

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "file_walk.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
 #include "release.h"
 
@@ -73,7 +74,8 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
     const auto found = co_await context.store.find(dropped.bucket, keys[i]);
     if (!found && found.code() != Errc::no_such_key) co_return found.error();
     if (!found || found->object.modified_ms > dropped.modified_ms) continue;
-    deletes.push_back({std::move(keys[i]), {.if_match = found->object.etag}});
+    deletes.push_back(
+        {.key = std::move(keys[i]), .conditions = {.if_match = found->object.etag}, .cause = maintenance_cause()});
   }
   if (!deletes.empty()) CO_TRY(co_await context.metadata().delete_objects(dropped.bucket, std::move(deletes)));
   co_return Unit{};

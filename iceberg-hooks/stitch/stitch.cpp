@@ -92,6 +92,7 @@ Task<FoundObject> find_file(const TableJob& job, const DataFile& file) {
   if (!key) co_return obstacle("the file is outside the table's bucket");
   Result<FoundObject> found = co_await job.store.find_with_bodies(job.bucket.id, *key);
   if (found.code() == Errc::no_such_key) co_return obstacle("the file is missing");
+  if (found && found->object.tiered) co_return obstacle("the file is in a tier");
   if (found && !std::cmp_equal(found->object.size_bytes, file.size_bytes)) {
     co_return obstacle("the file size differs from the manifest's");
   }

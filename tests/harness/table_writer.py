@@ -23,7 +23,9 @@ ARROW_TYPES = {
     "double": pyarrow.float64(),
     "string": pyarrow.string(),
     "binary": pyarrow.binary(),
+    "date": pyarrow.date32(),
 }
+AVRO_TYPES = {"date": "int"}
 BOUNDS = {"int": struct.Struct("<i").pack, "long": struct.Struct("<q").pack, "string": str.encode}
 LIST_WRITER = avro_files.Writer(manifest_schemas.MANIFEST_FILE)
 
@@ -69,7 +71,7 @@ def statistics(columns, rows):
 
 @functools.cache
 def manifest_writer(partition_fields):
-    fields = [manifest_schemas.optional(*field) for field in partition_fields]
+    fields = [manifest_schemas.optional(*field, AVRO_TYPES.get(kind, kind)) for *field, kind in partition_fields]
     return avro_files.Writer(manifest_schemas.manifest_entry(fields))
 
 

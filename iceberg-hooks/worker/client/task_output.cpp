@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "firn/base/log.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/store.h"
 #include "firn/objects/text_body.h"
@@ -43,6 +44,7 @@ Task<> TaskOutput::complete_upload() {
   metadata::CompleteUpload complete{.bucket = job_.bucket.id, .key = key_, .upload = upload_->id, .parts = parts_};
   complete.conditions.if_none_match = "*";
   complete.expected_size = size_bytes_;
+  complete.cause = maintenance_cause();
   CO_TRY(co_await job_.store.complete_upload(std::move(complete)));
   upload_.reset();
   co_return Unit{};

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +12,7 @@
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/manifest_list.h"
 #include "firn/iceberg/table_job.h"
+#include "firn/metadata/table_claims.h"
 
 /// Reads and writes a table's files, by path, for a job. Avro is decoded on the blocking pool, and its CPU time is
 /// charged to the job.
@@ -34,5 +37,9 @@ Task<ManifestLayout> read_manifest(const TableJob& job, const ManifestFile& mani
 Task<> write_file(const TableJob& job, std::string_view path, std::string bytes);
 /// Deletes files that the job wrote and that no commit has named. Failures are logged: the files are then orphans.
 Task<> discard_files(const TableJob& job, std::vector<std::string> paths);
+
+using TableFiles = std::vector<std::optional<metadata::TableFile>>;
+/// The current version of each key in the job's bucket, if it has one. Reads no file.
+Task<TableFiles> find_files(const TableJob& job, std::span<const std::string> keys, bool with_sharers = false);
 
 }  // namespace firn::iceberg

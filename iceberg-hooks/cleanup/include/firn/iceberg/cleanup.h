@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ struct ExpiryOptions {
 /// Removes expired snapshots and refs, and moves the files that only they reached into the trash. Without the guard,
 /// a run a day later moves them.
 Task<JobReport> expire_snapshots(const TableJob& job, const ExpiryOptions& options);
+/// The snapshots that an expiry at `time` would remove. Empty if the table's properties forbid expiry. No I/O.
+std::set<std::int64_t> snapshots_expiring(const TableMetadata& table, const ExpiryOptions& options, UnixMs time);
 /// Moves the files of earlier expiries that are due, and expires nothing. Sets `due_again` while others wait.
 Task<JobReport> finish_expiry(const TableJob& job);
 
@@ -49,6 +52,9 @@ Task<JobReport> empty_trash(const TableJob& job, std::chrono::milliseconds older
 Task<JobReport> restore_trash(const TableJob& job);
 /// The number, size and age of the table's files in the trash.
 Task<boost::json::object> describe_trash(const TableJob& job);
+
+/// Whether the trash has any version for the table with this UUID.
+Task<bool> has_trash(metadata::Client& client, BucketId bucket, std::string uuid);
 
 /// The trash of all tables in one bucket.
 struct TrashBucket {

@@ -6,11 +6,11 @@
 #include <string>
 #include <string_view>
 
-namespace firn::iceberg::compaction {
+namespace firn::iceberg {
 
 /// "1 file", "2 files".
 inline std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-}  // namespace firn::iceberg::compaction
+}  // namespace firn::iceberg
