@@ -112,6 +112,7 @@ constexpr Route kRoutes[]{
     {"POST", "tables/compact", "firn:CompactTable", respond<request_table_job>, kAccepted},
     {"POST", "tables/expire", "firn:ExpireTableSnapshots", respond<request_table_job>, kAccepted},
     {"POST", "tables/orphans", "firn:RemoveTableOrphans", respond<request_table_job>, kAccepted},
+    {"POST", "tables/tier", "firn:TierTable", respond<request_table_job>, kAccepted},
     {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},

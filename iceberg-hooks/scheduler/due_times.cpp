@@ -41,7 +41,7 @@ void cancel(JobSchedule& job) {
 }  // namespace
 
 void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
-               const std::string& metadata_location) {
+               const std::string& metadata_location, const BucketTiering& bucket) {
   const UnixMs now = context.now();
   const bool committed = std::exchange(schedule.metadata_location, metadata_location) != metadata_location;
   const bool reconfigured = std::exchange(schedule.policy, policy) != policy;
@@ -61,6 +61,18 @@ void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const P
   // Expiry stays due without a policy. It then only finishes what earlier expiries left pending.
   if (!is_on(policy.compaction)) cancel(compaction);
   if (!is_on(policy.orphans)) cancel(orphans);
+
+  JobSchedule& tiering = schedule.of(JobId::tier);
+  const bool rules_changed = std::exchange(schedule.rules_revision, bucket.rules_revision) != bucket.rules_revision;
+  if (reconfigured || rules_changed) {
+    tiering.due_ms = now;
+    schedule.tiering.require_scan();
+  }
+  if (committed) due_by(tiering, now);
+  if (!bucket.is_in_use && !has_cold_tier(policy)) {
+    cancel(tiering);
+    schedule.tiering = {};
+  }
 }
 
 void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
@@ -90,6 +102,11 @@ void note_trash(const SchedulerContext& context, TableSchedule& schedule) {
 void note_unfinished(const SchedulerContext& context, TableSchedule& schedule) {
   note_trash(context, schedule);
   due_by(schedule.of(JobId::expire), context.now() + context.backoff(1).count());
+}
+
+void note_lost_tiering(const SchedulerContext& context, TableSchedule& schedule) {
+  schedule.tiering.require_scan();
+  due_by(schedule.of(JobId::tier), context.now());
 }
 
 std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSchedule& schedule) {

@@ -9,9 +9,10 @@
 /// Decides when a table's automatic jobs are due. No I/O.
 namespace firn::iceberg {
 
-/// Reacts to commits and policy changes since the last call, and cancels jobs that the policy does not allow.
+/// Reacts to commits and to changes of the policy and the lifecycle rules since the last call, and cancels jobs that
+/// the policy does not allow.
 void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
-               const std::string& metadata_location);
+               const std::string& metadata_location, const BucketTiering& bucket);
 
 /// Notes a finished run. A failed automatic run is repeated after a back-off.
 void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
@@ -22,6 +23,9 @@ void note_trash(const SchedulerContext& context, TableSchedule& schedule);
 
 /// A job that removes files may have stopped halfway, so its files may still be pending or in the trash.
 void note_unfinished(const SchedulerContext& context, TableSchedule& schedule);
+
+/// A lost attempt may have moved files that its stored state does not account for.
+void note_lost_tiering(const SchedulerContext& context, TableSchedule& schedule);
 
 /// When a node must look at the table again, even without a commit.
 std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSchedule& schedule);

@@ -29,13 +29,18 @@ Task<JobReport> run_compaction(const TableJob& job, const JobSettings& settings)
   co_return co_await compact(job, options);
 }
 
+ExpiryOptions expiry_options(const Policy& policy) {
+  ExpiryOptions options;
+  if (policy.expire_older_than) options.older_than = duration_of(policy.expire_older_than);
+  if (policy.expire_retain_last) options.retain_last = static_cast<std::uint32_t>(*policy.expire_retain_last);
+  return options;
+}
+
 Task<JobReport> run_expiry(const TableJob& job, const JobSettings& settings) {
   const Policy& policy = settings.policy;
   // An earlier expiry may have left files pending. They are moved even if no policy asks for further expiry.
   if (!job.manual && !is_on(policy.expire)) co_return co_await finish_expiry(job);
-  ExpiryOptions options;
-  if (policy.expire_older_than) options.older_than = duration_of(policy.expire_older_than);
-  if (policy.expire_retain_last) options.retain_last = static_cast<std::uint32_t>(*policy.expire_retain_last);
+  const ExpiryOptions options = expiry_options(policy);
   co_return co_await expire_snapshots(job, options);
 }
 
@@ -51,6 +56,15 @@ Task<JobReport> run_emptying(const TableJob& job, const JobSettings& settings) {
 
 Task<JobReport> run_restore(const TableJob& job, const JobSettings&) { return restore_trash(job); }
 
+Task<JobReport> run_tiering(const TableJob& job, const JobSettings& settings) {
+  const Policy& policy = settings.policy;
+  TieringOptions options = settings.tiering;
+  options.should_yield = settings.should_yield;
+  if (has_cold_tier(policy)) options.cold_partitions = {policy.cold_tier, duration_of(policy.cold_after)};
+  if (settings.automatic && is_on(policy.expire)) options.expiry = expiry_options(policy);
+  co_return co_await tier_table(job, options, *settings.tiering_state);
+}
+
 constexpr auto kKinds = std::to_array<JobKind>({
     {JobId::compact, "compact", run_compaction, &Policy::compaction},
     {JobId::expire, "expire", run_expiry, &Policy::expire, &Policy::expire_older_than, true},
@@ -58,6 +72,7 @@ constexpr auto kKinds = std::to_array<JobKind>({
     {JobId::empty_trash, "empty-trash", run_emptying, nullptr, &Policy::trash_retention},
     // A table that was registered from expired metadata can only be pinned after the restore.
     {.id = JobId::restore_trash, .name = "restore-trash", .run = run_restore, .needs_pins = false},
+    {JobId::tier, "tier", run_tiering},
 });
 
 boost::json::object to_json(const Counts& counts) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "firn/iceberg/table_job.h"
+#include "firn/iceberg/tiering.h"
 #include "firn/iceberg/worker_options.h"
 #include "policy.h"
 #include "records.h"
@@ -17,6 +18,9 @@ struct JobSettings {
   bool rewrite = false;
   WorkerOptions worker;
   std::function<bool()> should_yield;
+  TieringOptions tiering;  ///< Without the members that follow from the policy.
+  TieringState* tiering_state = nullptr;
+  bool automatic = true;  ///< Whether this node runs the jobs that a policy asks for.
 };
 
 struct JobKind {

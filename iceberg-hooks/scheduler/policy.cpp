@@ -45,7 +45,10 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"orphans_older_than", &Policy::orphans_older_than, Kind::duration, seconds_of(kWriterGracePeriod), kSecondsMax},
     {"exclusive_location", &Policy::exclusive_location, Kind::on_off},
     {"trash_retention", &Policy::trash_retention, Kind::duration, 0, kSecondsMax},
+    {"cold_after", &Policy::cold_after, Kind::duration, 0, kSecondsMax},
 });
+/// The one setting that is text.
+constexpr std::string_view kColdTier = "cold_tier";
 
 Policy defaults() {
   const CompactionOptions compaction;
@@ -56,7 +59,8 @@ Policy defaults() {
           .orphans = 0,
           .orphans_older_than = seconds_of(OrphanOptions().older_than),
           .exclusive_location = 0,
-          .trash_retention = 7 * kDay};
+          .trash_retention = 7 * kDay,
+          .cold_tier = std::string(kNoColdTier)};
 }
 
 /// Setting an age or a count asks for the job, unless the same level switches it off.
@@ -106,6 +110,7 @@ Policy overlay(Policy over, const Policy& under) {
   for (const Setting& setting : kSettings) {
     if (!(over.*setting.member)) over.*setting.member = under.*setting.member;
   }
+  if (over.cold_tier.empty()) over.cold_tier = under.cold_tier;
   return over;
 }
 
@@ -118,16 +123,24 @@ boost::json::object PolicyLevels::describe() const {
   boost::json::object described;
   for (const Setting& setting : kSettings) {
     const Policy::Value& value = values.*setting.member;
-    boost::json::object row{{"value", nullptr}, {"source", value ? "default" : "table property"}};
+    const bool has_property = !value && setting.member != &Policy::cold_after;
+    boost::json::object row{{"value", nullptr}, {"source", has_property ? "table property" : "default"}};
     if (value) row["value"] = format_value(setting.kind, *value);
     if (inherited.*setting.member) row["source"] = parent_kind;
     if (own.*setting.member) row["source"] = "table";
     described[setting.name] = std::move(row);
   }
+  const std::string_view above = parent.cold_tier.empty() ? "default" : parent_kind;
+  described[kColdTier] = {{"value", values.cold_tier}, {"source", table.cold_tier.empty() ? above : "table"}};
   return described;
 }
 
 Result<> change_policy(Policy& policy, std::string_view name, std::string_view text) {
+  if (name == kColdTier) {
+    policy.cold_tier = text == "default" ? "" : text;
+    if (!has_cold_tier(policy)) policy.cold_after.reset();
+    return {};
+  }
   const auto* setting = std::ranges::find(kSettings, name, &Setting::name);
   if (setting == kSettings.end()) {
     return client_error(Errc::invalid_argument, fmt::format("There is no setting {}.", name));
@@ -143,6 +156,13 @@ Result<> change_policy(Policy& policy, std::string_view name, std::string_view t
   }
   policy.*setting->member = value;
   return {};
+}
+
+Result<> check_policy(const Policy& policy) {
+  if (has_cold_tier(policy) == policy.cold_after.has_value()) return {};
+  return client_error(
+      Errc::invalid_argument,
+      "cold_tier and cold_after must be set together. To withdraw both, set cold_tier to default or off.");
 }
 
 Result<bool> parse_switch(std::string_view name, std::string_view text) {

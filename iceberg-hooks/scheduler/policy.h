@@ -20,9 +20,14 @@ struct Policy {
   Value trash_retention;
   /// The remote table for which it was set. Its name may belong to another table later.
   std::string table_uuid;
+  std::string cold_tier;  ///< Empty: inherited. kNoColdTier, or the name of a tier together with `cold_after`.
+  Value cold_after;
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
+
+inline constexpr std::string_view kNoColdTier = "off";
+inline bool has_cold_tier(const Policy& policy) { return !policy.cold_tier.empty() && policy.cold_tier != kNoColdTier; }
 
 inline bool is_on(const Policy::Value& value) { return value.value_or(0) != 0; }
 
@@ -43,6 +48,8 @@ struct PolicyLevels {
 
 /// Sets one setting from text, or resets it for "default". Errc::invalid_argument.
 Result<> change_policy(Policy& policy, std::string_view name, std::string_view text);
+/// Errc::invalid_argument if the settings of one level contradict each other.
+Result<> check_policy(const Policy& policy);
 
 // Each returns Errc::invalid_argument with a message that names `name`.
 Result<bool> parse_switch(std::string_view name, std::string_view text);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/iceberg/tiering.h"
 #include "firn/metadata/entries.h"
 #include "firn/metadata/entry_value.h"
 #include "policy.h"
@@ -26,7 +27,7 @@ inline constexpr std::string_view kTrashKind = "table-trash";
 inline constexpr std::string_view kPolicyKind = "table-policy";
 
 /// The index of a row in `job_kinds`.
-enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash };
+enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash, tier };
 enum class JobOutcome : std::uint8_t { unchanged, changed, failed };
 using Counts = std::vector<std::pair<std::string, std::uint64_t>>;
 
@@ -59,6 +60,8 @@ struct TableSchedule {
   std::string obstacle;        ///< Why no job could run at the last check.
   std::uint32_t failures = 0;  ///< Consecutive checks that could not load the table.
   std::uint32_t missing = 0;   ///< Consecutive checks at which a remote catalog did not have it.
+  TieringState tiering;
+  metadata::Revision rules_revision = metadata::kAbsent;  ///< Of the bucket's lifecycle rules at the last check.
 
   JobSchedule& of(JobId job);
 };

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <boost/algorithm/string/case_conv.hpp>
 #include <exception>
 #include <utility>
 
 #include "due_times.h"
 #include "firn/base/log.h"
+#include "firn/iceberg/cleanup.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
 
@@ -110,7 +110,10 @@ Task<> TableRun::run_jobs() {
   const std::optional<JobRequest>& request = assignment_.request;
   const auto key = TableKey::parse(assignment_.table);
   if (!key) co_return Errc::no_such_table;
-  if (assignment_.taken_over) note_unfinished(context_, schedule_);
+  if (assignment_.taken_over) {
+    note_unfinished(context_, schedule_);
+    note_lost_tiering(context_, schedule_);
+  }
   if (assignment_.claim.takeovers >= kTakeoversMax) {
     co_return client_error(Errc::internal, fmt::format("The job lost its node {} times in a row.", kTakeoversMax));
   }
@@ -122,33 +125,46 @@ Task<> TableRun::run_jobs() {
 
   CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, *key, table.row, schedule_.uuid));
   const Policy policy = levels.effective();
-  plan_jobs(context_, schedule_, policy, table.version.metadata_location);
-  JobSettings settings{.policy = policy, .worker = context_.options.worker};
-  if (request) {
+  BucketTiering tiering;
+  if (table.row) {
+    CO_TRY_LET(tiering, co_await read_bucket_tiering(context_.metadata, table.bucket.id));
+  }
+  plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
+  const JobSettings settings = job_settings(policy);
+  for (const JobKind& kind : job_kinds()) {
+    const std::optional<UnixMs> due = schedule_.of(kind.id).due_ms;
+    const bool selected = request ? request->job == kind.id : due && *due <= context_.now();
+    if (selected) CO_TRY(co_await run_job(kind, table, settings));
+  }
+  plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
+  co_return Unit{};
+}
+
+JobSettings TableRun::job_settings(const Policy& policy) {
+  const SchedulerOptions& options = context_.options;
+  JobSettings settings{.policy = policy,
+                       .worker = options.worker,
+                       .tiering = {.mover = options.mover, .day = options.lifecycle_day},
+                       .tiering_state = &schedule_.tiering,
+                       .automatic = options.automatic};
+  settings.tiering.stopping = [this] { return control_.interrupted(); };
+  if (const std::optional<JobRequest>& request = assignment_.request) {
     settings.policy = overlay(request->options, policy);
     settings.rewrite = request->rewrite;
   } else {
     const auto slice_end = context_.clock.steady_now() + context_.period_min() / 2;
     settings.should_yield = [this, slice_end] { return context_.clock.steady_now() >= slice_end && others_wait_(); };
   }
-  for (const JobKind& kind : job_kinds()) {
-    const std::optional<UnixMs> due = schedule_.of(kind.id).due_ms;
-    const bool selected = request ? request->job == kind.id : due && *due <= context_.now();
-    if (selected) CO_TRY(co_await run_job(kind, table, settings));
-  }
-  plan_jobs(context_, schedule_, policy, table.version.metadata_location);
-  co_return Unit{};
+  return settings;
 }
 
 /// The table is new, or the name of a remote table now belongs to another one. It may have a trash from the time when
 /// it had another name or registration.
 Task<> TableRun::begin_schedule(const OpenTable& table) {
   const std::string uuid(table.version.metadata->uuid());
-  const metadata::ListQuery query{
-      .bucket = table.bucket.id, .prefix = ".firn-trash/" + boost::algorithm::to_lower_copy(uuid) + "/", .max_keys = 1};
-  CO_TRY_LET(const metadata::ListPage trash, co_await context_.metadata.list_objects(query));
+  CO_TRY_LET(const bool trashed, co_await has_trash(context_.metadata, table.bucket.id, uuid));
   schedule_ = {.uuid = uuid};
-  if (!trash.entries.empty()) note_unfinished(context_, schedule_);
+  if (trashed) note_unfinished(context_, schedule_);
   co_return Unit{};
 }
 

@@ -39,6 +39,7 @@ class TableRun {
 
  private:
   Task<> run_jobs();
+  JobSettings job_settings(const Policy& policy);
   Task<> begin_schedule(const OpenTable& table);
   Task<> run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
   Task<JobReport> call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);

@@ -56,7 +56,7 @@ class TableAdmin:
         return result
 
     def start(self, job: str, table: str, **options: Option) -> str:
-        """Requests compact, expire, orphans, empty-trash or restore-trash. Returns the request's id."""
+        """Requests compact, expire, orphans, tier, empty-trash or restore-trash. Returns the request's id."""
         return str(self.call("POST", f"tables/{job}", table=table, **options)["request"])
 
     def poll(self, request: str) -> Json:

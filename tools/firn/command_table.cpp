@@ -9,7 +9,7 @@ extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
-extern const Command kTablePolicy, kTableGuard;
+extern const Command kTableTier, kTablePolicy, kTableGuard;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck;
@@ -58,6 +58,7 @@ constexpr std::array kCommands{
     &kTableExpire,
     &kTableOrphans,
     &kTableTrash,
+    &kTableTier,
     &kTablePolicy,
     &kTableGuard,
     &kTier,

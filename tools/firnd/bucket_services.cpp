@@ -17,7 +17,7 @@ BucketServices::BucketServices(Runtime& runtime, objects::Store& store, const co
              {.day = config.lifecycle_day,
               .delete_after = config.tier_delete_after,
               .sweep_period = config.tier_sweep_period}),
-      advisor_(iceberg::make_table_advisor(store)),
+      advisor_(iceberg::make_table_advisor(store, config.tables.automatic)),
       lifecycle_(runtime, store, mover_, *advisor_,
                  {.day = config.lifecycle_day, .clock_is_right = std::move(clock_is_right)}),
       notifier_(runtime, store, config.region) {

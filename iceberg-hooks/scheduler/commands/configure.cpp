@@ -3,6 +3,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/metadata/table_queue.h"
+#include "firn/metadata/tiers.h"
 #include "records.h"
 #include "tables.h"
 
@@ -20,7 +21,24 @@ Result<std::string> changed_policy(std::string_view stored, const Settings& chan
   const Policy empty{.table_uuid = table_uuid};
   if (policy.table_uuid != table_uuid) policy = empty;
   for (const auto& [name, text] : changes) TRY(change_policy(policy, name, text));
+  TRY(check_policy(policy));
   return policy == empty ? std::string() : metadata::encode_value(policy);
+}
+
+/// Rejects a tier that would not be used.
+Task<> check_cold_tier(SchedulerContext& context, const std::string& target, const Settings& changes) {
+  Policy policy;
+  for (const auto& [name, text] : changes) CO_TRY(change_policy(policy, name, text));
+  if (!has_cold_tier(policy)) co_return Unit{};
+  CO_TRY_LET(const TableScope scope, co_await find_scope(context, target.substr(0, target.find('/'))));
+  if (scope.catalog) {
+    co_return client_error(Errc::invalid_argument, "Only tables of the built-in catalog can have a cold tier.");
+  }
+  CO_TRY_LET(const auto tier,
+             co_await read_entry(context.metadata, metadata::kClusterScope, metadata::kTierKind, policy.cold_tier));
+  if (tier) co_return Unit{};
+  co_return client_error(Errc::invalid_argument,
+                         "There is no tier " + policy.cold_tier + ". Add it with `firn tier add`.");
 }
 
 Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string key, const Settings& changes,
@@ -98,6 +116,7 @@ Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& n
 }  // namespace
 
 Task<json::object> TableCommands::policy(std::string target, Settings changes) {
+  CO_TRY(co_await check_cold_tier(context_, target, changes));
   const auto change = target.find('/') == std::string::npos ? parent_policy : table_policy;
   CO_TRY_LET(const PolicyLevels levels, co_await change(context_, target, changes));
   for (const auto& [name, text] : changes) log::info("table policy of {}: {} is {}", target, name, text);

@@ -115,6 +115,13 @@ Task<json::object> TableCommands::show(std::string table) {
   out["obstacle"] = outlook.obstacle.empty() ? json::value() : json::value(outlook.obstacle);
   out["check_unix_ms"] = time_or_null(outlook.check_ms);
   out["jobs"] = describe_jobs(schedule, outlook);
+  if (const TieringState& tiering = schedule.tiering; tiering.scanned_ms != 0) {
+    out["tiering"] = {{"data_files", tiering.data.files},
+                      {"data_bytes", tiering.data.bytes},
+                      {"tiered_files", tiering.tiered.files},
+                      {"tiered_bytes", tiering.tiered.bytes},
+                      {"scanned_unix_ms", tiering.scanned_ms}};
+  }
   out["running"] = running ? json::value(std::move(running->description)) : json::value();
   out["now_unix_ms"] = context_.now();
   co_return out;

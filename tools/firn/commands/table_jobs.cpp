@@ -134,6 +134,12 @@ Result<Json> orphans(const Arguments& arguments, const Environment& environment)
   return run_table_job(arguments, environment, "orphans", std::move(parameters));
 }
 
+constexpr Option kTierOptions[]{kTableArgument, kDryRun};
+
+Result<Json> tier(const Arguments& arguments, const Environment& environment) {
+  return run_table_job(arguments, environment, "tier", {});
+}
+
 constexpr Option kTrashOptions[]{
     kTableArgument,
     {"--restore", flag, "", "Move the files back."},
@@ -183,6 +189,14 @@ extern const Command kTableOrphans{.name = "table orphans",
                                    .options = kOrphansOptions,
                                    .request = orphans,
                                    .render = render_job};
+
+extern const Command kTableTier{
+    .name = "table tier",
+    .summary = "Move a table's cold files to tiers, and bring back those that it needs.",
+    .options = kTierOptions,
+    .request = tier,
+    .render = render_job,
+    .details = "Follows the bucket's lifecycle rules and the table's policy, as the automatic job does."};
 
 extern const Command kTableTrash{.name = "table trash",
                                  .summary = "Show, restore or empty a table's trash.",

@@ -23,6 +23,8 @@ constexpr Option kPolicyOptions[]{
     {"--orphans-older-than", text, "DURATION", "Age of the orphans to remove, at least 1d. Default: 3d."},
     {"--exclusive-location", choice, "on|off|default", "No other table has files in a table's location."},
     {"--trash-retention", text, "DURATION", "Time after which files in the trash are deleted. Default: 7d."},
+    {"--cold-tier", text, "TIER|off", "Move old partitions of the current snapshot to this tier. Default: off."},
+    {"--cold-after", text, "DURATION", "With --cold-tier: the time since the end of a partition's period."},
 };
 
 Result<boost::json::object> policy(const Arguments& arguments, const Environment& environment) {

@@ -99,6 +99,13 @@ std::string format_running(const Json& running) {
   return progress.empty() ? out : out + ": " + progress;
 }
 
+std::string format_tiering(const Json& tiering, std::uint64_t now_ms) {
+  const auto count = [&](std::string_view name) { return number_at(tiering, name); };
+  return fmt::format("{} of {} in all snapshots, {} of {}, counted {}", count("tiered_files"),
+                     format_count(count("data_files"), "data file"), format_bytes(count("tiered_bytes")),
+                     format_bytes(count("data_bytes")), format_relative(count("scanned_unix_ms"), now_ms));
+}
+
 Report render_show(const Json& result, const Arguments&) {
   const std::uint64_t now_ms = number_at(result, "now_unix_ms");
   std::string out = line("Table", text_at(result, "table"));
@@ -107,6 +114,9 @@ Report render_show(const Json& result, const Arguments&) {
     out += line("Format", std::to_string(number_at(result, "format_version")));
     out += line("Snapshots", std::to_string(number_at(result, "snapshots")));
     out += format_files(object_at(result, "files")) + line("Trash", format_trash(object_at(result, "trash")));
+  }
+  if (const Json tiering = object_at(result, "tiering"); !tiering.empty()) {
+    out += line("In tiers", format_tiering(tiering, now_ms));
   }
   out += line("Guard", flag_at(result, "guard") ? "on" : "off");
   if (const Json running = object_at(result, "running"); !running.empty())

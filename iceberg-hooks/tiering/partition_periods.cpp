@@ -1,0 +1,107 @@
+#include "partition_periods.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/algorithm/string/predicate.hpp>
+#include <chrono>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "firn/iceberg/json_shape.h"
+
+namespace firn::iceberg::tiering {
+namespace {
+
+using Unit = PartitionPeriods::Unit;
+using NamedUnit = std::pair<std::string_view, Unit>;
+using ColumnUnits = std::map<std::int64_t, Unit>;
+
+constexpr auto kTransforms = std::to_array<NamedUnit>(
+    {{"year", Unit::years}, {"month", Unit::months}, {"day", Unit::days}, {"hour", Unit::hours}});
+constexpr auto kTypes = std::to_array<NamedUnit>({{"date", Unit::days},
+                                                  {"timestamp", Unit::microseconds},
+                                                  {"timestamptz", Unit::microseconds},
+                                                  {"timestamp_ns", Unit::nanoseconds},
+                                                  {"timestamptz_ns", Unit::nanoseconds}});
+
+template <std::size_t kCount>
+std::optional<Unit> find_unit(const std::array<NamedUnit, kCount>& units, std::string_view name) {
+  const auto found =
+      std::ranges::find_if(units, [&](const NamedUnit& each) { return boost::iequals(each.first, name); });
+  return found == units.end() ? std::nullopt : std::optional(found->second);
+}
+
+/// The date and timestamp columns of all schemas. A partition source may be in a struct, but not in a list or map.
+ColumnUnits time_columns(const TableMetadata& table) {
+  ColumnUnits columns;
+  std::vector<const json::object*> structs;
+  for (const json::value& schema : items(table.json(), "schemas")) structs.push_back(&schema.as_object());
+  while (!structs.empty()) {
+    const json::array& fields = items(*structs.back(), "fields");
+    structs.pop_back();
+    for (const json::value& field : fields) {
+      const json::value& type = field.at("type");
+      if (type.is_object() && text(type.get_object(), "type") == "struct") structs.push_back(&type.get_object());
+      const auto unit = type.is_string() ? find_unit(kTypes, type.get_string()) : std::nullopt;
+      if (unit) columns[number(field.as_object(), "id")] = *unit;
+    }
+  }
+  return columns;
+}
+
+std::optional<Unit> unit_of(const json::object& field, const ColumnUnits& columns) {
+  const std::string_view transform = text(field, "transform");
+  if (!boost::iequals(transform, "identity")) return find_unit(kTransforms, transform);
+  const auto column = columns.find(optional_number(field, "source-id").value_or(-1));
+  return column == columns.end() ? std::nullopt : std::optional(column->second);
+}
+
+UnixMs start_of_month(std::int64_t months_since_epoch) {
+  const auto month = std::chrono::year(1970) / 1 + std::chrono::months(months_since_epoch);
+  return std::chrono::milliseconds(std::chrono::sys_days(month / 1).time_since_epoch()).count();
+}
+
+/// Values beyond 10,000 years from the epoch are clamped, so that nothing overflows.
+UnixMs period_end(Unit unit, std::int64_t value) {
+  constexpr std::int64_t kYearsMax = 10'000;
+  constexpr std::int64_t kHourMs = 3'600'000;
+  const auto next = [value](std::int64_t per_year) {
+    return std::clamp(value, -kYearsMax * per_year, kYearsMax * per_year) + 1;
+  };
+  if (unit == Unit::years) return start_of_month(next(1) * 12);
+  if (unit == Unit::months) return start_of_month(next(12));
+  if (unit == Unit::days) return next(366) * 24 * kHourMs;
+  if (unit == Unit::hours) return next(std::int64_t{366} * 24) * kHourMs;
+  return value / (unit == Unit::microseconds ? 1'000 : 1'000'000) + 1;
+}
+
+}  // namespace
+
+PartitionPeriods::PartitionPeriods(const TableMetadata& table) {
+  const ColumnUnits columns = time_columns(table);
+  for (const json::value& spec : items(table.json(), "partition-specs")) {
+    const json::array& fields = items(spec.as_object(), "fields");
+    for (std::size_t position = 0; position < fields.size(); ++position) {
+      const auto unit = unit_of(fields[position].as_object(), columns);
+      if (unit) fields_[number(spec.as_object(), "spec-id")].push_back({position, *unit});
+    }
+  }
+}
+
+std::optional<UnixMs> PartitionPeriods::end_of(std::int32_t spec_id,
+                                               const std::vector<PartitionValue>& partition) const {
+  const auto fields = fields_.find(spec_id);
+  if (fields == fields_.end()) return std::nullopt;
+  std::optional<UnixMs> latest;
+  for (const Field& field : fields->second) {
+    const auto* value =
+        field.position < partition.size() ? std::get_if<std::int64_t>(&partition[field.position]) : nullptr;
+    if (value == nullptr) return std::nullopt;
+    const UnixMs end = period_end(field.unit, *value);
+    latest = std::max(latest.value_or(end), end);
+  }
+  return latest;
+}
+
+}  // namespace firn::iceberg::tiering
