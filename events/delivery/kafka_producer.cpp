@@ -30,6 +30,8 @@ constexpr std::chrono::seconds kReportTimeout{30};
 constexpr std::chrono::seconds kTopicTimeout{10};
 constexpr std::chrono::milliseconds kTopicPause{200};
 constexpr int kMetadataTimeoutMs = 5000;
+/// Before 2.6.1, librdkafka repeats its nonce in SCRAM, which Kafka 4 rejects like a wrong password.
+constexpr int kScramFixedVersion = 0x02060100;
 
 Settings settings_of(const Target& target) {
   // The producer is not idempotent: librdkafka 2.0 has fatal errors in that mode after a timeout. Order does not depend
@@ -139,8 +141,12 @@ void KafkaProducer::on_event(rd_kafka_t*, rd_kafka_event_t* event, void* opaque)
 
 Error KafkaProducer::failure(rd_kafka_resp_err_t code) {
   std::string text = fmt::format("topic {}: {}", target_.topic, rd_kafka_err2str(code));
+  const bool old_scram = target_.sasl.starts_with("scram") && rd_kafka_version() < kScramFixedVersion;
   const std::lock_guard lock(mutex_);
   if (!connection_error_.empty()) text += ": " + connection_error_;
+  if (old_scram && connection_error_.find("Authentication failed") != std::string::npos) {
+    text += ". With Kafka 4, SCRAM needs librdkafka 2.6.1 or later, and this node has an older one";
+  }
   return error(Errc::io_error, std::move(text));
 }
 

@@ -1,12 +1,13 @@
 """Events reach a real Kafka broker."""
 
 import json
+import subprocess
 import uuid
 
 import pytest
 
-from engines import downloads
-from engines.kafka_connect import CLUSTER_ID, KafkaConnect
+from engines import class_path, downloads, jvm
+from engines.kafka_connect import CLUSTER_ID, KAFKA, KafkaConnect
 from harness.certificates import Authority
 from harness.events import Writer, add_target, await_delivery, configure, eventually, first_deliveries, key_of, rule
 from harness.events import target_status as status
@@ -17,13 +18,16 @@ pytestmark = pytest.mark.engines
 
 USER, PASSWORD = "firn", "kafka-password"
 PARTITIONS = 3
+# Kafka 4 rejects the SCRAM messages of librdkafka before 2.6.1.
+KAFKA_3 = ["org.apache.kafka:kafka_2.13:3.9.1", "org.slf4j:slf4j-simple:1.7.36"]
 
 
 class Broker(KafkaConnect):
     """Listens in plain text on `address`, and with TLS and SASL on `secure`."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, artifacts):
         super().__init__(folder)
+        self.class_path = ":".join(map(str, class_path.resolve(artifacts)))
         self.secure, controller = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
         self.authority = Authority(folder / "ca")
         (folder / "broker.pem").write_text("".join(file.read_text() for file in self.authority.issue("broker")))
@@ -49,6 +53,12 @@ class Broker(KafkaConnect):
         formatting = self.java("format", "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.settings,
                                "--add-scram", f"SCRAM-SHA-512=[name={USER},password={PASSWORD}]")
         assert formatting.wait() == 0, self.log_tail()
+
+    def java(self, name, *arguments):
+        command = [downloads.java(17), *jvm.SHORT_RUN_FLAGS, "-Xmx512m", f"-Djava.io.tmpdir={self.folder}",
+                   "-cp", self.class_path, *arguments]
+        with open(self.folder / f"{name}.log", "wb") as log:
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=jvm.ENVIRONMENT)
 
     def start(self):
         self.processes = [self.java("broker", "kafka.Kafka", self.settings)]
@@ -80,9 +90,9 @@ class Broker(KafkaConnect):
         return records
 
 
-@pytest.fixture(scope="module")
-def broker(tmp_path_factory):
-    made = Broker(tmp_path_factory.mktemp("kafka"))
+@pytest.fixture
+def broker(request, tmp_path):
+    made = Broker(tmp_path, getattr(request, "param", KAFKA))
     try:
         made.start()
         yield made
@@ -113,7 +123,7 @@ def test_a_broker_that_was_down_gets_every_event(broker, make_server, rng):
     assert server.stop() == 0
 
 
-@pytest.mark.parametrize("mechanism", ["plain", "scram-sha-512"])
+@pytest.mark.parametrize(("broker", "mechanism"), [(KAFKA, "plain"), (KAFKA_3, "scram-sha-512")], indirect=["broker"])
 def test_tls_and_sasl(broker, make_server, rng, mechanism):
     server = make_server().start()
     flags = ["--brokers", broker.secure, "--topic", mechanism, "--tls", "--auth", mechanism]
