@@ -16,6 +16,7 @@ endif()
 set_target_properties(${micro_benches} PROPERTIES
   EXCLUDE_FROM_ALL ON
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+add_subdirectory(lifecycle)
 
 # The harness's own tests: its figures, and the generator's patterns and signatures. Nothing is timed.
 if(FIRN_TESTS)
