@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/predicate.hpp>
+#include <boost/beast/core/string.hpp>
 
 #include "s3/error_reply.h"
 #include "s3/header_value.h"
@@ -14,6 +14,8 @@
 namespace firn::gateway {
 
 namespace {
+
+using boost::beast::iequals;
 
 constexpr std::string_view kMetadataPrefix = "x-amz-meta-";
 /// What S3 says of an object whose upload named no type.
@@ -26,6 +28,11 @@ constexpr auto kStorageClasses =
 /// Clients don't read such an object before RestoreObject has fetched it from the archive.
 constexpr auto kArchives = std::to_array<std::string_view>({"GLACIER", "DEEP_ARCHIVE"});
 
+/// Ignores ASCII case. boost::algorithm::istarts_with goes through std::locale, which took 12 % of a small PUT.
+bool has_prefix(std::string_view name, std::string_view prefix) {
+  return iequals(name.substr(0, prefix.size()), prefix);
+}
+
 /// Content-Encoding without "aws-chunked", which is how the request was framed and no property of the object. The rest
 /// stays as it was spelled.
 std::string stored_content_encoding(std::string_view header) {
@@ -35,7 +42,7 @@ std::string stored_content_encoding(std::string_view header) {
     const auto comma = header.find(',');
     const std::string_view coding = trimmed(header.substr(0, comma));
     header = comma == std::string_view::npos ? std::string_view{} : header.substr(comma + 1);
-    if (coding.empty() || boost::algorithm::iequals(coding, "aws-chunked")) continue;
+    if (coding.empty() || iequals(coding, "aws-chunked")) continue;
     if (!kept.empty()) kept += spaced ? ", " : ",";
     kept += coding;
   }
@@ -48,7 +55,7 @@ Result<metadata::NameValues> user_metadata(const Request& request) {
   std::size_t bytes = 0;
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
-    if (!boost::algorithm::istarts_with(name, kMetadataPrefix)) continue;
+    if (!has_prefix(name, kMetadataPrefix)) continue;
     std::string key = boost::algorithm::to_lower_copy(std::string(name.substr(kMetadataPrefix.size())));
     const std::string_view value = field.value();
     bytes += key.size() + value.size();
@@ -225,10 +232,10 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
 Result<> reject_unsupported_write_headers(const Request& request, std::span<const std::string_view> supported) {
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
-    if (!boost::algorithm::istarts_with(name, "x-amz-")) continue;
+    if (!has_prefix(name, "x-amz-")) continue;
     for (const std::string_view prefix : kUnsupportedPrefixes) {
-      if (!boost::algorithm::istarts_with(name, prefix)) continue;
-      const auto is_it = [name](std::string_view known) { return boost::algorithm::iequals(name, known); };
+      if (!has_prefix(name, prefix)) continue;
+      const auto is_it = [name](std::string_view known) { return iequals(name, known); };
       if (std::ranges::none_of(supported, is_it)) return unsupported_header(name);
     }
   }

@@ -106,7 +106,7 @@ def test_other_authentication_errors_name_their_cause(server, wire, path):
         ("PUT", {}, {"x-amz-storage-class": "COLD"}, {"StorageClassRequested": "COLD"}),
         ("PUT", {}, {"x-amz-tagging": "a=%3C"}, {"TagKey": "a", "TagValue": "<"}),
         ("PUT", {}, {"x-amz-meta-a": "x" * 2048}, {"Size": "2049", "MaxSizeAllowed": "2048"}),
-        ("PUT", {}, {"if-none-match": '"tag"'}, {"Header": "If-None-Match"}),
+        ("PUT", {}, {"if-none-match": 'W/"tag"'}, {"Header": "If-None-Match"}),
         ("PUT", {"acl": None}, {}, {"MissingHeaderName": "x-amz-acl"}),
     ],
 )
