@@ -1,31 +1,60 @@
 #include "bucket_services.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "firn/changelog/trim_job.h"
 #include "firn/iceberg/table_advisor.h"
 #include "firn/jobs/runner.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/controller.h"
+#include "firn/node/node.h"
 #include "firn/objects/store.h"
 
 namespace firn::server {
 
-BucketServices::BucketServices(Runtime& runtime, objects::Store& store, const config::Config& config,
-                               std::function<bool()> clock_is_right)
-    : change_log_age_max_(config.change_log_age_max),
-      tiers_(runtime, store.metadata()),
-      mover_(runtime, store, tiers_,
-             {.day = config.lifecycle_day,
-              .delete_after = config.tier_delete_after,
-              .sweep_period = config.tier_sweep_period}),
-      advisor_(iceberg::make_table_advisor(store, config.tables.automatic)),
-      lifecycle_(runtime, store, mover_, *advisor_,
-                 {.day = config.lifecycle_day, .clock_is_right = std::move(clock_is_right)}),
-      notifier_(runtime, store, config.region) {
-  store.set_tier_source(&tiers_);
+namespace {
+
+Task<changelog::Space> measure_space(const NodeServices& node) {
+  changelog::Space space{.metadata_full = node.metadata_node.status().short_of_space};
+  const auto map = node.volumes.map();
+  for (const auto& [index, entry] : map->drives) {
+    const auto service = node.drives.find_service(index);
+    if (!service || !map->is_in(index)) continue;
+    const auto usage = co_await service->usage();
+    if (!usage) continue;
+    const std::uint64_t used = std::min(usage->live_bytes, usage->capacity_bytes);
+    space.drives.push_back({.capacity_bytes = usage->capacity_bytes, .free_bytes = usage->capacity_bytes - used});
+  }
+  co_return space;
 }
 
-void BucketServices::add_jobs(jobs::Runner& runner) {
-  runner.add(changelog::trim_job(change_log_age_max_));
+tiers::MoverOptions mover_options(Node& node, const config::Config& config) {
+  tiers::MoverOptions options{
+      .day = config.lifecycle_day, .delete_after = config.tier_delete_after, .sweep_period = config.tier_sweep_period};
+  if (const Controller* controller = node.controller()) {
+    options.reads_since = [controller](metadata::GroupId group) { return controller->leadership().reads_since(group); };
+  }
+  return options;
+}
+
+}  // namespace
+
+BucketServices::BucketServices(Node& node, const config::Config& config, std::function<bool()> clock_is_right)
+    : node_(node),
+      change_log_age_max_(config.change_log_age_max),
+      tiers_(node.runtime(), node.store().metadata()),
+      mover_(node.runtime(), node.store(), tiers_, mover_options(node, config)),
+      advisor_(iceberg::make_table_advisor(node.store(), config.tables.automatic)),
+      lifecycle_(node.runtime(), node.store(), mover_, *advisor_,
+                 {.day = config.lifecycle_day, .clock_is_right = std::move(clock_is_right)}),
+      notifier_(node.runtime(), node.store(), config.region) {
+  node.store().set_tier_source(&tiers_);
+}
+
+void BucketServices::add_jobs() {
+  jobs::Runner& runner = node_.jobs().runner();
+  runner.add(changelog::trim_job(change_log_age_max_, [this] { return measure_space(node_.services()); }));
   mover_.start(runner);
   lifecycle_.start(runner);
   notifier_.start(runner);

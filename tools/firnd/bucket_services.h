@@ -13,14 +13,15 @@
 
 namespace firn::server {
 
-/// Tiers, lifecycle and events, connected to a store. Must outlive the job runner's last step.
+class Node;
+
+/// Tiers, lifecycle and events of an open node. Must outlive the job runner's last step.
 class BucketServices {
  public:
-  BucketServices(Runtime& runtime, objects::Store& store, const config::Config& config,
-                 std::function<bool()> clock_is_right);
+  BucketServices(Node& node, const config::Config& config, std::function<bool()> clock_is_right);
 
   /// On io thread 0.
-  void add_jobs(jobs::Runner& runner);
+  void add_jobs();
   /// Aborts the transfers to other systems. From the main thread, before the job runner stops.
   void stop();
 
@@ -30,6 +31,7 @@ class BucketServices {
   events::Notifier& notifier() { return notifier_; }
 
  private:
+  Node& node_;
   const std::chrono::seconds change_log_age_max_;
   tiers::RemoteTiers tiers_;
   tiers::Mover mover_;

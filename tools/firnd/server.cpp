@@ -252,8 +252,8 @@ void Process::create_buckets() {
 }
 
 void Process::start_bucket_services() {
-  buckets_.emplace(runtime_, node_.store(), config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
-  boost::asio::post(runtime_.io(0), [this] { buckets_->add_jobs(node_.jobs().runner()); });
+  buckets_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
+  boost::asio::post(runtime_.io(0), [this] { buckets_->add_jobs(); });
 }
 
 void Process::mount_catalog() {
