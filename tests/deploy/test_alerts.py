@@ -7,11 +7,14 @@ import pytest
 import yaml
 
 from deploy.test_kubernetes import needs_tools, only, rendered
+from harness import events, tiers
 from harness.certificates import Authority
 from harness.server import REPOSITORY
 
 RULES = REPOSITORY / "deploy" / "prometheus" / "firn-alerts.yaml"
 TARGET = 'job="firn",instance="a:9000"'
+
+make_webhook, make_tier = events.make_webhook, tiers.make_tier
 
 
 def rules_of(document):
@@ -43,13 +46,18 @@ def promtool():
     return run
 
 
-def test_every_metric_in_a_rule_is_served(make_cluster, tmp_path):
+def test_every_metric_in_a_rule_is_served(make_cluster, make_tier, make_webhook, tmp_path):
     named = {name for rule in shipped_rules() for name in re.findall(r"firn_\w+", rule["expr"])}
     assert "firn_objects_unreadable" in named
     cluster = make_cluster(nodes=3, flags=["--metrics-public"], authority=Authority(tmp_path / "ca")).start()
+    first = cluster.nodes[0]
+    make_tier().add(first)
+    first.client().create_bucket(Bucket="lake")
+    arn = events.add_target(first, "hook", "--url", make_webhook().url)["arn"]
+    events.configure(first.client(), "lake", events.rule(arn))
 
     def all_are_served():
-        assert named - {sample.split("{")[0] for sample in cluster.nodes[0].metrics()} == set()
+        assert named - {sample.split("{")[0] for node in cluster.nodes for sample in node.metrics()} == set()
         return True
 
     cluster.wait_until(all_are_served, 60)
@@ -63,8 +71,9 @@ def test_every_alert_is_documented():
 HEALTHY = {"firn_objects_unreadable": 0, "firn_objects_below_full_redundancy": 0, "firn_repair_failing_extents": 0,
            "firn_write_quorum": 1, "firn_metadata_has_leader": 1, 'firn_drives{state="out"}': 0,
            "firn_drive_free_bytes": 50, "firn_drive_capacity_bytes": 100, "firn_clock_difference_seconds": 0,
-           "firn_tls_certificate_expiry_seconds": 90 * 86400}
-# Changes to HEALTHY (None removes the metric), and the alerts that fire after two hours.
+           "firn_tls_certificate_expiry_seconds": 90 * 86400, 'firn_tier_errors_total{kind="corrupt"}': 3,
+           "firn_tier_needs_recovery": 0, "firn_event_lag_seconds": 10}
+# Changes to HEALTHY (None removes the metric, and a string is a rising series), and the alerts that fire after two hours.
 FAULTS = [({}, []),
           ({"firn_objects_unreadable": 46}, ["FirnObjectsUnreadable"]),
           ({"firn_objects_unreadable": None}, ["FirnObjectHealthUnknown"]),
@@ -75,12 +84,16 @@ FAULTS = [({}, []),
           ({'firn_drives{state="out"}': 2}, ["FirnDriveOut"]),
           ({"firn_drive_free_bytes": 0}, ["FirnFull", "FirnDriveFull"]),
           ({"firn_clock_difference_seconds": 90}, ["FirnClockWrong"]),
+          ({'firn_tier_errors_total{kind="corrupt"}': "0+1"}, ["FirnTierDamaged"]),
+          ({"firn_tier_needs_recovery": 1}, ["FirnTierNeedsRecovery"]),
+          ({"firn_event_lag_seconds": 600}, ["FirnEventsDelayed"]),
           ({"firn_tls_certificate_expiry_seconds": 86400}, ["FirnCertificateEnds"])]
 
 
 def check_alerts(promtool, rules, target, faults, folder):
     def case(changes, firing):
-        series = [{"series": f"{name}{{{target}}}".replace("}{", ","), "values": f"{value}+0x120"}
+        series = [{"series": f"{name}{{{target}}}".replace("}{", ","),
+                   "values": f"{value}x120" if isinstance(value, str) else f"{value}+0x120"}
                   for name, value in (HEALTHY | changes).items() if value is not None]
         expected = [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in firing]
         return {"interval": "1m", "input_series": series, "promql_expr_test": [

@@ -55,7 +55,7 @@ def test_programs_are_stripped_and_need_no_development_package(package, files):
     for name in ("firnd", "firn"):
         assert not re.search(r"\.symtab|\.debug_info", run("readelf", "--sections", files / "usr/bin" / name))
     depends = [each.split()[0] for each in run("dpkg-deb", "--field", package, "Depends").split(",")]
-    assert {"libc6", "liburing2", "libisal2", "libroaring0", "libcurl4"} <= set(depends)
+    assert {"libc6", "liburing2", "libisal2", "libroaring0", "libcurl4", "librdkafka1"} <= set(depends)
     assert [each for each in depends if each.endswith("-dev")] == []
 
 

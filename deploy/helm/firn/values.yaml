@@ -103,7 +103,7 @@ podDisruptionBudget:
 networkPolicy:
   enabled: true
   allowExternal: true  # S3 from everywhere; otherwise from pods with the label <name>-client: "true".
-  extraEgress: []  # Egress rules for other systems, such as the catalogs of `firn catalog add`.
+  extraEgress: []  # Egress rules for other systems, such as tiers, event targets and other catalogs.
 
 serviceAccount:
   create: true

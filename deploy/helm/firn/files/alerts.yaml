@@ -68,6 +68,26 @@ groups:
         annotations:
           summary: "The clocks of two nodes differ by {{ $value }} seconds"
           description: A node whose clock is 15 minutes off rejects every signed request. firn status marks the node.
+      - alert: FirnTierDamaged
+        expr: sum by (namespace, job, tier) (increase(firn_tier_errors_total{kind="corrupt"}[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "An object in the tier {{ $labels.tier }} is missing or damaged"
+          description: The log of firnd names it. Restore it in the tier's store.
+      - alert: FirnTierNeedsRecovery
+        expr: max by (namespace, job, tier) (firn_tier_needs_recovery) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tier {{ $labels.tier }} is paused after a metadata restore"
+          description: Run firn tier recover.
+      - alert: FirnEventsDelayed
+        expr: max by (namespace, job, target) (firn_event_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Events for {{ $labels.target }} are {{ $value | humanizeDuration }} behind"
+          description: Run firn event-target list to see the error.
       - alert: FirnCertificateEnds
         expr: firn_tls_certificate_expiry_seconds - time() < 14 * 86400
         labels: {severity: warning}
