@@ -108,7 +108,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) test_full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
-    faults) prepare_programs && phase "$name" run_python_tests --full "$@" fault cluster s3/test_limits.py ;;
+    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle s3/test_limits.py ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
     *)
       prepare_tests
@@ -128,6 +128,7 @@ cmd_nightly() {
   FIRN_SIMULATION_SEED=$((day * 20000)) FIRN_SIMULATION_SEEDS=20000 FIRN_SIMULATION_GROWING_SEEDS=300 \
     FIRN_SIMULATION_RESTORE_SEEDS=50 phase "simulation" run_cases simulation_test '*UnderFaults:*Grows*:*Zones*:Restore.*'
   phase "table model, streaming" run_python_tests --full tables/test_model.py tables/test_streaming.py
+  phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "build the previous release" check "$root/dev" earlier
   phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
   finish_results
