@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import urllib.parse
 import uuid
 
 import pytest
@@ -18,7 +19,8 @@ make_tier = tiers.make_tier
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory):
     root = tmp_path_factory.mktemp("tier-admin")
-    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--tier-delete-after", "1"])
+    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--tier-delete-after", "1",
+                                              "--tier-sweep-period", "1"])
     remote = FirnServer(root / "remote", credentials=tiers.CREDENTIALS)
     try:
         yield local.start(), remote.start()
@@ -179,6 +181,28 @@ def test_a_store_without_version_listings_is_accepted(local, tier, proxy):
     proxy.script = lambda request: "versions" in request.target and s3_error(501, "NotImplemented")
     tier.add(local, url=proxy.url)
     assert tier.versions() == []
+
+
+@pytest.mark.parametrize("kind", ["firn", pytest.param("minio", marks=pytest.mark.engines)])
+def test_a_sweep_reads_all_pages_and_deletes_only_its_own_keys_with_all_their_versions(local, make_tier, kind):
+    tier = make_tier(kind, name=f"SWEPT_{kind.upper()}", versioned=True)
+
+    def in_short_pages(request):
+        query = urllib.parse.parse_qsl(urllib.parse.urlsplit(request.target).query, keep_blank_values=True)
+        return ("versions", "") in query and proxy.wire.get(request.path, query=[*query, ("max-keys", "3")])
+
+    with TierProxy(tier.remote) as proxy:
+        proxy.script = in_short_pages
+        move_one(local, tier.add(local, url=proxy.url), b"data")
+        [used] = tier.objects()
+        folder = used.rpartition("/")[0]
+        orphans = [f"{folder}/00{number:030x}" for number in range(4)]
+        foreign = [f"{folder}/{number}-notes" for number in ("0", "00", "000", "0000")] + [orphans[0] + ".copy"]
+        foreign.append(orphans[0].replace(tier.name, "OTHER"))
+        for key in foreign + orphans + orphans[:1] * 4:
+            tier.s3.put_object(Bucket=tier.bucket, Key=key, Body=b"x")
+        tier.s3.delete_object(Bucket=tier.bucket, Key=orphans[1])
+        tiers.wait_until(lambda: sorted(key for key, _ in tier.versions()) == sorted([used, *foreign]))
 
 
 def test_a_tier_over_tls_needs_a_trusted_certificate(local, make_tier, tmp_path, rng):

@@ -144,26 +144,15 @@ Result<object> request_recover(const Arguments& arguments, const Environment& en
     std::this_thread::sleep_for(pause);
     TRY_LET(status, server.call("GET", path, {}));
   }
-  if (const std::string failure = text_at(status, "failure"); !failure.empty()) {
-    return client_error(Errc::io_error, "the recovery failed, and can be repeated: " + failure);
-  }
-  // A node that has restarted also reports that no recovery is running.
-  TRY_LET(const object all, server.call("GET", "tiers", {}));
-  for (const auto& each : array_at(all, "tiers")) {
-    if (!each.is_object() || text_at(each.as_object(), "name") != arguments.text("NAME")) continue;
-    if (flag_at(each.as_object(), "needs_recovery") && number_at(status, "objects_unreadable") == 0) {
-      return client_error(Errc::io_error, "the recovery was interrupted; run it again");
-    }
-  }
   return status;
 }
 
 Report render_recover(const object& result, const Arguments&) {
   const std::string text = fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), progress_of(result));
-  const std::uint64_t unreadable = number_at(result, "objects_unreadable");
-  if (unreadable == 0) return {text};
-  return {text + format_count(unreadable, "tier object") + " could not be read. The server's log names them.\n",
-          ExitCode::damage_found};
+  const std::string failure = text_at(result, "failure");
+  if (failure.empty()) return {text};
+  return {text + "It did not finish, and must be run again: " + failure + "\n",
+          number_at(result, "objects_unreadable") > 0 ? ExitCode::damage_found : ExitCode::failure};
 }
 
 }  // namespace
@@ -200,7 +189,7 @@ extern const Command kTierRecover{
     .request = request_recover,
     .render = render_recover,
     .details =
-        "Reads the contents list of every object in the tier, and waits for the end. Until then Firn deletes "
-        "nothing in the tier. Exits with 3 if an object is damaged."};
+        "Reads the contents lists of the objects that the metadata does not know, and waits for the end. Until then "
+        "Firn deletes nothing in the tier. Exits with 3 if an object is damaged."};
 
 }  // namespace firn::cli
