@@ -133,7 +133,7 @@ def test_a_hanging_tier_times_out_and_delays_no_other_request(site):
         finally:
             site.tier.resume()
         assert all(read.result().body == site.bodies["small/b"] for read in reads)
-    site.tier.add(site.local, "--replace", "--timeout", 2)
+    site.tier.add(site.local, "--replace", "--timeout", 3)
     site.tier.hang()
     try:
         assert site.wire.get("/direct/small/b").status == 503
