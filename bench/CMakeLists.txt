@@ -3,9 +3,10 @@ firn_tool(checksum_bench SOURCES micro/checksum_bench.cpp DEPS base hash erasure
 firn_tool(take_floor SOURCES micro/take_floor.cpp DEPS base erasure)
 firn_tool(scale_bench SOURCES micro/scale_bench.cpp micro/parts.h DEPS base metadata metadata_client volume volume_client)
 firn_tool(growth_bench SOURCES micro/growth_bench.cpp micro/parts.h DEPS base metadata metadata_client)
+firn_tool(versions_bench SOURCES micro/versions_bench.cpp micro/parts.h DEPS base metadata metadata_client)
 firn_tool(map_bench SOURCES micro/map_bench.cpp micro/parts.h DEPS base metadata cluster)
 firn_show_private_headers(map_bench "metadata;cluster")
-set(micro_benches checksum_bench take_floor scale_bench growth_bench map_bench)
+set(micro_benches checksum_bench take_floor scale_bench growth_bench versions_bench map_bench)
 if(FIRN_TESTS)  # The cluster in one process is the unit tests'.
   firn_tool(consensus_bench
     SOURCES micro/consensus_bench.cpp micro/parts.h ${CMAKE_SOURCE_DIR}/tests/unit/metadata/test_cluster.cpp
