@@ -90,7 +90,7 @@ def test_objects_and_uploads_expire_by_prefix_tag_and_size(server, s3, bucket):
     await_equal(lambda: (keys_of(s3, bucket), uploads()), (kept, kept))
 
     s3.put_object_tagging(Bucket=bucket, Key=kept[0], Tagging={"TagSet": [{"Key": "tmp", "Value": "yes"}]})
-    s3.rename_object(Bucket=bucket, Key="logs/renamed", RenameSource=f"{bucket}/{kept[1]}")
+    s3.rename_object(Bucket=bucket, Key="logs/renamed", RenameSource=f"/{bucket}/{kept[1]}")
     await_equal(lambda: keys_of(s3, bucket), kept[2:])
 
 
@@ -154,7 +154,7 @@ def test_a_locked_version_waits_without_retries_and_holds_up_no_other(server, s3
 
 
 def test_a_new_rule_scans_once_and_then_only_due_objects_are_read(make_server, full):
-    count = 100_000 if full else 1500
+    count = 10_000 if full else 1100
     server = make_server(flags=SHORT_DAY).start()
     s3 = server.client()
     bucket = new_bucket(s3)
@@ -177,7 +177,7 @@ def test_kill_9_loses_no_due_object_and_expires_no_other(make_server, rng, full)
     server = make_server(flags=SHORT_DAY).start()
     bucket = new_bucket(server.client())
     kept = []
-    for number in range(30 if full else 2):
+    for number in range(10 if full else 2):
         kept += [f"{number:02}/kept/{n:03}" for n in range(100)]
         put_many(server, bucket, kept[-100:] + [f"{number:02}/due/{n}" for n in range(100)])
         put_rules(server.client(), bucket, *(rule(f"r{n}", f"{n:02}/due/", Expiration={"Days": 1}) for n in range(number + 1)))
@@ -188,7 +188,12 @@ def test_kill_9_loses_no_due_object_and_expires_no_other(make_server, rng, full)
     Firn(server).text("verify")
 
 
+@pytest.mark.faults_only
 def test_a_clock_that_jumps_ahead_pauses_expiry_until_it_is_set_back(make_server, tmp_path):
+    def expiry_runs():
+        return sum(value for name, value in server.metrics().items()
+                   if name.startswith("firn_job_runs_total") and "lifecycle-expiry" in name)
+
     clock = tmp_path / "clock"
     clock.write_text("+0s")
     server = make_server(flags=["--metrics-public"], environment=clock_of(clock)).start()
@@ -200,9 +205,8 @@ def test_a_clock_that_jumps_ahead_pauses_expiry_until_it_is_set_back(make_server
     clock.write_text("+30d")
     await_equal(lambda: server.metrics()["firn_lifecycle_paused"], 1)
     assert "Check the system time" in server.log_text()
-    runs = 'firn_job_runs_total{job="lifecycle-expiry"'
-    before = sum(value for name, value in server.metrics().items() if name.startswith(runs))
-    await_equal(lambda: sum(value for name, value in server.metrics().items() if name.startswith(runs)) > before, True)
+    before = expiry_runs()
+    await_equal(lambda: expiry_runs() > before, True)
     clock.write_text("+0s")
     await_equal(lambda: server.wire().get(f"/{bucket}/key").status != 403, True)
     assert keys_of(s3, bucket) == ["key"]

@@ -3,25 +3,27 @@
 import pytest
 from fault import test_disk_space
 from fault.test_full_disk import BUCKET, put
-from harness.cluster_faults import fill
-from harness.lifecycle_rules import SHORT_DAY, await_equal, put_rules, rule
-from harness.space import MIB
+from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, put_rules, rule
 
 make_server = test_disk_space.make_server
 
 
 @pytest.mark.faults_only
-def test_versions_expire_on_a_full_volume(make_server, rng):
-    server = make_server(512)
+def test_a_version_expires_on_a_full_volume(make_server, rng):
+    """The tagged null version becomes due when the version above it is deleted."""
+    server = make_server(256)
     server.flags = SHORT_DAY
     s3 = server.start().client()
     s3.create_bucket(Bucket=BUCKET)
+    s3.put_object(Bucket=BUCKET, Key="due", Body=b"old", Tagging="tmp=yes")
     s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
-    put_rules(s3, BUCKET, rule("all", Expiration={"Days": 10}, NoncurrentVersionExpiration={"NoncurrentDays": 1}))
-    for number in range(5):
-        assert put(s3, f"key{number}", rng.randbytes(MIB)) == 200
-    fill(server.drives[0].parent / "other")
-    s3 = server.restart().client()
-    await_equal(lambda: server.metrics().get('firn_lifecycle_actions_total{action="remove_marker"}'), 5)
-    assert "Versions" not in s3.list_object_versions(Bucket=BUCKET)
-    assert server.wire().put("/another-bucket").status == 507
+    above = s3.put_object(Bucket=BUCKET, Key="due", Body=b"new")["VersionId"]
+    s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Suspended"})
+    put_rules(s3, BUCKET, rule("tag", Filter={"Tag": {"Key": "tmp", "Value": "yes"}}, Expiration={"Date": PAST}),
+              rule("markers", "due", Expiration={"ExpiredObjectDeleteMarker": True}))
+    body = rng.randbytes(16_000)
+    test_disk_space.fill(s3, body)
+
+    s3.delete_object(Bucket=BUCKET, Key="due", VersionId=above)
+    await_equal(lambda: {"Versions", "DeleteMarkers"} & set(s3.list_object_versions(Bucket=BUCKET, Prefix="due")), set())
+    assert put(s3, "more", body) == 507
