@@ -106,7 +106,8 @@ class Forecast {
     const Version version{found.key, found.object, found.latest, found.latest && is_oldest,
                           newer_noncurrent_at(position_)};
     add(evaluator_.expiry(version), found.object.size_bytes);
-    if (claim == TableClaim::none) add(evaluator_.transition(version, now_ms_), found.object.size_bytes);
+    if (claim == TableClaim::located && found.latest) return;
+    add(evaluator_.transition(version, now_ms_), found.object.size_bytes);
   }
 
   Task<> read_versions(const std::string& prefix, std::uint64_t budget) {

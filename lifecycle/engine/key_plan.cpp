@@ -42,7 +42,7 @@ void KeyPlan::plan_versions(const metadata::DueKey& due, bool transitions, const
     if (!action) continue;
     if (action->due_ms > now_ms) {
       revisit_at(action->due_ms);
-    } else if (transitions && due.claim == TableClaim::located) {
+    } else if (transitions && found.latest && due.claim == TableClaim::located) {
       revisit_at(now_ms + kDaysBetweenLocatedChecks * pace_.day_ms);
     } else {
       Step step{.action = *action, .version = metadata::expect_unchanged(found), .size_bytes = found.object.size_bytes};

@@ -226,6 +226,18 @@ TEST_F(DueIndex, DropsAPinnedKeyUntilItsPinIsReleased) {
   EXPECT_TRUE(versions("t/file").empty());
 }
 
+TEST_F(DueIndex, MovesOnlyTheNoncurrentVersionsOfAnUnpinnedFileInATable) {
+  enable_versioning();
+  write({"t/orphan", "t/orphan"});
+  const lifecycle::Transition at_once{.days = 0, .tier = "COLD"};
+  const lifecycle::Rules both{{{.transitions = {at_once}, .noncurrent_transitions = {at_once}}}};
+  const DueKey key{.key = "t/orphan", .claim = TableClaim::located, .versions = versions("t/orphan")};
+  const lifecycle::KeyPlan plan(key, DueQueue::transition, {both, kDay}, lifecycle::Pace(kDay), machine.now_ms);
+  ASSERT_EQ(plan.steps().size(), 1U);
+  EXPECT_FALSE(plan.steps()[0].version.latest);
+  EXPECT_LT(plan.update(machine.now_ms).next_ms, kNeverDue);
+}
+
 TEST_F(DueIndex, IsErasedWithTheRulesOrTheBucket) {
   for (int i = 0; i < 1200; ++i) hint(std::to_string(i), i);
   EXPECT_FALSE(execute(ClearDueKeys{bucket}).value());
