@@ -14,6 +14,8 @@ constexpr std::size_t kListingsMax = 5'000;
 constexpr std::size_t kRowsMax = 100'000;
 /// A folder with more rows is not searched to its end, so that it leaves some of the budget to others.
 constexpr int kPagesPerFolderMax = 20;
+/// The lookup of a folder's claim takes longer with each level.
+constexpr std::ptrdiff_t kLevelsMax = 32;
 constexpr std::string_view kIcebergFolder = "metadata/";
 constexpr std::uint32_t kIcebergProbeKeys = 20;
 
@@ -74,7 +76,8 @@ Task<std::string_view> ForeignTableSearch::format_of(std::string folder) {
 Task<> ForeignTableSearch::search(std::string prefix, std::deque<std::string>& folders,
                                   std::vector<ForeignTable>& tables) {
   metadata::ListQuery query{.prefix = prefix, .delimiter = "/"};
-  for (int pages = 0; pages < kPagesPerFolderMax && !is_exhausted(); ++pages) {
+  const bool too_deep = std::ranges::count(prefix, '/') > kLevelsMax;
+  for (int pages = 0; !too_deep && pages < kPagesPerFolderMax && !is_exhausted(); ++pages) {
     CO_TRY_LET(metadata::ListPage page, co_await list(query));
     if (pages == 0 && prefix.ends_with('/') && (page.truncated || has_table_folder(page, prefix))) {
       CO_TRY_LET(const std::string_view format, co_await format_of(prefix));

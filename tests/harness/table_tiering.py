@@ -82,7 +82,7 @@ class Lake:
 
 @contextlib.contextmanager
 def tiered_server(root: pathlib.Path, *flags: str, automatic: bool = True) -> Iterator[tuple[FirnServer, tiers.Tier]]:
-    remote = FirnServer(root / "remote", drives=[root / "remote" / "drive"], credentials=tiers.CREDENTIALS)
+    remote = FirnServer(root / "remote", credentials=tiers.CREDENTIALS)
     server = FirnServer(root / "server", flags=["--metrics-public", *flags], environment=AUTOMATIC if automatic else {})
     try:
         yield server.start(), tiers.Tier(remote.start()).add(server)
@@ -100,7 +100,7 @@ def ninety_days(lake: Lake, rng: random.Random) -> tuple[Any, list[int]]:
     """A table of 8 partitions, one of which was overwritten on each of 90 days. Also returns each day's snapshot."""
 
     def rows(region: str) -> list[Json]:
-        return [{"id": rng.getrandbits(40), "region": region, "value": rng.randbytes(64).hex()} for _ in range(2000)]
+        return [{"id": rng.getrandbits(40), "region": region, "value": rng.randbytes(1024).hex()} for _ in range(200)]
 
     table = lake.table(partition_by=["region"])
     table.days_ago = 90

@@ -63,8 +63,11 @@ def test_an_encrypted_table_of_the_catalog_is_warned_of(server, warehouse, check
 
 
 def test_a_search_that_reaches_its_limit_says_so(server, warehouse, check):
-    table = TableWriter(server, warehouse)
-    for number in range(12):
-        table.objects.put(f"s3://{warehouse}/{number}/{'a/' * 500}b", b"")
-    [warning] = check("")["warnings"]
-    assert "too many keys" in warning
+    objects = TableWriter(server, warehouse).objects
+    objects.put(f"s3://{warehouse}/deep/{'a/' * 40}b", b"")
+    for number in range(260):
+        objects.put(f"s3://{warehouse}/wide/{number}/{'a/' * 20}b", b"")
+    for prefix in ("deep/", "wide/"):
+        [warning] = check(prefix)["warnings"]
+        assert "too many keys" in warning
+    assert not check("wide/1")["warnings"]
