@@ -21,6 +21,6 @@ using MeasureSpace = std::function<Task<Space>()>;
 
 /// Trims the change logs behind their slowest consumers. A consumer is marked lost if it is more than `age_max` behind,
 /// or if the logs outgrow a tenth of the capacity or the free space.
-jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure = {});
+jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure);
 
 }  // namespace firn::changelog
