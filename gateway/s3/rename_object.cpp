@@ -5,6 +5,7 @@
 #include "s3/copy_source.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
+#include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/version_ids.h"
 
@@ -54,6 +55,9 @@ Task<metadata::Committed> rename_if_allowed(Request& request, metadata::RenameOb
 Task<Reply> rename_object(Request& request) {
   const std::string_view source = request.header("x-amz-rename-source");
   if (source.empty()) co_return missing_header("x-amz-rename-source");
+  for (const std::string_view header : kLockHeaders) {
+    if (request.has_header(header)) co_return unsupported_header(header);
+  }
   metadata::RenameObject rename{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {

@@ -20,6 +20,9 @@ from s3_tests import run_suite
 
 from harness.server import free_port
 
+# Lifecycle tests need tiers and a shortened day, which only s3_tests.py sets up.
+COMPARED = [group for group in WANTED if group != "lifecycle"]
+
 # What MinIO says of the owner of everything.
 MINIO_OWNER = {"display_name": "minio", "user_id": "02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4"}
 MINIO_SETTINGS = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_STORAGE_CLASS_STANDARD": "EC:2",
@@ -84,7 +87,7 @@ def wanted_tests(checkout):
     for file in FILES:
         path = f"s3tests/functional/{file}"
         for name in re.findall(r"^def (test_\w+)\(", (pathlib.Path(checkout) / path).read_text(), re.MULTILINE):
-            if group_of(name, file) in WANTED:
+            if group_of(name, file) in COMPARED:
                 yield f"{path}::{name}"
 
 
@@ -105,7 +108,7 @@ def table(firn, minio):
     excluded = listed("s3-tests-excluded.txt")
     yield "| group | tests | Firn passed | MinIO passed | of these claimed | Firn passed | MinIO passed |"
     yield "|---|---|---|---|---|---|---|"
-    for group in (*WANTED, "all"):
+    for group in (*COMPARED, "all"):
         tests = [test for test in firn if group in (test[0], "all")]
         claimed = [test for test in tests if test[1] not in excluded]
         cells = [group]

@@ -218,6 +218,13 @@ def test_a_copy_does_not_inherit_the_lock(s3, bucket, locked):
         assert lock_of(s3, Bucket=target, Key="copy") == own
 
 
+def test_a_rename_rejects_lock_headers(s3, wire, locked):
+    put(s3, locked, "k")
+    headers = {"x-amz-rename-source": "k", "x-amz-object-lock-legal-hold": "ON"}
+    assert wire.put(f"/{locked}/new", query={"renameObject": None}, headers=headers).status == 501
+    assert read(s3, locked, "k") == b"x"
+
+
 def test_locks_survive_kill_9(make_server):
     server = make_server().start()
     s3 = server.client()

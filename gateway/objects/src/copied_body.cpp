@@ -14,6 +14,11 @@ class ReaderSource final : public BodySource {
   ReaderSource(const Store& store, ObjectReader& reader) : store_(store), reader_(reader) {}
 
   std::uint64_t length_bytes() const override { return reader_.length_bytes(); }
+  /// A tier that hangs must not hold the memory of uploads.
+  Task<> await_first_bytes() override {
+    if (store_.copies_cancelled()) co_return error(Errc::cancelled, "the server is stopping");
+    co_return co_await reader_.prepare();
+  }
   Task<std::size_t> read(MutableBytes into) override {
     if (store_.copies_cancelled()) co_return error(Errc::cancelled, "the server is stopping");
     if (at_hand_.empty()) {

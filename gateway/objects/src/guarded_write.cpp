@@ -48,6 +48,7 @@ Task<std::vector<metadata::Deleted>> remove_all(GuardedWrite to, BucketId bucket
     }
     if (conclusive || again.empty()) co_return results;
     CO_TRY_LET(conclusive, co_await to.releaser->await_release(wait));
+    again.front().cause = keys.front().cause;
     CO_TRY_LET(auto repeated, co_await to.metadata.delete_objects(bucket, std::move(again)));
     for (std::size_t i = 0; i < positions.size(); ++i) results[positions[i]] = std::move(repeated[i]);
   }

@@ -47,6 +47,14 @@ TEST_F(StoreCompose, FailsIfTheSourceWasReplaced) {
   EXPECT_EQ(read("out").code(), Errc::no_such_key);
 }
 
+TEST_F(StoreCompose, RejectsASourceThatIsOnlyInATier) {
+  auto source = stored("source", text);
+  source.object.slices.clear();
+  source.object.tiered = metadata::Tiered{.tier = "COLD"};
+  EXPECT_EQ(compose({{&source, {0, 5}}}, "tail").code(), Errc::invalid_object_state);
+  EXPECT_EQ(read("out").code(), Errc::no_such_key);
+}
+
 TEST_F(StoreCompose, LimitsRangesAndSlices) {
   const auto source = stored("source", text);
   EXPECT_EQ(compose({{&source, {99'999, 2}}}, "").code(), Errc::invalid_range);

@@ -198,6 +198,14 @@ TEST_F(StoreCopyBetweenGroups, MovesNoMoreBytesOnceCopiesAreCancelled) {
   EXPECT_EQ(volumes.bytes_read, 0U);
 }
 
+TEST_F(StoreCopyBetweenGroups, TakesNoUploadMemoryBeforeTheSourceResponds) {
+  ASSERT_TRUE(put("a", text_of(100'000)));
+  volumes.windows = 0;
+  volumes.read_failure = Errc::tier_unavailable;
+  EXPECT_EQ(run(both->copy(request("a", "b"))).code(), Errc::tier_unavailable);
+  EXPECT_EQ(volumes.windows, 0U);
+}
+
 TEST_F(StoreCopyBetweenGroups, TakesSmallBodiesAlong) {
   ASSERT_TRUE(put("a", "inline"));
   ASSERT_TRUE(run(both->copy(request("a", "b"))));

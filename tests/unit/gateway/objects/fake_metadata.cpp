@@ -106,6 +106,7 @@ Task<TypedResponse> FakeMetadata::execute_typed(TypedRequest request) {
 }
 
 Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) {
+  ++typed_reads;
   if (query.value.type() == typeid(FindVersion) || query.value.type() == typeid(ListVersions)) {
     co_return co_await read_null_versions(std::move(query));
   }
@@ -114,6 +115,7 @@ Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) {
 
 Task<TypedResponse> FakeMetadata::read_null_versions(TypedRequest query) {
   if (const auto* find = std::any_cast<FindVersion>(&query.value)) {
+    ++version_finds;
     auto found = co_await find_object(find->bucket, find->key, find->with_inline_bodies);
     if (!found || !find->version.is_null()) co_return Errc::no_such_version;
     co_return TypedResponse{*std::move(found)};

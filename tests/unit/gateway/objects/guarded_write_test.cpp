@@ -17,6 +17,7 @@ struct GuardedWriteTest : testing::Test, test::FakeMetadata, PinReleaser {
   std::set<std::string> pinned{"expired", "live"};
   std::deque<Result<bool>> releases;
   std::vector<Wait> waits;
+  Keys principals;  ///< One for each delete command.
   const GuardedWrite write{*this, this};
 
   Task<metadata::Committed> put_object(metadata::PutObject put) override {
@@ -25,6 +26,7 @@ struct GuardedWriteTest : testing::Test, test::FakeMetadata, PinReleaser {
   }
 
   Task<std::vector<metadata::Deleted>> delete_objects(BucketId, std::vector<metadata::DeleteObject> keys) override {
+    principals.push_back(keys.front().cause.principal);
     std::vector<metadata::Deleted> results;
     for (const auto& entry : keys) {
       results.push_back({.existed = true});
@@ -63,6 +65,12 @@ TEST_F(GuardedWriteTest, RepeatsOnlyThePinnedKeysOfABatch) {
   EXPECT_TRUE(results.at(1).existed && results.at(2).existed);
   EXPECT_EQ(waits.at(0).keys, (Keys{"live", "expired"}));
   EXPECT_EQ(waits.at(1).keys, Keys{"live"});
+}
+
+TEST_F(GuardedWriteTest, RepeatsABatchWithItsCause) {
+  releases = {false};
+  ASSERT_TRUE(test::run(write.remove({}, {{.key = "orphan", .cause = {.principal = "user"}}, {"expired"}})));
+  EXPECT_EQ(principals, (Keys{"user", "user"}));
 }
 
 TEST_F(GuardedWriteTest, FailsTheWholeBatchWhenTheWaitTimesOut) {

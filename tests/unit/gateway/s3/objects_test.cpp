@@ -333,6 +333,23 @@ TEST_F(Objects, IgnoreAChecksumHeaderOnAGet) {
   EXPECT_EQ(send("GET /bucket/k", {{"x-amz-checksum-crc32", "AAAAAA=="}, {"x-amz-te", "append-md5"}}).body, "text");
 }
 
+TEST_F(Objects, StayOnTheAskedVersionWhenAReadStartsOver) {
+  put("k", text_of(1'000'000));
+  volumes.read_failure = Errc::not_found;
+  metadata.finds = 0;
+  send("GET /bucket/k?versionId=null");
+  EXPECT_GT(metadata.finds, 1U);
+  EXPECT_EQ(metadata.version_finds, metadata.finds);
+}
+
+TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
+  metadata.finds = 0;
+  put("k", "text");
+  for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
+  EXPECT_EQ(metadata.finds, 3U);
+  EXPECT_EQ(metadata.typed_reads, 1U) << "only the lifecycle cache is filled, once a second";
+}
+
 TEST_F(Objects, AreDeletedOnlyUnderTheirCondition) {
   put("k", "text");
   const auto failed = send("DELETE /bucket/k", {{"If-Match", "\"other\""}});
