@@ -77,7 +77,7 @@ class Lake:
         return result
 
     def tier_reads(self) -> int:
-        return self.tier.requests(self.server, "GET")
+        return int(self.tier.requests(self.server, "GET"))
 
 
 @contextlib.contextmanager

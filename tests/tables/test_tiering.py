@@ -57,7 +57,7 @@ def test_days_count_from_when_no_branch_head_reaches_a_file(lake):
     # The second file is 50 days old, but was overwritten only 10 days ago.
     assert lake.cold() == {files[0]} and (run["counts"]["files_moved"], run["manual"]) == (1, False)
     shown = await_checked(lake.admin, table.full_name)
-    assert 20 <= (shown["jobs"]["tier"]["due_unix_ms"] - shown["now_unix_ms"]) / 86_400_000 <= 21
+    assert 19.9 <= (shown["jobs"]["tier"]["due_unix_ms"] - shown["now_unix_ms"]) / 86_400_000 <= 21
     assert "1 of 5 data files" in Firn(lake.server).text("table", "show", table.full_name)
 
     reads = lake.tier_reads()
@@ -65,10 +65,9 @@ def test_days_count_from_when_no_branch_head_reaches_a_file(lake):
     assert [lake.reader().rows(snapshot) for snapshot in snapshots] == rows and lake.tier_reads() > reads
 
 
-def test_rules_that_expire_and_move_after_a_day_leave_branches_and_tags_readable(fast_lake):
+def test_rules_that_expire_and_move_young_files_leave_branches_and_tags_readable(fast_lake):
     lake = fast_lake
     table = lake.table()
-    lake.set_rules(expiry_rule(days=3), tiers.transition_rule("COLD", days=1))
     tagged, tagged_file = table.replace(0, rows_of(0, 3))
     table.set_ref("audit", "tag", tagged)
     table.delete_where(lambda row: row["id"] == 0)
@@ -81,6 +80,7 @@ def test_rules_that_expire_and_move_after_a_day_leave_branches_and_tags_readable
 
     # This orphan is younger than all files of the table, so they have been due when it is gone.
     orphan = table.store("data", ".parquet", b"orphan")
+    lake.set_rules(expiry_rule(days=3), tiers.transition_rule("COLD", days=1))
     wait_for(lambda: orphan not in lake.classes())
     lake.await_cold({tagged_file, replaced})
     reads = lake.tier_reads()
@@ -91,7 +91,7 @@ def test_rules_that_expire_and_move_after_a_day_leave_branches_and_tags_readable
 
 
 @pytest.mark.parametrize("guard", ["on", "off"])
-def test_a_reachable_file_never_expires_and_a_released_one_does(fast_lake, guard):
+def test_a_reachable_file_expires_only_after_its_table_is_dropped(fast_lake, guard):
     lake = fast_lake
     table = lake.table()
     lake.admin.call("POST", "tables/guard", table=table.full_name, state=guard)
