@@ -8,7 +8,6 @@
 #include "firn/changelog/follower.h"
 #include "firn/jobs/runner.h"
 #include "firn/lifecycle/table_advisor.h"
-#include "firn/metadata/entry_value.h"
 #include "services.h"
 
 namespace firn::lifecycle {
@@ -18,13 +17,18 @@ using metadata::Change;
 using metadata::Consumer;
 using metadata::DueQueue;
 
-/// The consumer's state from the start of a scan to its first page of versions. Stored by position: append only.
-struct UploadScan {
-  metadata::Revision rules = metadata::kAbsent;
-  std::string key_marker = {};
-  std::optional<Uuid> upload_marker = {};
-  bool done = false;
-};
+Task<> advise(Services& services, BucketId id, const Rules& rules) {
+  CO_TRY_LET(const metadata::Bucket bucket, co_await find_bucket_by_id(services.metadata, id));
+  CO_TRY(co_await services.tables.rules_changed(bucket));
+  log::info("lifecycle: scanning bucket {} for its rules", bucket.name);
+  const auto findings = co_await services.tables.examine(bucket, rules);
+  if (!findings) {
+    log::warn("lifecycle: bucket {}: cannot search for tables: {}", bucket.name, findings.error().detail);
+    co_return Unit{};
+  }
+  for (const std::string& warning : findings->warnings) log::warn("lifecycle: bucket {}: {}", bucket.name, warning);
+  co_return Unit{};
+}
 
 bool acts_in(const Rule& rule, DueQueue queue) {
   if (queue == DueQueue::uploads) return rule.abort_upload_days.has_value();
@@ -36,22 +40,18 @@ bool acts_in(const Rule& rule, DueQueue queue) {
 /// Turns one bucket's changes, versions and uploads into hints. A hint may be too early, but never too late.
 class Indexer final : public changelog::Sink {
  public:
-  Indexer(Services& services, Consumer& consumer, const Rules& rules, const Clock& clock)
-      : services_(services),
-        consumer_(consumer),
-        rules_(rules),
-        evaluator_(rules, services.options.day),
-        clock_(clock) {}
+  Indexer(Services& services, BucketId bucket, const Rules& rules, const jobs::Run& run)
+      : services_(services), bucket_(bucket), rules_(rules), evaluator_(rules, services.options.day), run_(run) {}
 
   Task<> apply_changes(std::span<const Change> changes) override {
-    CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(services_.metadata, consumer_.bucket));
+    CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(services_.metadata, bucket_));
     for (const Change& change : changes) note(change, versioning.state != metadata::Versioning::State::off);
     co_return co_await flush(false);
   }
 
   Task<> apply_page(const metadata::ScanPage& page) override {
     static Counter& scanned = metrics().counter("firn_lifecycle_scanned_total", "Versions read after rule changes.");
-    const UnixMs now_ms = clock_.now_unix_ms();
+    const UnixMs now_ms = run_.context().clock.now_unix_ms();
     for (const metadata::KeyedVersion& found : page.versions.rows) {
       // The key's other versions may be on another page, so assume the place in which this one is due soonest.
       const Version version{found.key, found.object, found.latest, true, UINT32_MAX};
@@ -60,23 +60,16 @@ class Indexer final : public changelog::Sink {
       if (!found.latest) recheck(DueQueue::transition, found.key, true, false);
       if (const auto move = evaluator_.transition(version, now_ms)) hint(DueQueue::transition, found.key, move->due_ms);
     }
+    // The follower leaves out changes to the versions that it has not reached. They can affect those that it has.
+    if (page.after && page.after->below_sequence) {
+      recheck(DueQueue::expiry, page.after->key, true, false);
+      recheck(DueQueue::transition, page.after->key, true, false);
+    }
     scanned.add(page.versions.rows.size());
-    consumer_.state.clear();
-    co_return co_await flush(true);
-  }
-
-  /// Indexes one page of the existing uploads.
-  Task<> scan_uploads(UploadScan& scan) {
-    scan.done = std::ranges::none_of(rules_.rules, [](const Rule& rule) { return acts_in(rule, DueQueue::uploads); });
-    if (scan.done) co_return Unit{};
-    const metadata::UploadQuery query{
-        .bucket = consumer_.bucket, .key_marker = scan.key_marker, .upload_id_marker = scan.upload_marker};
-    CO_TRY_LET(const metadata::UploadPage page, co_await services_.metadata.list_uploads(query));
-    for (const metadata::Upload& upload : page.uploads) note_upload(upload.key, upload.initiated_ms);
-    scan.key_marker = page.next_key_marker;
-    scan.upload_marker = page.next_upload_id_marker;
-    scan.done = !page.truncated;
-    co_return co_await flush(true);
+    CO_TRY(co_await flush(true));
+    if (page.after) co_return Unit{};
+    CO_TRY(co_await scan_uploads());
+    co_return co_await advise(services_, bucket_, rules_);
   }
 
  private:
@@ -139,11 +132,27 @@ class Indexer final : public changelog::Sink {
     }
   }
 
+  /// Uploads that are created meanwhile are in the log.
+  Task<> scan_uploads() {
+    bool more = std::ranges::any_of(rules_.rules, [](const Rule& rule) { return acts_in(rule, DueQueue::uploads); });
+    metadata::UploadQuery query{.bucket = bucket_};
+    while (more) {
+      if (run_.stopping()) co_return error(Errc::cancelled);
+      CO_TRY_LET(const metadata::UploadPage page, co_await services_.metadata.list_uploads(query));
+      for (const metadata::Upload& upload : page.uploads) note_upload(upload.key, upload.initiated_ms);
+      CO_TRY(co_await flush(true));
+      query.key_marker = page.next_key_marker;
+      query.upload_id_marker = page.next_upload_id_marker;
+      more = page.truncated;
+    }
+    co_return Unit{};
+  }
+
   /// A scan can make the index as large as the bucket. On full drives it continues only with keys that are due.
   Task<> flush(bool from_scan) {
-    const UnixMs now_ms = clock_.now_unix_ms();
+    const UnixMs now_ms = run_.context().clock.now_unix_ms();
     while (!pending_.empty()) {
-      metadata::AddDueKeys command{.bucket = consumer_.bucket};
+      metadata::AddDueKeys command{.bucket = bucket_};
       while (!pending_.empty() && command.hints.size() < metadata::kDueItemsMax) {
         auto next = pending_.extract(pending_.begin());
         const Pending& pending = next.mapped();
@@ -157,55 +166,20 @@ class Indexer final : public changelog::Sink {
   }
 
   Services& services_;
-  Consumer& consumer_;
+  const BucketId bucket_;
   const Rules& rules_;
   const Evaluator evaluator_;
-  const Clock& clock_;
+  const jobs::Run& run_;
   std::map<std::pair<DueQueue, std::string>, Pending> pending_;
 };
 
-Task<> advise(Services& services, BucketId id, const Rules& rules) {
-  CO_TRY_LET(const metadata::Bucket bucket, co_await find_bucket_by_id(services.metadata, id));
-  CO_TRY(co_await services.tables.rules_changed(bucket));
-  log::info("lifecycle: scanning bucket {} for its rules", bucket.name);
-  const auto findings = co_await services.tables.examine(bucket, rules);
-  if (!findings) {
-    log::warn("lifecycle: bucket {}: cannot search for tables: {}", bucket.name, findings.error().detail);
-    co_return Unit{};
-  }
-  for (const std::string& warning : findings->warnings) log::warn("lifecycle: bucket {}: {}", bucket.name, warning);
-  co_return Unit{};
-}
-
-Task<> store_state(Services& services, Consumer consumer, std::string state) {
-  consumer.state = std::move(state);
-  const metadata::AdvanceConsumer command{consumer.bucket, std::move(consumer)};
-  CO_TRY(co_await services.metadata.execute(command));
-  co_return Unit{};
-}
-
 /// A bounded amount of one bucket's work. Returns whether more is left. The rules are read after the consumer: if they
 /// have changed in between, the consumer was restarted and cannot be advanced.
-Task<bool> index_bucket(Services& services, Consumer consumer, const Clock& clock) {
+Task<bool> index_bucket(Services& services, Consumer consumer, const jobs::Run& run) {
   CO_TRY_LET(const auto stored, co_await read_rules(services.metadata, consumer.bucket));
   if (!stored) co_return false;
-  Indexer indexer(services, consumer, stored->rules, clock);
-  const bool was_lost = consumer.lost;
-  if (!was_lost && consumer.scanning && !consumer.scanned) {
-    auto scan = metadata::decode_value<UploadScan>(consumer.state).value_or(UploadScan{});
-    if (scan.rules != stored->fence.revision) {
-      CO_TRY(co_await advise(services, consumer.bucket, stored->rules));
-      scan = UploadScan{.rules = stored->fence.revision};
-    }
-    if (!scan.done) {
-      CO_TRY(co_await indexer.scan_uploads(scan));
-      CO_TRY(co_await store_state(services, consumer, metadata::encode_value(scan)));
-      co_return true;
-    }
-  }
-  CO_TRY_LET(const bool more, co_await changelog::follow(services.metadata, consumer, indexer));
-  if (was_lost && !consumer.state.empty()) CO_TRY(co_await store_state(services, consumer, std::string()));
-  co_return more;
+  Indexer indexer(services, consumer.bucket, stored->rules, run);
+  co_return co_await changelog::follow(services.metadata, consumer, indexer);
 }
 
 /// One round over the buckets that have work.
@@ -231,7 +205,7 @@ Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run&
         progress.total += std::max(consumer.scanned_versions, count_versions(usage));
         run.set_progress(progress);
       }
-      const Result<bool> left = co_await index_bucket(services, consumer, clock);
+      const Result<bool> left = co_await index_bucket(services, consumer, run);
       if (left) backoff.succeeded(queue);
       if (!left) co_await backoff.failed(queue, left.error(), clock);
       worked = worked || left.has_value();

@@ -16,6 +16,12 @@ inline constexpr ScopedRows kDueHeadRows{Family::buckets, 'D'};  ///< queue: Due
 inline constexpr ScopedRows kDueTimeRows{Family::extents, 'D'};  ///< queue, time, object key: empty
 inline constexpr ScopedRows kDueItemRows{Family::extents, 'E'};  ///< queue, object key: DueItem
 
+/// A batch ends once its versions have so many slices, because releasing them holds up the metadata group.
+inline constexpr std::size_t kSlicesPerBatch = 20'000;
+inline std::size_t count_slices(const Object& object) {
+  return object.slices.size() + (object.tiered ? object.tiered->slices.size() : 0);
+}
+
 /// A position in a queue.
 struct DuePoint {
   UnixMs time_ms = 0;

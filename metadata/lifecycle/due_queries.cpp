@@ -12,6 +12,13 @@ namespace {
 /// A key with more versions or uploads is evaluated in pages, in turn with the other keys.
 constexpr std::uint32_t kRowsPerKeyMax = 250;
 
+/// The room that is left in a response.
+struct Room {
+  std::uint32_t rows = kDueItemsMax;
+  std::size_t slices = kSlicesPerBatch;
+  std::uint32_t rows_of_key() const { return std::min(rows, kRowsPerKeyMax); }
+};
+
 /// Keeps only the members that rules depend on, so that a response of large records stays small.
 void strip(Object& object) {
   object.parts = std::vector<PartInfo>();
@@ -20,12 +27,15 @@ void strip(Object& object) {
   object.attributes.user_metadata = NameValues();
 }
 
-Result<> read_versions(const Reader& state, BucketId bucket, std::uint32_t limit, DueKey& due) {
+Result<> read_versions(const Reader& state, BucketId bucket, Room& room, DueKey& due) {
   TRY_LET(due.claim, query::table_claim(state, bucket, due.key));
-  ScanVersions scan{.bucket = bucket, .prefix = due.key, .exact = true, .limit = limit};
+  ScanVersions scan{.bucket = bucket, .prefix = due.key, .exact = true, .limit = room.rows_of_key()};
   if (due.progress) scan.after = ScanPoint{due.key, due.progress->below_sequence};
   TRY_LET(Page<KeyedVersion> page, scan_versions(state, scan));
-  for (KeyedVersion& version : page.rows) strip(version.object);
+  for (KeyedVersion& version : page.rows) {
+    room.slices -= std::min(room.slices, count_slices(version.object));
+    strip(version.object);
+  }
   due.versions = std::move(page.rows);
   due.truncated = page.truncated;
   return {};
@@ -45,13 +55,14 @@ Result<> read_uploads(const Reader& state, BucketId bucket, std::uint32_t limit,
   return {};
 }
 
-Result<DueKey> read_key(const Reader& state, BucketQueue queue, std::string_view row, std::uint32_t limit) {
+Result<DueKey> read_key(const Reader& state, BucketQueue queue, std::string_view row, Room& room) {
   TRY_LET(DuePoint point, point_of_row(row));
   TRY_LET(const auto item, load<DueItem>(state, kDueItemRows.family, due_item_key(queue, point.key)));
   if (!item) return corrupt_row(kDueTimeRows.family, row, "a due time without its item");
   DueKey due{.key = std::move(point.key), .revision = item->revision, .progress = item->progress};
-  TRY(queue.queue == DueQueue::uploads ? read_uploads(state, queue.bucket, limit, due)
-                                       : read_versions(state, queue.bucket, limit, due));
+  TRY(queue.queue == DueQueue::uploads ? read_uploads(state, queue.bucket, room.rows_of_key(), due)
+                                       : read_versions(state, queue.bucket, room, due));
+  room.rows -= std::max(1U, static_cast<std::uint32_t>(due.versions.size() + due.uploads.size()));
   return due;
 }
 
@@ -63,11 +74,10 @@ Result<Page<DueKey>> read_due_keys(const Reader& state, const ReadDueKeys& query
   if (!head || head->floor.time_ms > query.now_ms) return page;
   const auto cursor =
       state.scan(kDueTimeRows.family, due_time_key(queue, head->floor), due_time_key(queue, {query.now_ms + 1}));
-  for (std::uint32_t left = kDueItemsMax; cursor->valid(); cursor->next()) {
-    page.truncated = left == 0;
+  for (Room room; cursor->valid(); cursor->next()) {
+    page.truncated = room.rows == 0 || room.slices == 0;
     if (page.truncated) break;
-    TRY_LET(DueKey due, read_key(state, queue, cursor->key(), std::min(left, kRowsPerKeyMax)));
-    left -= std::max(1U, static_cast<std::uint32_t>(due.versions.size() + due.uploads.size()));
+    TRY_LET(DueKey due, read_key(state, queue, cursor->key(), room));
     page.rows.push_back(std::move(due));
   }
   TRY(cursor->status());

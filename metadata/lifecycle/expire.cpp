@@ -21,7 +21,9 @@ Result<bool> hides_versions(const Context& context, BucketId bucket, const Keyed
   return page.truncated || page.rows.size() > 1;
 }
 
-Result<Rejection> expire_version(Context& context, BucketId bucket, const ExpectedVersion& expected) {
+Result<Rejection> expire_version(Context& context, BucketId bucket, const ExpectedVersion& expected,
+                                 std::size_t& slices) {
+  if (slices >= kSlicesPerBatch) return Rejection(Errc::slow_down);
   auto loaded = load_expected(context, bucket, expected);
   if (loaded.code() == Errc::precondition_failed) return Rejection(Errc::precondition_failed);
   TRY_LET(const KeyedVersion found, std::move(loaded));
@@ -38,6 +40,7 @@ Result<Rejection> expire_version(Context& context, BucketId bucket, const Expect
   DeleteObject wanted{.key = found.key};
   if (!found.latest || found.object.delete_marker) wanted.version = found.object.version;
   TRY_LET(const Deleted deleted, delete_key(context, bucket, wanted, Cause{.kind = Cause::Kind::lifecycle}));
+  slices += count_slices(found.object);
   return deleted.failure;
 }
 
@@ -56,8 +59,9 @@ Result<std::vector<Rejection>> expire_versions(Context& context, const ExpireVer
   TRY(check_limit(command.versions.size() + command.uploads.size(), kDueItemsMax, "expirations in one command"));
   TRY(check_rules_revision(context, command.bucket, command.rules));
   std::vector<Rejection> rejections;
+  std::size_t slices = 0;
   for (const ExpectedVersion& version : command.versions) {
-    TRY_LET(const Rejection rejection, expire_version(context, command.bucket, version));
+    TRY_LET(const Rejection rejection, expire_version(context, command.bucket, version, slices));
     rejections.push_back(rejection);
   }
   std::uint32_t rows = 0;

@@ -125,6 +125,21 @@ TEST_F(Expiry, SparesTheFilesOfATableWhoseGuardIsOff) {
   EXPECT_EQ(expire(seen("t/unknown")), Errc::table_unsettled);
 }
 
+TEST_F(Expiry, LeavesTheRestToTheNextCommandAfterManySlices) {
+  write({"source", "last"});
+  const Slice slice = versions("source").at(0).object.slices.at(0);
+  ExpireVersions command{bucket, rules};
+  for (const std::string key : {"a", "b", "c", "d"}) {
+    PutObject copy{.bucket = bucket, .key = key, .size_bytes = slice.length * kSlicesPerBatch / 4, .etag = etag(1)};
+    copy.body.slices.assign(kSlicesPerBatch / 4, slice);
+    ASSERT_TRUE(machine.apply(copy));
+    command.versions.push_back(seen(key));
+  }
+  command.versions.push_back(seen("last"));
+  EXPECT_EQ(execute(command).value(), (ExpireVersions::Response{{}, {}, {}, {}, Errc::slow_down}));
+  EXPECT_EQ(expire(seen("last")), std::nullopt);
+}
+
 TEST_F(Expiry, AbortsAnUploadOnlyWhenItIsDue) {
   ASSERT_TRUE(machine.apply(CreateUpload{bucket, {.id = id(9), .key = "a"}}));
   const ExpireVersions command{.bucket = bucket, .rules = rules, .uploads = {{"a", id(9), machine.now_ms + 1}}};
