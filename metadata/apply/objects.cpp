@@ -91,7 +91,6 @@ constexpr std::size_t kReleasedSlicesMax = 20'000;
 
 /// Answers for the first keys only when they had so much to let go that the rest would make too large a batch.
 Answer apply(Context& context, DeleteObjects&& remove) {
-  TRY(expect_bucket(context, remove.bucket));
   read_ahead(context, remove);
   std::vector<Deleted> all;
   all.reserve(remove.keys.size());
@@ -101,6 +100,8 @@ Answer apply(Context& context, DeleteObjects&& remove) {
     TRY_LET(Deleted deleted, writer.remove(wanted, remove.keys.front().cause));
     all.push_back(std::move(deleted));
   }
+  // A key that existed proves that the bucket does, which saves this lookup.
+  if (std::ranges::none_of(all, &Deleted::existed)) TRY(expect_bucket(context, remove.bucket));
   return AnswerValue(std::move(all));
 }
 

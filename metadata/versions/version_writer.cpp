@@ -42,7 +42,7 @@ bool is_conditional(const DeleteObject& wanted) {
 /// As in S3, If-Match on a missing key fails, but the conditions on size and time do not.
 Result<> check_delete_conditions(const DeleteObject& wanted, const Object* found) {
   constexpr UnixMs kSecondMs = 1'000;
-  if (!is_conditional(wanted) || (found == nullptr && wanted.version)) return {};
+  if (!is_conditional(wanted)) return {};
   if (found != nullptr && found->delete_marker) return Errc::precondition_failed;
   TRY(check_conditions({.if_match = wanted.conditions.if_match}, found));
   if (found == nullptr) return {};
@@ -127,6 +127,8 @@ Result<Deleted> VersionWriter::remove_or_reject(const DeleteObject& wanted, cons
     TRY_LET(found, wanted.version ? load_version_row(context_.state, bucket_, key, *wanted.version)
                                   : load_latest_marker(context_.state, bucket_, key));
   }
+  // In a bucket that was never versioned, the null version stands for the key, as in release 0.1.0.
+  if (!found && wanted.version && (is_versioned() || !wanted.version->is_null())) return Deleted{};
   TRY(check_delete_conditions(wanted, found ? &*found : nullptr));
   if (is_versioned() && !wanted.version && (found || !is_conditional(wanted))) {
     if (found && found->delete_marker) found.reset();

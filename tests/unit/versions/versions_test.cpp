@@ -67,9 +67,11 @@ TEST_F(Versions, AreNotWrittenToABucketThatIsGone) {
   PutObject conditional = put_inline(gone, "key", "rows");
   conditional.conditions.if_match = "*";
   EXPECT_EQ(machine.apply(conditional).code(), Errc::no_such_bucket);
+  EXPECT_EQ(machine.apply(DeleteObjects{gone, {{.key = "key"}}}).code(), Errc::no_such_bucket);
 }
 
 TEST_F(Versions, AreDeletedOnlyIfTheConditionsHold) {
+  EXPECT_EQ(remove({.key = "key", .conditions = {"*"}, .version = VersionId{}}).failure, Errc::no_such_key);
   set_state(State::enabled);
   const VersionId old = put("key");
   const UnixMs modified = machine.now_ms;
