@@ -139,7 +139,12 @@ Task<json::object> remove_tier(const RouteRequest& request, tiers::RemoteTiers& 
   CO_TRY(as_bad_request(co_await remotes.find(name)));
   CO_TRY(co_await check_no_rule_names(metadata, name));
   CO_TRY(co_await mover.retire(name));
-  CO_TRY(co_await remotes.erase(name));
+  if (const auto erased = co_await remotes.erase(name); !erased) {
+    co_return client_error(erased.error().code,
+                           fmt::format("Tier {} is closed for transitions, but may still exist: {}. Repeat the "
+                                       "removal, or reopen it with `firn tier add --replace`.",
+                                       name, describe_failure(erased.error())));
+  }
   co_return json::object{{"name", name}};
 }
 

@@ -138,7 +138,8 @@ Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& setting
   added.record.settings = normal;
   const auto session = state_->new_session(added);
   CO_TRY_LET(added.record.checksum, co_await probe(*session, state_->metadata, std::nullopt));
-  if (!entry) CO_TRY(co_await admit());
+  // Also for an existing tier, which an interrupted removal may have closed.
+  CO_TRY(co_await admit());
   const metadata::Revision expected = entry ? entry->revision : metadata::kAbsent;
   CO_TRY(co_await write_entry(state_->metadata, added, expected));
   log::info("{} tier {} at {}/{}/{}", entry ? "changed" : "added", tier, normal.url, normal.bucket, normal.prefix);
