@@ -1,7 +1,8 @@
 """Measures the CPU time of transitions, for Firn and for MinIO, and the bytes that Firn fetches for ranges.
 
 Both sources have six drives with 4+2 coding, and move the same objects to one remote MinIO over HTTP. Only the source's
-CPU time counts, from the new rule until the source is at rest again. Its idle rate is subtracted.
+CPU time counts, from the new rule until the source is at rest again. Its idle rate is subtracted. MinIO's scanner runs
+at its fastest, or it would find the objects only after many minutes.
 """
 
 import argparse
@@ -19,7 +20,7 @@ from harness.server import REPOSITORY, FirnServer
 
 MIB = 1 << 20
 BUCKET = "source"
-IDLE_SECONDS = 5
+IDLE_SECONDS = 15
 SETTLE_SECONDS = 5
 RANGES = 20
 
@@ -72,12 +73,12 @@ def measure_ranges(source: FirnServer, tier: tiers.Tier, body: bytes) -> dict[in
     return extra
 
 
-def run(folder: pathlib.Path, minio: pathlib.Path, body: bytes, count: int) -> dict[str, Any]:
+def run(folder: pathlib.Path, minio: pathlib.Path, body: bytes, count: int, flags: list[str]) -> dict[str, Any]:
     remote = tiers.MinioServer(folder / "remote", minio, credentials=tiers.CREDENTIALS)
-    firn = FirnServer(folder / "firn", flags=["--metrics-public", "--lifecycle-day", "1", "--reclaim-grace", "1"])
+    firn = FirnServer(folder / "firn", flags=["--metrics-public", *flags])
     other = tiers.MinioServer(folder / "minio", minio, [folder / "minio" / f"drive{i}" for i in range(6)],
                               environment={"MINIO_STORAGE_CLASS_STANDARD": "EC:2", "MINIO_SCANNER_SPEED": "fastest"})
-    results: dict[str, Any] = {"object_bytes": len(body), "objects": count}
+    results: dict[str, Any] = {"object_bytes": len(body), "objects": count, "firn_flags": flags}
     with contextlib.ExitStack() as cleanup:
         for server in (remote, firn, other):
             cleanup.callback(server.kill)
@@ -96,13 +97,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--objects", type=int, default=32)
     parser.add_argument("--object-kib", type=int, default=32 << 10)
+    parser.add_argument("--reclaim", action="store_true", help="Firn also frees the local space within the measurement")
     options = parser.parse_args()
     minio = tiers.find_minio()
     if minio is None:
         parser.error(tiers.NO_MINIO)
     body = random.Random(0).randbytes(options.object_kib << 10)
+    flags = ["--reclaim-grace", "1"] if options.reclaim else []
     with tempfile.TemporaryDirectory(prefix="transition-", dir=REPOSITORY / "build") as folder:
-        print(json.dumps(run(pathlib.Path(folder), minio, body, options.objects), indent=1))
+        print(json.dumps(run(pathlib.Path(folder), minio, body, options.objects, flags), indent=1))
 
 
 if __name__ == "__main__":

@@ -77,13 +77,16 @@ std::span<const ByteView> FrameEncoder::encode(ByteView payload) {
   checksums_.clear();
   while (!payload.empty()) {
     const std::size_t within = offset_ % kFrameBytes;
-    if (within == 0) crc_ = frame_seed(object_, offset_ / kFrameBytes);
+    if (within == 0) crc_ = seed_ = frame_seed(object_, offset_ / kFrameBytes);
     const ByteView piece = payload.first(std::min(payload.size(), kFrameBytes - within));
     payload = payload.subspan(piece.size());
     offset_ += piece.size();
     crc_ = crc32c(crc_, piece);
     pieces_.push_back(piece);
-    if (offset_ % kFrameBytes == 0 || rest_bytes() == 0) pieces_.push_back(bytes_of(checksums_.emplace_back(crc_)));
+    if (offset_ % kFrameBytes != 0 && rest_bytes() != 0) continue;
+    pieces_.push_back(bytes_of(checksums_.emplace_back(crc_)));
+    // A CRC is linear in its start value, so exchanging the seed for the running CRC saves a second pass.
+    stored_crc_ = crc32c(crc32c_combine(stored_crc_ ^ seed_, crc_, within + piece.size()), pieces_.back());
   }
   return pieces_;
 }

@@ -40,12 +40,14 @@ class FrameEncoder {
   std::uint64_t rest_bytes() const { return payload_bytes_ - offset_; }
   /// `payload` has at most `rest_bytes`. The result is valid until the next call.
   std::span<const ByteView> encode(ByteView payload);
+  /// The CRC32C of all complete frames as they are stored.
+  std::uint32_t stored_crc() const { return stored_crc_; }
 
  private:
   const Uuid object_;
   const std::uint64_t payload_bytes_;
   std::uint64_t offset_ = 0;
-  std::uint32_t crc_ = 0;
+  std::uint32_t seed_ = 0, crc_ = 0, stored_crc_ = 0;
   std::deque<std::uint32_t> checksums_;
   std::vector<ByteView> pieces_;
 };

@@ -31,15 +31,12 @@ class ObjectUpload::Body final : public outbound::BodyProducer {
 
   Task<Pieces> next() override {
     const Result<Pieces> pieces = co_await produce();
-    if (!pieces) {
-      owner_.payload_failure_ = pieces.error();
-      co_return pieces;
-    }
-    for (const ByteView piece : *pieces) crc_ = crc32c(crc_, piece);
+    if (!pieces) owner_.payload_failure_ = pieces.error();
     co_return pieces;
   }
 
-  std::uint32_t crc() const { return crc_; }
+  /// After the last piece.
+  std::uint32_t crc() const { return crc32c(crc32c(encoder_.stored_crc(), end_[0]), end_[1]); }
 
  private:
   Task<Pieces> produce() {
@@ -66,7 +63,6 @@ class ObjectUpload::Body final : public outbound::BodyProducer {
   const std::array<ByteView, 2> end_;
   std::unique_ptr<objects::ObjectReader> payload_;
   ByteView rest_;
-  std::uint32_t crc_ = 0;
   bool finished_ = false;
 };
 

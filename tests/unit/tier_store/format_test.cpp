@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "firn/base/digest.h"
+#include "firn/hash/checksum.h"
 
 namespace firn::tiers {
 namespace {
@@ -25,6 +26,7 @@ std::string encode(std::string_view payload, std::size_t piece_bytes) {
   for (std::size_t at = 0; at < payload.size(); at += piece_bytes) {
     for (const ByteView piece : encoder.encode(as_bytes(payload.substr(at, piece_bytes)))) stored += as_text(piece);
   }
+  EXPECT_EQ(encoder.stored_crc(), crc32c(0, as_bytes(stored)));
   return stored;
 }
 
