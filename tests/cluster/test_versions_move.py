@@ -2,7 +2,6 @@
 
 from cluster.test_cluster import client_with_retries
 from cluster.test_growth import wait_until_settled
-
 from harness.firn import Firn
 
 BUCKETS = ("first", "second")
