@@ -40,15 +40,15 @@ def live_bytes(server):
 class TieredBucket:
     """A versioned bucket. A version is (key, version id). A request without a response may have taken effect."""
 
-    def __init__(self, server, tier, rng, name=BUCKET):
-        self.tier, self.rng, self.name = tier, rng, name
+    def __init__(self, server, tier, rng, name=BUCKET, retries=0):
+        self.tier, self.rng, self.name, self.retries = tier, rng, name, retries
         self.use(server)
         self.stored, self.deleted = {}, set()  # The first has the MD5 of each version.
         self.s3.create_bucket(Bucket=name)
         self.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
 
     def use(self, server):
-        self.server, self.s3 = server, server.client()
+        self.server, self.s3 = server, server.client(retries=self.retries)
 
     def move(self, prefix=""):
         """Current and noncurrent versions move as soon as possible."""

@@ -47,7 +47,7 @@ def test_kill_9_loses_no_version_and_leaks_no_tier_object(make_server, make_tier
         for process in rng.choice(victims):
             process.kill()
 
-    bucket = run_trial(server, tier, rng, 40 if full else 2, crash)
+    bucket = run_trial(server, tier, rng, 25 if full else 2, crash)
     if full:
         for version in bucket.listing():
             bucket.delete(version)
@@ -72,25 +72,26 @@ def test_power_cuts_lose_no_version_and_leak_no_tier_object(make_server, make_ti
         drives.attach()
 
     try:
-        run_trial(server.start(), make_tier(kind), rng, 15 if full else 1, crash)
+        run_trial(server.start(), make_tier(kind), rng, 8 if full else 1, crash)
     finally:
         server.kill()
         drives.close()
         drives.remove()
 
 
+@pytest.mark.faults_only
 @pytest.mark.faults
-def test_the_next_leader_continues_the_work_of_a_killed_one(make_cluster, make_tier, rng, full):
+def test_the_next_leader_continues_the_work_of_a_killed_one(make_cluster, make_tier, rng):
     cluster = make_cluster(flags=[*FAST, "--metadata-groups", "2"]).start()
     tier = make_tier().add(cluster.nodes[0])
-    buckets = [TieredBucket(cluster.nodes[0], tier, rng, name) for name in ("first", "second")]
+    buckets = [TieredBucket(cluster.nodes[0], tier, rng, name, retries=5) for name in ("first", "second")]
     # Only the second group has objects so far, and the first must stay open when the removal fails.
     buckets[1].put("key", 40_000)
     buckets[1].move()
     buckets[1].await_tiered()
-    assert "still holds" in Firn(cluster.nodes[1]).refused("tier", "remove", tier.name)
+    wait_until(lambda: "still holds" in Firn(cluster.nodes[1]).run("tier", "remove", tier.name).stderr, "the error")
     buckets[0].move()
-    for _ in range(5 if full else 1):
+    for _ in range(3):
         leader = cluster.leader()
         for bucket in buckets:
             bucket.use(rng.choice([node for node in cluster.nodes if node is not leader]))

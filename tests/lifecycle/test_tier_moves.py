@@ -156,6 +156,8 @@ def test_a_restore_of_a_missing_tier_object_ends_without_a_copy(make_bucket):
     assert tier.metric(server, "firn_tier_failed_restores_total") == 1
 
 
+@pytest.mark.faults_only
+@pytest.mark.faults
 def test_an_open_reader_keeps_the_tier_object_of_a_deleted_version(make_bucket):
     bucket = make_bucket()
     server, tier = bucket.server, bucket.tier

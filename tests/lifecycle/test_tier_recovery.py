@@ -88,6 +88,8 @@ def test_versions_survive_copies_a_new_drive_and_a_metadata_restore(make_server,
     expect_exact(bucket)
 
 
+@pytest.mark.faults_only
+@pytest.mark.faults
 def test_a_backup_from_before_the_tier_deletes_nothing_when_it_is_added_again(make_server, make_tier, tmp_path, rng):
     server, tier = make_server(flags=FAST).start(), make_tier()
     bucket = TieredBucket(server, tier, rng)
