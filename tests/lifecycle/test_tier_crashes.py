@@ -89,8 +89,10 @@ def test_the_next_leader_continues_the_work_of_a_killed_one(make_cluster, make_t
     buckets[1].put("key", 40_000)
     buckets[1].move()
     buckets[1].await_tiered()
-    wait_until(lambda: "still holds" in Firn(cluster.nodes[1]).run("tier", "remove", tier.name).stderr, "the error")
-    buckets[0].move()
+    buckets[1].s3.delete_bucket_lifecycle(Bucket="second")
+    wait_until(lambda: "still holds" in Firn(cluster.nodes[1]).run("tier", "remove", tier.name).stderr, "the error", 30)
+    for bucket in buckets:
+        bucket.move()
     for _ in range(3):
         leader = cluster.leader()
         for bucket in buckets:

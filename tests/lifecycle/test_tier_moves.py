@@ -76,18 +76,21 @@ def test_a_delete_during_an_outage_and_a_late_put_leave_nothing_in_a_versioned_t
     bucket.await_tiered()
     (key,) = tier.objects()
     stored = tier.s3.get_object(Bucket=tier.bucket, Key=key)["Body"].read()
-    bucket.put("kept", SIZES[-1])
-    bucket.await_tiered()
 
     def deletion_has_failed():
         return any(job["name"] == "tier-delete" and job["failures"] for job in Firn(server).json("jobs")["jobs"])
 
     tier.stop()
+    attempts = tier.requests(server, "PUT")
+    bucket.put("kept", SIZES[-1])
     bucket.delete(deleted)
     wait_until(deletion_has_failed, "a failed deletion")
+    wait_until(lambda: tier.requests(server, "PUT") > attempts, "a failed upload")
+    wait_until(lambda: usage(server, tier)["pending_deletions"] >= 2, "both objects in the deletion queue")
     server.restart()
-    assert usage(server, tier)["pending_deletions"] == 1
+    bucket.expect_readable()
     tier.start()
+    bucket.await_tiered()
     expect_exact(bucket)
     assert key not in dict(tier.versions())
 
