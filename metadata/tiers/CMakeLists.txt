@@ -10,3 +10,4 @@ target_sources(firn_metadata PRIVATE
   tier_references.h
   tier_rows.cpp
   tier_rows.h)
+target_sources(firn_metadata_client PRIVATE content_id.cpp)

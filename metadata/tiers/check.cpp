@@ -128,6 +128,12 @@ class TierCheck : query::Checker {
   }
 
   Result<> check_tier(std::string_view key, const TierState& row) {
+    const auto count_recheck = [&](std::string_view recheck, std::string_view value) -> Result<> {
+      TRY_LET(const TierWork work, unseal_row<TierWork>(kTierFamily, recheck, value));
+      TRY(expect_queued(row.name, TierQueue::rechecks, work.position));
+      return {};
+    };
+    TRY(each(kTierFamily, keys::tier_queue_prefix(row.name, TierQueue::rechecks), count_recheck));
     TierState counted = std::move(counted_[row.name]);
     counted_.erase(row.name);
     counted.queues.resize(kTierQueues);

@@ -8,16 +8,7 @@
 namespace firn::metadata {
 namespace {
 
-Result<std::vector<TierState>> list_tiers(const Reader& state, const ListTiers&) {
-  std::vector<TierState> tiers;
-  const auto cursor = state.scan(kTierFamily, keys::kTiers, end_of_prefix(keys::kTiers));
-  for (; cursor->valid(); cursor->next()) {
-    TRY_LET(TierState tier, load_tier(state, cursor->key().substr(keys::kTiers.size())));
-    tiers.push_back(std::move(tier));
-  }
-  TRY(cursor->status());
-  return tiers;
-}
+Result<std::vector<TierState>> list_tiers(const Reader& state, const ListTiers&) { return load_tiers(state); }
 
 Result<Page<TierWork>> list_tier_work(const Reader& state, const ListTierWork& query) {
   TRY_LET(const TierState tier, load_tier(state, query.tier));

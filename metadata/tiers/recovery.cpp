@@ -1,6 +1,9 @@
 // The commands of `firn tier recover`.
 
+#include <algorithm>
+
 #include "apply/entries.h"
+#include "rows/bytes.h"
 #include "tiers/tier_rows.h"
 #include "typed/define.h"
 #include "versions/key_versions.h"
@@ -31,6 +34,7 @@ Result<bool> erase_found_pieces(KeyValues& state, const std::string& tier) {
 
 Result<bool> advance_recovery(Context& context, const AdvanceRecovery& command) {
   TRY_LET(TierState tier, load_recovering(context, command.tier));
+  if (command.action == AdvanceRecovery::Action::finish && tier.queue(TierQueue::rechecks).length > 0) return false;
   TRY(check_limit(command.pieces.size(), kPiecesMax, "pieces in one command"));
   for (const FoundPiece& piece : command.pieces) {
     TRY(check_tier_slices({piece.slice}, piece.slice.length));
@@ -50,6 +54,8 @@ Result<bool> advance_recovery(Context& context, const AdvanceRecovery& command) 
     tier.swept_ms = 0;
   }
   store_tier(context.state, tier);
+  TRY_LET(const auto tiers, load_tiers(context.state));
+  if (std::ranges::none_of(tiers, &TierState::recovering)) context.state.erase(kTierFamily, keys::kRecoveryFlag);
   return done;
 }
 
@@ -104,11 +110,37 @@ Result<std::uint64_t> repoint_versions(Context& context, const RepointVersions& 
   }
   TRY_LET(TierState tier, load_tier(context.state, command.tier));
   tier.recovery.versions_repointed += repointed;
+  for (const TierQueuePosition& position : command.rechecked) {
+    const std::string key = keys::tier_work(tier.name, TierQueue::rechecks, position);
+    TRY_LET(const auto queued, load<TierWork>(context.state, kTierFamily, key));
+    if (queued) TRY(dequeue_tier_work(context.state, tier, TierQueue::rechecks, position));
+  }
   store_tier(context.state, tier);
   return repointed;
 }
 
 }  // namespace
+
+Result<> queue_recheck(Context& context, const VersionRef& ref, const Object& version) {
+  if (!version.tiered && std::ranges::all_of(version.slices, &Slice::is_inline)) return {};
+  std::string ignored;
+  TRY_LET(const bool any_recovering, context.state.get(kTierFamily, keys::kRecoveryFlag, ignored));
+  if (!any_recovering) return {};
+  TRY_LET(auto tiers, load_tiers(context.state));
+  for (TierState& tier : tiers) {
+    if (!tier.recovering()) continue;
+    const std::string prefix = keys::found_pieces_prefix(tier, content_id(version));
+    const auto pieces = context.state.scan(kTierFamily, prefix, end_of_prefix(prefix));
+    TRY(pieces->status());
+    if (!pieces->valid() && !(version.tiered && version.tiered->tier == tier.name)) continue;
+    TierWork work{.version = ref};
+    append_big(work.position.id, ref.order.shard_epoch);
+    append_big(work.position.id, ref.order.log_index);
+    enqueue_tier_work(context.state, tier, TierQueue::rechecks, work);
+    store_tier(context.state, tier);
+  }
+  return {};
+}
 
 extern const CommandType kAdvanceRecovery = command_type<advance_recovery>(2, never_grows);
 extern const CommandType kRepointVersions = command_type<repoint_versions>(2, never_grows);

@@ -23,6 +23,9 @@ Result<> expect_empty(const TierState& tier) {
   if (tier.objects > 0) {
     return client_error(Errc::invalid_request, "Tier " + tier.name + " still holds the data of object versions.");
   }
+  if (tier.queue(TierQueue::rechecks).length > 0) {
+    return client_error(Errc::invalid_request, "Run `firn tier recover " + tier.name + "` first.");
+  }
   if (tier.queue(TierQueue::uploads).length + tier.queue(TierQueue::deletions).length == 0) return {};
   return client_error(Errc::invalid_request, "Tier " + tier.name +
                                                  " has uploads in progress, or objects that wait for deletion "
@@ -52,6 +55,7 @@ Result<Unit> change_tier(Context& context, const ChangeTier& command) {
     tier->retired = false;
     tier->recovering_epoch = tier->epoch;
     tier->recovery = {};
+    put_row(context.state, kTierFamily, keys::kRecoveryFlag, {});
   }
   if (command.action == Action::note_sweep) tier->swept_ms = context.now_ms;
   store_tier(context.state, *tier);

@@ -79,10 +79,14 @@ Result<> update_restore_queues(Context& context, const TierOwner& owner, const O
 }  // namespace
 
 Result<> update_tier_references(Context& context, const TierOwner& owner, const Object* before, const Object* after) {
+  const bool same_version = before != nullptr && after != nullptr && before->order == after->order;
+  // Only a state that was restored can be in a recovery.
+  if (context.order.shard_epoch > 1 && after != nullptr && !same_version && owner.kind == keys::HolderKind::object) {
+    TRY(queue_recheck(context, ref_of(owner, *after), *after));
+  }
   const Shares dropped = shares_of(before);
   const Shares added = shares_of(after);
   if (dropped.empty() && added.empty()) return {};
-  const bool same_version = before != nullptr && after != nullptr && before->order == after->order;
   if (!same_version || dropped != added) {
     for (const auto& [object, bytes] : added) TRY(set_reference(context, owner, *after, object, bytes));
     for (const auto& [object, bytes] : dropped) {

@@ -109,6 +109,17 @@ Result<TierState> load_tier(const Reader& state, std::string_view name) {
   return std::move(*tier);
 }
 
+Result<std::vector<TierState>> load_tiers(const Reader& state) {
+  std::vector<TierState> tiers;
+  const auto cursor = state.scan(kTierFamily, keys::kTiers, end_of_prefix(keys::kTiers));
+  for (; cursor->valid(); cursor->next()) {
+    TRY_LET(TierState tier, load_tier(state, cursor->key().substr(keys::kTiers.size())));
+    tiers.push_back(std::move(tier));
+  }
+  TRY(cursor->status());
+  return tiers;
+}
+
 void store_tier(KeyValues& state, const TierState& tier) { store(state, kTierFamily, keys::tier(tier.name), tier); }
 
 Result<> expect_open_tier(const Reader& state, std::string_view name) {

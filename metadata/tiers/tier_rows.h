@@ -44,6 +44,8 @@ std::optional<RestoreSlot> restore_slot(const Object* object);
 namespace keys {
 inline constexpr std::string_view kTierObjects = "T", kTierReferences = "U", kTierWork = "W", kTiers = "X",
                                   kFoundPieces = "Z";
+/// Exists while a tier may be recovering, so that other writes need one lookup to find out that none is.
+inline constexpr std::string_view kRecoveryFlag = "Y";
 std::string tier(std::string_view name);
 std::string tier_object(const Uuid& object);
 std::string tier_references_prefix(const Uuid& object);
@@ -68,6 +70,7 @@ bool decode(std::string_view payload, FoundPiece& row);
 
 /// Errc::not_found.
 Result<TierState> load_tier(const Reader& state, std::string_view name);
+Result<std::vector<TierState>> load_tiers(const Reader& state);
 void store_tier(KeyValues& state, const TierState& tier);
 /// Errc::not_found if the tier is retired, tier_unavailable while it needs recovery.
 Result<> expect_open_tier(const Reader& state, std::string_view name);
@@ -81,6 +84,9 @@ Result<> store_tier_object(Context& context, const Uuid& object, std::optional<T
 /// Both change `tier`, which the caller then stores. The row must be new to the queue, or be in it, respectively.
 void enqueue_tier_work(KeyValues& state, TierState& tier, TierQueue queue, const TierWork& work);
 Result<> dequeue_tier_work(KeyValues& state, TierState& tier, TierQueue queue, const TierQueuePosition& position);
+
+/// Queues a new version for the recoveries that may have to repoint it: it may be a copy or a rename of a lost one.
+Result<> queue_recheck(Context& context, const VersionRef& ref, const Object& version);
 
 /// The version, if it still has the order that `ref` names.
 Result<std::optional<KeyedVersion>> load_referred(const Reader& state, const VersionRef& ref);

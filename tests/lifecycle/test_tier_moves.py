@@ -87,6 +87,7 @@ def test_a_delete_during_an_outage_and_a_late_put_leave_nothing_in_a_versioned_t
     wait_until(deletion_has_failed, "a failed deletion")
     wait_until(lambda: tier.requests(server, "PUT") > attempts, "a failed upload")
     wait_until(lambda: usage(server, tier)["pending_deletions"] >= 2, "both objects in the deletion queue")
+    assert tier.metric(server, "firn_tier_deleted_objects_total") == 0
     server.restart()
     bucket.expect_readable()
     tier.start()

@@ -1,11 +1,13 @@
 """Tiers after the restore of an older metadata backup."""
 
 import shutil
+import threading
 
 import pytest
 from botocore.exceptions import ClientError
 from harness import tiers
 from harness.firn import Firn
+from harness.tier_proxy import TierProxy
 from harness.tier_trial import (
     FAST,
     SIZES,
@@ -26,7 +28,7 @@ def await_idle_jobs(server):
     def runs():
         return min(job["runs"] for job in Firn(server).json("jobs")["jobs"] if job["name"] in ("tier-delete", "tier-sweep"))
 
-    goal = runs() + 10
+    goal = runs() + 6
     wait_until(lambda: runs() >= goal, "the jobs")
 
 
@@ -87,6 +89,13 @@ def test_versions_survive_copies_a_new_drive_and_a_metadata_restore(make_server,
     assert bucket.listing().keys() == bucket.stored.keys()
     expect_exact(bucket)
 
+    def idle_jobs_write_nothing():
+        applied = server.status()["metadata"]["applied_index"]
+        await_idle_jobs(server)
+        return server.status()["metadata"]["applied_index"] == applied
+
+    wait_until(idle_jobs_write_nothing, "a pause in the writes")
+
 
 @pytest.mark.faults_only
 @pytest.mark.faults
@@ -108,3 +117,44 @@ def test_a_backup_from_before_the_tier_deletes_nothing_when_it_is_added_again(ma
     assert Firn(server).json("tier", "recover", tier.name)["versions_repointed"] == 1
     expect_exact(bucket)
     assert Firn(server).status_when(lambda status: status["objects_below_full_redundancy"] == 0)
+
+
+@pytest.mark.faults_only
+@pytest.mark.faults
+def test_a_recovery_finds_a_copy_made_behind_its_walk_and_keeps_a_last_local_copy(make_server, make_tier, tmp_path, rng):
+    server, tier = make_server(flags=FAST).start(), make_tier()
+    with TierProxy(tier.remote) as proxy:
+        bucket = TieredBucket(server, tier.add(server, url=proxy.url), rng)
+        restored = bucket.put("early/restored", SIZES[-1])
+        bucket.move("early/")
+        bucket.await_tiered()
+        (probed,) = tier.objects()
+        wait_until(lambda: live_bytes(server) == 0, "the local space")
+        bucket.restore(restored, days=3600)
+        wait_until(lambda: bucket.restore_state(restored) == "restored", "the restore")
+        local_bytes = live_bytes(server)
+        moved = bucket.put("late/moved", SIZES[-1])
+        Firn(server).text("metadata", "backup", tmp_path / "backup")
+        bucket.move("late/")
+        bucket.await_tiered()
+        wait_until(lambda: live_bytes(server) == local_bytes, "the local space")
+        restore_and_start(server, tmp_path / "backup")
+        bucket.s3.delete_bucket_lifecycle(Bucket=bucket.name)
+        tier.s3.delete_object(Bucket=tier.bucket, Key=probed)
+
+        walking, copied = threading.Event(), threading.Event()
+
+        def hold_the_walk(request):
+            if request.path.endswith(probed):
+                walking.set()
+                copied.wait(120)
+
+        proxy.script = hold_the_walk
+        with Firn(server).start("tier", "recover", tier.name) as recovery:
+            assert walking.wait(120)
+            copy = bucket.copy(moved, "copy")
+            bucket.delete(moved)
+            copied.set()
+            assert recovery.communicate(timeout=120) and recovery.returncode == 0
+        assert list(bucket.tiered()) == [copy]
+        expect_exact(bucket)

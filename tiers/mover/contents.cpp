@@ -1,8 +1,5 @@
 #include "contents.h"
 
-#include <cstring>
-
-#include "firn/base/digest.h"
 #include "firn/metadata/wire.h"
 
 namespace firn::tiers {
@@ -13,24 +10,11 @@ namespace wire = metadata::wire;
 constexpr char kVersion = 1;
 constexpr std::size_t kItemField = 1;
 
-struct ContentIdentity {
-  std::uint64_t size_bytes = 0;
-  std::string etag;
-  metadata::Checksum checksum;
-};
-
 bool lies_within(std::uint64_t offset, std::uint64_t length, std::uint64_t size) {
   return length > 0 && offset <= size && length <= size - offset;
 }
 
 }  // namespace
-
-Uuid content_id(const metadata::Object& object) {
-  const std::string identity = wire::encode(ContentIdentity{object.size_bytes, object.etag, object.checksum});
-  Uuid id;
-  std::memcpy(id.bytes.data(), sha256(as_bytes(identity)).data(), id.bytes.size());
-  return id;
-}
 
 std::string encode_contents(const std::vector<ContentsItem>& items) {
   std::string bytes(1, kVersion);

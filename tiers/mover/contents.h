@@ -13,7 +13,7 @@ namespace firn::tiers {
 
 /// A run of one version's bytes. Stored by position (wire.h): append only.
 struct ContentsItem {
-  Uuid content;  ///< See `content_id`.
+  Uuid content;  ///< See `metadata::content_id`.
   std::uint64_t version_offset = 0;
   std::uint64_t object_offset = 0;
   std::uint64_t length = 0;
@@ -25,9 +25,6 @@ struct ContentsItem {
 };
 
 inline constexpr std::size_t kContentsItemsMax = 1000;
-
-/// A hash of the size, the entity tag and the checksum. Copies, renames and moves keep it.
-Uuid content_id(const metadata::Object& object);
 
 std::string encode_contents(const std::vector<ContentsItem>& items);
 /// Errc::unsupported_version; corrupt, also for an item outside of the payload.

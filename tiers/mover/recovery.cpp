@@ -11,7 +11,6 @@ namespace {
 
 using metadata::AdvanceRecovery;
 using metadata::Repointing;
-using Slices = std::vector<metadata::TierSlice>;
 
 constexpr std::size_t kReadsInFlight = 8;
 constexpr std::size_t kBucketsPerPage = 1000;
@@ -27,21 +26,18 @@ class Recovery {
 
   Task<> run() {
     Result<> result = co_await index_objects();
-    // A version that is renamed during a walk can evade it.
-    for (bool again = indexed_ || lane_.tier.queue(metadata::TierQueue::restored).length > 0; result && again;) {
-      const std::uint64_t before = lane_.done;
-      result = co_await walk_buckets();
-      again = lane_.done != before;
-    }
+    const bool has_restored = lane_.tier.queue(metadata::TierQueue::restored).length > 0;
+    if (result && (indexed_ || has_restored)) result = co_await walk_buckets();
     if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
     if (!result && result.code() != Errc::tier_unavailable && result.code() != Errc::corrupt) co_return result;
     if (!result) report_.failure = std::string(to_string(result.error().code)) + ": " + result.error().detail;
+    CO_TRY(co_await end());
     if (report_.failure.empty()) {
       log::info("tier {} is recovered: {} versions repointed", tier_, lane_.done);
     } else {
       log::error("the recovery of tier {} has failed: {}", tier_, report_.failure);
     }
-    co_return co_await end();
+    co_return Unit{};
   }
 
   /// For a tier that was added after the restore: it needs no recovery if its store holds nothing of this group.
@@ -68,8 +64,26 @@ class Recovery {
   Task<> end() {
     const auto action = report_.failure.empty() ? AdvanceRecovery::Action::finish : AdvanceRecovery::Action::fail;
     for (bool done = false; !done;) {
+      if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
+      if (report_.failure.empty()) CO_TRY(co_await recheck());
       CO_TRY_LET(done, co_await advance(action));
     }
+    co_return Unit{};
+  }
+
+  /// Handles a page of the versions that copies and renames have created since the recovery began.
+  Task<> recheck() {
+    CO_TRY_LET(const auto page, co_await lane_.list(metadata::TierQueue::rechecks, 0, metadata::kPageRowsMax));
+    metadata::RepointVersions done{.scope = lane_.scope(), .tier = tier_};
+    for (const metadata::TierWork& work : page.rows) {
+      done.rechecked.push_back(work.position);
+      auto found = co_await find_referred(services_, work.version);
+      if (found.code() == Errc::precondition_failed) continue;
+      if (!found) co_return found.error();
+      const std::vector<metadata::KeyedVersion> rows(1, {work.version.key, std::move(found->object)});
+      CO_TRY(co_await repoint(work.version.bucket, rows));
+    }
+    if (!page.rows.empty()) CO_TRY(co_await services_.metadata.execute(std::move(done)));
     co_return Unit{};
   }
 
@@ -129,18 +143,18 @@ class Recovery {
     for (bool more = true; more;) {
       if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
       CO_TRY_LET(const auto page, co_await services_.metadata.read(scan));
-      metadata::FindTierCopies find{.scope = lane_.scope(), .tier = tier_};
-      for (const auto& row : page.rows) find.contents.emplace_back(content_id(row.object), row.object.size_bytes);
-      CO_TRY_LET(const auto copies, co_await services_.metadata.read(std::move(find)));
-      CO_TRY(co_await repoint(bucket, page.rows, copies));
+      CO_TRY(co_await repoint(bucket, page.rows));
       more = page.truncated;
       if (more) scan.after = metadata::ScanPoint{page.rows.back().key, page.rows.back().object.version.sequence};
     }
     co_return Unit{};
   }
 
-  Task<> repoint(BucketId bucket, const std::vector<metadata::KeyedVersion>& rows, const std::vector<Slices>& copies) {
+  Task<> repoint(BucketId bucket, const std::vector<metadata::KeyedVersion>& rows) {
     constexpr std::size_t kSlicesPerCommand = 10'000;
+    metadata::FindTierCopies find{.scope = lane_.scope(), .tier = tier_};
+    for (const auto& row : rows) find.contents.emplace_back(content_id(row.object), row.object.size_bytes);
+    CO_TRY_LET(const auto copies, co_await services_.metadata.read(std::move(find)));
     metadata::RepointVersions command{.scope = lane_.scope(), .tier = tier_};
     std::size_t slices = 0;
     for (std::size_t i = 0; i < rows.size(); ++i) {
@@ -186,8 +200,9 @@ class Recovery {
       const metadata::Tiered location{.tier = tier_, .slices = wanted.found};
       CO_TRY(co_await read_whole(services_.remotes.read(location, {0, object.size_bytes}), object));
     }
-    if (local) wanted.keep = Repointing::Keep::local;
-    co_return local || !wanted.found.empty();
+    // Without another copy, the local one stays even if it is unreadable: its drives may only be down.
+    if (local || wanted.found.empty()) wanted.keep = Repointing::Keep::local;
+    co_return !object.is_remote() || !wanted.found.empty();
   }
 
   /// A removal may have reached only some drives, so a sample would prove nothing.

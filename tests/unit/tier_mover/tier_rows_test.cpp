@@ -216,6 +216,31 @@ TEST_F(Tiers, NothingIsDeletedBetweenAMetadataRestoreAndTheEndOfItsRecovery) {
   EXPECT_EQ(change(Objects::queue_orphan, 6).value(), 0U);
 }
 
+TEST_F(Tiers, ARecoveryCannotFinishBeforeItHasSeenAVersionThatWasRenamedMeanwhile) {
+  write_to_tier(1, {"z"});
+  restore_metadata();
+  ASSERT_TRUE(change(ChangeTier::Action::begin_recovery));
+  ASSERT_TRUE(machine.apply(RenameObject{bucket, "z", "a"}));
+  write({"unrelated"});
+  const AdvanceRecovery finish{{}, "COLD", AdvanceRecovery::Action::finish};
+  EXPECT_FALSE(execute(finish).value());
+  EXPECT_EQ(machine.problem(), "");
+  const std::vector<TierWork> rechecks = queue(TierQueue::rechecks);
+  ASSERT_EQ(rechecks.size(), 1U);
+  EXPECT_EQ(rechecks[0].version.key, "a");
+  ASSERT_TRUE(execute(RepointVersions{.tier = "COLD", .rechecked = {rechecks[0].position}}));
+  EXPECT_TRUE(execute(finish).value());
+  ASSERT_TRUE(machine.apply(RenameObject{bucket, "a", "b"}));
+  EXPECT_TRUE(queue(TierQueue::rechecks).empty());
+}
+
+TEST_F(Tiers, TheMoveOfAVersionOf5TiBFitsInACommand) {
+  constexpr std::uint64_t kPieceBytes = 256 << 20;
+  MoveVersions command{.moves = {{}}};
+  command.moves[0].slices.resize((5ULL << 40) / kPieceBytes, {object(1), kPieceBytes, 0, kPieceBytes});
+  EXPECT_LT(encode_typed(command).payload.size(), kCommandBytesMax / 2);
+}
+
 TEST_F(Tiers, ATierThatIsAddedAfterAMetadataRestoreNeedsRecoveryToo) {
   ASSERT_TRUE(change(ChangeTier::Action::retire));
   restore_metadata();

@@ -42,8 +42,9 @@ enum class TierQueue : std::uint8_t {
   repacks = 2,    ///< Objects of which at most half is referenced.
   restores = 3,   ///< Versions that wait for a local copy. Their time is 0.
   restored = 4,   ///< Versions with a local copy, by its end.
+  rechecks = 5,   ///< Versions that were created during a recovery, and that its walk may miss. Their time is 0.
 };
-inline constexpr std::size_t kTierQueues = 5;
+inline constexpr std::size_t kTierQueues = 6;
 
 struct TierQueuePosition {
   UnixMs time_ms = 0;
@@ -184,14 +185,17 @@ struct RecallVersion {
   std::optional<BodyRef> body;  ///< Unset: keeps the restored copy.
 };
 
+/// A hash of the size, the entity tag and the checksum. Copies, renames and moves keep it.
+Uuid content_id(const Object& object);
+
 /// A run of a version's bytes that a recovery has found in a tier object.
 struct FoundPiece {
-  Uuid content;  ///< Equal for versions with equal bytes.
+  Uuid content;
   std::uint64_t version_offset = 0;
   TierSlice slice;
 };
 
-/// Command: stores the progress of a recovery. Returns false if `finish` has to be repeated.
+/// Command: stores the progress of a recovery. Returns false if it has to be repeated. `finish` waits for rechecks.
 /// Errc::stale_attempt if none is under way.
 struct AdvanceRecovery {
   using Response = bool;
@@ -217,6 +221,7 @@ struct RepointVersions {
   BucketId scope;
   std::string tier;
   std::vector<Repointing> versions;
+  std::vector<TierQueuePosition> rechecked = {};  ///< These leave the queue.
 };
 
 /// Query: the group's tiers, including retired ones.
