@@ -45,9 +45,6 @@ Answer apply(Context& context, DeleteObjects&& remove);
 Answer apply(Context& context, RenameObject&& rename);
 Answer apply(Context& context, PutTags&& tags);
 Result<std::optional<Object>> load_object(const Context& context, BucketId bucket, std::string_view key);
-/// Makes `object` the current one of its key in place of `replaced`: record, holders and usage.
-Result<> put_current(Context& context, BucketId bucket, std::string_view key, const Object& object,
-                     const std::optional<Object>& replaced);
 
 // multipart.cpp, complete.cpp
 Answer apply(Context& context, CreateUpload&& create);
