@@ -73,7 +73,7 @@ HEALTHY = {"firn_objects_unreadable": 0, "firn_objects_below_full_redundancy": 0
            "firn_drive_free_bytes": 50, "firn_drive_capacity_bytes": 100, "firn_clock_difference_seconds": 0,
            "firn_tls_certificate_expiry_seconds": 90 * 86400, 'firn_tier_errors_total{kind="corrupt"}': 3,
            "firn_tier_needs_recovery": 0, "firn_event_lag_seconds": 10}
-# Changes to HEALTHY (None removes the metric, and a string is a rising series), and the alerts that fire after two hours.
+# Changes to HEALTHY (None removes the metric, a string is a rising series), and the alerts that fire after two hours.
 FAULTS = [({}, []),
           ({"firn_objects_unreadable": 46}, ["FirnObjectsUnreadable"]),
           ({"firn_objects_unreadable": None}, ["FirnObjectHealthUnknown"]),

@@ -4,6 +4,7 @@ import datetime
 import email.utils
 
 import pytest
+
 from harness.firn import Firn
 from harness.lifecycle_rules import (
     PAST,
@@ -89,11 +90,22 @@ def test_rules_come_back_as_they_were_put(s3, wire, bucket):
     tags = [{"Key": "b", "Value": "2"}, {"Key": "a", "Value": ""}]
     rules = [
         {"ID": "legacy <&>", "Prefix": "a/", "Status": "Disabled", "Expiration": {"Date": PAST}},
-        rule("all", Filter={}, Expiration={"ExpiredObjectDeleteMarker": True},
-             AbortIncompleteMultipartUpload={"DaysAfterInitiation": 7}),
-        rule("tag", Filter={"Tag": tags[0]}, NoncurrentVersionExpiration={"NoncurrentDays": 2, "NewerNoncurrentVersions": 3}),
-        rule("and", Filter={"And": {"Prefix": "b/", "Tags": tags, "ObjectSizeGreaterThan": 0, "ObjectSizeLessThan": 9}},
-             Expiration={"Days": 30}),
+        rule(
+            "all",
+            Filter={},
+            Expiration={"ExpiredObjectDeleteMarker": True},
+            AbortIncompleteMultipartUpload={"DaysAfterInitiation": 7},
+        ),
+        rule(
+            "tag",
+            Filter={"Tag": tags[0]},
+            NoncurrentVersionExpiration={"NoncurrentDays": 2, "NewerNoncurrentVersions": 3},
+        ),
+        rule(
+            "and",
+            Filter={"And": {"Prefix": "b/", "Tags": tags, "ObjectSizeGreaterThan": 0, "ObjectSizeLessThan": 9}},
+            Expiration={"Days": 30},
+        ),
     ]
     put_rules(s3, bucket, *rules, TransitionDefaultMinimumObjectSize="all_storage_classes_128K")
     found = s3.get_bucket_lifecycle_configuration(Bucket=bucket)
@@ -120,7 +132,9 @@ def test_responses_name_the_expiry_date_and_follow_rule_changes_at_once(s3, buck
         head = s3.head_object(Bucket=bucket, Key="logs/a")
         date = email.utils.format_datetime(midnight_after(head["LastModified"], days), usegmt=True)
         expected = f'expiry-date="{date}", rule-id="{name}"'
-        assert [each["Expiration"] for each in (put, head, s3.get_object(Bucket=bucket, Key="logs/a"))] == [expected] * 3
+        assert [each["Expiration"] for each in (put, head, s3.get_object(Bucket=bucket, Key="logs/a"))] == [
+            expected
+        ] * 3
     assert "Expiration" not in s3.put_object(Bucket=bucket, Key="other", Body=b"x")
 
     upload = s3.create_multipart_upload(Bucket=bucket, Key="logs/b")
@@ -136,8 +150,13 @@ def test_a_new_rule_reaches_existing_objects_and_check_shows_what_is_left(server
     assert firn.run("lifecycle", "check", "no-such-bucket").returncode == 1
     for key in ("logs/a", "logs/b", "tmp/c", "kept"):
         s3.put_object(Bucket=bucket, Key=key, Body=b"12345")
-    put_rules(s3, bucket, rule("logs", "logs/", Expiration={"Days": 30}), rule("tmp", "tmp/", Expiration={"Date": PAST}),
-              rule("off", Status="Disabled", Expiration={"Date": PAST}))
+    put_rules(
+        s3,
+        bucket,
+        rule("logs", "logs/", Expiration={"Days": 30}),
+        rule("tmp", "tmp/", Expiration={"Date": PAST}),
+        rule("off", Status="Disabled", Expiration={"Date": PAST}),
+    )
     await_equal(lambda: keys_of(s3, bucket), ["kept", "logs/a", "logs/b"], seconds=60)
     await_indexed(server, bucket)
 
@@ -147,4 +166,6 @@ def test_a_new_rule_reaches_existing_objects_and_check_shows_what_is_left(server
     assert (action["action"], action["count"], action["bytes"], action["due_now"]) == ("expire_current", 2, 10, 0)
     assert (action["first_unix_ms"], others, check["sample"]) == (due.timestamp() * 1000, [[], []], False)
     text = firn.text("lifecycle", "check", bucket)
-    assert due.strftime("%Y-%m-%d 00:00") in text and "disabled" in text and "scan of existing objects is complete" in text
+    assert (
+        due.strftime("%Y-%m-%d 00:00") in text and "disabled" in text and "scan of existing objects is complete" in text
+    )

@@ -7,6 +7,7 @@ import time
 import uuid
 
 import pytest
+
 from harness import tiers
 from harness.cluster import clock_of
 from harness.firn import Firn
@@ -60,7 +61,9 @@ def put_many(server, bucket, keys):
 def history(s3, bucket, prefix=""):
     """The ids of the versions, and the keys of the delete markers."""
     page = s3.list_object_versions(Bucket=bucket, Prefix=prefix)
-    return [each["VersionId"] for each in page.get("Versions", [])], [each["Key"] for each in page.get("DeleteMarkers", [])]
+    return [each["VersionId"] for each in page.get("Versions", [])], [
+        each["Key"] for each in page.get("DeleteMarkers", [])
+    ]
 
 
 def set_versioning(s3, bucket, status="Enabled"):
@@ -121,10 +124,14 @@ def test_a_replaced_or_deleted_rule_expires_nothing_more(server, s3):
 def test_versions_become_noncurrent_then_expire_and_their_marker_follows(server, s3, bucket):
     put(s3, bucket, "gone/null")
     set_versioning(s3, bucket)
-    put_rules(s3, bucket, rule("gone", "gone/", Expiration={"Days": 1}, NoncurrentVersionExpiration={"NoncurrentDays": 1}),
-              rule("hidden", "hidden/", Expiration={"Days": 1}),
-              rule("few", "few/", NoncurrentVersionExpiration={"NoncurrentDays": 1, "NewerNoncurrentVersions": 2}),
-              rule("markers", "markers/", Expiration={"ExpiredObjectDeleteMarker": True}))
+    put_rules(
+        s3,
+        bucket,
+        rule("gone", "gone/", Expiration={"Days": 1}, NoncurrentVersionExpiration={"NoncurrentDays": 1}),
+        rule("hidden", "hidden/", Expiration={"Days": 1}),
+        rule("few", "few/", NoncurrentVersionExpiration={"NoncurrentDays": 1, "NewerNoncurrentVersions": 2}),
+        rule("markers", "markers/", Expiration={"ExpiredObjectDeleteMarker": True}),
+    )
     put(s3, bucket, "gone/a")
     hidden = put(s3, bucket, "hidden/a")
     few = [put(s3, bucket, "few/a") for _ in range(5)]
@@ -180,7 +187,9 @@ def test_kill_9_loses_no_due_object_and_expires_no_other(make_server, rng, full)
     for number in range(10 if full else 2):
         kept += [f"{number:02}/kept/{n:03}" for n in range(100)]
         put_many(server, bucket, kept[-100:] + [f"{number:02}/due/{n}" for n in range(100)])
-        put_rules(server.client(), bucket, *(rule(f"r{n}", f"{n:02}/due/", Expiration={"Days": 1}) for n in range(number + 1)))
+        put_rules(
+            server.client(), bucket, *(rule(f"r{n}", f"{n:02}/due/", Expiration={"Days": 1}) for n in range(number + 1))
+        )
         time.sleep(rng.choice([0, rng.random() / 10, rng.random() * 2]))
         server.restart()
     s3 = server.client()
@@ -239,7 +248,11 @@ def test_a_hanging_tier_holds_up_neither_expiry_nor_other_tiers(make_server, mak
 
     slow.resume()
     await_equal(lambda: [classes(s3, bucket) for bucket in waiting], [["SLOW"]] * 10)
-    put_rules(s3, waiting[0], rule("both", Transitions=[{"Days": 0, "StorageClass": "SLOW"}, {"Days": 1, "StorageClass": "FAST"}]))
+    put_rules(
+        s3,
+        waiting[0],
+        rule("both", Transitions=[{"Days": 0, "StorageClass": "SLOW"}, {"Days": 1, "StorageClass": "FAST"}]),
+    )
     await_equal(lambda: classes(s3, waiting[0]), ["FAST"])
 
 
@@ -267,7 +280,9 @@ def test_expiry_continues_in_every_metadata_group_after_the_leader_is_killed(mak
     for bucket in buckets:
         for key in ("due/before", "kept", "later/a"):
             put(s3, bucket, key)
-        put_rules(s3, bucket, rule("due", "due/", Expiration={"Date": PAST}), rule("later", "later/", Expiration={"Days": 3}))
+        put_rules(
+            s3, bucket, rule("due", "due/", Expiration={"Date": PAST}), rule("later", "later/", Expiration={"Days": 3})
+        )
     leader.kill()
     for bucket in buckets:
         put(s3, bucket, "due/after")

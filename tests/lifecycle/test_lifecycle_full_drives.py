@@ -3,6 +3,7 @@
 import pytest
 from fault import test_disk_space
 from fault.test_full_disk import BUCKET, put
+
 from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, put_rules, rule
 
 make_server = test_disk_space.make_server
@@ -25,5 +26,7 @@ def test_a_version_expires_on_a_full_volume(make_server, rng):
     test_disk_space.fill(s3, body)
 
     s3.delete_object(Bucket=BUCKET, Key="due", VersionId=above)
-    await_equal(lambda: {"Versions", "DeleteMarkers"} & set(s3.list_object_versions(Bucket=BUCKET, Prefix="due")), set())
+    await_equal(
+        lambda: {"Versions", "DeleteMarkers"} & set(s3.list_object_versions(Bucket=BUCKET, Prefix="due")), set()
+    )
     assert put(s3, "more", body) == 507

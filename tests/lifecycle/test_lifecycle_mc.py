@@ -3,6 +3,7 @@
 import subprocess
 
 import pytest
+
 from harness import tiers
 from harness.lifecycle_rules import await_equal
 

@@ -4,6 +4,7 @@ import collections
 import time
 
 import pytest
+
 from harness import tiers
 from harness.failing_drives import DriveSet, Unavailable
 from harness.firn import Firn

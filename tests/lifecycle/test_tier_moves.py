@@ -4,6 +4,7 @@ import hashlib
 import pathlib
 
 import pytest
+
 from harness import tiers
 from harness.firn import Firn
 from harness.tier_trial import (

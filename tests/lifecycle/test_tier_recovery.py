@@ -5,6 +5,8 @@ import threading
 
 import pytest
 from botocore.exceptions import ClientError
+from s3.test_restore_again import restore_and_start
+
 from harness import tiers
 from harness.firn import Firn
 from harness.tier_proxy import TierProxy
@@ -17,7 +19,6 @@ from harness.tier_trial import (
     usage,
     wait_until,
 )
-from s3.test_restore_again import restore_and_start
 
 make_tier = tiers.make_tier
 
@@ -26,7 +27,9 @@ def await_idle_jobs(server):
     """Until the jobs that delete have had several turns."""
 
     def runs():
-        return min(job["runs"] for job in Firn(server).json("jobs")["jobs"] if job["name"] in ("tier-delete", "tier-sweep"))
+        return min(
+            job["runs"] for job in Firn(server).json("jobs")["jobs"] if job["name"] in ("tier-delete", "tier-sweep")
+        )
 
     goal = runs() + 6
     wait_until(lambda: runs() >= goal, "the jobs")
@@ -121,7 +124,9 @@ def test_a_backup_from_before_the_tier_deletes_nothing_when_it_is_added_again(ma
 
 @pytest.mark.faults_only
 @pytest.mark.faults
-def test_a_recovery_finds_a_copy_made_behind_its_walk_and_keeps_a_last_local_copy(make_server, make_tier, tmp_path, rng):
+def test_a_recovery_finds_a_copy_made_behind_its_walk_and_keeps_a_last_local_copy(
+    make_server, make_tier, tmp_path, rng
+):
     server, tier = make_server(flags=FAST).start(), make_tier()
     with TierProxy(tier.remote) as proxy:
         bucket = TieredBucket(server, tier.add(server, url=proxy.url), rng)
