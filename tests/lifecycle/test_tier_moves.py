@@ -120,6 +120,8 @@ def test_an_upload_whose_sender_was_killed_is_deleted_without_a_sweep(make_bucke
     assert late not in tier.objects()
 
 
+@pytest.mark.faults_only
+@pytest.mark.faults
 def test_a_half_empty_pack_is_replaced_while_another_tier_hangs(make_bucket, make_tier, rng):
     bucket = make_bucket()
     server, tier = bucket.server, bucket.tier
