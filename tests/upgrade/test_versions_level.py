@@ -1,4 +1,4 @@
-"""Versioning across the upgrade from release 0.1.0: invariants F1 and F2."""
+"""Versioning across the upgrade from 0.1.0: rollback works at level 1, and old data opens at level 2."""
 
 import datetime
 

@@ -46,7 +46,6 @@ class Follower : public History {
   Consumer consumer;
 };
 
-// C2, C4
 TEST_F(Follower, AScanEndsUnderContinuousWritesAndEqualsTheBucket) {
   mirror.reads_bytes = true;
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
@@ -68,7 +67,6 @@ TEST_F(Follower, AScanEndsUnderContinuousWritesAndEqualsTheBucket) {
   }
 }
 
-// C4
 TEST_F(Follower, AScanResumesAfterInterruptionsAndStartsAgainWhenLost) {
   mirror.strict = false;
   int interruptions = 0, losses = 0;

@@ -42,7 +42,6 @@ TEST_F(ChangeLog, ABucketWithoutVersioningAndConsumersWritesNothing) {
   EXPECT_NE(add("events").cursor, before.position) << "the history differs, so the position must";
 }
 
-// C1
 TEST_F(ChangeLog, EachEffectHasOneRow) {
   add("events");
   put("a", "12345");
@@ -63,7 +62,6 @@ TEST_F(ChangeLog, EachEffectHasOneRow) {
   EXPECT_FALSE(changes[0].record);
 }
 
-// C1
 TEST_F(ChangeLog, ReplayingItReproducesTheBucketAndARejectedCommandHasNoRow) {
   add("mirror");
   Mirror mirror(*this);
@@ -81,7 +79,6 @@ TEST_F(ChangeLog, ReplayingItReproducesTheBucketAndARejectedCommandHasNoRow) {
   EXPECT_GT(rejected, 50U);
 }
 
-// C1
 TEST_F(ChangeLog, EntriesOfTheBucketAreLoggedOnlyIfTheyChange) {
   using enum EntryChange::Action;
   const EntryChange rules{.action = put, .kind = "rules", .key = "k", .value = "v"};
@@ -97,7 +94,6 @@ TEST_F(ChangeLog, EntriesOfTheBucketAreLoggedOnlyIfTheyChange) {
   EXPECT_EQ(changes[0].entry_kind + changes[0].key + changes[0].value, "ruleskv");
 }
 
-// C1
 TEST_F(ChangeLog, NamespacesNamesAndPointersOfTablesAreLogged) {
   add("site");
   const TableName name{{"a", "b"}, "t"}, renamed{{"a"}, "u"};
@@ -186,7 +182,6 @@ TEST_F(ChangeLog, ACursorMovesOnlyForwardToAPositionOfTheLog) {
   EXPECT_EQ(add("c").cursor, changes[1].position);
 }
 
-// C3
 TEST_F(ChangeLog, TrimmingStopsAtTheSlowestCursor) {
   add("fast");
   add("slow");
@@ -200,7 +195,6 @@ TEST_F(ChangeLog, TrimmingStopsAtTheSlowestCursor) {
   EXPECT_EQ(trim().row_bytes, 0U);
 }
 
-// C3
 TEST_F(ChangeLog, AConsumerSeesEverySequenceNumberOrIsMarkedLost) {
   int losses = 0, reads = 0;
   for (const char* name : {"a", "b", "c"}) add(name, name[0] == 'a');
@@ -279,7 +273,6 @@ TEST_F(ChangeLog, OnlyAddingIsRejectedOnFullDrives) {
   EXPECT_FALSE(grows(TrimChanges{}));
 }
 
-// C2
 TEST_F(HeldBytesOfLog, StayReadableUntilTheCursorHasPassedTheirLoss) {
   add("events");
   add("site", true);
@@ -305,7 +298,6 @@ TEST_F(HeldBytesOfLog, StayReadableUntilTheCursorHasPassedTheirLoss) {
   EXPECT_TRUE(machine.state.rows(Family::inline_bodies).empty());
 }
 
-// C2
 TEST_F(HeldBytesOfLog, IncludeTheLocalAndTheTieredCopyOfAVersionThatMoved) {
   constexpr std::uint64_t kBytes = 1 << 20;
   const Uuid object{{0, 1}};

@@ -38,7 +38,7 @@ class VersionsOnANode : public testing::Test {
   BucketId bucket;
 };
 
-/// Invariant F1: the previous release would ignore these members and apply another command.
+/// The previous release would ignore these members and apply another command.
 TEST_F(VersionsOnANode, AreNotProposedAtLevel1) {
   ASSERT_NO_FATAL_FAILURE(start(1));
   put("key", 1);

@@ -189,7 +189,7 @@ TEST(VersionRecord, KeepsEveryMemberAndRejectsAnyFlippedByte) {
   }
 }
 
-/// Invariant V1: no path removes a locked version or shortens compliance retention.
+/// No path removes a locked version or shortens compliance retention.
 class ObjectLock : public Versions {
  protected:
   ObjectLock() { EXPECT_TRUE(execute(ConfigureVersioning{bucket, State::enabled, DefaultRetention{}})); }
@@ -301,7 +301,6 @@ class CountingReader final : public Reader {
   const Reader& state_;
 };
 
-/// Invariant V2.
 TEST_F(Versions, AreNotReadByAListingOfObjects) {
   set_state(State::enabled);
   const auto put_all = [this](const std::string& suffix) {
