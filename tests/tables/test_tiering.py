@@ -14,32 +14,22 @@ from harness.table_tiering import SHORT_DAY, Lake, expiry_rule, move_history, ni
 from harness.table_writer import column
 
 
-def running(request, tmp_path_factory, *flags):
-    with tiered_server(tmp_path_factory.mktemp("tiering"), *flags) as (server, tier):
-        request.session.servers = [*getattr(request.session, "servers", []), server]
-        yield server, tier
-        request.session.servers.remove(server)
-
-
-@pytest.fixture(scope="module")
-def real_days(request, tmp_path_factory):
-    yield from running(request, tmp_path_factory)
-
-
-@pytest.fixture(scope="module")
-def short_days(request, tmp_path_factory):
-    yield from running(request, tmp_path_factory, *SHORT_DAY)
+def running(request, folder, *flags):
+    """Each test has its own server, because the background jobs of another test would count as requests to the tier."""
+    with tiered_server(folder, *flags) as (server, tier):
+        request.node.servers = [server]
+        yield Lake(server, tier)
 
 
 @pytest.fixture
-def lake(real_days):
-    return Lake(*real_days)
+def lake(request, tmp_path):
+    yield from running(request, tmp_path)
 
 
 @pytest.fixture
-def fast_lake(short_days):
+def fast_lake(request, tmp_path):
     """A lifecycle day lasts a second."""
-    return Lake(*short_days)
+    yield from running(request, tmp_path, *SHORT_DAY)
 
 
 def history(table, *days_ago):
@@ -235,6 +225,8 @@ def test_cold_partitions_move_only_by_policy_and_return_without_it(fast_lake):
 
     Firn(lake.server).text("table", "policy", lake.bucket, "--cold-tier", "COLD", "--cold-after", "90d")
     lake.await_cold(files[200] | files[100])
+    # The rule would move the inputs right after the compaction, and each upload reads its end back.
+    lake.s3.delete_bucket_lifecycle(Bucket=lake.bucket)
     reads = lake.tier_reads()
     compacted = lake.admin.compact(table.full_name)
     assert compacted["counts"]["files_removed"] == 4 and lake.tier_reads() == reads
@@ -242,6 +234,7 @@ def test_cold_partitions_move_only_by_policy_and_return_without_it(fast_lake):
     assert lake.reader().rows() == rows
 
     history_files = files[5] | files[None]
+    lake.set_rules(tiers.transition_rule("COLD"))
     lake.admin.policy(table.full_name, cold_tier="COLD", cold_after="150d")
     lake.await_cold(files[200] | history_files)
     lake.admin.policy(table.full_name, cold_tier="off")
