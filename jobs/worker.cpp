@@ -142,8 +142,10 @@ void Worker::record(const Result<Outcome>& outcome, std::chrono::milliseconds du
     last.result = StepResult::failed;
     last.reason = describe(outcome.error());
     ++status_.failures;
-    // A failure that repeats is logged once. A missing leader is expected during an election.
-    const auto level = outcome.code() == Errc::durability_unavailable ? log::Level::info : log::Level::warn;
+    // A failure that repeats is logged once. A missing leader is expected during an election, and a cancelled transfer
+    // during a stop.
+    const bool expected = outcome.code() == Errc::durability_unavailable || outcome.code() == Errc::cancelled;
+    const auto level = expected ? log::Level::info : log::Level::warn;
     if (!status_.last || status_.last->reason != last.reason)
       log::at(level, "job {} failed: {}", job_.name, last.reason);
   }
