@@ -35,6 +35,12 @@ def await_idle_jobs(server):
     wait_until(lambda: runs() >= goal, "the jobs")
 
 
+def idle_jobs_write_nothing(server):
+    applied = server.status()["metadata"]["applied_index"]
+    await_idle_jobs(server)
+    return server.status()["metadata"]["applied_index"] == applied
+
+
 def test_versions_survive_copies_a_new_drive_and_a_metadata_restore(make_server, make_tier, tmp_path, rng):
     server = make_server(flags=FAST).start()
     tier, firn = make_tier().add(server), Firn(server)
@@ -91,13 +97,7 @@ def test_versions_survive_copies_a_new_drive_and_a_metadata_restore(make_server,
         bucket.delete(version)
     assert bucket.listing().keys() == bucket.stored.keys()
     expect_exact(bucket)
-
-    def idle_jobs_write_nothing():
-        applied = server.status()["metadata"]["applied_index"]
-        await_idle_jobs(server)
-        return server.status()["metadata"]["applied_index"] == applied
-
-    wait_until(idle_jobs_write_nothing, "a pause in the writes")
+    wait_until(lambda: idle_jobs_write_nothing(server), "a pause in the writes")
 
 
 @pytest.mark.faults_only
