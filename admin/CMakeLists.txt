@@ -16,10 +16,16 @@ firn_library(admin
     routes/event_targets.cpp
     routes/feature_level.cpp
     routes/feature_level.h
+    routes/imports.cpp
     routes/job_runs.cpp
     routes/lifecycle.cpp
     routes/remote_catalogs.cpp
+    routes/replication_targets.cpp
     routes/scrub.cpp
+    routes/site_failover.cpp
+    routes/site_repair.cpp
+    routes/site_verify.cpp
+    routes/sites.cpp
     routes/status.cpp
     routes/tables.cpp
     routes/tiers.cpp
@@ -45,6 +51,6 @@ firn_library(admin
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
-       iceberg_scheduler events lifecycle tier_mover tier_store
+       iceberg_scheduler events import lifecycle push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -42,6 +42,24 @@ JsonTask list_event_targets(events::Notifier&);
 JsonTask add_event_target(const RouteRequest&, events::Notifier&);
 JsonTask remove_event_target(const RouteRequest&, events::Notifier&);
 JsonTask check_event_target(const RouteRequest&, events::Notifier&);
+JsonTask get_site_status(const RouteRequest&, const replication::Services&);
+JsonTask add_site(const RouteRequest&, const replication::Services&);
+JsonTask change_site(const RouteRequest&, const replication::Services&);
+JsonTask remove_site(const RouteRequest&, const replication::Services&);
+JsonTask join_sites(const RouteRequest&, const replication::Services&);
+JsonTask switch_over(const RouteRequest&, const replication::Services&);
+JsonTask promote_site(const RouteRequest&, const replication::Services&);
+JsonTask resume_site_maintenance(const RouteRequest&, const replication::Services&);
+JsonTask resync_site(const RouteRequest&, const replication::Services&);
+JsonTask skip_site_version(const RouteRequest&, const replication::Services&);
+JsonTask verify_site(const RouteRequest&, const replication::Services&);
+JsonTask list_replication_targets(const RouteRequest&, push::Pusher&);
+JsonTask add_replication_target(const RouteRequest&, push::Pusher&);
+JsonTask remove_replication_target(const RouteRequest&, push::Pusher&);
+JsonTask resync_replication_target(const RouteRequest&, push::Pusher&);
+JsonTask get_import(const RouteRequest&, importing::Importer&);
+JsonTask start_import(const RouteRequest&, importing::Importer&);
+JsonTask cancel_import(const RouteRequest&, importing::Importer&);
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -61,10 +79,12 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
                    objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
                    iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
-                   lifecycle::Engine&, events::Notifier&>
+                   lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
+                   importing::Importer&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
-            mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier);
+            mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
+            mounted.sites, mounted.pusher, mounted.importer);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -127,6 +147,24 @@ constexpr Route kRoutes[]{
     {"PUT", "event-targets/{name}", "firn:AddEventTarget", respond<add_event_target>},
     {"DELETE", "event-targets/{name}", "firn:RemoveEventTarget", respond<remove_event_target>},
     {"POST", "event-targets/{name}/check", "firn:CheckEventTarget", respond<check_event_target>},
+    {"GET", "sites", "firn:GetSiteStatus", respond<get_site_status>},
+    {"PUT", "sites/{name}", "firn:AddSite", respond<add_site>},
+    {"POST", "sites/{name}", "firn:ChangeSite", respond<change_site>},
+    {"DELETE", "sites/{name}", "firn:RemoveSite", respond<remove_site>},
+    {"POST", "site/join", "firn:JoinSites", respond<join_sites>},
+    {"POST", "site/switchover", "firn:SwitchOverSite", respond<switch_over>},
+    {"POST", "site/promote", "firn:PromoteSite", respond<promote_site>},
+    {"POST", "site/resume", "firn:ResumeSiteMaintenance", respond<resume_site_maintenance>},
+    {"POST", "site/resync", "firn:ResyncSite", respond<resync_site>},
+    {"POST", "site/skip", "firn:SkipSiteVersion", respond<skip_site_version>},
+    {"POST", "site/verify", "firn:VerifySite", respond<verify_site>},
+    {"GET", "replication-targets", "firn:ListReplicationTargets", respond<list_replication_targets>},
+    {"PUT", "replication-targets/{name}", "firn:AddReplicationTarget", respond<add_replication_target>},
+    {"DELETE", "replication-targets/{name}", "firn:RemoveReplicationTarget", respond<remove_replication_target>},
+    {"POST", "replication-targets/{name}/resync", "firn:ResyncReplicationTarget", respond<resync_replication_target>},
+    {"GET", "imports", "firn:GetImport", respond<get_import>},
+    {"POST", "imports", "firn:StartImport", respond<start_import>},
+    {"DELETE", "imports", "firn:CancelImport", respond<cancel_import>},
 };
 
 }  // namespace

@@ -17,7 +17,7 @@ set(ALLOW_volume             erasure volume_client volume_wire)
 set(ALLOW_metadata           metadata_client)
 set(ALLOW_metadata_transport metadata)
 set(ALLOW_objects            ${CLIENTS})
-set(ALLOW_gateway            event_rules lifecycle_rules objects metadata_client)
+set(ALLOW_gateway            event_rules lifecycle_rules objects metadata_client push_rules)
 
 # The control plane. Only `node` starts the metadata and volume servers.
 set(ALLOW_jobs               ${CLIENTS})
@@ -26,7 +26,8 @@ set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
 set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
-                             event_rules events lifecycle lifecycle_rules outbound tier_mover tier_store)
+                             event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
+                             tier_mover tier_store)
 
 # Lifecycle, tiers and events.
 set(ALLOW_changelog          jobs metadata_client)
@@ -36,6 +37,12 @@ set(ALLOW_lifecycle_rules    metadata_client)
 set(ALLOW_lifecycle          changelog jobs lifecycle_rules metadata_client objects tier_mover)
 set(ALLOW_event_rules        metadata_client)
 set(ALLOW_events             changelog event_rules jobs metadata_client objects outbound)
+
+# Other sites and stores.
+set(ALLOW_replication        gateway jobs metadata_client objects outbound)
+set(ALLOW_push_rules         metadata_client)
+set(ALLOW_push               changelog jobs metadata_client objects outbound push_rules)
+set(ALLOW_import             gateway jobs metadata_client objects outbound)
 
 # Tables.
 set(ALLOW_iceberg_format     "")

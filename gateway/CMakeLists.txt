@@ -165,7 +165,7 @@ firn_library(gateway
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
-  DEPS base hash tls event_rules lifecycle_rules objects metadata_client
+  DEPS base hash tls event_rules lifecycle_rules objects metadata_client push_rules
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <memory> <optional> <span> <string> <string_view>
@@ -178,3 +178,4 @@ firn_library(gateway
 
 add_subdirectory(s3/lifecycle)
 add_subdirectory(s3/notification)
+add_subdirectory(s3/replication)

@@ -20,6 +20,10 @@ firn_library(metadata_client
     include/firn/metadata/table_queue.h
     include/firn/metadata/typed.h
     include/firn/metadata/changes.h
+    include/firn/metadata/import.h
+    include/firn/metadata/replay.h
+    include/firn/metadata/site_settings.h
+    include/firn/metadata/sites.h
     include/firn/metadata/due_keys.h
     include/firn/metadata/table_claims.h
     include/firn/metadata/tiers.h
@@ -275,6 +279,10 @@ firn_library(metadata
     <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
 
 add_subdirectory(changes)
+add_subdirectory(import)
 add_subdirectory(lifecycle)
+add_subdirectory(replay)
+add_subdirectory(site_settings)
+add_subdirectory(sites)
 add_subdirectory(tiers)
 add_subdirectory(versions)

@@ -20,7 +20,7 @@ if(FIRN_TESTS)
   add_subdirectory(unit/iceberg_pins)
   add_subdirectory(unit/iceberg_stitch)
   add_subdirectory(unit/iceberg_worker)
-  foreach(module versions changelog lifecycle tier_store tier_mover events iceberg_tiering)
+  foreach(module versions changelog lifecycle tier_store tier_mover events iceberg_tiering sites replay)
     add_subdirectory(unit/${module})
   endforeach()
   add_subdirectory(simulation)  # After unit: it uses their ordered map.

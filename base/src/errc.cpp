@@ -108,6 +108,12 @@ constexpr auto kNames = std::to_array<Name>({
     FIRN_NAME(invalid_object_state),
     FIRN_NAME(restore_in_progress),
     FIRN_NAME(tier_unavailable),
+    FIRN_NAME(read_only_replica),
+    FIRN_NAME(replica_not_ready),
+    FIRN_NAME(site_unreachable),
+    FIRN_NAME(site_diverged),
+    FIRN_NAME(site_conflict),
+    FIRN_NAME(unreadable_source),
 });
 
 #undef FIRN_NAME

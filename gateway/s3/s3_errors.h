@@ -152,6 +152,12 @@ inline constexpr auto kS3Errors = std::to_array<S3ErrorRow>({
      "The operation is not valid for the object's storage class"},
     {Errc::restore_in_progress, 409, "RestoreAlreadyInProgress", "Object restore is already in progress"},
     {Errc::tier_unavailable, 503, "ServiceUnavailable", "The tier that stores this object is unavailable. Try again."},
+    {Errc::read_only_replica, 403, "AccessDenied", "The bucket is a read-only replica."},
+    {Errc::replica_not_ready, 503, "ServiceUnavailable", "The bucket is still being copied from another site."},
+    {Errc::site_unreachable, 503, "SiteUnreachable", "Another site does not respond."},
+    {Errc::site_diverged, 409, "SiteDiverged", "The sites have different histories of the bucket."},
+    {Errc::site_conflict, 409, "SiteConflict", "The state of a site or bucket does not allow the request."},
+    {Errc::unreadable_source, 502, "UnreadableSource", "The other site cannot read the object."},
 });
 
 /// Whether every Errc has its row, at its own number.

@@ -28,6 +28,7 @@ using Answer = Result<AnswerValue>;
 struct Outcome {
   Answer answer;
   std::optional<Bucket> created, removed;  ///< For those who keep a table of buckets.
+  std::vector<Bucket> changed;             ///< Each replaces the row of its name in that table.
   std::optional<MapRecord> map;            ///< The cluster map, when it was changed.
 };
 

@@ -23,6 +23,18 @@ Result<> record_change(Context& context, BucketId bucket, Change change, const O
 /// only the slices that go. Keeps them if a consumer needs them.
 Result<> keep_for_consumers(Context& context, BucketId bucket, std::string_view key, const Object& lost);
 
+/// How a bucket's log treats this site's own changes. The numbers are on disk.
+enum class LogMode : std::uint8_t {
+  local = 0,
+  writer = 1,   ///< Every change is hashed, even without a consumer, and a new consumer does not alter the hash.
+  replica = 2,  ///< Changes of tiers and of local entries are not logged. Others fail with Errc::read_only_replica.
+  silent = 3,   ///< All changes are allowed, and none is logged.
+};
+Result<> set_log_mode(Context& context, BucketId bucket, LogMode mode);
+
+/// Drops the log's rows, and continues it from another site's position. Existing consumers become lost.
+Result<> restart_log(Context& context, BucketId bucket, const Position& position, std::uint64_t total_bytes);
+
 /// Erases at most `limit` rows of a deleted bucket, and returns how many. Returns `limit` if more may remain.
 Result<std::uint32_t> drop_change_rows(Context& context, BucketId bucket, std::uint32_t limit);
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "changes/change_log.h"
 #include "firn/metadata/changes.h"
 #include "rows/scoped.h"
 
@@ -37,6 +38,8 @@ struct LogHead {
   std::uint64_t held_rows = 0, held_bytes = 0;
   // No row is left at or below these sequence numbers. Scans begin after them, and so avoid the tombstones.
   std::uint64_t rows_erased = 0, held_erased = 0;
+  LogMode mode = LogMode::local;
+  UnixMs head_ms = 0;  ///< The time of the newest change, unless `mode` is local.
 
   bool counts() const { return numbers_versions || consumers > 0; }
 };

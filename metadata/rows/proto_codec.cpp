@@ -148,13 +148,16 @@ bool from_proto(const proto::UploadRow& in, Upload& out) {
 }
 
 void to_proto(const Bucket& bucket, proto::BucketRow& out) {
+  out.set_access(static_cast<std::uint32_t>(bucket.access));
   out.set_id(bucket.id.value);
   out.set_name(bucket.name);
   out.set_created_ms(bucket.created_ms);
   out.set_location(bucket.location);
 }
 
-Bucket from_proto(const proto::BucketRow& in) { return {BucketId{in.id()}, in.name(), in.created_ms(), in.location()}; }
+Bucket from_proto(const proto::BucketRow& in) {
+  return {BucketId{in.id()}, in.name(), in.created_ms(), in.location(), static_cast<BucketAccess>(in.access())};
+}
 
 std::string to_bytes(const Uuid& id) { return {reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size()}; }
 

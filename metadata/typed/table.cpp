@@ -49,9 +49,15 @@ constexpr std::array kQueries{
     &kGetTableFiles,
 };
 
-const std::array<RequestTable, 5>& all_tables() {
-  static const std::array tables{RequestTable{kCommands, kQueries}, version_requests(), change_requests(),
-                                 lifecycle_requests(), tier_requests()};
+const std::array<RequestTable, 8>& all_tables() {
+  static const std::array tables{RequestTable{kCommands, kQueries},
+                                 version_requests(),
+                                 change_requests(),
+                                 lifecycle_requests(),
+                                 tier_requests(),
+                                 site_requests(),
+                                 replay_requests(),
+                                 import_requests()};
   return tables;
 }
 

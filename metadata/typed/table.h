@@ -48,6 +48,9 @@ RequestTable version_requests();
 RequestTable change_requests();
 RequestTable lifecycle_requests();
 RequestTable tier_requests();
+RequestTable site_requests();
+RequestTable replay_requests();
+RequestTable import_requests();
 
 /// The argument must be of a type that is in the tables.
 const CommandType& command_type_of(const std::any& command);

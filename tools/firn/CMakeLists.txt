@@ -19,12 +19,19 @@ firn_library(cli
     commands/drives.cpp
     commands/event_target.cpp
     commands/force_membership.cpp
+    commands/import.cpp
     commands/jobs.cpp
     commands/lifecycle.cpp
     commands/manual.cpp
     commands/raise_level.cpp
+    commands/replication_target.cpp
     commands/scrub.cpp
     commands/scrub.h
+    commands/site.cpp
+    commands/site_failover.cpp
+    commands/site_repair.cpp
+    commands/site_status.cpp
+    commands/site_verify.cpp
     commands/status.cpp
     commands/status.h
     commands/table.cpp

@@ -14,6 +14,13 @@ extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck;
 extern const Command kEventTargetAdd, kEventTargetList, kEventTargetCheck, kEventTargetRemove;
+extern const Command kSiteAdd, kSiteSet, kSiteRemove;
+extern const Command kSiteStatus;
+extern const Command kSiteVerify;
+extern const Command kSiteSwitchover, kSitePromote, kSiteResume;
+extern const Command kSiteResync, kSiteSkip;
+extern const Command kReplicationTargetAdd, kReplicationTargetList, kReplicationTargetResync, kReplicationTargetRemove;
+extern const Command kImport;
 extern const Command kCompletion, kManual;
 
 namespace {
@@ -25,6 +32,9 @@ constexpr Command kTier{.name = "tier", .summary = "Connect the S3 stores that l
 constexpr Command kLifecycle{.name = "lifecycle", .summary = "Inspect lifecycle rules."};
 constexpr Command kEventTarget{.name = "event-target",
                                .summary = "Connect the webhooks and Kafka topics that receive bucket events."};
+constexpr Command kSite{.name = "site", .summary = "Replicate buckets and tables to other Firn sites."};
+constexpr Command kReplicationTarget{.name = "replication-target",
+                                     .summary = "Connect the S3 stores that bucket replication rules copy to."};
 
 // clang-format off
 constexpr std::array kCommands{
@@ -74,6 +84,23 @@ constexpr std::array kCommands{
     &kEventTargetList,
     &kEventTargetCheck,
     &kEventTargetRemove,
+    &kSite,
+    &kSiteAdd,
+    &kSiteSet,
+    &kSiteRemove,
+    &kSiteStatus,
+    &kSiteVerify,
+    &kSiteSwitchover,
+    &kSitePromote,
+    &kSiteResume,
+    &kSiteResync,
+    &kSiteSkip,
+    &kReplicationTarget,
+    &kReplicationTargetAdd,
+    &kReplicationTargetList,
+    &kReplicationTargetResync,
+    &kReplicationTargetRemove,
+    &kImport,
     &kCompletion,
     &kManual,
 };

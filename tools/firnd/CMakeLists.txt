@@ -5,10 +5,12 @@ firn_library(server
     banner.h
     bucket_services.cpp
     bucket_services.h
+    replication_services.cpp
+    replication_services.h
     server.cpp
     server.h
   DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_tiering
-       changelog events lifecycle tier_mover tier_store
+       changelog events import lifecycle push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(banner.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

@@ -32,6 +32,7 @@
 #include "firn/node/resources/resource_plan.h"
 #include "firn/node/root_credential.h"
 #include "firn/node/startup.h"
+#include "replication_services.h"
 
 namespace firn::server {
 namespace {
@@ -171,6 +172,7 @@ class Process final : public Server {
   Task<config::Config::Credential> known_root();
   Result<> announce_root(const config::Config::Credential& pair);
   void create_buckets();
+  void start_replication();
   void start_bucket_services();
   void mount_catalog();
   void say_started();
@@ -185,6 +187,7 @@ class Process final : public Server {
   config::Config::Credential root_;
   std::string root_file_;
   std::optional<BucketServices> buckets_;
+  std::optional<ReplicationServices> replication_;
   std::optional<iceberg::Pins> pins_;
   std::optional<iceberg::Catalog> catalog_;
   std::optional<iceberg::RestService> catalog_service_;
@@ -212,10 +215,11 @@ Result<> Process::open() {
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
   create_buckets();
+  start_replication();
   start_bucket_services();
   mount_catalog();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
-                buckets_->notifier()});
+                buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer()});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   node_.set_serving();
   watch_.start();
@@ -249,6 +253,13 @@ void Process::create_buckets() {
               until_led<Unit>(runtime_, create, [this] { return !config_.cluster || node_.state().closing(); }));
   if (!created)
     log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
+}
+
+/// Before the other jobs start: a former writer must first learn that it is fenced.
+void Process::start_replication() {
+  replication_.emplace(node_);
+  gateway_->mount(replication_->mount());
+  replication_->start();
 }
 
 void Process::start_bucket_services() {
@@ -286,6 +297,7 @@ void Process::stop() {
   if (node_open_) node_.leave();
   node_.state().begin_close();
   if (remotes_) remotes_->stop();
+  if (replication_) replication_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
   if (buckets_) buckets_->stop();
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());

@@ -8,8 +8,17 @@ namespace iceberg {
 class RemoteCatalogs;
 class TableCommands;
 }  // namespace iceberg
+namespace importing {
+class Importer;
+}
 namespace lifecycle {
 class Engine;
+}
+namespace push {
+class Pusher;
+}
+namespace replication {
+struct Services;
 }
 namespace tiers {
 class Mover;
@@ -27,6 +36,9 @@ struct MountedServices {
   tiers::Mover& mover;
   lifecycle::Engine& lifecycle;
   events::Notifier& notifier;
+  const replication::Services& sites;
+  push::Pusher& pusher;
+  importing::Importer& importer;
 };
 
 }  // namespace firn::server

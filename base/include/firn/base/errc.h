@@ -122,6 +122,14 @@ enum class Errc : std::uint16_t {
   restore_in_progress,
   tier_unavailable,  ///< The remote store of a tier does not respond.
 
+  // Sites.
+  read_only_replica,  ///< Another site writes the bucket.
+  replica_not_ready,  ///< The bucket's first sync has not finished.
+  site_unreachable,
+  site_diverged,      ///< A position is not part of the other site's history.
+  site_conflict,      ///< The state of a site or bucket does not allow the request.
+  unreadable_source,  ///< The other site cannot read the bytes of a version.
+
   kCount,
 };
 

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,10 @@
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
 #include "firn/gateway/authorizer.h"
+
+namespace firn::objects {
+class ObjectReader;
+}
 
 namespace firn::gateway {
 
@@ -50,6 +55,8 @@ struct ServiceResponse {
   unsigned status = 200;
   TextPairs headers;
   std::string body;
+  /// Sent in place of `body`, and already prepared. A failure cuts the connection.
+  std::shared_ptr<objects::ObjectReader> stream = {};
 };
 
 /// The service's classification of a request, made from its head alone.

@@ -70,6 +70,7 @@ struct Change {
   std::uint64_t command = 0;          ///< The sequence number of the first change that its command made.
   std::optional<Object> record = {};  ///< The version after the change, while a consumer has `holds_bytes`.
   std::uint64_t record_hash = 0;      ///< Covers that version without its location, even if `record` is unset.
+  bool replayed = false;              ///< Another site made the change. Not covered by the hash.
 };
 
 struct Consumer {

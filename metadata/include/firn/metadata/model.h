@@ -12,12 +12,16 @@
 
 namespace firn::metadata {
 
+/// Follows from the bucket's role among sites (sites.h). The numbers are on disk.
+enum class BucketAccess : std::uint8_t { writable = 0, read_only = 1, unavailable = 2 };
+
 /// A bucket as group 0 knows it.
 struct Bucket {
   BucketId id;
   std::string name;
   UnixMs created_ms = 0;
-  std::string location;  ///< The LocationConstraint it was made with; empty for us-east-1.
+  std::string location;                          ///< The LocationConstraint it was made with; empty for us-east-1.
+  BucketAccess access = BucketAccess::writable;  ///< For early rejection. Apply checks the role again.
 };
 
 /// Checksums S3 stores beside an object. The numbers are on disk: append only, and see rows/proto_codec.h for those

@@ -81,13 +81,15 @@ class S3Client {
 
   void close() { http_.close(); }
 
- private:
+  // For other operations: sign a request, send it with `http`, and pass a response that is no success to `rejection`.
   using Fields = std::vector<std::pair<std::string, std::string>>;
-
   Request sign(std::string method, std::string_view key, Fields query, Fields headers) const;
-  Task<S3Page> list(Fields query);
+  Client& http() { return http_; }
   Error rejection(const Response& response) const;
   Error invalid_response(std::string_view reason) const;
+
+ private:
+  Task<S3Page> list(Fields query);
 
   const Origin origin_;
   const S3Bucket bucket_;

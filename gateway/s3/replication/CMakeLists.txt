@@ -1,0 +1,1 @@
+# SKELETON: target_sources(firn_gateway PRIVATE ...)

@@ -1,0 +1,114 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "firn/metadata/sites.h"
+
+/// Commands that make a replica or a shadow equal to its source: docs/formats/site-replay.md.
+///
+/// Each names the state before it, and is rejected with Errc::revision_mismatch in any other. So commands can be
+/// pipelined and repeated. Errc::site_conflict: the bucket is neither replica nor shadow. Members are stored by
+/// position (wire.h): append only.
+namespace firn::metadata {
+
+/// A version in the same metadata group whose bytes are shared, wherever they are.
+struct SharedVersion {
+  BucketId bucket;
+  std::string key;
+  VersionId version;
+  UnixMs modified_ms = 0;  ///< With the size and ETag of the new record: Errc::source_changed if they differ.
+};
+
+/// The local bytes of a replicated version. At most one member is set.
+struct ReplicaBody {
+  BodyRef bytes;
+  std::optional<SharedVersion> shared;
+  std::optional<Uuid> transfer;  ///< All pieces of this transfer, in order. The command ends the transfer.
+  bool hole = false;             ///< An operator skipped the version: it is recorded as missing.
+};
+
+/// Whether a later page of the scan will show the change's effect. It then needs no body.
+bool is_beyond_scan(const Change& change, const std::optional<SyncState>& sync);
+
+/// Applies all changes of one command of the source, stores their rows with the same positions, and so moves the head.
+/// Errc::site_diverged if the hash chain does not continue `after`; bad_digest if a record does not match its hash;
+/// not_implemented for an unknown kind of change; object_locked while this site's clock still protects a version under
+/// compliance retention; invalid_argument.
+struct ReplayChanges {
+  using Response = Position;
+  BucketId bucket;
+  Position after;
+  std::vector<Change> changes;  ///< Records have no slices and no tier.
+  ReplicaBody body;             ///< A command of the source creates at most one version with bytes.
+};
+
+/// Stores a page of ScanSettings (site_settings.h), and advances the scan.
+struct SyncSettings {
+  using Response = SyncState;
+  BucketId bucket;
+  Position position;  ///< The page's. It must be the head.
+  std::string after;
+  std::vector<Change> rows;
+  std::optional<std::string> next;  ///< Unset in the last page.
+};
+
+/// Stores one version of a page of ScanBucket, and moves the scan behind it.
+struct SyncVersion {
+  using Response = Unit;
+  BucketId bucket;
+  Position position;  ///< The page's. It must be the head.
+  std::optional<ScanPoint> after;
+  KeyedVersion version;
+  ReplicaBody body;
+};
+/// SyncState::scanned after that version.
+ScanPoint point_after(const KeyedVersion& version);
+
+/// Ends the scan: the source has no version behind `after` at `position`. A replica becomes readable.
+struct FinishSync {
+  using Response = Unit;
+  BucketId bucket;
+  Position position;
+  std::optional<ScanPoint> after;
+};
+
+/// Keeps one piece of a large version until ReplicaBody::transfer takes it, so that its transfer can resume.
+struct StagePiece {
+  using Response = Unit;
+  BucketId bucket;
+  Uuid transfer;             ///< The caller derives it from the version.
+  std::uint32_t number = 0;  ///< From 1 to 10,000.
+  std::uint64_t size_bytes = 0;
+  BodyRef bytes;
+};
+
+/// Query: the numbers of the pieces that are staged.
+struct ListPieces {
+  using Response = std::vector<std::uint32_t>;
+  BucketId bucket;
+  Uuid transfer;
+};
+
+/// Drops a bounded number of pieces of all transfers that are not in `keep`. Returns whether more remain. It works in
+/// every role.
+struct DropTransfers {
+  using Response = bool;
+  BucketId bucket;
+  std::vector<Uuid> keep;
+};
+
+struct Hole {
+  std::string key;
+  VersionId version;
+};
+/// Query: the skipped versions that the source still has, in key order.
+struct ListHoles {
+  using Response = Page<Hole>;
+  BucketId bucket;
+  std::string start_after;
+};
+
+}  // namespace firn::metadata

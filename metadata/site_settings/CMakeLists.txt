@@ -1,0 +1,2 @@
+target_sources(firn_metadata PRIVATE
+  replay_setting.h)

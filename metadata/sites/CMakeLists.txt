@@ -1,0 +1,3 @@
+target_sources(firn_metadata PRIVATE
+  bindings.h
+  requests.cpp)

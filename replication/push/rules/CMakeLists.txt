@@ -1,0 +1,8 @@
+# The rules of PutBucketReplication.
+firn_library(push_rules
+  SOURCES
+    rules.cpp
+  HEADERS
+    include/firn/push/rules.h
+  DEPS base metadata_client
+  PCH_FROM services)

@@ -1,0 +1,1 @@
+#include "firn/push/rules.h"

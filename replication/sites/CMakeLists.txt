@@ -1,0 +1,15 @@
+# Replication between Firn sites. See docs/decisions/0054.
+firn_library(replication
+  HEADERS
+    include/firn/replication/services.h
+  DEPS base hash gateway jobs metadata_client objects outbound
+  LINKS OpenSSL::Crypto
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)
+add_subdirectory(control)
+add_subdirectory(failover)
+add_subdirectory(feed)
+add_subdirectory(follower)
+add_subdirectory(retirement)
+add_subdirectory(transport)
+add_subdirectory(verify)

@@ -1,0 +1,6 @@
+target_sources(firn_replication PRIVATE
+  reconciler.cpp)
+target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
+  ../include/firn/replication/site_set.h
+  ../include/firn/replication/summary.h
+  ../include/firn/replication/reconciler.h)

@@ -1,0 +1,2 @@
+target_sources(firn_replication PRIVATE
+  calls.cpp)

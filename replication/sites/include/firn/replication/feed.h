@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/metadata/replay.h"
+#include "firn/metadata/site_settings.h"
+
+/// The calls by which a replica reads a bucket at another site, which may itself be a replica.
+///
+/// Errc::no_such_bucket: the site has no bucket of that name and uuid. replica_not_ready: it is syncing itself.
+/// access_denied: the caller does not take the bucket. consumer_lost: the caller must sync again.
+namespace firn::replication {
+
+struct BucketRef {
+  std::string name;
+  Uuid uuid;
+};
+
+/// The bytes of a version. Records themselves travel without slices and tier.
+struct FedBody {
+  std::optional<std::string> bytes;  ///< Small bodies come with the page.
+  std::string token;                 ///< Otherwise for ReadBytes, at the same site. Empty if that site has a hole.
+  /// Equal for versions that share all their bytes at that site, such as a copy and its source. May be empty.
+  std::string content_id;
+};
+
+/// Moves the caller's consumer to the head, where the caller's scan starts.
+struct BeginSync {
+  static constexpr std::string_view kCall = "begin-sync";
+  using Response = metadata::SyncStart;
+  BucketRef bucket;
+};
+
+/// The changes that one command made.
+struct FedCommand {
+  std::vector<metadata::Change> changes;
+  FedBody body;
+};
+struct LogPage {
+  std::vector<FedCommand> commands;  ///< Whole commands, of a few MiB together.
+  metadata::Position head;
+};
+/// Errc::site_diverged if `after` is not a position of this log.
+struct ReadLog {
+  static constexpr std::string_view kCall = "log";
+  using Response = LogPage;
+  BucketRef bucket;
+  metadata::Position after;
+  std::optional<std::uint64_t> through;     ///< The last sequence number that is wanted.
+  std::optional<metadata::SyncState> sync;  ///< Changes beyond this scan come without a body.
+  std::uint32_t wait_ms = 0;                ///< How long to wait for a first change. At most 10 seconds.
+  bool without_bodies = false;
+};
+
+struct ReadSettings {
+  static constexpr std::string_view kCall = "settings";
+  using Response = metadata::SettingsPage;
+  BucketRef bucket;
+  std::string after;
+};
+
+struct FedVersion {
+  metadata::KeyedVersion version;
+  FedBody body;
+};
+struct VersionsPage {
+  std::vector<FedVersion> versions;  ///< Ends after the version with which their sizes pass 256 MiB.
+  bool truncated = false;
+  metadata::Position position;  ///< The snapshot's.
+};
+struct ReadVersions {
+  static constexpr std::string_view kCall = "versions";
+  using Response = VersionsPage;
+  BucketRef bucket;
+  std::optional<metadata::ScanPoint> after;
+  bool tokens_only = false;  ///< For a caller that probably has the bytes.
+};
+
+/// A stream (Peers::open). Errc::unreadable_source if the bytes are lost, tier_unavailable if a retry may help.
+struct ReadBytes {
+  static constexpr std::string_view kCall = "bytes";
+  BucketRef bucket;
+  std::string token;
+  std::uint64_t offset = 0, length = 0;
+};
+
+}  // namespace firn::replication

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "firn/base/runtime.h"
+#include "firn/base/try.h"
+#include "firn/metadata/wire.h"
+#include "firn/objects/body.h"
+#include "firn/replication/site_set.h"
+
+/// Calls to other sites: docs/formats/site-protocol.md.
+///
+/// A call is a plain struct (wire.h) with a `Response` struct and a `static constexpr std::string_view kCall`.
+namespace firn::replication {
+
+struct KeyPair {
+  std::string private_key, public_key;
+};
+Result<KeyPair> generate_key_pair();
+
+struct CallOptions {
+  /// Each lane has its own connections, so that transfers never delay a summary or a command.
+  enum class Lane : std::uint8_t { control, bulk };  ///< `bulk` counts towards Member::bytes_per_second.
+  Lane lane = Lane::control;
+  /// Control: for the whole call. Bulk: without a byte received.
+  std::chrono::milliseconds timeout{3'000};
+};
+
+/// Signs calls, and verifies that responses are whole and come from the peer.
+///
+/// Errors: the peer's own, with its message; Errc::site_unreachable; bad_digest (damaged in transit); access_denied (it
+/// does not accept this site, and the message says why); not_implemented (an older release); cancelled.
+/// Threads: any io thread.
+class Peers {
+ public:
+  Peers(Runtime& runtime, metadata::Client& metadata);
+  ~Peers();
+
+  /// Attempted once. Pass named variables.
+  template <class Request>
+  Task<typename Request::Response> call(const Member& peer, const Request& request, CallOptions options = {}) {
+    CO_TRY_LET(const std::string bytes, co_await send(peer, Request::kCall, metadata::wire::encode(request), options));
+    typename Request::Response response{};
+    if (!metadata::wire::decode(bytes, response)) co_return error(Errc::bad_digest, "malformed response");
+    co_return response;
+  }
+  Task<std::string> send(const Member& peer, std::string_view call, std::string request, CallOptions options);
+
+  /// A call on the bulk lane whose response is a stream. The `read` that would return its last bytes fails instead if
+  /// any were damaged.
+  Task<std::unique_ptr<objects::BodySource>> open(const Member& peer, std::string_view call, std::string request);
+
+  /// Aborts all calls. From the main thread.
+  void stop();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::replication

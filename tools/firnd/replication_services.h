@@ -1,0 +1,41 @@
+#pragma once
+
+#include "firn/import/importer.h"
+#include "firn/push/pusher.h"
+#include "firn/replication/followers.h"
+#include "firn/replication/peers.h"
+#include "firn/replication/reconciler.h"
+#include "firn/replication/site_service.h"
+
+namespace firn::server {
+
+class Node;
+
+/// Site replication, replication rules and imports of an open node. Must outlive the job runner's last step.
+class ReplicationServices {
+ public:
+  explicit ReplicationServices(Node& node);
+
+  /// From the main thread, before the node serves requests.
+  void start();
+  /// Aborts the transfers to other systems. From the main thread, before the job runner stops.
+  void stop();
+
+  gateway::Mount mount() { return service_.mount(); }
+  const replication::Services& sites() const { return services_; }
+  push::Pusher& pusher() { return pusher_; }
+  importing::Importer& importer() { return importer_; }
+
+ private:
+  Node& node_;
+  replication::Peers peers_;
+  const replication::Services services_;
+  replication::Calls calls_;
+  replication::SiteService service_;
+  replication::Followers followers_;
+  replication::Reconciler reconciler_;
+  push::Pusher pusher_;
+  importing::Importer importer_;
+};
+
+}  // namespace firn::server
