@@ -26,17 +26,18 @@ struct SharedVersion {
 struct ReplicaBody {
   BodyRef bytes;
   std::optional<SharedVersion> shared;
-  std::optional<Uuid> transfer;  ///< All pieces of this transfer, in order. The command ends the transfer.
-  bool hole = false;             ///< An operator skipped the version: it is recorded as missing.
+  /// All pieces of this transfer, in order. The command ends the transfer. Errc::invalid_part if one is missing.
+  std::optional<Uuid> transfer;
+  bool hole = false;  ///< An operator skipped the version: it is recorded as missing.
 };
 
 /// Whether a later page of the scan will show the change's effect. It then needs no body.
 bool is_beyond_scan(const Change& change, const std::optional<SyncState>& sync);
 
 /// Applies all changes of one command of the source, stores their rows with the same positions, and so moves the head.
-/// Errc::site_diverged if the hash chain does not continue `after`; bad_digest if a record does not match its hash;
-/// not_implemented for an unknown kind of change; object_locked while this site's clock still protects a version under
-/// compliance retention; invalid_argument.
+/// Errc::site_diverged if the hash chain does not continue `after`, or a changed version differs here; bad_digest if a
+/// record does not match its hash; not_implemented for an unknown kind of change; object_locked while this site's clock
+/// still protects a version under compliance retention; invalid_argument.
 struct ReplayChanges {
   using Response = Position;
   BucketId bucket;
@@ -67,7 +68,8 @@ struct SyncVersion {
 /// SyncState::scanned after that version.
 ScanPoint point_after(const KeyedVersion& version);
 
-/// Ends the scan: the source has no version behind `after` at `position`. A replica becomes readable.
+/// Ends the scan: the source has no version behind `after` at `position`. A replica becomes readable. Consumers other
+/// than peers become lost, because scanned versions are not logged.
 struct FinishSync {
   using Response = Unit;
   BucketId bucket;
@@ -75,7 +77,8 @@ struct FinishSync {
   std::optional<ScanPoint> after;
 };
 
-/// Keeps one piece of a large version until ReplicaBody::transfer takes it, so that its transfer can resume.
+/// Keeps one piece of a large version until ReplicaBody::transfer takes it, so that its transfer can resume. It
+/// replaces a piece of the same number. All pieces are dropped when the bucket stops being a replica.
 struct StagePiece {
   using Response = Unit;
   BucketId bucket;
@@ -100,6 +103,7 @@ struct DropTransfers {
   std::vector<Uuid> keep;
 };
 
+/// A skipped version. A delete marker with its id stands in for it, unless it dates from before versioning.
 struct Hole {
   std::string key;
   VersionId version;
@@ -108,7 +112,37 @@ struct Hole {
 struct ListHoles {
   using Response = Page<Hole>;
   BucketId bucket;
-  std::string start_after;
+  std::string start_after;  ///< A key. A page never ends within a key.
+};
+
+/// Query: the changes of whole commands after a position, from one snapshot. Changes of tiers come without a record.
+/// Errc::site_diverged if `after` is not a position of this log; consumer_lost if the log no longer has what is needed.
+struct ReadCommands {
+  using Response = ChangePage;
+  BucketId bucket;
+  Position after;
+  std::optional<std::uint64_t> through;  ///< No command that begins after this sequence number is read.
+  std::uint32_t limit = kPageRowsMax;    ///< The page ends with the command that reaches this many changes, or 4 MiB.
+  /// Requires records and held bytes. The record of a hole has a size, but neither slices nor a tier.
+  bool needs_bytes = true;
+};
+
+struct LocatedPosition {
+  enum class Kind : std::uint8_t {
+    in_log,    ///< It is the head, or the next change continues it.
+    trimmed,   ///< It is below the head, and the next change is gone.
+    diverged,  ///< The log has another hash at this sequence number.
+    ahead,     ///< It is beyond the head.
+  };
+  Kind kind = Kind::in_log;
+  Position head;
+  UnixMs next_ms = 0;  ///< The writer's time of the first change after the position; 0 if the log has none.
+};
+/// Query: how another site's position relates to the log.
+struct LocatePosition {
+  using Response = LocatedPosition;
+  BucketId bucket;
+  Position position;
 };
 
 }  // namespace firn::metadata
