@@ -6,7 +6,6 @@ import time
 import pytest
 
 from harness.firn import Firn
-from harness.server import FirnServer
 
 
 def eventually(condition, seconds=90, explain=lambda: ""):
@@ -67,19 +66,13 @@ def contents(s3, bucket):
 
 
 @pytest.fixture
-def make_site(tmp_path):
+def make_site(make_server):
     """Starts single-node sites, each with its own root credential."""
-    servers = []
-
     def make(name, **options):
         options.setdefault("credentials", (f"{name}-root", f"{name}-root-secret-key"))
-        servers.append(FirnServer(tmp_path / name, **options))
-        return Site(name, servers[-1].start())
+        return Site(name, make_server(name, **options).start())
 
-    yield make
-    for server in servers:
-        if server.is_running():
-            server.kill()
+    return make
 
 
 @pytest.fixture
