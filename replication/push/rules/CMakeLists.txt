@@ -5,4 +5,4 @@ firn_library(push_rules
   HEADERS
     include/firn/push/rules.h
   DEPS base metadata_client
-  PCH_FROM services)
+  PCH_FROM base)
