@@ -25,12 +25,13 @@ constexpr std::chrono::milliseconds kFirstPause{100};
 
 /// Whether the request cannot change the host or inject a header.
 bool is_well_formed(const Request& request) {
-  const auto has_control = [](std::string_view text) {
-    return std::ranges::any_of(text, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; });
+  const auto has_control = [](std::string_view text, bool allow_tab = false) {
+    return std::ranges::any_of(
+        text, [allow_tab](unsigned char byte) { return byte == '\t' ? !allow_tab : byte < ' ' || byte == 0x7f; });
   };
   return request.path.starts_with('/') && !has_control(request.path) && !has_control(request.method) &&
          std::ranges::none_of(request.headers, [&](const auto& header) {
-           return has_control(header.first) || has_control(header.second);
+           return has_control(header.first) || has_control(header.second, true);
          });
 }
 

@@ -187,7 +187,10 @@ void Transfer::set_request() {
     set(CURLOPT_CUSTOMREQUEST, request_.method.c_str());
   }
   if (streaming_.response) set(CURLOPT_BUFFERSIZE, kReceiveBufferBytes);
-  for (const auto& [name, value] : request_.headers) headers_.add(name + ": " + value);
+  // libcurl drops "name: ", and sends "name;" as a header without a value.
+  for (const auto& [name, value] : request_.headers) {
+    headers_.add(trimmed(value).empty() ? name + ";" : name + ": " + value);
+  }
   headers_.add("Expect:");
   set(CURLOPT_HTTPHEADER, headers_.list.get());
 }
