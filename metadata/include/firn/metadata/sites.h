@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -23,6 +24,9 @@ inline constexpr std::string_view kLocalOnlyKind = "site-local";
 /// The consumer that keeps the log and its bytes for a peer is named by this prefix and the peer's id in hexadecimal.
 inline constexpr std::string_view kPeerConsumerPrefix = "site/";
 
+/// A retired bucket stays intact for this long, for the requests that looked it up just before.
+inline constexpr std::chrono::milliseconds kRetirementDelay{2'000};
+
 struct SiteRef {
   Uuid id;
   std::string name, url;
@@ -40,6 +44,8 @@ struct Term {
 struct Terms {
   std::vector<Term> terms;  ///< Oldest first, and never empty.
 };
+/// Older terms are forgotten. Sites that have no term in common any more count as diverged.
+inline constexpr std::size_t kTermsMax = 32;
 /// By number, and then by the writer's id.
 bool outranks(const Term& a, const Term& b);
 
@@ -82,6 +88,10 @@ struct Binding {
   Problem problem;
   std::uint64_t holes = 0;  ///< Versions that an operator skipped.
   std::uint64_t resyncs = 0;
+  /// The shard epoch in which this site last began to write. A restore raises the epoch, so the two differ after it.
+  std::uint32_t writer_epoch = 1;
+
+  bool is_hidden() const { return role == Role::shadow || role == Role::retired; }
 };
 
 struct BoundBucket {
@@ -113,6 +123,11 @@ struct BucketDuties {
 /// One query. A bucket without a binding has all duties.
 Task<BucketDuties> read_duties(Client& client, BucketId bucket);
 
+/// Errc::read_only_replica, with a message that names the writer and its URL.
+Error read_only_error(const Binding& binding);
+/// Rejects a write early: Errc::read_only_replica, replica_not_ready. A writable bucket costs no query.
+Task<> check_writable(Client& client, const Bucket& bucket);
+
 // --- commands ---
 
 /// Makes this site the first writer of a bucket without a binding. From then on its log is always hashed.
@@ -133,15 +148,18 @@ struct SyncStart {
 };
 
 /// Creates the bucket as an unavailable replica, or binds an empty one. Its log continues from `start`.
-/// Errc::site_conflict if the bucket has contents or another binding.
+/// Errc::site_conflict if the bucket has contents, settings or another binding. A repeat changes nothing.
 Task<BoundBucket> create_replica(Client& client, std::string name, Uuid self, SyncStart start);
 
 /// Creates the shadow of a replica in the same metadata group, and retires an earlier shadow. See Binding::fork.
 Task<BoundBucket> create_shadow(Client& client, BucketId replica, SyncStart start, std::optional<std::uint64_t> fork);
 
 /// Gives a shadow whose scan has finished the replica's name and local settings, and retires the replica. Repeat it
-/// after any interruption.
+/// after any interruption. Errc::site_conflict if the replica is ahead or diverged, and the shadow has no `fork`.
 Task<BoundBucket> swap_in_shadow(Client& client, BucketId shadow);
+
+/// Removes a shadow, or a replica in its first sync, with all its contents. Errc::site_conflict for any other bucket.
+Task<> discard_replica(Client& client, BucketId bucket);
 
 /// Appends a term to the log. A switchover needs the role `writer`; the bucket is a replica afterwards. A promotion
 /// needs a replica that is not syncing, outranks its fence, retires its shadow, and pauses maintenance.
@@ -175,8 +193,11 @@ struct DeletedBucket {
 /// DeleteBucket at a writer, and `retire_deleted`, store the entry (group_scope, kDeletedKind, uuid in hexadecimal).
 inline constexpr std::string_view kDeletedKind = "site-deleted";
 
+/// False if the copy is ahead of the deletion or has diverged from it. The copy then stays.
+bool is_deleted_by(const BoundBucket& copy, const DeletedBucket& deleted);
+
 /// Frees the name of a replica whose writer deleted the bucket, and retires it. Changes that only this site has are
-/// kept aside.
+/// kept aside. Errc::site_conflict unless `is_deleted_by`.
 Task<> retire_deleted(Client& client, BucketId replica, DeletedBucket deleted);
 
 // --- queries ---
@@ -186,7 +207,7 @@ struct GetBinding {
   BucketId bucket;
 };
 
-/// In the order of bucket ids, including hidden buckets.
+/// In the order of bucket ids, including hidden buckets. A page is one snapshot.
 struct ListBindings {
   using Response = Page<BoundBucket>;
   BucketId scope;  ///< A `group_scope`.
