@@ -5,4 +5,5 @@ firn_library(push_rules
   HEADERS
     include/firn/push/rules.h
   DEPS base metadata_client
-  PCH_FROM base)
+  PUBLIC_LINKS Boost::json
+  PCH_FROM services)
