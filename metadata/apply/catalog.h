@@ -26,6 +26,16 @@ Result<CatalogChange> once(Context& context, const Command& command) {
 /// Errc::invalid_argument.
 Error invalid_name();
 
+// tables.cpp
+/// Errc::invalid_argument.
+Result<> check_pointer(const TablePointer& pointer);
+/// Gives the table a name that is free, in a namespace that exists. Errc::already_exists, no_such_namespace.
+Result<> claim_name(Context& context, Table& table, const TableName& name);
+/// Replaces the pointer, and updates the index of locations. Errc::location_conflict.
+Result<> move_pointer(Context& context, Table& table, const TablePointer& pointer);
+/// Frees the name and the location of a live table.
+void unlist_table(Context& context, const Table& table);
+
 // pins.cpp
 /// A row in state `staged`, not yet stored.
 Table new_table(const Context& context, BucketId bucket, const TableId& id);
@@ -36,6 +46,8 @@ Result<bool> forget_table(Context& context, const Table& table);
 void unsettle(const Context& context, Table& table);
 /// Errc::missing_table_file unless `skip_missing`.
 Result<> add_pins(Context& context, const Table& table, const std::vector<PinnedFile>& files, bool skip_missing);
+/// The object need not exist.
+Result<> add_pin(Context& context, const Table& table, const std::string& key);
 Result<> remove_pins(Context& context, const Table& table, const std::vector<std::string>& keys);
 
 }  // namespace firn::metadata

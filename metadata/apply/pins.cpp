@@ -3,6 +3,7 @@
 
 #include "apply/catalog.h"
 #include "apply/table_queue.h"
+#include "changes/catalog_changes.h"
 #include "lifecycle/due_rows.h"
 #include "typed/define.h"
 
@@ -44,7 +45,14 @@ Result<Table> release_files(Context& context, const ReleaseFiles& release) {
   if (live && release.fully_pinned && !table->fully_pinned) TRY(queue_table(context, *table));
   if (release.fully_pinned) table->fully_pinned = true;
   store_table(context, *table);
-  if (!live && release.forget) TRY(forget_table(context, *table));
+  if (live || !release.forget) return *std::move(table);
+  TRY_LET(const bool forgotten, forget_table(context, *table));
+  if (forgotten && table->purge) {
+    // Replicas keep the row until they learn that the purge has finished.
+    Table purged = *table;
+    purged.purge = false;
+    TRY(record_table(context, purged));
+  }
   return *std::move(table);
 }
 
@@ -122,14 +130,19 @@ Result<> add_pins(Context& context, const Table& table, const std::vector<Pinned
     TRY_LET(const bool found, exists(context, table.bucket, file));
     if (!found && skip_missing) continue;
     if (!found) return client_error(Errc::missing_table_file, "The file does not exist or was replaced: " + file.key);
-    TRY_LET(const auto stored, kPinRows.get<Pin>(context.state, table.bucket, file.key));
-    Pin pin = stored.value_or(Pin{});
-    if (std::ranges::count(pin.tables, table.id) != 0) continue;
-    pin.tables.push_back(table.id);
-    TRY(check_limit(pin.tables.size(), kTablesPerPinMax, "tables share one file"));
-    kPinRows.put(context.state, table.bucket, file.key, pin);
-    put_row(context.state, kTablePinRows.family, kTablePinRows.key(table.bucket, encode(table.id) + file.key), {});
+    TRY(add_pin(context, table, file.key));
   }
+  return {};
+}
+
+Result<> add_pin(Context& context, const Table& table, const std::string& key) {
+  TRY_LET(const auto stored, kPinRows.get<Pin>(context.state, table.bucket, key));
+  Pin pin = stored.value_or(Pin{});
+  if (std::ranges::count(pin.tables, table.id) != 0) return {};
+  pin.tables.push_back(table.id);
+  TRY(check_limit(pin.tables.size(), kTablesPerPinMax, "tables share one file"));
+  kPinRows.put(context.state, table.bucket, key, pin);
+  put_row(context.state, kTablePinRows.family, kTablePinRows.key(table.bucket, encode(table.id) + key), {});
   return {};
 }
 

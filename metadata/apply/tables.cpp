@@ -15,43 +15,8 @@ Result<> check_form(const TableChange& change) {
   if (change.action > Action::update || change.kind > TableKind::view || change.id == TableId{}) {
     return error(Errc::invalid_argument, "a table change has an unknown action or kind, or no id");
   }
-  const std::string location = change.pointer.location.value_or("");
-  if (!location.empty() && location.back() != '/') {
-    return error(Errc::invalid_argument, "a table's location does not end in a slash");
-  }
-  for (const std::string* text : {&change.pointer.uuid, &change.pointer.metadata_location, &location}) {
-    TRY(check_limit(text->size(), kCatalogPathBytesMax, "bytes in a location"));
-  }
+  TRY(check_pointer(change.pointer));
   return check_limit(std::max(change.pins.size(), change.unpin.size()), kCommitFilesMax, "files in one table change");
-}
-
-/// Gives the table a name that is free, in a namespace that exists.
-Result<> claim_name(Context& context, Table& table, const TableName& name) {
-  TRY(query::find_namespace(context.state, table.bucket, name.levels));
-  if (!query::is_valid_name(name.name)) return invalid_name();
-  for (const TableKind kind : {TableKind::table, TableKind::view}) {
-    TRY_LET(const auto taken, kNameRows.get<TableId>(context.state, table.bucket, name_suffix(kind, name)));
-    if (!taken) continue;
-    const std::string what = kind == TableKind::view ? "View" : "Table";
-    return client_error(Errc::already_exists, what + (kind == table.kind ? "" : " with same name") +
-                                                  " already exists: " + query::display_name(name.levels, name.name));
-  }
-  kNameRows.put(context.state, table.bucket, name_suffix(table.kind, name), table.id);
-  table.name = name;
-  return {};
-}
-
-Result<> move_pointer(Context& context, Table& table, const TablePointer& pointer) {
-  const std::optional<std::string> before = std::exchange(table.pointer, pointer).location;
-  if (before == pointer.location) return {};
-  if (before) kLocationRows.erase(context.state, table.bucket, *before);
-  if (!pointer.location) return {};
-  TRY_LET(const bool conflict, query::overlaps(context.state, table.bucket, *pointer.location));
-  if (conflict) {
-    return client_error(Errc::location_conflict, "The location overlaps that of another table: " + *pointer.location);
-  }
-  kLocationRows.put(context.state, table.bucket, *pointer.location, table.id);
-  return {};
 }
 
 /// A purge deletes files that have no pin, and a registered table has none at first. Reads each pending table.
@@ -143,8 +108,7 @@ Result<> drop_table(Context& context, const DropTable& drop) {
   if (drop.expected_version != kAbsent && (table.id != drop.expected_id || table.version != drop.expected_version)) {
     return error(Errc::revision_mismatch, "the name has another table or version");
   }
-  kNameRows.erase(context.state, drop.bucket, name_suffix(drop.kind, drop.name));
-  if (table.pointer.location) kLocationRows.erase(context.state, drop.bucket, *table.pointer.location);
+  unlist_table(context, table);
   table.state = TableState::dropped;
   table.purge = drop.purge;
   table.version = revision_of(context);
@@ -179,5 +143,49 @@ extern const CommandType kCommitTables = command_type<once<CommitTables, commit_
 extern const CommandType kRenameTable = command_type<once<RenameTable, rename_table>>(2, never_grows);
 extern const CommandType kDropTable = command_type<once<DropTable, drop_table>>(2, never_grows);
 extern const CommandType kConfigureTable = command_type<configure_table>(2, never_grows);
+
+Result<> check_pointer(const TablePointer& pointer) {
+  const std::string location = pointer.location.value_or("");
+  if (!location.empty() && location.back() != '/') {
+    return error(Errc::invalid_argument, "a table's location does not end in a slash");
+  }
+  for (const std::string* text : {&pointer.uuid, &pointer.metadata_location, &location}) {
+    TRY(check_limit(text->size(), kCatalogPathBytesMax, "bytes in a location"));
+  }
+  return {};
+}
+
+Result<> claim_name(Context& context, Table& table, const TableName& name) {
+  TRY(query::find_namespace(context.state, table.bucket, name.levels));
+  if (!query::is_valid_name(name.name)) return invalid_name();
+  for (const TableKind kind : {TableKind::table, TableKind::view}) {
+    TRY_LET(const auto taken, kNameRows.get<TableId>(context.state, table.bucket, name_suffix(kind, name)));
+    if (!taken) continue;
+    const std::string what = kind == TableKind::view ? "View" : "Table";
+    return client_error(Errc::already_exists, what + (kind == table.kind ? "" : " with same name") +
+                                                  " already exists: " + query::display_name(name.levels, name.name));
+  }
+  kNameRows.put(context.state, table.bucket, name_suffix(table.kind, name), table.id);
+  table.name = name;
+  return {};
+}
+
+Result<> move_pointer(Context& context, Table& table, const TablePointer& pointer) {
+  const std::optional<std::string> before = std::exchange(table.pointer, pointer).location;
+  if (before == pointer.location) return {};
+  if (before) kLocationRows.erase(context.state, table.bucket, *before);
+  if (!pointer.location) return {};
+  TRY_LET(const bool conflict, query::overlaps(context.state, table.bucket, *pointer.location));
+  if (conflict) {
+    return client_error(Errc::location_conflict, "The location overlaps that of another table: " + *pointer.location);
+  }
+  kLocationRows.put(context.state, table.bucket, *pointer.location, table.id);
+  return {};
+}
+
+void unlist_table(Context& context, const Table& table) {
+  kNameRows.erase(context.state, table.bucket, name_suffix(table.kind, table.name));
+  if (table.pointer.location) kLocationRows.erase(context.state, table.bucket, *table.pointer.location);
+}
 
 }  // namespace firn::metadata

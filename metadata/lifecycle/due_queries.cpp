@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "changes/change_rows.h"
 #include "lifecycle/due_index.h"
 #include "query/table_claims.h"
 #include "typed/define.h"
@@ -92,7 +93,10 @@ Result<DueQueues> list_due_queues(const Reader& state, const ListDueQueues& quer
     TRY_LET(const DueHead head, unseal_row<DueHead>(kDueHeadRows.family, cursor->key(), cursor->value()));
     queues.updated_ms = std::max(queues.updated_ms, head.updated_ms);
     const bool wanted = (queue.queue == DueQueue::transition) == query.transitions;
-    if (wanted && head.visit_ms <= query.now_ms) queues.due.push_back(queue);
+    if (!wanted || head.visit_ms > query.now_ms) continue;
+    // A retired bucket is emptied as a whole.
+    TRY_LET(const LogHead log, load_head(state, queue.bucket));
+    if (log.mode != LogMode::silent) queues.due.push_back(queue);
   }
   TRY(cursor->status());
   return queues;

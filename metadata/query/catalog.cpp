@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "changes/change_rows.h"
 #include "firn/metadata/table_queue.h"
 #include "typed/define.h"
 
@@ -150,15 +151,27 @@ Result<Page<Table>> list_all_tables(const Reader& state, const ListAllTables& li
   return scan_page<Table>(state, range_by_id(kTableRows, list, kPageRowsMax), take);
 }
 
+/// Pinning and purging are left to the writer. A replica only releases the pins of its staged and dropped tables.
 Result<Page<Table>> list_pending_tables(const Reader& state, const ListPendingTables& list) {
   TRY(expect_scope(state, list.scope));
   const PageRange range = range_by_id(kPendingRows, list, list.limit);
+  BucketId last_bucket;
+  LogMode mode = LogMode::local;
   const auto take = [&](std::string_view key, std::string_view, std::vector<Table>& rows) -> Result<std::size_t> {
     const BucketId bucket = ScopedRows::scope_of(key);
     const Result<> exists = expect_scope(state, bucket);
     if (exists.code() == Errc::no_such_bucket) return std::size_t{0};  // Its rows are being swept.
     if (!exists) return exists.error();
-    return append_table(state, bucket, ScopedRows::suffix_of(key), rows);
+    if (bucket != last_bucket) {
+      TRY_LET(const LogHead head, load_head(state, bucket));
+      mode = head.mode;
+      last_bucket = bucket;
+    }
+    if (mode == LogMode::silent) return std::size_t{0};
+    TRY_LET(const std::size_t bytes, append_table(state, bucket, ScopedRows::suffix_of(key), rows));
+    if (mode != LogMode::replica || (rows.back().state != TableState::live && !rows.back().purge)) return bytes;
+    rows.pop_back();
+    return std::size_t{0};
   };
   return scan_page<Table>(state, range, take);
 }

@@ -1,2 +1,8 @@
 target_sources(firn_metadata PRIVATE
-  replay_setting.h)
+  local_settings.cpp
+  replay_setting.cpp
+  replay_setting.h
+  scan_settings.cpp
+  scan_settings.h)
+target_sources(firn_metadata_client PRIVATE
+  cursor.cpp)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,10 @@
 
 /// The state of a replicated bucket other than its versions: entries, namespaces, tables and views.
 namespace firn::metadata {
+
+/// Lifecycle rules, the gateway's bucket settings, a warehouse's table policy, and versioning. In key order.
+inline constexpr auto kReplicatedKinds =
+    std::to_array<std::string_view>({"lifecycle", "s3-setting", "table-policy", kVersioningKind});
 
 /// Entries of other kinds belong to each site. A replica may write those, and they take no sequence number there.
 bool is_replicated_kind(std::string_view entry_kind);
@@ -26,5 +31,11 @@ struct ScanSettings {
   BucketId bucket;
   std::string after;  ///< Empty, or the previous page's `next`.
 };
+
+/// Names the row that a change or a page's row touches; nothing if it is not replicated. Cursors are equal at all
+/// sites, sort in the order of the scan, and are valid as ScanSettings::after.
+std::optional<std::string> settings_cursor(const Change& change);
+/// Whether ScanSettings no longer lists that row after the change. Otherwise it lists the change's value.
+bool removes_setting(const Change& change);
 
 }  // namespace firn::metadata
