@@ -183,6 +183,8 @@ Answer apply(Context& context, CompleteUpload&& complete) {
   Result<Upload> upload = load_upload(context, complete.bucket, complete.key, complete.upload);
   if (upload.code() == Errc::no_such_upload) return replay(context, complete);
   if (!upload) return upload.error();
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, complete.bucket));
+  TRY(writer.expect_writable());
   TRY_LET(const Parts parts, load_parts(context, complete.upload));
   TRY_LET(const std::vector<const StoredPart*> named, named_parts(complete, parts));
   TRY_LET(std::optional<Object> current, load_object(context, complete.bucket, complete.key));
@@ -190,7 +192,6 @@ Answer apply(Context& context, CompleteUpload&& complete) {
   TRY(check_conditions(complete.conditions, current ? &*current : nullptr));
 
   // The object holds the extents before the parts let go of them.
-  TRY_LET(VersionWriter writer, VersionWriter::open(context, complete.bucket));
   TRY(writer.add(complete.key, object, std::move(current),
                  {.kind = Change::Kind::upload_completed, .cause = std::move(complete.cause)}));
   TRY(drop_upload(context, complete.bucket, *upload, static_cast<std::uint32_t>(parts.size()) + 1));

@@ -22,6 +22,7 @@ Result<Upload> load_upload(const Context& context, BucketId bucket, std::string_
 
 Answer apply(Context& context, CreateUpload&& create) {
   TRY(expect_bucket(context, create.bucket));
+  TRY(expect_writable(context, create.bucket));
   std::uint8_t storage_class = 0;
   if (!storage_class_number(create.upload.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
   if (has_lock(create.upload.attributes)) {
@@ -42,6 +43,7 @@ Answer apply(Context& context, CreateUpload&& create) {
 
 Answer apply(Context& context, PutPart&& put) {
   TRY(expect_bucket(context, put.bucket));
+  TRY(expect_writable(context, put.bucket));
   TRY_LET(const Upload upload, load_upload(context, put.bucket, put.key, put.upload));
   const std::uint32_t number = put.part.number;
   if (number < 1 || number > kPartNumberMax) return error(Errc::invalid_argument, "part " + std::to_string(number));

@@ -2,6 +2,7 @@
 
 #include "apply/context.h"
 #include "apply/extents.h"
+#include "changes/change_log.h"
 #include "rows/record.h"
 #include "versions/key_versions.h"
 #include "versions/object_lock.h"
@@ -22,6 +23,7 @@ Committed committed(const Object& object) { return {object.order, object.modifie
 
 Answer put_object(Context& context, PutObject&& put) {
   TRY_LET(VersionWriter writer, VersionWriter::open(context, put.bucket));
+  TRY(writer.expect_writable());
   TRY(check_requested_lock(writer.versioning(), put.attributes, context.command_ms));
   TRY_LET(std::optional<Object> current, load_object(context, put.bucket, put.key));
   TRY(check_conditions(put.conditions, current ? &*current : nullptr));
@@ -107,13 +109,14 @@ Answer apply(Context& context, DeleteObjects&& remove) {
 
 Answer apply(Context& context, RenameObject&& rename) {
   TRY(expect_bucket(context, rename.bucket));
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, rename.bucket));
+  TRY(writer.expect_writable());
   if (rename.source_key == rename.key) return error(Errc::invalid_request, "source and destination keys are the same");
   TRY_LET(std::optional<Object> source, load_object(context, rename.bucket, rename.source_key));
   if (!source) return error(Errc::no_such_key);
   TRY(check_conditions(rename.source_conditions, &*source));
   TRY_LET(std::optional<Object> current, load_object(context, rename.bucket, rename.key));
   TRY(check_conditions(rename.conditions, current ? &*current : nullptr));
-  TRY_LET(VersionWriter writer, VersionWriter::open(context, rename.bucket));
 
   Object copy = *std::move(source);
   copy.order = context.order;
@@ -131,6 +134,7 @@ Answer apply(Context& context, RenameObject&& rename) {
 
 Answer apply(Context& context, PutTags&& tags) {
   TRY(expect_bucket(context, tags.bucket));
+  TRY(expect_writable(context, tags.bucket));
   TRY_LET(std::optional<Object> object, load_object(context, tags.bucket, tags.key));
   if (!object) return error(Errc::no_such_key);
   const KeyedVersion before{.key = std::move(tags.key), .object = *object, .latest = true};

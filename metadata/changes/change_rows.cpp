@@ -1,5 +1,6 @@
 #include "changes/change_rows.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "firn/metadata/wire.h"
@@ -74,6 +75,19 @@ void count_consumers(LogHead& head, const std::vector<Consumer>& consumers) {
 
 bool has_work(const Consumer& consumer, const LogHead& head) {
   return consumer.lost || consumer.scanning || consumer.cursor.sequence < head.position.sequence;
+}
+
+bool needs_earlier_bytes(const LogHead& head, const std::vector<Consumer>& consumers) {
+  return std::ranges::any_of(consumers, [&](const Consumer& consumer) {
+    return consumer.holds_bytes && !consumer.lost && has_work(consumer, head);
+  });
+}
+
+Result<VersionOrder> next_reference(KeyValues& state) {
+  TRY_LET(const auto last, load<std::uint64_t>(state, Family::buckets, kLastHeldKey));
+  const std::uint64_t number = last.value_or(0) + 1;
+  store(state, Family::buckets, kLastHeldKey, number);
+  return VersionOrder{.shard_epoch = 0, .log_index = number};
 }
 
 }  // namespace firn::metadata

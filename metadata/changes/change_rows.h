@@ -44,7 +44,7 @@ struct LogHead {
   bool counts() const { return numbers_versions || consumers > 0; }
 };
 
-/// Bytes that a version gave up at the row's sequence number.
+/// Bytes that a version gave up at the row's sequence number, or in an unlogged move just before it.
 struct HeldBytes {
   std::string key;
   /// Only the version id, size and locations. Its `order` names the references: {0, a number unique in the group}.
@@ -76,5 +76,18 @@ Result<std::vector<Consumer>> load_consumers(const Reader& state, BucketId bucke
 /// Sets the head's counts of consumers, readers and holders.
 void count_consumers(LogHead& head, const std::vector<Consumer>& consumers);
 bool has_work(const Consumer& consumer, const LogHead& head);
+/// Whether a consumer with `holds_bytes` is behind the head or scans, and so may read records as they were before now.
+bool needs_earlier_bytes(const LogHead& head, const std::vector<Consumer>& consumers);
+
+/// Names a new reference of kind `change`. A version can give up bytes more than once, so its own order cannot.
+Result<VersionOrder> next_reference(KeyValues& state);
+
+inline bool is_tier_change(Change::Kind kind) {
+  return kind >= Change::Kind::transitioned && kind <= Change::Kind::recalled;
+}
+inline bool adds_version(Change::Kind kind) { return kind <= Change::Kind::marker_added; }
+inline bool changes_attributes(Change::Kind kind) {
+  return kind >= Change::Kind::tags_changed && kind <= Change::Kind::legal_hold_changed;
+}
 
 }  // namespace firn::metadata

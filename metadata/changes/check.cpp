@@ -8,6 +8,8 @@
 #include "changes/change_log.h"
 #include "changes/change_rows.h"
 #include "query/checker.h"
+#include "replay/holes.h"
+#include "replay/pieces.h"
 #include "tiers/tier_rows.h"
 
 namespace firn::metadata {
@@ -27,6 +29,8 @@ class ChangeLogCheck : query::Checker {
     TRY(expect_count(kHeldRows, held_rows_, "held bytes without a change log"));
     TRY(expect_count(kConsumerRows, consumers_, "consumers without a change log"));
     TRY(expect_count(kBusyLogRows, busy_, "wrong list of busy change logs"));
+    TRY(expect_count(kPieceRows, pieces_, "staged pieces without a change log"));
+    TRY(expect_count(kHoleRows, holes_, "holes without a change log"));
     return count_references();
   }
 
@@ -45,7 +49,24 @@ class ChangeLogCheck : query::Checker {
     TRY_LET(const std::vector<Consumer> consumers, load_consumers(state_, bucket));
     TRY(check_consumers(bucket, head, consumers));
     TRY(check_changes(bucket, head, consumers));
+    TRY(check_replay_rows(bucket, head));
     return check_held_rows(bucket, head);
+  }
+
+  Result<> check_replay_rows(BucketId bucket, const LogHead& head) {
+    TRY(each(kHoleRows.family, kHoleRows.key(bucket), [&](std::string_view key, std::string_view value) -> Result<> {
+      ++holes_;
+      TRY_LET(const KeyHoles holes, unseal_row<KeyHoles>(kHoleRows.family, key, value));
+      expect(!holes.versions.empty(), "empty list of holes", key);
+      return {};
+    }));
+    return each(kPieceRows.family, kPieceRows.key(bucket),
+                [&](std::string_view key, std::string_view value) -> Result<> {
+                  ++pieces_;
+                  TRY_LET(const Piece piece, unseal_row<Piece>(kPieceRows.family, key, value));
+                  expect(head.mode == LogMode::replica, "staged piece outside a replica", key);
+                  return check_references({.order = piece.reference, .slices = piece.slices}, key);
+                });
   }
 
   Result<> check_consumers(BucketId bucket, const LogHead& head, const std::vector<Consumer>& consumers) {
@@ -101,7 +122,7 @@ class ChangeLogCheck : query::Checker {
       ++rows;
       TRY_LET(const HeldBytes held, unseal_row<HeldBytes>(kHeldRows.family, key, value));
       bytes += held.local_bytes();
-      expect(sequence_of(key) > head.held_erased && sequence_of(key) <= head.position.sequence &&
+      expect(sequence_of(key) > head.held_erased && sequence_of(key) <= head.position.sequence + 1 &&
                  held.object.order.log_index <= last_reference_,
              "held bytes have a wrong number", key);
       return check_references(held.object, key);
@@ -159,7 +180,7 @@ class ChangeLogCheck : query::Checker {
   }
 
   std::uint64_t last_reference_ = 0;
-  std::uint64_t changes_ = 0, held_rows_ = 0, consumers_ = 0, busy_ = 0, references_ = 0;
+  std::uint64_t changes_ = 0, held_rows_ = 0, consumers_ = 0, busy_ = 0, pieces_ = 0, holes_ = 0, references_ = 0;
 };
 
 }  // namespace

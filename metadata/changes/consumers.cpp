@@ -34,8 +34,10 @@ Result<> change_consumer(Context& context, BucketId bucket, LogHead& head, std::
     return {};
   }
   if (exists && change.action == Action::add) return {};
-  // Without a reader, changes did not enter the hash. The new position must not equal one from before them.
-  if (head.readers == 0) head.position.hash = hash_restart(head.position.hash, context.order, context.request_id);
+  // Without a reader, changes of a local log did not enter the hash. The new position must differ from earlier ones.
+  if (head.readers == 0 && head.mode == LogMode::local) {
+    head.position.hash = hash_restart(head.position.hash, context.order, context.request_id);
+  }
   Consumer& consumer = exists ? *found : consumers.emplace_back();
   consumer = Consumer{.bucket = bucket,
                       .name = change.name,

@@ -7,6 +7,9 @@
 #include "apply/entries.h"
 #include "apply/extents.h"
 #include "changes/change_log.h"
+#include "firn/metadata/sites.h"
+#include "replay/holes.h"
+#include "replay/pieces.h"
 #include "tiers/tier_references.h"
 #include "typed/define.h"
 
@@ -15,6 +18,8 @@ namespace {
 
 /// The work of one command, so that writes get their turn. A change costs 1, and so does each slice that is released.
 constexpr std::uint32_t kTrimBudget = 2000;
+/// A restart cannot be split into several commands.
+constexpr std::uint32_t kRestartBudget = 100 * kTrimBudget;
 /// Changes cost 1 more for each of these, because they are read before they are erased.
 constexpr std::size_t kBytesPerUnit = 4 << 10;
 
@@ -32,6 +37,17 @@ SlowestCursors slowest_cursors(const LogHead& head, const std::vector<Consumer>&
   return slowest;
 }
 
+/// Held rows up to this sequence number are not needed. Those beyond the head come from unlogged moves.
+std::uint64_t released_through(const LogHead& head, const std::vector<Consumer>& consumers) {
+  return needs_earlier_bytes(head, consumers) ? slowest_cursors(head, consumers).holder : head.position.sequence + 1;
+}
+
+void mark_lost(Context& context, Consumer& consumer) {
+  consumer.lost = true;
+  consumer.revision = revision_of(context);
+  kConsumerRows.put(context.state, consumer.bucket, consumer.name, consumer);
+}
+
 bool is_idle(const LogHead& head, const std::vector<Consumer>& consumers) {
   return head.rows == 0 && head.held_rows == 0 &&
          std::ranges::none_of(consumers, [&](const Consumer& consumer) { return has_work(consumer, head); });
@@ -44,7 +60,10 @@ class Eraser {
       : context_(context), bucket_(bucket), head_(head), budget_(budget) {}
 
   Result<> erase_held(std::uint64_t through) {
-    return erase(kHeldRows, head_.held_erased, through, &Eraser::release_held);
+    TRY(erase(kHeldRows, head_.held_erased, through, &Eraser::release_held));
+    // The next change may add rows beyond the head.
+    head_.held_erased = std::min(head_.held_erased, head_.position.sequence);
+    return {};
   }
   Result<> erase_changes(std::uint64_t through) {
     return erase(kChangeRows, head_.rows_erased, through, &Eraser::count_change);
@@ -101,9 +120,7 @@ Result<TrimmedChanges> trim_changes(Context& context, const TrimChanges& command
   for (Consumer& consumer : consumers) {
     const std::uint64_t limit = std::max(command.lose_below, consumer.holds_bytes ? command.lose_holders_below : 0);
     if (consumer.lost || consumer.cursor.sequence >= std::min(limit, head.position.sequence)) continue;
-    consumer.lost = true;
-    consumer.revision = revision_of(context);
-    kConsumerRows.put(context.state, command.bucket, consumer.name, consumer);
+    mark_lost(context, consumer);
     trimmed.lost.push_back(consumer.name);
   }
   if (head.busy) {
@@ -132,16 +149,52 @@ Result<ChangeLogStatus> log_status(const Reader& state, BucketId bucket, const L
                          .oldest_ms = oldest ? oldest->time_ms : 0,
                          .lost_consumers = head.consumers - head.readers,
                          .trimmable = (head.rows > 0 && head.rows_erased < slowest.reader) ||
-                                      (head.held_rows > 0 && head.held_erased < slowest.holder) ||
+                                      (head.held_rows > 0 && head.held_erased < released_through(head, consumers)) ||
                                       (head.busy && is_idle(head, consumers))};
 }
 
 Result<> trim_log(Context& context, BucketId bucket, LogHead& head, const std::vector<Consumer>& consumers) {
   const SlowestCursors slowest = slowest_cursors(head, consumers);
   Eraser eraser(context, bucket, head, kTrimBudget);
-  TRY(eraser.erase_held(slowest.holder));
+  TRY(eraser.erase_held(released_through(head, consumers)));
   TRY(eraser.erase_changes(slowest.reader));
   set_busy(context.state, bucket, head, !is_idle(head, consumers));
+  return {};
+}
+
+Result<> restart_log(Context& context, BucketId bucket, const Position& position, std::uint64_t total_bytes) {
+  TRY_LET(LogHead head, load_head(context.state, bucket));
+  Eraser eraser(context, bucket, head, kRestartBudget);
+  TRY(eraser.erase_held(head.position.sequence + 1));
+  TRY(eraser.erase_changes(head.position.sequence));
+  if (head.rows + head.held_rows > 0) {
+    return client_error(Errc::site_conflict, "The bucket's change log has a large backlog. Delete the bucket.");
+  }
+  head.position = position;
+  head.total_bytes = total_bytes;
+  head.rows_erased = head.held_erased = position.sequence;
+  head.head_ms = 0;
+  TRY_LET(std::vector<Consumer> consumers, load_consumers(context.state, bucket));
+  for (Consumer& consumer : consumers) {
+    consumer.cursor = position;
+    mark_lost(context, consumer);
+  }
+  count_consumers(head, consumers);
+  set_busy(context.state, bucket, head, !consumers.empty());
+  store_head(context.state, bucket, head);
+  return {};
+}
+
+Result<> lose_local_consumers(Context& context, BucketId bucket) {
+  TRY_LET(LogHead head, load_head(context.state, bucket));
+  TRY_LET(std::vector<Consumer> consumers, load_consumers(context.state, bucket));
+  for (Consumer& consumer : consumers) {
+    if (consumer.lost || consumer.name.starts_with(kPeerConsumerPrefix)) continue;
+    mark_lost(context, consumer);
+    set_busy(context.state, bucket, head, true);
+  }
+  count_consumers(head, consumers);
+  store_head(context.state, bucket, head);
   return {};
 }
 
@@ -154,14 +207,17 @@ Result<std::uint32_t> drop_change_rows(Context& context, BucketId bucket, std::u
   count_consumers(*head, {});
   set_busy(context.state, bucket, *head, false);
   Eraser eraser(context, bucket, *head, limit);
-  TRY(eraser.erase_held(head->position.sequence));
+  TRY(eraser.erase_held(head->position.sequence + 1));
   TRY(eraser.erase_changes(head->position.sequence));
-  if (eraser.budget() == 0) {
+  TRY_LET(const std::uint32_t pieces, drop_pieces(context, bucket, {}, eraser.budget()));
+  TRY_LET(const std::uint32_t holes, drop_holes(context.state, bucket, eraser.budget() - pieces));
+  const std::uint32_t left = eraser.budget() - pieces - holes;
+  if (left == 0) {
     store_head(context.state, bucket, *head);
     return limit;
   }
   kLogHeadRows.erase(context.state, bucket, {});
-  return limit - eraser.budget();
+  return limit - left;
 }
 
 }  // namespace firn::metadata

@@ -10,6 +10,8 @@ target_sources(firn_metadata PRIVATE
   requests.cpp
   version_cursor.cpp
   version_cursor.h
+  version_editor.cpp
+  version_editor.h
   version_rows.cpp
   version_rows.h
   version_writer.cpp

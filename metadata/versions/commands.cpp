@@ -40,6 +40,7 @@ Result<Versioning> configure_versioning(Context& context, const ConfigureVersion
 Result<VersionId> change_version(Context& context, const ChangeVersion& command) {
   TRY(expect_bucket(context, command.bucket));
   TRY_LET(VersionWriter writer, VersionWriter::open(context, command.bucket));
+  TRY(writer.expect_writable());
   if (command.retention || command.legal_hold) TRY(expect_object_lock(writer.versioning()));
   const Attributes lock{.retention = command.retention.value_or(Retention{}),
                         .legal_hold = command.legal_hold.value_or(LegalHold::unset)};

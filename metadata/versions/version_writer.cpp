@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "apply/extents.h"
-#include "changes/change_log.h"
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
-#include "tiers/tier_references.h"
+#include "sites/bindings.h"
 #include "versions/object_lock.h"
 #include "versions/version_rows.h"
 
@@ -15,25 +13,6 @@ namespace firn::metadata {
 namespace {
 
 using State = Versioning::State;
-
-Holder holder_of(const Object& version) { return {keys::HolderKind::object, version.order}; }
-
-/// `sign` is 1 or -1.
-void count(UsageChange& usage, const Object& version, std::int64_t sign) {
-  const std::int64_t bytes = sign * static_cast<std::int64_t>(version.size_bytes);
-  if (version.delete_marker) {
-    usage.delete_markers += sign;
-  } else if (is_latest(version)) {
-    usage.objects += sign;
-    usage.bytes += bytes;
-  } else {
-    usage.noncurrent_versions += sign;
-    usage.noncurrent_bytes += bytes;
-  }
-  if (!version.tiered) return;
-  usage.tiered_versions += sign;
-  usage.tiered_bytes += bytes;
-}
 
 bool is_conditional(const DeleteObject& wanted) {
   return !wanted.conditions.if_match.empty() || wanted.if_match_size || wanted.if_match_modified_ms;
@@ -58,60 +37,63 @@ bool is_rejection(Errc code) {
          code == Errc::object_pinned || code == Errc::table_unsettled;
 }
 
-/// The part of `before` whose bytes `after` no longer refers to.
-std::optional<Object> lost_bytes(const Object& before, const Object& after) {
-  const bool loses_local = !before.slices.empty() && before.slices != after.slices;
-  const bool loses_tiered = before.tiered && (!after.tiered || before.tiered->slices != after.tiered->slices);
-  if (!loses_local && !loses_tiered) return std::nullopt;
-  Object lost = before;
-  if (!loses_local) lost.slices.clear();
-  if (!loses_tiered) lost.tiered.reset();
-  return lost;
-}
-
 }  // namespace
 
 Result<VersionWriter> VersionWriter::open(Context& context, BucketId bucket) {
-  VersionWriter writer(context, bucket);
-  TRY_LET(writer.logs_changes_, counts_changes(context, bucket));
+  TRY_LET(const LogState log, load_log_state(context, bucket));
+  VersionWriter writer(context, bucket, log);
   // Every bucket with versioning settings counts its changes, so a plain bucket needs no second lookup.
-  if (!writer.logs_changes_) return writer;
+  if (!log.counts) return writer;
   TRY_LET(writer.versioning_, load_versioning(context.state, bucket));
   return writer;
 }
 
+Result<> VersionWriter::expect_writable() const {
+  return log_.mode == LogMode::replica ? replica_error(context_.state, bucket_) : Result<>();
+}
+
 Result<> VersionWriter::add(std::string_view key, Object& version, std::optional<Object> current, Change change) {
-  std::optional<Object> newest = std::move(current), replaced;
-  if (!newest && is_versioned()) {
-    TRY_LET(newest, load_latest_marker(context_.state, bucket_, key));
-  }
-  if (versioning_.state != State::enabled && newest && newest->version.is_null()) {
-    replaced.swap(newest);
-  } else if (versioning_.state == State::suspended) {
-    TRY_LET(replaced, load_version_row(context_.state, bucket_, key, VersionId{}));
-  }
-  const auto has_data = [](const std::optional<Object>& each) { return each && !each->delete_marker; };
-  if (has_data(newest) || has_data(replaced)) TRY(check_unpinned(context_, bucket_, key));
+  TRY_LET(Displaced displaced, find_displaced(key, std::move(current), versioning_.state != State::enabled));
   if (!version.delete_marker && version.attributes.retention.mode == RetentionMode::none) {
     TRY_LET(version.attributes.retention, default_retention(versioning_.default_retention, context_.command_ms));
   }
-  if (replaced) TRY(check_removable(replaced->attributes, context_.command_ms, false));
+  TRY_LET(version.version, next_id(versioning_.state != State::enabled));
+  displaced.since_ms = context_.now_ms;
+  TRY(editor_.insert(key, version, displaced));
+  return record(key, version, std::move(change));
+}
 
-  TRY_LET(version.version, next_id());
-  // The new version may share extents with the one that it replaces.
-  TRY(hold(context_, holder_of(version), version.slices));
-  if (replaced) {
-    TRY(destroy(key, *replaced, &version));
-  } else {
-    TRY(update_tier_references(context_, {.bucket = bucket_, .key = key}, nullptr, &version));
+Result<> VersionWriter::add_imported(std::string_view key, Object& version, std::optional<Object> current,
+                                     bool null_version, Change change) {
+  TRY_LET(Displaced displaced, find_displaced(key, std::move(current), null_version || !is_versioned()));
+  TRY_LET(version.version, next_id(null_version));
+  displaced.since_ms = version.modified_ms;
+  change.value = kImportedValue;
+  TRY(editor_.insert(key, version, displaced));
+  return record(key, version, std::move(change));
+}
+
+Result<VersionWriter::Displaced> VersionWriter::find_displaced(std::string_view key, std::optional<Object> current,
+                                                               bool null_version) const {
+  TRY(expect_writable());
+  Displaced displaced{.superseded = std::move(current)};
+  std::optional<Object>& newest = displaced.superseded;
+  if (!newest && is_versioned()) {
+    TRY_LET(newest, load_latest_marker(context_.state, bucket_, key));
   }
-  // 0 would mark it as the newest.
-  if (newest) set_noncurrent_since(key, *std::move(newest), std::max<UnixMs>(context_.now_ms, 1));
-  store(key, version);
-  return finish(key, version, std::move(change));
+  if (null_version && newest && newest->version.is_null()) {
+    displaced.replaced.swap(newest);
+  } else if (null_version && is_versioned()) {
+    TRY_LET(displaced.replaced, load_version_row(context_.state, bucket_, key, VersionId{}));
+  }
+  const auto has_data = [](const std::optional<Object>& each) { return each && !each->delete_marker; };
+  if (has_data(newest) || has_data(displaced.replaced)) TRY(check_unpinned(context_, bucket_, key));
+  if (displaced.replaced) TRY(check_removable(displaced.replaced->attributes, context_.command_ms, false));
+  return displaced;
 }
 
 Result<Deleted> VersionWriter::remove(const DeleteObject& wanted, const Cause& cause) {
+  TRY(expect_writable());
   Result<Deleted> deleted = remove_or_reject(wanted, cause);
   if (deleted || !is_rejection(deleted.error().code)) return deleted;
   return Deleted{.failure = deleted.code(), .message = deleted.error().message};
@@ -138,12 +120,8 @@ Result<Deleted> VersionWriter::remove_or_reject(const DeleteObject& wanted, cons
   TRY(check_removable(found->attributes, context_.command_ms, wanted.bypass_governance));
   if (!current_stays) TRY(check_unpinned(context_, bucket_, key));
 
-  TRY(destroy(key, *found, nullptr));
-  if (is_versioned() && is_latest(*found)) {
-    TRY_LET(std::optional<Object> next, load_next_older(context_.state, bucket_, key, found->version.sequence));
-    if (next) set_noncurrent_since(key, *std::move(next), 0);
-  }
-  TRY(finish(key, *found, {.kind = Change::Kind::version_removed, .cause = cause}));
+  TRY(editor_.remove(key, *found));
+  TRY(record(key, *found, {.kind = Change::Kind::version_removed, .cause = cause}));
   return Deleted{.existed = true, .marker = found->delete_marker ? std::optional(found->version) : std::nullopt};
 }
 
@@ -155,22 +133,14 @@ Result<Deleted> VersionWriter::add_marker(std::string_view key, std::optional<Ob
 }
 
 Result<> VersionWriter::rewrite(std::string_view key, const Object& before, Object after, Change change) {
-  // The previous release writes the same record at level 1.
-  if (context_.progress.feature_level >= 2) after.changed = context_.order.log_index;
-  if (const std::optional<Object> lost = lost_bytes(before, after)) {
-    TRY(keep_for_consumers(context_, bucket_, key, *lost));
-  }
-  if (before.slices != after.slices) TRY(replace_slices(before, after));
-  TRY(update_tier_references(context_, {.bucket = bucket_, .key = key}, &before, &after));
-  erase(key, before);
-  store(key, after);
-  return finish(key, after, std::move(change));
+  TRY(editor_.rewrite(key, before, after));
+  return record(key, after, std::move(change));
 }
 
-Result<VersionId> VersionWriter::next_id() {
+Result<VersionId> VersionWriter::next_id(bool null_version) {
   if (!is_versioned()) return VersionId{};
   TRY_LET(const std::uint64_t sequence, reserve_sequence(context_, bucket_));
-  if (versioning_.state != State::enabled) return VersionId{.sequence = sequence};
+  if (null_version) return VersionId{.sequence = sequence};
   // Each process starts its request ids at a random number, so a restored state does not repeat nonces.
   std::string source;
   append_little(source, context_.request_id);
@@ -179,45 +149,8 @@ Result<VersionId> VersionWriter::next_id() {
   return VersionId{sequence, std::max<std::uint64_t>(xxh3(as_bytes(source), context_.order.log_index), 1)};
 }
 
-Result<> VersionWriter::destroy(std::string_view key, const Object& version, const Object* successor) {
-  const bool has_bytes = !version.slices.empty() || version.tiered;
-  if (logs_changes_ && has_bytes) TRY(keep_for_consumers(context_, bucket_, key, version));
-  TRY(release(context_, holder_of(version), version.slices));
-  TRY(update_tier_references(context_, {.bucket = bucket_, .key = key}, &version, successor));
-  erase(key, version);
-  return {};
-}
-
-/// Both lists are held under one name, so the old one goes first. A temporary reference keeps the extents of both.
-Result<> VersionWriter::replace_slices(const Object& before, const Object& after) {
-  const Holder temporary{keys::HolderKind::part, context_.order};
-  const bool may_share = !before.slices.empty() && !after.slices.empty();
-  if (may_share) TRY(hold(context_, temporary, after.slices));
-  TRY(release(context_, holder_of(before), before.slices));
-  TRY(hold(context_, holder_of(after), after.slices));
-  return may_share ? release(context_, temporary, after.slices) : Result<>();
-}
-
-void VersionWriter::set_noncurrent_since(std::string_view key, Object version, UnixMs since_ms) {
-  erase(key, version);
-  version.noncurrent_since_ms = since_ms;
-  store(key, version);
-}
-
-void VersionWriter::store(std::string_view key, const Object& version) {
-  store_version_rows(context_.state, bucket_, key, version);
-  count(usage_, version, 1);
-}
-
-void VersionWriter::erase(std::string_view key, const Object& version) {
-  erase_version_rows(context_.state, bucket_, key, version);
-  count(usage_, version, -1);
-  moved_slices_ += version.slices.size() + (version.tiered ? version.tiered->slices.size() : 0);
-}
-
-Result<> VersionWriter::finish(std::string_view key, const Object& version, Change change) {
-  TRY(change_usage(context_, bucket_, std::exchange(usage_, {})));
-  if (!logs_changes_) return {};
+Result<> VersionWriter::record(std::string_view key, const Object& version, Change change) {
+  if (!log_.counts) return {};
   change.key = key;
   change.version = version.version;
   change.delete_marker = version.delete_marker;

@@ -5,15 +5,20 @@
 #include <string_view>
 
 #include "apply/context.h"
+#include "changes/change_log.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/versions.h"
+#include "versions/version_editor.h"
 
 namespace firn::metadata {
+
+/// `Change::value` of a version that superseded its predecessor at its own modification time.
+inline constexpr std::string_view kImportedValue = "imported";
 
 /// Adds, removes and rewrites the versions of one bucket within one command.
 ///
 /// Each call keeps records, references to local and tiered bytes, usage and the change log consistent. It enforces
-/// object lock and the guard of tables before it writes anything.
+/// object lock and the guard of tables before it writes anything. In a replica, only moves between tiers succeed.
 class VersionWriter {
  public:
   /// Reads the bucket's settings. It does not check that the bucket exists.
@@ -22,9 +27,18 @@ class VersionWriter {
   const Versioning& versioning() const { return versioning_; }
   bool is_versioned() const { return versioning_.state != Versioning::State::off; }
 
+  /// Errc::read_only_replica. Call it before checks whose result could be stale in a replica.
+  Result<> expect_writable() const;
+
   /// Makes `version` the newest of its key, and gives it its id and the default retention. `current` is the key's
   /// current version. A null version replaces the key's previous null version.
   Result<> add(std::string_view key, Object& version, std::optional<Object> current, Change change);
+
+  /// Like `add`, for a version from another store. It gets no default retention, and its predecessor is noncurrent
+  /// since `version.modified_ms`. In a versioned bucket `null_version` decides its kind of id, even if versioning is
+  /// enabled.
+  Result<> add_imported(std::string_view key, Object& version, std::optional<Object> current, bool null_version,
+                        Change change);
 
   /// DeleteObject for one key. A rejection is in `Deleted::failure`.
   Result<Deleted> remove(const DeleteObject& wanted, const Cause& cause);
@@ -33,29 +47,27 @@ class VersionWriter {
   Result<> rewrite(std::string_view key, const Object& before, Object after, Change change);
 
   /// The slices of all versions that were removed or changed their row so far. It bounds the size of a batch.
-  std::size_t moved_slices() const { return moved_slices_; }
+  std::size_t moved_slices() const { return editor_.moved_slices(); }
 
  private:
-  VersionWriter(Context& context, BucketId bucket) : context_(context), bucket_(bucket) {}
+  using Displaced = VersionEditor::Displaced;
 
+  VersionWriter(Context& context, BucketId bucket, LogState log)
+      : context_(context), bucket_(bucket), log_(log), editor_(context, bucket, !log.counts) {}
+
+  /// Also checks the role, pins and locks.
+  Result<Displaced> find_displaced(std::string_view key, std::optional<Object> current, bool null_version) const;
   Result<Deleted> remove_or_reject(const DeleteObject& wanted, const Cause& cause);
   Result<Deleted> add_marker(std::string_view key, std::optional<Object> current, const Cause& cause);
-  Result<VersionId> next_id();
-  /// The only function that removes a version. It must have passed `check_removable`. `successor` may be null.
-  Result<> destroy(std::string_view key, const Object& version, const Object* successor);
-  Result<> replace_slices(const Object& before, const Object& after);
-  void set_noncurrent_since(std::string_view key, Object version, UnixMs since_ms);
-  void store(std::string_view key, const Object& version);
-  void erase(std::string_view key, const Object& version);
-  /// Writes the usage and the change row of one effect.
-  Result<> finish(std::string_view key, const Object& version, Change change);
+  Result<VersionId> next_id(bool null_version);
+  /// Logs one effect.
+  Result<> record(std::string_view key, const Object& version, Change change);
 
   Context& context_;
   BucketId bucket_;
+  LogState log_;
   Versioning versioning_;
-  bool logs_changes_ = false;
-  UsageChange usage_;
-  std::size_t moved_slices_ = 0;
+  VersionEditor editor_;
 };
 
 }  // namespace firn::metadata

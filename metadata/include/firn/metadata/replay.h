@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/metadata/sites.h"
@@ -30,6 +31,9 @@ struct ReplicaBody {
   std::optional<Uuid> transfer;
   bool hole = false;  ///< An operator skipped the version: it is recorded as missing.
 };
+
+/// Whether a scan that has reached `scanned` has yet to visit the version with this key and sequence number.
+bool is_unscanned(std::string_view key, std::uint64_t sequence, const std::optional<ScanPoint>& scanned);
 
 /// Whether a later page of the scan will show the change's effect. It then needs no body.
 bool is_beyond_scan(const Change& change, const std::optional<SyncState>& sync);
@@ -125,6 +129,15 @@ struct ReadCommands {
   std::uint32_t limit = kPageRowsMax;    ///< The page ends with the command that reaches this many changes, or 4 MiB.
   /// Requires records and held bytes. The record of a hole has a size, but neither slices nor a tier.
   bool needs_bytes = true;
+};
+
+/// Query: the location of the first bytes that the version gave up after a sequence number, while they are held.
+struct FindReplacedBytes {
+  using Response = std::optional<Object>;  ///< Only the id, size, slices and tier are set.
+  BucketId bucket;
+  std::string key;
+  VersionId version;
+  std::uint64_t after = 0;
 };
 
 struct LocatedPosition {
