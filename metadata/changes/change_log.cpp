@@ -63,7 +63,7 @@ Result<LogState> load_log_state(const Context& context, BucketId bucket) {
 
 Result<> expect_writable(const Context& context, BucketId bucket) {
   TRY_LET(const LogHead head, head_of(context, bucket));
-  return head.mode == LogMode::replica ? replica_error(context.state, bucket) : Result<>();
+  return head.mode >= LogMode::replica ? replica_error(context.state, bucket) : Result<>();
 }
 
 Result<std::uint64_t> reserve_sequence(Context& context, BucketId bucket) {
@@ -75,8 +75,8 @@ Result<std::uint64_t> reserve_sequence(Context& context, BucketId bucket) {
 
 Result<> record_change(Context& context, BucketId bucket, Change change, const Object* record) {
   TRY_LET(LogHead head, head_of(context, bucket));
-  if (!head.counts() || head.mode == LogMode::silent) return {};
-  if (head.mode == LogMode::replica) return is_local(change) ? Result<>() : replica_error(context.state, bucket);
+  if (!head.counts()) return {};
+  if (head.mode >= LogMode::replica) return is_local(change) ? Result<>() : replica_error(context.state, bucket);
   ++head.position.sequence;
   if (change.kind == Change::Kind::put || change.kind == Change::Kind::upload_completed) {
     head.total_bytes += change.size_bytes;

@@ -49,7 +49,7 @@ Result<VersionWriter> VersionWriter::open(Context& context, BucketId bucket) {
 }
 
 Result<> VersionWriter::expect_writable() const {
-  return log_.mode == LogMode::replica ? replica_error(context_.state, bucket_) : Result<>();
+  return log_.mode >= LogMode::replica ? replica_error(context_.state, bucket_) : Result<>();
 }
 
 Result<> VersionWriter::add(std::string_view key, Object& version, std::optional<Object> current, Change change) {
