@@ -39,7 +39,7 @@ Result<> log_entry_change(Context& context, BucketId scope, const EntryChange& c
   if (change.action == Action::put) {
     logged.kind = Change::Kind::entry_put;
     logged.value = change.value;
-    // A versioned bucket counts from the start, so `counts_changes` alone can tell that a bucket is plain.
+    // A versioned bucket counts from the start, so `load_log_state` alone can tell that a bucket is plain.
     if (change.kind == kVersioningKind) TRY(reserve_sequence(context, scope));
   } else {
     TRY_LET(const Revision found, stored_revision(context.state, scope, entry_suffix(change.kind, change.key)));

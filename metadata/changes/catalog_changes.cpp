@@ -5,6 +5,7 @@
 
 #include "changes/change_log.h"
 #include "firn/metadata/entry_value.h"
+#include "site_settings/scan_settings.h"
 
 namespace firn::metadata {
 
@@ -17,21 +18,7 @@ Result<> record_namespace(Context& context, BucketId bucket, const NamespaceName
 }
 
 Result<> record_table(Context& context, const Table& table) {
-  // The bucket's id, revisions and the state of the pins have no meaning at another site.
-  const Table portable{.id = table.id,
-                       .kind = table.kind,
-                       .state = table.state,
-                       .name = table.name,
-                       .pointer = table.pointer,
-                       .modified_ms = table.modified_ms,
-                       .guard_off = table.guard_off,
-                       .purge = table.purge,
-                       .policy = table.policy};
-  return record_change(context, table.bucket,
-                       {.kind = Change::Kind::catalog_changed,
-                        .key = to_string(table.id),
-                        .entry_kind = std::string(kTableChange),
-                        .value = encode_value(portable)});
+  return record_change(context, table.bucket, table_change(table));
 }
 
 }  // namespace firn::metadata

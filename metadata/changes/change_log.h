@@ -15,7 +15,7 @@ enum class LogMode : std::uint8_t {
   local = 0,
   writer = 1,   ///< Every change is hashed, even without a consumer, and a new consumer does not alter the hash.
   replica = 2,  ///< Changes of tiers and of local entries are not logged. Others fail with Errc::read_only_replica.
-  silent = 3,   ///< All changes are allowed, and none is logged.
+  silent = 3,   ///< A retired bucket: like `replica`, but no bytes are held for consumers.
 };
 
 struct LogState {
