@@ -1,5 +1,7 @@
 target_sources(firn_replication PRIVATE
-  reconciler.cpp)
+  membership.cpp
+  reconciler.cpp
+  site_set.cpp)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
   ../include/firn/replication/site_set.h
   ../include/firn/replication/summary.h
