@@ -22,6 +22,7 @@ firn_library(metadata_client
     include/firn/metadata/changes.h
     include/firn/metadata/import.h
     include/firn/metadata/replay.h
+    include/firn/metadata/retired_buckets.h
     include/firn/metadata/site_settings.h
     include/firn/metadata/sites.h
     include/firn/metadata/due_keys.h
@@ -102,6 +103,7 @@ firn_library(metadata
     apply/applier.h
     apply/body.cpp
     apply/buckets.cpp
+    apply/buckets.h
     apply/catalog.h
     apply/cluster.cpp
     apply/complete.cpp

@@ -63,11 +63,12 @@ Result<> check_root_in_use(const config::Config& config, const config::Config::C
 Task<> create_default_buckets(objects::Store& store, std::vector<std::string> names) {
   for (const auto& name : names) {
     const auto found = co_await store.find_bucket(name);
-    if (found) continue;
+    if (found || found.code() == Errc::replica_not_ready) continue;
     if (found.code() != Errc::no_such_bucket) co_return found.error();
     const auto created = co_await store.create_bucket(name, {});
     // Another node of the cluster may have been first.
     if (created.code() == Errc::bucket_already_exists || created.code() == Errc::bucket_already_owned_by_you) continue;
+    if (created.code() == Errc::read_only_replica) continue;  // Another site creates the buckets.
     if (!created) co_return created.error();
     log::info("created the bucket {}", name);
   }

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <optional>
 
 #include "firn/base/assert.h"
+#include "firn/metadata/sites.h"
 #include "firn/objects/store.h"
 #include "s3/handlers.h"
 #include "s3/operations.h"
@@ -27,6 +29,34 @@ constexpr auto kVersionActions = std::to_array<VersionAction>({
     {"s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging"},
 });
 
+/// These change only the state of one site, so a replica accepts them.
+constexpr auto kLocalOperations = std::to_array<std::string_view>({
+    "AbortMultipartUpload",
+    "DeleteBucketReplication",
+    "PutBucketNotificationConfiguration",
+    "PutBucketReplication",
+    "RestoreObject",
+});
+
+bool changes_replicated_state(const Operation& operation) {
+  return operation.method != Verb::get && operation.method != Verb::head &&
+         std::ranges::find(kLocalOperations, operation.name) == kLocalOperations.end();
+}
+
+bool depends_on_contents(const Operation& operation, const Result<Reply>& reply) {
+  if (reply) return operation.handle != delete_bucket;
+  return reply.code() == Errc::no_such_key || reply.code() == Errc::no_such_version;
+}
+
+/// Errc::replica_not_ready if site replication has retired the bucket since the request looked it up. The reply would
+/// then describe a bucket that is being emptied.
+Task<> check_not_retired(const Request& request, BucketId bucket) {
+  const auto now = co_await request.store->metadata().find_bucket(request.bucket);
+  const bool changed = now ? now->id != bucket : now.code() == Errc::no_such_bucket;
+  if (!changed) co_return Unit{};
+  co_return client_error(Errc::replica_not_ready, "The bucket was replaced or deleted during the request. Try again.");
+}
+
 }  // namespace
 
 std::string_view action_on_version(std::string_view action) {
@@ -47,7 +77,18 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     if (operation.validate != nullptr) CO_TRY(operation.validate(request));
     CO_TRY(check_expected_owner(request, "x-amz-expected-bucket-owner"));
   }
-  co_return co_await operation.handle(request);
+  if (bucket && bucket->code() == Errc::replica_not_ready) co_return bucket->error();
+  if (!bucket || !*bucket) co_return co_await operation.handle(request);
+
+  const metadata::Bucket& found = **bucket;
+  if (found.access != metadata::BucketAccess::writable && changes_replicated_state(operation)) {
+    CO_TRY(co_await metadata::check_writable(request.store->metadata(), found));
+  }
+  const auto start = std::chrono::steady_clock::now();
+  Result<Reply> reply = co_await operation.handle(request);
+  const bool is_slow = std::chrono::steady_clock::now() - start >= metadata::kRetirementDelay / 2;
+  if (is_slow && depends_on_contents(operation, reply)) CO_TRY(co_await check_not_retired(request, found.id));
+  co_return reply;
 }
 
 Result<> authorize_operation(const Operation& operation, const Request& request) {

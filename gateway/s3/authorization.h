@@ -13,7 +13,8 @@ namespace firn::gateway {
 ///  2. the bucket is looked up;
 ///  3. the operation's `validate` runs;
 ///  4. x-amz-expected-bucket-owner is checked;
-///  5. the handler runs.
+///  5. a replica rejects writes, and a bucket in its first sync rejects everything;
+///  6. the handler runs.
 /// A failed lookup is left in `request.found_bucket`, because S3 reports most malformed requests before NoSuchBucket.
 Task<Reply> run_operation(const Operation& operation, Request& request);
 

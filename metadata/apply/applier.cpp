@@ -89,6 +89,7 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
     if (is_fatal(outcome.answer.error().code)) return outcome.answer.error();
     changes.clear();
     outcome.created.reset();
+    outcome.removed.reset();
     outcome.changed.clear();
     next = refused;
   }

@@ -1,9 +1,12 @@
+#include "apply/buckets.h"
+
 #include <algorithm>
 
 #include "apply/context.h"
 #include "changes/change_log.h"
 #include "lifecycle/due_rows.h"
 #include "rows/scoped.h"
+#include "sites/bindings.h"
 
 namespace firn::metadata {
 namespace {
@@ -13,7 +16,8 @@ constexpr std::uint64_t kBucketsMax = 10'000;
 /// Rows of feature level 2 that go with the deletion itself. Any others are swept.
 constexpr std::uint32_t kRowsDroppedAtOnce = 100;
 
-/// Erases at most `limit` entries, tables, pins, changes and due rows of a deleted bucket. Whether more may remain.
+}  // namespace
+
 Result<bool> drop_scope(Context& context, BucketId bucket, std::uint32_t limit) {
   if (context.progress.feature_level < 2) return false;
   TRY_LET(std::uint32_t dropped, drop_scoped_rows(context.state, bucket, limit));
@@ -25,7 +29,27 @@ Result<bool> drop_scope(Context& context, BucketId bucket, std::uint32_t limit) 
   return dropped >= limit;
 }
 
-}  // namespace
+Result<bool> drop_uploads(Context& context, BucketId bucket, std::uint32_t& budget) {
+  const std::string prefix = keys::uploads_prefix(bucket);
+  const auto cursor = context.state.scan(Family::uploads, prefix, end_of_prefix(prefix));
+  for (; cursor->valid(); cursor->next()) {
+    TRY_LET(const Upload upload, unseal_row<Upload>(Family::uploads, cursor->key(), cursor->value()));
+    TRY_LET(const std::uint32_t dropped, drop_upload(context, bucket, upload, budget));
+    budget -= dropped;
+    // The limit may have been reached within an upload.
+    if (budget == 0) return true;
+  }
+  TRY(cursor->status());
+  return false;
+}
+
+void erase_bucket_name(Context& context, const Bucket& bucket) {
+  --context.progress.buckets;
+  // A number that was assigned is used once, however late its creation is tried again.
+  context.progress.next_bucket = std::max(context.progress.next_bucket, bucket.id.value + 1);
+  context.state.erase(Family::buckets, keys::bucket_by_name(bucket.name));
+  context.outcome.removed = bucket;
+}
 
 Result<> expect_bucket(const Context& context, BucketId bucket) {
   std::string ignored;
@@ -80,6 +104,7 @@ Answer apply(Context& context, DeleteBucket&& remove) {
   const std::string key = keys::bucket_by_name(remove.name);
   TRY_LET(const auto bucket, load<Bucket>(context.state, Family::buckets, key));
   if (!bucket || (remove.id.value != 0 && remove.id != bucket->id)) return error(Errc::no_such_bucket);
+  TRY(record_deletion(context, bucket->id));
   const std::string usage_key = keys::bucket_usage(bucket->id);
   TRY_LET(const auto usage, load<BucketUsage>(context.state, Family::buckets, usage_key));
   if (!usage) return corrupt_row(Family::buckets, usage_key, "missing");
@@ -91,14 +116,10 @@ Answer apply(Context& context, DeleteBucket&& remove) {
   if (is_warehouse) return client_error(Errc::bucket_not_empty, "The bucket has Iceberg namespaces. Drop them first.");
   TRY_LET(const bool rows_remain, drop_scope(context, bucket->id, kRowsDroppedAtOnce));
   const bool more = rows_remain || usage->uploads != 0;
-  --context.progress.buckets;
-  // A number that was assigned is used once, however late its creation is tried again.
-  context.progress.next_bucket = std::max(context.progress.next_bucket, bucket->id.value + 1);
-  context.state.erase(Family::buckets, key);
+  erase_bucket_name(context, *bucket);
   context.state.erase(Family::buckets, keys::bucket_by_id(bucket->id));
   context.state.erase(Family::buckets, usage_key);
   if (more) put_row(context.state, Family::buckets, keys::deleted_bucket(bucket->id), {});
-  context.outcome.removed = *bucket;
   return AnswerValue(SweepState{.more = more});
 }
 
@@ -106,17 +127,9 @@ Answer apply(Context& context, SweepBucket&& sweep) {
   const std::string deleted = keys::deleted_bucket(sweep.bucket);
   TRY_LET(const auto marked, get_row(context.state, Family::buckets, deleted));
   if (!marked) return AnswerValue(SweepState{});
-  const std::string prefix = keys::uploads_prefix(sweep.bucket);
   std::uint32_t left = sweep.limit;
-  const auto cursor = context.state.scan(Family::uploads, prefix, end_of_prefix(prefix));
-  for (; cursor->valid(); cursor->next()) {
-    TRY_LET(const Upload upload, unseal_row<Upload>(Family::uploads, cursor->key(), cursor->value()));
-    TRY_LET(const std::uint32_t dropped, drop_upload(context, sweep.bucket, upload, left));
-    left -= dropped;
-    // The limit may have been reached within an upload.
-    if (left == 0) return AnswerValue(SweepState{.more = true});
-  }
-  TRY(cursor->status());
+  TRY_LET(const bool uploads_remain, drop_uploads(context, sweep.bucket, left));
+  if (uploads_remain) return AnswerValue(SweepState{.more = true});
   TRY_LET(const bool more, drop_scope(context, sweep.bucket, left));
   if (!more) context.state.erase(Family::buckets, deleted);
   return AnswerValue(SweepState{.more = more});

@@ -8,6 +8,7 @@
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/seal.h"
+#include "sites/bindings.h"
 
 namespace firn::metadata {
 namespace {
@@ -37,7 +38,7 @@ Result<> leap_epochs(KeyValues& state, UnixMs now) {
 
 }  // namespace
 
-Result<> leap(KeyValues& state, Progress& progress, UnixMs now) {
+Result<> leap(Transaction& state, Progress& progress, UnixMs now) {
   ++progress.shard_epoch;
   progress.next_bucket += kLeap;
   const std::uint64_t mark = group_mark(group_of(progress.next_lease));
@@ -47,7 +48,17 @@ Result<> leap(KeyValues& state, Progress& progress, UnixMs now) {
   for (const std::string& leases : {keys::leases_prefix(), keys::leases_of_all_gateways_prefix()}) {
     TRY(erase_all(state, Family::config, leases));
   }
-  return leap_epochs(state, now);
+  TRY(leap_epochs(state, now));
+  if (progress.feature_level < 2) return {};
+  TRY_LET(Sets sets, Sets::load(state));
+  Outcome outcome;
+  Context context{.state = state,
+                  .progress = progress,
+                  .sets = sets,
+                  .outcome = outcome,
+                  .order = {progress.shard_epoch, progress.applied_index},
+                  .now_ms = now};
+  return note_restore(context);
 }
 
 std::string encode_leap(const Leap& leap) {

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "groups/routing_client.h"
+#include "sites/commands.h"
 
 namespace firn::metadata {
 namespace {
@@ -22,9 +23,11 @@ Task<Bucket> RoutingClient::find_assigned(const Bucket& assigned) {
   LocalClient& group = of(assigned.id);
   // Its name goes before a deletion is answered. So of one that is named, and here, no deletion was answered when this
   // was asked, and another barrier for each request is spared.
-  if (auto known = group.known_bucket(assigned.name); known && known->id == assigned.id) co_return *std::move(known);
+  auto known = group.known_bucket(assigned.name);
+  if (known && known->id == assigned.id && known->access != BucketAccess::unavailable) co_return *std::move(known);
   CO_TRY_LET(Bucket found, co_await group.find_bucket(assigned.name));
-  if (found.id != assigned.id) co_return Errc::no_such_bucket;
+  // A higher id is that of a shadow that has taken the bucket's place. Group 0 learns of it afterwards.
+  if (found.id < assigned.id) co_return Errc::no_such_bucket;
   co_return found;
 }
 
@@ -55,13 +58,30 @@ Task<GroupId> RoutingClient::emptiest_group() {
 Task<Bucket> RoutingClient::create_bucket_with_entries(std::string name, std::string location,
                                                        std::vector<InitialEntry> entries) {
   if (!entries.empty()) CO_TRY(co_await first().require_level(2));
+  const CreateInGroup create = [&entries](LocalClient& group, const Bucket& bucket) {
+    return group.create_assigned_bucket(bucket, entries);
+  };
+  co_return co_await create_in_any_group(std::move(name), std::move(location), create);
+}
+
+Task<TypedResponse> RoutingClient::create_replica(CreateReplica command) {
+  const CreateInGroup create = [&command](LocalClient& group, const Bucket& bucket) {
+    command.bucket = bucket.id;
+    return group.execute(command);
+  };
+  CO_TRY_LET(Bucket bucket, co_await create_in_any_group(command.name, command.start.location, create));
+  co_return TypedResponse{std::move(bucket)};
+}
+
+Task<Bucket> RoutingClient::create_in_any_group(std::string name, std::string location, const CreateInGroup& create) {
+  const Bucket in_first_group{.name = name, .location = location};
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     auto found = co_await first().find_bucket(name);
     if (!found && found.code() != Errc::no_such_bucket) co_return found;
     if (!found) {
       CO_TRY_LET(const GroupId group, co_await emptiest_group());
       if (group.value == 0) {
-        found = co_await first().create_bucket_with_entries(name, location, entries);
+        found = co_await create(first(), in_first_group);
         if (found.code() != Errc::bucket_already_owned_by_you) co_return found;
         continue;  // Whose it is now, the next attempt finds out.
       }
@@ -71,7 +91,7 @@ Task<Bucket> RoutingClient::create_bucket_with_entries(std::string name, std::st
     }
     if (group_of(found->id).value == 0) co_return Errc::bucket_already_owned_by_you;
     found->location = location;  // Whoever had the name before may have said another.
-    auto made = co_await of(found->id).create_assigned_bucket(*found, entries);
+    auto made = co_await create(of(found->id), *found);
     if (made.code() != Errc::conditional_request_conflict) co_return made;
     // The bucket of that number was deleted, and its name outlived it.
     const auto again = co_await first().assign_bucket(name, location, group_of(found->id), found->id);
@@ -83,7 +103,8 @@ Task<Bucket> RoutingClient::create_bucket_with_entries(std::string name, std::st
 Task<> RoutingClient::delete_bucket(std::string_view name) {
   CO_TRY_LET(const Bucket assigned, co_await first().find_bucket(name));
   if (group_of(assigned.id).value == 0) co_return co_await first().delete_assigned_bucket(assigned);
-  CO_TRY(co_await of(assigned.id).delete_assigned_bucket(assigned));
+  CO_TRY_LET(const Bucket found, co_await find_assigned(assigned));
+  CO_TRY(co_await of(found.id).delete_assigned_bucket(found));
   co_return co_await first().forget_bucket(assigned);
 }
 

@@ -1,5 +1,6 @@
 #include "groups/routing_client.h"
 
+#include "sites/commands.h"
 #include "typed/table.h"
 
 namespace firn::metadata {
@@ -23,6 +24,9 @@ std::vector<std::vector<Each>> by_group(std::vector<Each> all, std::size_t group
 Task<TypedResponse> RoutingClient::execute_typed(TypedRequest command) {
   if (command.group.value >= groups_.size()) co_return Errc::no_such_bucket;
   CO_TRY(co_await first().require_level(command_type_of(command.value).level));
+  if (auto* create = std::any_cast<CreateReplica>(&command.value); create != nullptr && create->bucket.value == 0) {
+    co_return co_await create_replica(std::move(*create));
+  }
   LocalClient& group = *groups_[command.group.value];
   co_return co_await group.execute_typed(std::move(command));
 }

@@ -7,6 +7,8 @@
 
 namespace firn::metadata {
 
+struct CreateReplica;
+
 /// The client of a cluster with several metadata groups (decision 0015): asks the group whose bucket, extent or lease
 /// it is, group 0 about names and configuration, and puts together what all have.
 ///
@@ -95,6 +97,8 @@ class RoutingClient final : public Client {
 
  private:
   using ListGroup = std::function<Task<std::vector<DegradedExtent>>(LocalClient&, std::size_t limit)>;
+  /// Creates the bucket in `group`. Its id is 0 in group 0, which chooses one.
+  using CreateInGroup = std::function<Task<Bucket>(LocalClient& group, const Bucket& bucket)>;
 
   LocalClient& first() const { return *groups_.front(); }
   LocalClient& of(BucketId bucket) const { return *groups_.at(group_of(bucket).value); }
@@ -103,6 +107,8 @@ class RoutingClient final : public Client {
   /// The bucket a name was assigned to, if its group has it.
   Task<Bucket> find_assigned(const Bucket& assigned);
   Task<GroupId> emptiest_group();
+  Task<Bucket> create_in_any_group(std::string name, std::string location, const CreateInGroup& create);
+  Task<TypedResponse> create_replica(CreateReplica command);
 
   Task<> tell_groups(const MapRecord& map);
   Task<> tell(LocalClient& group, const MapRecord& map);

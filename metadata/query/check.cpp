@@ -10,6 +10,7 @@
 #include "query/checker.h"
 #include "rows/bytes.h"
 #include "rows/record.h"
+#include "sites/bindings.h"
 #include "tiers/tier_references.h"
 #include "versions/check_versions.h"
 #include "versions/version_rows.h"
@@ -41,6 +42,7 @@ class Check : Checker {
     TRY(check_version_rows(state_, report_));
     TRY(check_change_rows(state_, report_));
     TRY(check_due_rows(state_, report_));
+    TRY(check_site_rows(state_, report_));
     return check_tier_rows(state_, report_);
   }
 
@@ -56,7 +58,16 @@ class Check : Checker {
                used_[bucket.id];
                return {};
              }));
-    TRY(each(Family::buckets, "b", [&](std::string_view, std::string_view) -> Result<> { return ++ids, Result<>(); }));
+    TRY(each(Family::buckets, "b", [&](std::string_view key, std::string_view) -> Result<> {
+      const BucketId bucket = ScopedRows::scope_of(key);
+      TRY_LET(const auto binding, load_binding(state_, bucket));
+      if (binding && binding->is_hidden()) {
+        used_[bucket];
+      } else {
+        ++ids;
+      }
+      return {};
+    }));
     TRY_LET(progress_, load_progress(state_));
     std::uint64_t assigned = 0;
     TRY(each(Family::buckets, keys::assigned_buckets_prefix(),

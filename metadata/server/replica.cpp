@@ -62,6 +62,7 @@ Result<Outcome> Replica::apply(std::uint64_t index, const LogEntry& entry) {
     buckets_.load(std::move(buckets));
   }
   if (outcome.created) buckets_.add(*outcome.created);
+  for (const Bucket& bucket : outcome.changed) buckets_.add(bucket);
   if (outcome.removed) buckets_.remove(*outcome.removed);
   publish(applier_.progress());
   if (outcome.map && events_.map_changed) events_.map_changed(*outcome.map);

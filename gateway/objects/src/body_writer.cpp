@@ -75,7 +75,7 @@ Result<> conclude(const Integrity& integrity, BodySource& source, Digests& diges
   return Unit{};
 }
 
-Task<> fill_inline(BodySource& source, Digests& digests, std::string& bytes) {
+Task<> fill_inline(BodySource& source, std::string& bytes) {
   std::size_t filled = 0;
   while (true) {
     // One byte more than promised is asked for at the end, so that the source gets to check its own end.
@@ -88,7 +88,6 @@ Task<> fill_inline(BodySource& source, Digests& digests, std::string& bytes) {
     filled += count;
   }
   if (filled != bytes.size()) co_return error(Errc::incomplete_body, "body ended early");
-  digests.update(std::as_bytes(std::span(bytes)));
   co_return Unit{};
 }
 
@@ -107,16 +106,21 @@ class ExtentSink final : public BlockSink {
   volume::ExtentWriter& writer_;
 };
 
-Task<> fill_extent(BodySource& source, Digests& digests, volume::ExtentWriter& writer) {
+/// `digests` may be null.
+Task<> fill_extent(BodySource& source, Digests* digests, volume::ExtentWriter& writer) {
   std::uint64_t left = source.length_bytes();
-  ExtentSink sink(digests, writer);
   CO_TRY(co_await source.await_first_bytes());
   while (left > 0) {
     CO_TRY_LET(MutableBytes window, co_await writer.window());
     window = window.first(static_cast<std::size_t>(std::min<std::uint64_t>(window.size(), left)));
     CO_TRY_LET(const std::size_t count, co_await source.read(window));
     if (count == 0) co_return error(Errc::incomplete_body, "body ended early");
-    co_await digests.update_beside_others(window.first(count), sink);
+    if (digests != nullptr) {
+      ExtentSink sink(*digests, writer);
+      co_await digests->update_beside_others(window.first(count), sink);
+    } else {
+      writer.advance(count);
+    }
     left -= count;
   }
   std::byte past_the_end{};
@@ -125,22 +129,25 @@ Task<> fill_extent(BodySource& source, Digests& digests, volume::ExtentWriter& w
   co_return Unit{};
 }
 
-}  // namespace
-
-Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, BodySource& source) {
+/// Without `integrity` nothing is hashed.
+Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, BodySource& source) {
   StoredBody stored{.size_bytes = source.length_bytes()};
-  Digests digests(integrity, source);
+  std::optional<Digests> digests;
+  if (integrity != nullptr) digests.emplace(*integrity, source);
   if (stored.size_bytes <= place.inline_bytes_max) {
     stored.ref.inline_bytes.resize(static_cast<std::size_t>(stored.size_bytes));
-    CO_TRY(co_await fill_inline(source, digests, stored.ref.inline_bytes));
-    CO_TRY(conclude(integrity, source, digests, stored));
+    CO_TRY(co_await fill_inline(source, stored.ref.inline_bytes));
+    if (!digests) co_return stored;
+    digests->update(std::as_bytes(std::span(stored.ref.inline_bytes)));
+    CO_TRY(conclude(*integrity, source, *digests, stored));
     co_return stored;
   }
   CO_TRY_LET(auto ticket, co_await place.ids.take());
   CO_TRY_LET(const auto writer, place.volumes.write(ticket.extent(), stored.size_bytes, place.bucket));
-  CO_TRY(co_await fill_extent(source, digests, *writer));
+  Digests* const hashing = digests ? &*digests : nullptr;
+  CO_TRY(co_await fill_extent(source, hashing, *writer));
   // Before the last sync: bytes that are not what was promised need not be made durable.
-  CO_TRY(conclude(integrity, source, digests, stored));
+  if (digests) CO_TRY(conclude(*integrity, source, *digests, stored));
   CO_TRY_LET(const volume::WrittenExtent written, co_await writer->finish());
   stored.ref.extents.push_back({.extent = written.id,
                                 .set = written.set,
@@ -154,6 +161,16 @@ Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, 
                                .length = written.length_bytes});
   stored.ticket.emplace(std::move(ticket));
   co_return stored;
+}
+
+}  // namespace
+
+Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, BodySource& source) {
+  return write_body(place, &integrity, source);
+}
+
+Task<StoredBody> store_unhashed_body(const BodyPlace& place, BodySource& source) {
+  return write_body(place, nullptr, source);
 }
 
 }  // namespace firn::objects

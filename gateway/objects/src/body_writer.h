@@ -32,4 +32,7 @@ struct BodyPlace {
 /// the way. Errc::bad_digest when it is not what `integrity` says; what was written by then is an orphan.
 Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, BodySource& source);
 
+/// The same without an ETag or a checksum, for a source that verifies its own bytes.
+Task<StoredBody> store_unhashed_body(const BodyPlace& place, BodySource& source);
+
 }  // namespace firn::objects

@@ -28,8 +28,7 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
 
 Task<StagedBody> Store::stage(BucketId bucket, BodySource& body) {
   const BodyPlace to = place(bucket);
-  const Integrity integrity{.kept = ChecksumAlgorithm::none};
-  CO_TRY_LET(StoredBody stored, co_await store_body(to, integrity, body));
+  CO_TRY_LET(StoredBody stored, co_await store_unhashed_body(to, body));
   // Shared because std::function must be copyable. The ticket keeps the lease open until the last copy is destroyed.
   auto ticket = std::make_shared<std::optional<ExtentIds::Ticket>>(std::move(stored.ticket));
   StagedBody staged{.ref = std::move(stored.ref)};

@@ -1,5 +1,7 @@
 #include "firn/objects/store.h"
 
+#include "firn/metadata/entry_value.h"
+#include "firn/metadata/sites.h"
 #include "firn/metadata/versions.h"
 #include "src/body_cache.h"
 #include "src/body_writer.h"
@@ -53,14 +55,28 @@ BodyPlace Store::place(BucketId bucket) {
   return {volumes_, *extent_ids_.at(metadata::group_of(bucket).value), bucket, options_.inline_bytes_max};
 }
 
-// What the metadata tier answers by itself goes straight through, without a coroutine frame of its own.
-
 Task<metadata::Bucket> Store::create_bucket(std::string name, std::string location,
                                             std::vector<metadata::InitialEntry> entries) {
-  return metadata_.create_bucket_with_entries(std::move(name), std::move(location), std::move(entries));
+  const metadata::GetEntry query{.scope = metadata::kClusterScope, .kind = std::string(metadata::kHomeKind)};
+  CO_TRY_LET(const auto entry, co_await metadata_.read(query));
+  if (!entry) {
+    co_return co_await metadata_.create_bucket_with_entries(std::move(name), std::move(location), std::move(entries));
+  }
+  // Clients that make sure that their bucket exists must work wherever that bucket is written.
+  const auto existing = co_await metadata_.find_bucket(name);
+  if (existing && existing->access == metadata::BucketAccess::writable) co_return Errc::bucket_already_owned_by_you;
+  CO_TRY_LET(const auto home, metadata::decode_value<metadata::SiteRef>(entry->value));
+  co_return client_error(Errc::read_only_replica,
+                         "This site is a replica. Create buckets at site " + home.name + " (" + home.url + ").");
 }
 
-Task<metadata::Bucket> Store::find_bucket(std::string_view name) { return metadata_.find_bucket(name); }
+Task<metadata::Bucket> Store::find_bucket(std::string_view name) {
+  Result<metadata::Bucket> bucket = co_await metadata_.find_bucket(name);
+  if (bucket && bucket->access == metadata::BucketAccess::unavailable) co_return Errc::replica_not_ready;
+  co_return bucket;
+}
+
+// What the metadata tier answers by itself goes straight through, without a coroutine frame of its own.
 
 Task<> Store::delete_bucket(std::string_view name) { return metadata_.delete_bucket(name); }
 
