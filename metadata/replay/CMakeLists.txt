@@ -9,5 +9,4 @@ target_sources(firn_metadata PRIVATE
   pieces.h
   replica_versions.cpp
   replica_versions.h
-  requests.cpp
-  skeleton.cpp)
+  requests.cpp)
