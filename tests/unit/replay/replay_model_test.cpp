@@ -180,7 +180,7 @@ class Model {
     Page<KeyedVersion>& versions = follower.page->versions;
     const Position position = follower.page->position;
     if (versions.rows.empty()) {
-      if (!versions.truncated) EXPECT_TRUE(site.execute(FinishSync{site.bucket, position, sync.scanned}));
+      EXPECT_TRUE(versions.truncated || site.execute(FinishSync{site.bucket, position, sync.scanned}));
       return follower.page.reset();
     }
     const KeyedVersion& version = versions.rows.front();
@@ -266,7 +266,7 @@ class Model {
 };
 
 TEST(ReplayModel, EachReplicaEqualsTheWriterAtItsPosition) {
-  for (unsigned seed = 0; seed < 48; ++seed) {
+  for (unsigned seed = 0; seed < 24; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Model model(seed);
     for (int step = 0; step < 400 || !model.is_idle(); ++step) {

@@ -218,7 +218,7 @@ TEST_F(Replay, AScanSharesTieredBytesOfAnotherBucketAndRestartsLocalConsumers) {
   const KeyedVersion version = writer.versions().at(0);
   SharedVersion shared{replica.bucket, "key", {}, version.object.modified_ms + 1};
   replica.bucket = replica.machine.make_bucket("second");
-  replica.bind_replica(writer);
+  replica.bind_replica(writer, "second");
   ASSERT_TRUE(replica.execute(SyncSettings{replica.bucket, replica.head()}));
   ASSERT_TRUE(replica.execute(ChangeConsumers{.bucket = replica.bucket, .consumers = {{.name = "lifecycle"}}}));
   const auto sync = [&] {

@@ -43,12 +43,12 @@ class TestSite {
   void bind_writer() { EXPECT_TRUE(execute(BindWriter{bucket, gateway(9), self})); }
 
   /// Makes the bucket a replica whose scan starts at the head of `source`.
-  void bind_replica(TestSite& source) {
+  void bind_replica(TestSite& source, const std::string& name = "lake") {
     const ConsumerChange consumer{ConsumerChange::Action::restart, consumer_name(), true, true};
     EXPECT_TRUE(source.execute(ChangeConsumers{.bucket = source.bucket, .consumers = {consumer}}));
     const BoundBucket start = source.bound();
     Binding binding{.bucket = bucket,
-                    .name = "lake",
+                    .name = name,
                     .uuid = start.binding.uuid,
                     .self = self.id,
                     .terms = start.binding.terms,
