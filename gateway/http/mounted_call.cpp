@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <locale>
+#include <memory>
 #include <utility>
 
 #include "auth/bearer_token.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/objects/body.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
 
@@ -55,8 +57,20 @@ ServiceRequest service_request(const MountedCall::Parts& parts, std::string peer
   return request;
 }
 
+class ServiceStream final : public ReplyBody {
+ public:
+  explicit ServiceStream(std::shared_ptr<objects::ObjectReader> reader) : reader_(std::move(reader)) {}
+  std::uint64_t length_bytes() const override { return reader_->length_bytes(); }
+  Task<ByteView> next() override { return reader_->next(); }
+
+ private:
+  std::shared_ptr<objects::ObjectReader> reader_;
+};
+
 Reply to_reply(ServiceResponse response) {
-  return {.status = response.status, .headers = std::move(response.headers), .content = std::move(response.body)};
+  Reply reply{.status = response.status, .headers = std::move(response.headers), .content = std::move(response.body)};
+  if (response.stream) reply.stream = std::make_unique<ServiceStream>(std::move(response.stream));
+  return reply;
 }
 
 }  // namespace

@@ -34,6 +34,9 @@ std::string random_host_id() {
   return to_base64(as_text(random));
 }
 
+/// If the Host header names a bucket, a path below /firn/ is an object's key.
+bool names_server(const Request& request) { return request.bucket == "firn"; }
+
 /// The whole server. Members are in the order in which they need each other.
 class HttpServer final : public Server {
  public:
@@ -81,7 +84,8 @@ class HttpServer final : public Server {
 
   void mount(Mount mount) override {
     FIRN_ASSERT(!context_.serving.load());
-    context_.mounts.add(std::move(mount));
+    const MountTable::Filter filter = mount.prefix.starts_with("/firn/") ? names_server : nullptr;
+    context_.mounts.add(std::move(mount), filter);
   }
 
   void serve(objects::Store& store, RootCredential root, AdminHandler* admin) override {

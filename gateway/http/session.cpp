@@ -109,7 +109,9 @@ void Session::move_to_end_of(SessionList& list) {
 
 void Session::finish_soon() {
   finishing_ = true;
-  if (idle_) connection_.cut();
+  // Other sites repeat their calls, and one that hangs must not delay a stop.
+  const bool serves_site = mount_ != nullptr && mount_->prefix.starts_with("/firn/site/");
+  if (idle_ || serves_site) connection_.cut();
 }
 
 boost::asio::awaitable<Session::HeadOutcome> Session::read_head() {
