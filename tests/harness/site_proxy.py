@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import http.server
 import re
 import socket
 import threading
@@ -47,6 +48,7 @@ class SiteProxy:
     def __init__(self, target):
         self.target = target
         self.hook = lambda call, body: None
+        self.admin_hook = lambda: None  # For requests outside the site protocol.
         self.delay = 0.0  # Seconds before each request is forwarded.
         self.calls = collections.Counter()  # By name, when they arrive.
         self.response_bytes = collections.Counter()  # By the name of the call.
@@ -134,7 +136,7 @@ class SiteProxy:
         with self._lock:
             self.calls[call] += 1
             self.last_request[call] = head, body
-        action = self._down or (self.hook(call, body) if call else None)
+        action = self._down or (self.hook(call, body) if call else self.admin_hook())
         if action == HANG:
             requests.read()
         if action in (DROP, HANG):
@@ -163,6 +165,17 @@ class SiteProxy:
             with self._lock:
                 self.response_bytes[call] += len(piece)
         return length == 0
+
+
+@contextlib.contextmanager
+def web_server():
+    """The URL of a server that is not Firn. It responds with 501 to everything."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 @pytest.fixture

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
@@ -8,22 +10,41 @@
 #include <utility>
 
 #include "firn/base/try.h"
-#include "firn/metadata/wire.h"
 #include "firn/objects/body.h"
+#include "firn/replication/call_codec.h"
 #include "firn/replication/services.h"
 #include "firn/replication/site_set.h"
 
 namespace firn::replication {
 
-/// An authenticated member of this site's set.
+/// The memory of one response, until it is sent. Each peer has its own limit, so a hanging one delays no other.
+class ResponseMemory {
+ public:
+  explicit ResponseMemory(std::shared_ptr<std::atomic<std::size_t>> peer_bytes) : peer_bytes_(std::move(peer_bytes)) {}
+  ~ResponseMemory() { resize(0); }
+  ResponseMemory(const ResponseMemory&) = delete;
+  ResponseMemory& operator=(const ResponseMemory&) = delete;
+
+  /// Call it before building a large response. Errc::slow_down if the peer stays at its limit for some seconds.
+  Task<> reserve(std::size_t bytes);
+  void resize(std::size_t bytes) { *peer_bytes_ += bytes - std::exchange(bytes_, bytes); }
+
+ private:
+  std::shared_ptr<std::atomic<std::size_t>> peer_bytes_;  ///< Shared, because a response may outlive the service.
+  std::size_t bytes_ = 0;
+};
+
+/// An authenticated member of this site's set. A removed member can only read the summary.
 struct Caller {
   Membership membership;
   Member peer;
+  ResponseMemory* memory = nullptr;
 };
 
 /// The calls that this site serves. It is filled before the first request. Handlers run on any io thread.
 struct Calls {
   using Handler = std::function<Task<std::string>(const Caller&, std::string_view request)>;
+  /// Returns a prepared reader.
   using StreamHandler =
       std::function<Task<std::unique_ptr<objects::ObjectReader>>(const Caller&, std::string_view request)>;
 
@@ -32,9 +53,9 @@ struct Calls {
              Task<typename Request::Response> (*handler)(const Services&, const Caller&, const Request&)) {
     handlers[Request::kCall] = [&services, handler](const Caller& caller, std::string_view bytes) -> Task<std::string> {
       Request request{};
-      if (!metadata::wire::decode(bytes, request)) co_return error(Errc::bad_request, "malformed call");
+      if (!decode_call(bytes, request)) co_return error(Errc::bad_request, "malformed call");
       CO_TRY_LET(const auto response, co_await handler(services, caller, request));
-      co_return metadata::wire::encode(response);
+      co_return encode_call(response);
     };
   }
 

@@ -1,15 +1,15 @@
 #pragma once
 
 #include <chrono>
-#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "firn/base/runtime.h"
 #include "firn/base/try.h"
-#include "firn/metadata/wire.h"
 #include "firn/objects/body.h"
+#include "firn/replication/call_codec.h"
 #include "firn/replication/site_set.h"
 
 /// Calls to other sites: docs/formats/site-protocol.md.
@@ -23,7 +23,8 @@ struct KeyPair {
 Result<KeyPair> generate_key_pair();
 
 struct CallOptions {
-  /// Each lane has its own connections, so that transfers never delay a summary or a command.
+  /// Each call has a connection to itself, and each lane its own limit, so transfers never delay a summary or a
+  /// command.
   enum class Lane : std::uint8_t { control, bulk };  ///< `bulk` counts towards Member::bytes_per_second.
   Lane lane = Lane::control;
   /// Control: for the whole call. Bulk: without a byte received.
@@ -33,8 +34,9 @@ struct CallOptions {
 /// Signs calls, and verifies that responses are whole and come from the peer.
 ///
 /// Errors: the peer's own, with its message; Errc::site_unreachable; bad_digest (damaged in transit); access_denied (it
-/// does not accept this site, and the message says why); not_implemented (an older release); cancelled.
-/// Threads: any io thread.
+/// does not accept this site, and the message says why); request_time_too_skewed; not_implemented (an older release);
+/// slow_down (too many calls); cancelled.
+/// Threads: any io thread. A stream stays on the thread that opened it.
 class Peers {
  public:
   Peers(Runtime& runtime, metadata::Client& metadata);
@@ -43,9 +45,9 @@ class Peers {
   /// Attempted once. Pass named variables.
   template <class Request>
   Task<typename Request::Response> call(const Member& peer, const Request& request, CallOptions options = {}) {
-    CO_TRY_LET(const std::string bytes, co_await send(peer, Request::kCall, metadata::wire::encode(request), options));
+    CO_TRY_LET(const std::string bytes, co_await send(peer, Request::kCall, encode_call(request), options));
     typename Request::Response response{};
-    if (!metadata::wire::decode(bytes, response)) co_return error(Errc::bad_digest, "malformed response");
+    if (!decode_call(bytes, response)) co_return client_error(Errc::bad_digest, "malformed response from " + peer.name);
     co_return response;
   }
   Task<std::string> send(const Member& peer, std::string_view call, std::string request, CallOptions options);
@@ -54,8 +56,12 @@ class Peers {
   /// any were damaged.
   Task<std::unique_ptr<objects::BodySource>> open(const Member& peer, std::string_view call, std::string request);
 
+  /// This node pulls for a metadata group, and so gets that group's share of the bandwidth for the next seconds.
+  void note_leadership(metadata::GroupId group);
+
   /// Aborts all calls. From the main thread.
   void stop();
+  bool stopped() const;
 
  private:
   struct State;

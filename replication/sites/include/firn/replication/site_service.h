@@ -1,5 +1,7 @@
 #pragma once
 
+#include <memory>
+
 #include "firn/gateway/service.h"
 #include "firn/replication/calls.h"
 
@@ -8,7 +10,8 @@ namespace firn::replication {
 /// Serves `calls` below /firn/site/v1/ to the members of this site's set.
 class SiteService final : public gateway::Service {
  public:
-  SiteService(const Services& services, const Calls& calls) : services_(services), calls_(calls) {}
+  SiteService(const Services& services, const Calls& calls);
+  ~SiteService() override;
 
   gateway::Mount mount();
   Result<gateway::ServiceRoute> route(const gateway::ServiceRequest& request) const override;
@@ -16,8 +19,8 @@ class SiteService final : public gateway::Service {
                                         const gateway::ServiceRoute& route) override;
 
  private:
-  const Services& services_;
-  const Calls& calls_;
+  struct State;
+  std::unique_ptr<State> state_;
 };
 
 }  // namespace firn::replication
