@@ -1,4 +1,7 @@
 target_sources(firn_replication PRIVATE
-  feed.cpp)
+  bodies.cpp
+  bodies.h
+  feed.cpp
+  served_bucket.h)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
   ../include/firn/replication/feed.h)

@@ -23,7 +23,7 @@ struct BucketRef {
 /// The bytes of a version. Records themselves travel without slices and tier.
 struct FedBody {
   std::optional<std::string> bytes;  ///< Small bodies come with the page.
-  std::string token;                 ///< Otherwise for ReadBytes, at the same site. Empty if that site has a hole.
+  std::string token;                 ///< For ReadBytes, at the same site. Empty if that site has a hole.
   /// Equal for versions that share all their bytes at that site, such as a copy and its source. May be empty.
   std::string content_id;
 };
@@ -53,7 +53,7 @@ struct ReadLog {
   std::optional<std::uint64_t> through;     ///< The last sequence number that is wanted.
   std::optional<metadata::SyncState> sync;  ///< Changes beyond this scan come without a body.
   std::uint32_t wait_ms = 0;                ///< How long to wait for a first change. At most 10 seconds.
-  bool without_bodies = false;
+  bool without_bodies = false;              ///< All bodies come as tokens.
 };
 
 struct ReadSettings {
@@ -80,7 +80,8 @@ struct ReadVersions {
   bool tokens_only = false;  ///< For a caller that probably has the bytes.
 };
 
-/// A stream (Peers::open). Errc::unreadable_source if the bytes are lost, tier_unavailable if a retry may help.
+/// A stream (Peers::open). Errc::unreadable_source if the bytes are lost, tier_unavailable if a retry may help,
+/// source_changed if the token is stale: read its page again.
 struct ReadBytes {
   static constexpr std::string_view kCall = "bytes";
   BucketRef bucket;
