@@ -1,8 +1,36 @@
 target_sources(firn_replication PRIVATE
+  bucket_pass.cpp
+  bucket_pass.h
+  consumers.cpp
+  consumers.h
+  contact.cpp
+  contact.h
+  inspection.h
+  join.h
+  join_client.cpp
+  local_buckets.cpp
+  local_buckets.h
+  members.cpp
   membership.cpp
+  pairing.cpp
+  peer_watch.cpp
+  peer_watch.h
   reconciler.cpp
-  site_set.cpp)
+  replica_state.cpp
+  replica_state.h
+  site_metrics.cpp
+  site_metrics.h
+  site_pass.cpp
+  site_pass.h
+  site_set.cpp
+  site_view.cpp
+  site_view.h
+  status.cpp
+  status.h
+  status_json.cpp
+  summary.cpp)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
+  ../include/firn/replication/reconciler.h
+  ../include/firn/replication/site_admin.h
   ../include/firn/replication/site_set.h
-  ../include/firn/replication/summary.h
-  ../include/firn/replication/reconciler.h)
+  ../include/firn/replication/summary.h)

@@ -1,13 +1,191 @@
+#include <fmt/format.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+
 #include "command.h"
+#include "firn/base/try.h"
+#include "firn/config/quantities.h"
+#include "firn/tls/tls_files.h"
+#include "json_fields.h"
+#include "remote_credentials.h"
+#include "request.h"
+#include "text.h"
 
 namespace firn::cli {
-
-// SKELETON
 namespace {
-Result<boost::json::object> request(const Arguments&, const Environment&) { return Errc::not_implemented; }
+
+using Kind = Option::Kind;
+using boost::json::object;
+
+constexpr Option kName{"NAME", Kind::text, "", "The site's name.", true};
+constexpr Option kBuckets{"--bucket", Kind::texts, "BUCKET", "The site takes only these buckets."};
+constexpr Option kBandwidth{"--bandwidth", Kind::text, "BYTES",
+                            "The most that the site pulls each second, such as 100MiB. 0 means no limit."};
+constexpr Option kSiteCa{"--site-ca-file", Kind::existing_file, "FILE",
+                         "Trust only these PEM certificates for the site."};
+
+constexpr Option kAddOptions[]{
+    kName,
+    {"--url", Kind::text, "URL", "The S3 endpoint of the other site.", true},
+    {"--own-url", Kind::text, "URL", "This site's S3 endpoint, as the other reaches it. Needed the first time."},
+    {"--own-name", Kind::text, "NAME", "This site's name, the first time. The default is site-1."},
+    kBuckets,
+    kBandwidth,
+    kSiteCa,
+    {"--own-ca-file", Kind::existing_file, "FILE", "The PEM certificates that other sites trust for this one."},
+};
+constexpr Option kSetOptions[]{
+    kName,
+    {"--url", Kind::text, "URL", "The site's new S3 endpoint."},
+    kBuckets,
+    {"--all-buckets", Kind::flag, "", "The site takes all buckets, present and future."},
+    kBandwidth,
+    kSiteCa,
+    {"--system-ca", Kind::flag, "", "Trust the system's certificates for the site."},
+};
+constexpr Option kRemoveOptions[]{
+    kName,
+    {"--bucket", Kind::text, "BUCKET", "With this site's own name: detach only this replica."},
+    {"--force", Kind::flag, "", "With this site's own name: detach although the other sites are unreachable."},
+};
+
+Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+Result<std::string> path_of(const Arguments& arguments) {
+  const std::string& name = arguments.text("NAME");
+  if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
+    return usage("a site name has only lower-case letters, digits and hyphens, such as eu-west");
+  }
+  return "sites/" + name;
+}
+
+Result<> add_authorities(const Arguments& arguments, const char* option, std::string_view field, object& body) {
+  const std::string& file = arguments.text(option);
+  if (file.empty()) return {};
+  const auto trusted = read_tls_authorities({file, option});
+  if (!trusted) return usage(trusted.error().detail);
+  body[field] = *trusted;
+  return {};
+}
+
+/// The options that `add` and `set` share, as far as they were given.
+Result<object> settings_of(const Arguments& arguments) {
+  object body;
+  if (const std::string& url = arguments.text("--url"); !url.empty()) body["url"] = url;
+  if (const auto& buckets = arguments.list("--bucket"); !buckets.empty()) {
+    body["buckets"] = boost::json::array(buckets.begin(), buckets.end());
+  }
+  if (const std::string& text = arguments.text("--bandwidth"); !text.empty()) {
+    const auto rate = config::parse_size(text);
+    if (!rate) return usage("--bandwidth takes bytes a second, such as 100MiB");
+    body["bytes_per_second"] = *rate;
+  }
+  TRY(add_authorities(arguments, "--site-ca-file", "ca_pem", body));
+  return body;
+}
+
+std::string describe_site(const object& site) {
+  const std::string buckets =
+      flag_at(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket");
+  const std::uint64_t rate = number_at(site, "bytes_per_second");
+  std::string text = fmt::format("Site {} at {} takes {}{}.\n", text_at(site, "name"), text_at(site, "url"), buckets,
+                                 rate == 0 ? "" : fmt::format(", at up to {}/s", format_bytes(rate)));
+  for (const auto& warning : array_at(site, "warnings")) text += "Warning: " + printable(warning.as_string()) + "\n";
+  return text;
+}
+
+Result<object> request_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  TRY_LET(object body, settings_of(arguments));
+  TRY(add_authorities(arguments, "--own-ca-file", "own_ca_pem", body));
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(Credential given, read_remote_credential({}, environment));
+  if (given.access_key.empty()) given.access_key = prompt_for("Access key of the other site's administrator");
+  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
+  if (given.access_key.empty() || given.secret_key.empty()) {
+    return usage("set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the other site's administrator credential");
+  }
+  body["own_name"] = arguments.text("--own-name");
+  body["own_url"] = arguments.text("--own-url");
+  body["access_key"] = given.access_key;
+  body["secret_key"] = given.secret_key;
+  return server.call("PUT", path, {}, boost::json::serialize(body));
+}
+
+Report render_add(const object& result, const Arguments&) {
+  return {describe_site(result) + fmt::format("This site is {}. To follow the first sync, run: firn site status\n",
+                                              text_at(result, "own_name"))};
+}
+
+Result<object> request_set(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  TRY_LET(object body, settings_of(arguments));
+  if (arguments.flag("--all-buckets") && !body.emplace("buckets", boost::json::array()).second) {
+    return usage("give either --bucket or --all-buckets");
+  }
+  if (arguments.flag("--system-ca") && !body.emplace("ca_pem", "").second) {
+    return usage("give either --site-ca-file or --system-ca");
+  }
+  if (body.empty()) return usage("give at least one setting; see firn site set --help");
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  return server.call("POST", path, {}, boost::json::serialize(body));
+}
+
+Report render_set(const object& result, const Arguments&) { return {describe_site(result)}; }
+
+Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of(arguments));
+  AdminClient::Parameters parameters;
+  if (const std::string& bucket = arguments.text("--bucket"); !bucket.empty())
+    parameters.emplace_back("bucket", bucket);
+  if (arguments.flag("--force")) parameters.emplace_back("force", "true");
+  return call(arguments, environment, "DELETE", path, std::move(parameters));
+}
+
+Report render_remove(const object& result, const Arguments&) {
+  if (flag_at(result, "detached")) {
+    return {fmt::format("Detached {}: now writable, and no longer replicated.\n",
+                        format_count(number_at(result, "buckets"), "bucket"))};
+  }
+  return {
+      fmt::format("Removed site {0}. It keeps its replicas, read-only. To make them writable, run there: "
+                  "firn site remove {0}\n",
+                  text_at(result, "name"))};
+}
+
 }  // namespace
-extern const Command kSiteAdd{.name = "site add", .summary = "Not built.", .request = request};
-extern const Command kSiteSet{.name = "site set", .summary = "Not built.", .request = request};
-extern const Command kSiteRemove{.name = "site remove", .summary = "Not built.", .request = request};
+
+extern const Command kSiteAdd{
+    .name = "site add",
+    .summary = "Replicate this site's buckets to another Firn site.",
+    .options = kAddOptions,
+    .request = request_add,
+    .render = render_add,
+    .details =
+        "Run it at the site that has the data. Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the other "
+        "site's administrator credential, or enter it on the terminal. It is used once and not stored. Without "
+        "--bucket the site takes all buckets, present and future."};
+
+extern const Command kSiteSet{
+    .name = "site set",
+    .summary = "Change the URL, certificates, bandwidth or buckets of a site.",
+    .options = kSetOptions,
+    .request = request_set,
+    .render = render_set,
+    .details = "The other sites learn of the change within seconds. --bucket replaces the site's whole list."};
+
+extern const Command kSiteRemove{
+    .name = "site remove",
+    .summary = "Remove a site from the set, or detach this one.",
+    .options = kRemoveOptions,
+    .request = request_remove,
+    .render = render_remove,
+    .details =
+        "The site may be unreachable, but it must not be the writer of a replicated bucket. It keeps its replicas, "
+        "read-only. Run the command there with its own name to make them ordinary buckets."};
 
 }  // namespace firn::cli

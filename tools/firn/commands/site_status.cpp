@@ -1,11 +1,154 @@
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <ctime>
+#include <string>
+#include <string_view>
+
 #include "command.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
 
 namespace firn::cli {
-
-// SKELETON
 namespace {
-Result<boost::json::object> request(const Arguments&, const Environment&) { return Errc::not_implemented; }
+
+using boost::json::object;
+
+/// A site with a short bucket list can leave thousands out. --json has them all.
+constexpr std::size_t kLocalRowsMax = 20;
+
+bool is_known(const object& row, std::string_view name) {
+  const auto* value = row.if_contains(name);
+  return value != nullptr && !value->is_null();
+}
+
+std::string format_time(std::uint64_t unix_ms) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(unix_ms / 1'000)));
+}
+
+std::string sites_text(const object& status, std::string& notes) {
+  Table table({"SITE", "URL", "TAKES", "CONTACT"});
+  for (const auto& each : array_at(status, "sites")) {
+    const object& site = each.as_object();
+    const std::string name = text_at(site, "name");
+    std::string contact = name == text_at(status, "site") ? "this site" : "ok";
+    if (!flag_at(site, "reachable")) {
+      contact = is_known(site, "last_contact_unix_ms")
+                    ? "none since " + format_time(number_at(site, "last_contact_unix_ms"))
+                    : "never";
+    }
+    table.add({name == text_at(status, "home") ? name + " (home)" : name, text_at(site, "url"),
+               flag_at(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket"),
+               contact});
+    if (const std::string problem = text_at(site, "problem"); !problem.empty()) {
+      notes += fmt::format("Site {}: {}\n", name, problem);
+    }
+  }
+  return table.text();
+}
+
+std::string lag_text(const object& replica) {
+  const std::string state = text_at(replica, "state");
+  if (state == "in_sync") return "none";
+  if (state == "unknown") {
+    if (!is_known(replica, "unknown_since_unix_ms")) return "unknown";
+    std::string text = "unknown since " + format_time(number_at(replica, "unknown_since_unix_ms"));
+    if (!is_known(replica, "last_known_lag")) return text;
+    return text + ", at least " + format_count(number_at(object_at(replica, "last_known_lag"), "changes"), "change");
+  }
+  if (!is_known(replica, "lag_changes")) return "-";
+  std::string text = format_count(number_at(replica, "lag_changes"), "change");
+  if (is_known(replica, "lag_bytes")) text += ", " + format_bytes(number_at(replica, "lag_bytes"));
+  if (is_known(replica, "lag_seconds")) text += ", " + format_duration(number_at(replica, "lag_seconds"));
+  return text;
+}
+
+std::string state_text(const object& replica) {
+  const std::string state = text_at(replica, "state");
+  if (state == "in_sync") return "in sync";
+  const object sync = object_at(replica, "sync");
+  if (!is_known(sync, "total_versions")) return state;
+  return fmt::format("{}: {} of {}, {} of {}", state, number_at(sync, "versions"),
+                     format_count(number_at(sync, "total_versions"), "version"), format_bytes(number_at(sync, "bytes")),
+                     format_bytes(number_at(sync, "total_bytes")));
+}
+
+std::string replica_notes(const std::string& bucket, const object& replica) {
+  const std::string subject = fmt::format("Bucket {} at {}: ", bucket, text_at(replica, "site"));
+  std::string notes;
+  // The note on the site already explains a missing contact.
+  if (const std::string problem = text_at(replica, "problem");
+      !problem.empty() && text_at(replica, "state") != "unknown") {
+    notes += subject + problem + "\n";
+  }
+  if (const std::uint64_t holes = number_at(replica, "holes"); holes > 0) {
+    notes += subject + format_count(holes, "version") + " skipped; firn site verify lists them\n";
+  }
+  if (const std::uint64_t resyncs = number_at(replica, "resyncs"); resyncs > 0) {
+    notes += subject + format_count(resyncs, "resync") + " so far\n";
+  }
+  return notes;
+}
+
+std::string buckets_text(const object& status, std::string& notes) {
+  const auto buckets = array_at(status, "buckets");
+  if (buckets.empty()) return "No bucket is replicated.\n";
+  Table table({"BUCKET", "WRITER", "REPLICA", "STATE", "LAG"});
+  for (const auto& each : buckets) {
+    const object& bucket = each.as_object();
+    const std::string name = text_at(bucket, "name");
+    for (const auto& row : array_at(bucket, "replicas")) {
+      const object& replica = row.as_object();
+      table.add({name, text_at(bucket, "writer"), text_at(replica, "site"), state_text(replica), lag_text(replica)});
+      notes += replica_notes(name, replica);
+    }
+    if (flag_at(bucket, "maintenance_paused")) {
+      notes += fmt::format("Bucket {}: table cleanup is paused after a promotion; run firn site resume at {}\n", name,
+                           text_at(bucket, "writer"));
+    }
+  }
+  return table.text();
+}
+
+std::string local_text(const object& status) {
+  const auto buckets = array_at(status, "not_replicated");
+  if (buckets.empty()) return {};
+  Table table({"NOT REPLICATED", "REASON"});
+  std::size_t ordinary = 0;
+  for (const auto& each : buckets) {
+    const object& bucket = each.as_object();
+    if (flag_at(bucket, "returned") || ++ordinary <= kLocalRowsMax)
+      table.add({text_at(bucket, "name"), text_at(bucket, "reason")});
+  }
+  const std::string more =
+      ordinary > kLocalRowsMax ? fmt::format("and {} more; see --json\n", ordinary - kLocalRowsMax) : "";
+  return "\n" + table.text() + more;
+}
+
+Result<object> request_status(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "GET", "sites");
+}
+
+Report render_status(const object& status, const Arguments&) {
+  if (array_at(status, "sites").empty()) return {"This site replicates with no other. See: firn site add --help\n"};
+  std::string notes;
+  std::string text = sites_text(status, notes);
+  text += "\n" + buckets_text(status, notes) + local_text(status);
+  return {notes.empty() ? text : text + "\n" + notes};
+}
+
 }  // namespace
-extern const Command kSiteStatus{.name = "site status", .summary = "Not built.", .request = request};
+
+extern const Command kSiteStatus{
+    .name = "site status",
+    .summary = "Show the sites, and the state and lag of each replica.",
+    .request = request_status,
+    .render = render_status,
+    .details =
+        "Asks all sites now. A replica is in sync only if it has every change that its writer had at the start of the "
+        "command. Without contact the lag is unknown."};
 
 }  // namespace firn::cli

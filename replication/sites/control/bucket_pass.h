@@ -1,0 +1,19 @@
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "control/site_view.h"
+#include "firn/replication/followers.h"
+
+namespace firn::replication {
+
+/// Fences the buckets for which a site knows a higher term.
+Task<> fence_buckets(const Services& services, const std::vector<metadata::BoundBucket>& buckets, const Views& views);
+
+/// One pass over the buckets of a metadata group: it binds, fences and deletes them, starts followers, and keeps the
+/// peers' consumers. It calls no other site. Returns the number of buckets.
+Task<std::size_t> reconcile_group(const Services& services, const Membership& membership, const Views& views,
+                                  metadata::GroupId group, Followers& followers);
+
+}  // namespace firn::replication

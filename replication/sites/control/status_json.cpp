@@ -1,0 +1,91 @@
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <optional>
+#include <vector>
+
+#include "control/status.h"
+#include "firn/replication/site_admin.h"
+
+namespace firn::replication {
+namespace {
+
+namespace json = boost::json;
+
+template <class Number>
+json::value or_null(const std::optional<Number>& number) {
+  if (!number) return nullptr;
+  return *number;
+}
+
+json::object to_json(const ReplicaStatus& replica) {
+  json::object row{{"site", replica.site},
+                   {"state", kStateNames.at(static_cast<std::size_t>(replica.state))},
+                   {"lag_changes", or_null(replica.lag_changes)},
+                   {"lag_bytes", or_null(replica.lag_bytes)},
+                   {"lag_seconds", or_null(replica.lag_seconds)},
+                   {"unknown_since_unix_ms", or_null(replica.unknown_since_ms)},
+                   {"problem", replica.problem},
+                   {"holes", or_null(replica.holes)},
+                   {"resyncs", or_null(replica.resyncs)}};
+  if (const auto& lag = replica.last_known_lag) {
+    row["last_known_lag"] = json::object{{"changes", lag->changes}, {"bytes", lag->bytes}};
+  }
+  if (const auto& sync = replica.sync) {
+    row["sync"] = json::object{{"versions", sync->versions},
+                               {"bytes", sync->bytes},
+                               {"total_versions", or_null(sync->total_versions)},
+                               {"total_bytes", or_null(sync->total_bytes)}};
+  }
+  return row;
+}
+
+json::object to_json(const MemberStatus& site) {
+  return {{"name", site.member.name},
+          {"url", site.member.url},
+          {"reachable", site.reachable},
+          {"last_contact_unix_ms", or_null(site.last_contact_ms)},
+          {"problem", site.problem},
+          {"all_buckets", site.member.all_buckets},
+          {"buckets", json::array(site.member.buckets.begin(), site.member.buckets.end())},
+          {"bytes_per_second", site.member.bytes_per_second}};
+}
+
+json::object to_json(const LocalBucket& bucket) {
+  return {{"name", bucket.name}, {"reason", bucket.reason}, {"returned", bucket.returned}};
+}
+
+json::object to_json(const BucketStatus& bucket);
+
+template <class Row>
+json::array to_array(const std::vector<Row>& rows) {
+  json::array array;
+  for (const Row& row : rows) array.push_back(to_json(row));
+  return array;
+}
+
+json::object to_json(const BucketStatus& bucket) {
+  return {{"name", bucket.name},
+          {"writer", bucket.writer},
+          {"term", bucket.term},
+          {"maintenance_paused", bucket.maintenance_paused},
+          {"replicas", to_array(bucket.replicas)}};
+}
+
+}  // namespace
+
+Task<json::object> site_status_json(const Services& services) {
+  CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
+  SiteStatus status{.now_ms = system_clock_source().now_unix_ms()};
+  if (membership) {
+    CO_TRY_LET(status, co_await read_status(services, *membership));
+  }
+  co_return json::object{{"site", status.site},
+                         {"home", status.home},
+                         {"removed", status.removed},
+                         {"now_unix_ms", status.now_ms},
+                         {"sites", to_array(status.sites)},
+                         {"buckets", to_array(status.buckets)},
+                         {"not_replicated", to_array(status.not_replicated)}};
+}
+
+}  // namespace firn::replication
