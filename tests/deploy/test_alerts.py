@@ -7,14 +7,14 @@ import pytest
 import yaml
 
 from deploy.test_kubernetes import needs_tools, only, rendered
-from harness import events, tiers
+from harness import events, sites, tiers
 from harness.certificates import Authority
 from harness.server import REPOSITORY
 
 RULES = REPOSITORY / "deploy" / "prometheus" / "firn-alerts.yaml"
 TARGET = 'job="firn",instance="a:9000"'
 
-make_webhook, make_tier = events.make_webhook, tiers.make_tier
+make_webhook, make_tier, make_site = events.make_webhook, tiers.make_tier, sites.make_site
 
 
 def rules_of(document):
@@ -46,7 +46,7 @@ def promtool():
     return run
 
 
-def test_every_metric_in_a_rule_is_served(make_cluster, make_tier, make_webhook, tmp_path):
+def test_every_metric_in_a_rule_is_served(make_cluster, make_tier, make_webhook, make_site, tmp_path):
     named = {name for rule in shipped_rules() for name in re.findall(r"firn_\w+", rule["expr"])}
     assert "firn_objects_unreadable" in named
     cluster = make_cluster(nodes=3, flags=["--metrics-public"], authority=Authority(tmp_path / "ca")).start()
@@ -55,6 +55,7 @@ def test_every_metric_in_a_rule_is_served(make_cluster, make_tier, make_webhook,
     first.client().create_bucket(Bucket="lake")
     arn = events.add_target(first, "hook", "--url", make_webhook().url)["arn"]
     events.configure(first.client(), "lake", events.rule(arn))
+    sites.Site("east", first).add(make_site("west"), "--own-ca-file", first.ca_file)
 
     def all_are_served():
         assert named - {sample.split("{")[0] for node in cluster.nodes for sample in node.metrics()} == set()
@@ -72,7 +73,8 @@ HEALTHY = {"firn_objects_unreadable": 0, "firn_objects_below_full_redundancy": 0
            "firn_write_quorum": 1, "firn_metadata_has_leader": 1, 'firn_drives{state="out"}': 0,
            "firn_drive_free_bytes": 50, "firn_drive_capacity_bytes": 100, "firn_clock_difference_seconds": 0,
            "firn_tls_certificate_expiry_seconds": 90 * 86400, 'firn_tier_errors_total{kind="corrupt"}': 3,
-           "firn_tier_needs_recovery": 0, "firn_event_lag_seconds": 10}
+           "firn_tier_needs_recovery": 0, "firn_event_lag_seconds": 10, "firn_site_lag_max_seconds": 600,
+           "firn_site_reachable": 1, 'firn_site_buckets{state="behind"}': 2, 'firn_site_buckets{state="stalled"}': 0}
 # Changes to HEALTHY (None removes the metric, a string is a rising series), and the alerts that fire after two hours.
 FAULTS = [({}, []),
           ({"firn_objects_unreadable": 46}, ["FirnObjectsUnreadable"]),
@@ -87,6 +89,10 @@ FAULTS = [({}, []),
           ({'firn_tier_errors_total{kind="corrupt"}': "0+1"}, ["FirnTierDamaged"]),
           ({"firn_tier_needs_recovery": 1}, ["FirnTierNeedsRecovery"]),
           ({"firn_event_lag_seconds": 600}, ["FirnEventsDelayed"]),
+          ({"firn_site_lag_max_seconds": 1000}, ["FirnSiteLagging"]),
+          ({"firn_site_reachable": 0, "firn_site_lag_max_seconds": None}, ["FirnSiteUnreachable"]),
+          ({'firn_site_buckets{state="stalled"}': 1}, ["FirnReplicaStopped"]),
+          ({'firn_site_buckets{state="diverged"}': 1}, ["FirnReplicaStopped"]),
           ({"firn_tls_certificate_expiry_seconds": 86400}, ["FirnCertificateEnds"])]
 
 

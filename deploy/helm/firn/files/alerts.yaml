@@ -88,6 +88,28 @@ groups:
         annotations:
           summary: "Events for {{ $labels.target }} are {{ $value | humanizeDuration }} behind"
           description: Run firn event-target list to see the error.
+      - alert: FirnSiteLagging
+        expr: max by (namespace, job, replica) (firn_site_lag_max_seconds) > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.replica }} is {{ $value | humanizeDuration }} behind"
+          description: A failover would lose these changes. Run firn site status to see the buckets.
+      # The lag is unknown without contact, so FirnSiteLagging is silent then.
+      - alert: FirnSiteUnreachable
+        expr: max by (namespace, job, peer) (firn_site_reachable) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No contact with site {{ $labels.peer }}"
+          description: It does not respond, or no longer accepts this site. Run firn site status for the reason.
+      - alert: FirnReplicaStopped
+        expr: max by (namespace, job, replica, state) (firn_site_buckets{state=~"stalled|diverged|conflict"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} buckets at site {{ $labels.replica }} have the state {{ $labels.state }}"
+          description: They receive no changes. Run firn site status for the reason.
       - alert: FirnCertificateEnds
         expr: firn_tls_certificate_expiry_seconds - time() < 14 * 86400
         labels: {severity: warning}

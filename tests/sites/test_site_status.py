@@ -1,0 +1,180 @@
+"""`firn site status` and its metrics never show a replica as better than it is."""
+
+import time
+
+import pytest
+
+from harness import site_proxy, sites
+from harness.sites import Site, contents, eventually
+
+make_site, proxy_for = sites.make_site, site_proxy.proxy_for
+
+LAKE = '{bucket="lake",replica="west"}'
+LAG = ("lag_changes", "lag_bytes", "lag_seconds")
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+def replica(site, name="west"):
+    (row,) = site.replicas(name, "lake")
+    return row
+
+
+def member(site, name):
+    return next(each for each in site.status()["sites"] if each["name"] == name)
+
+
+def metrics_when(site, name, value):
+    return eventually(lambda: (found := site.server.metrics()).get(name) == value and found)
+
+
+@pytest.fixture
+def linked(make_site, proxy_for):
+    """The sites east and west with the bucket "lake" in sync, and the proxy in front of each."""
+    east, west = (make_site(name, flags=["--metrics-public"]) for name in ("east", "west"))
+    proxies = proxy_for(east), proxy_for(west)
+    east.s3.create_bucket(Bucket="lake")
+    east.s3.put_object(Bucket="lake", Key="first", Body=b"rows")
+    east.add(west)
+    east.settle()
+    return east, west, *proxies
+
+
+def test_the_lag_is_exact_and_then_unknown_without_contact(linked):
+    east, west, to_east, to_west = linked
+    assert [replica(west)[field] for field in LAG] == [0, 0, 0]
+    to_east.hook = lambda call, body: site_proxy.DROP if call == "log" else None
+    to_east.heal()
+    before = now_ms()
+    east.s3.put_object(Bucket="lake", Key="a", Body=bytes(1000))
+    after = now_ms()
+    metrics_when(east, "firn_site_lag_changes" + LAKE, 1)
+    eventually(lambda: now_ms() > after + 2000)
+    east.s3.put_object(Bucket="lake", Key="b", Body=bytes(50_000))
+    east.s3.delete_object(Bucket="lake", Key="first")
+
+    for site in (east, west):
+        asked, row = now_ms(), replica(site)
+        assert row["state"] in ("behind", "stalled")
+        assert (row["lag_changes"], row["lag_bytes"]) == (3, 51_000)
+        assert (asked - after) // 1000 <= row["lag_seconds"] <= (now_ms() - before) // 1000
+    assert "3 changes, 49.8 KiB" in west.firn.text("site", "status")
+    measured = metrics_when(east, "firn_site_lag_bytes" + LAKE, 51_000)
+    assert measured['firn_site_lag_max_seconds{replica="west"}'] >= 2
+
+    to_east.cut()
+    to_west.cut()
+    cut = now_ms()
+    eventually(lambda: replica(west).get("last_known_lag") == {"changes": 3, "bytes": 51_000}, explain=west.status)
+    eventually(lambda: replica(east)["unknown_since_unix_ms"] >= after)
+    measured = metrics_when(east, 'firn_site_reachable{peer="west"}', 0)
+    assert {name: value for name, value in measured.items() if name.startswith("firn_site_lag")} == {
+        "firn_site_lag_known" + LAKE: 0}
+    west.server.kill()
+    west.server.start()
+    for site, other in ((east, west), (west, east)):
+        row, peer = replica(site), member(site, other.name)
+        assert (row["state"], [row[field] for field in LAG]) == ("unknown", [None] * 3)
+        assert after <= row["unknown_since_unix_ms"] == peer["last_contact_unix_ms"] <= cut
+        assert not peer["reachable"] and other.url in peer["problem"]
+    assert "unknown since 20" in west.firn.text("site", "status")
+
+    to_east.hook = lambda call, body: None
+    to_east.heal()
+    to_west.heal()
+    west.settle()
+    assert contents(west.s3, "lake") == contents(east.s3, "lake")
+
+
+def test_both_sides_report_a_removal_that_only_one_has_made(linked):
+    east, west, to_east, to_west = linked
+    to_east.cut()
+    assert "--force" in west.firn.refused("site", "remove", "west")
+    west.firn.json("site", "remove", "west", "--force")
+    assert replica(east)["state"] == "unknown"
+    assert not member(east, "west")["reachable"] and "set" in member(east, "west")["problem"]
+
+    west.s3.delete_object(Bucket="lake", Key="first")
+    west.s3.delete_bucket(Bucket="lake")
+    to_east.heal()
+    east.firn.json("site", "remove", "west")
+    east.add(west)
+    east.settle()
+    east.firn.json("site", "remove", "west")
+    assert west.status()["removed"] and replica(west)["state"] == "unknown"
+    assert "this site was removed from the set" in west.firn.text("site", "status")
+    assert east.status()["not_replicated"] == [{"name": "lake", "reason": "no other site takes it", "returned": False}]
+
+
+def test_a_hanging_site_delays_nothing_and_its_removal_frees_the_log(linked, make_site):
+    east, west, to_east, to_west = linked
+    north = make_site("north")
+    east.add(north)
+    west.server.kill()
+    to_west.target = east.server.endpoint  # The proxy needs a server that accepts its connections.
+    to_west.hang()
+    for _ in range(5):
+        east.s3.put_object(Bucket="lake", Key="big", Body=bytes(100_000))
+    east.s3.create_bucket(Bucket="logs")
+    east.s3.put_object(Bucket="logs", Key="line", Body=b"text")
+
+    def arrived():
+        return [each["Name"] for each in north.s3.list_buckets()["Buckets"]] == ["lake", "logs"]
+
+    eventually(arrived)
+    to_west.cut()
+    east.settle(north)
+    metrics_when(east, 'firn_change_log_held_bytes{group="0"}', 400_000)
+    east.firn.json("site", "remove", "west")
+    assert metrics_when(east, 'firn_change_log_rows{group="0"}', 0)['firn_change_log_held_bytes{group="0"}'] == 0
+    eventually(lambda: [each["name"] for each in north.status()["sites"]] == ["north", "east"])
+    eventually(lambda: not any('"west"' in name for name in east.server.metrics() if name.startswith("firn_site_lag")))
+
+
+def test_idle_sites_propose_nothing_and_send_no_bindings(linked):
+    east, west, to_east, _ = linked
+    for number in range(30):
+        east.s3.create_bucket(Bucket=f"idle-{number}")
+    east.settle()
+
+    def quiet():
+        def counters():
+            return [site.server.status()["metadata"]["applied_index"] for site in (east, west)]
+
+        before, polls, sent = counters(), to_east.calls["summary"], to_east.response_bytes["summary"]
+        eventually(lambda: to_east.calls["summary"] >= polls + 3)
+        return counters() == before and to_east.response_bytes["summary"] - sent < 4000
+
+    eventually(quiet)
+
+
+@pytest.mark.faults_only
+def test_clusters_with_several_groups_replicate_across_leader_changes(make_cluster):
+    clusters = [make_cluster(name, nodes=4, flags=["--metadata-groups", "3", "--metrics-public"]).start()
+                for name in ("east", "west")]
+    entries = [next(node for node in cluster.nodes if node is not cluster.leader()) for cluster in clusters]
+    east, west = Site("east", entries[0]), Site("west", entries[1])
+    buckets = [f"bucket-{number}" for number in range(6)]
+    for bucket in buckets[:3]:
+        east.s3.create_bucket(Bucket=bucket)
+        east.s3.put_object(Bucket=bucket, Key="before", Body=bytes(100_000))
+    east.add(west)
+    west.settle()
+
+    for cluster, entry in zip(clusters, entries, strict=True):
+        leader = cluster.leader()
+        (leader if leader is not entry else next(node for node in cluster.nodes if node is not entry)).kill()
+    patient = east.server.client(retries=20)
+    for bucket in buckets[3:]:
+        patient.create_bucket(Bucket=bucket)
+    for bucket in buckets:
+        patient.put_object(Bucket=bucket, Key="after", Body=b"rows")
+    eventually(lambda: west.firn.run("site", "status").returncode == 0)
+    for node in clusters[1].living():
+        Site("west", node).settle()
+    for bucket in buckets:
+        assert contents(west.s3, bucket) == contents(east.s3, bucket)
+    eventually(lambda: [node.metrics().get('firn_site_buckets{replica="west",state="in_sync"}')
+                        for node in clusters[0].living()].count(6) == 1)
