@@ -14,6 +14,8 @@ namespace {
 
 using Role = Binding::Role;
 
+/// `Change::key` of a term that begins with table maintenance paused. A switchover thus passes the pause on.
+constexpr std::string_view kPausedKey = "paused";
 constexpr std::size_t kSiteNameBytesMax = 256;
 constexpr std::size_t kSiteUrlBytesMax = 2048;
 /// Far from an overflow, and never reached by counting.
@@ -91,13 +93,14 @@ BucketAccess access_of(const Binding& binding) {
 
 Result<> store_binding(Context& context, Binding& binding) {
   if (binding.fence && !outranks(*binding.fence, binding.terms.back())) binding.fence.reset();
+  const bool holds_term = binding.terms.back().writer.id == binding.self && !binding.fence;
+  if (!holds_term) binding.maintenance_paused = false;
   if (!binding.is_hidden()) {
-    const bool writes = binding.terms.back().writer.id == binding.self && !binding.fence && !binding.sync;
+    const bool writes = holds_term && !binding.sync;
     binding.role = writes ? Role::writer : Role::replica;
     if (writes) TRY(resume_writing(context, binding));
     TRY(set_access(context, binding.bucket, access_of(binding)));
   }
-  if (binding.role != Role::writer) binding.maintenance_paused = false;
   kBindingRows.put(context.state, binding.bucket, {}, binding);
   return set_log_mode(context, binding.bucket, log_mode_of(binding.role));
 }
@@ -128,6 +131,7 @@ Result<> adopt_terms(Binding& binding, const Change& change) {
   TRY(check_terms(decoded->terms, change.position));
   if (outranks(binding.terms.back(), decoded->terms.back())) return invalid_terms();
   binding.terms = std::move(decoded->terms);
+  binding.maintenance_paused = change.key == kPausedKey;
   return {};
 }
 
@@ -142,6 +146,7 @@ Result<> append_term(Context& context, Binding& binding, Term term) {
   binding.writer_epoch = context.order.shard_epoch;
   return record_change(context, binding.bucket,
                        {.kind = Change::Kind::entry_put,
+                        .key = binding.maintenance_paused ? std::string(kPausedKey) : std::string(),
                         .cause = {.kind = Cause::Kind::maintenance},
                         .entry_kind = std::string(kWriterKind),
                         .value = encode_value(Terms{binding.terms})});
@@ -152,6 +157,8 @@ Result<> begin_sync(Context& context, Binding& binding, const SyncStart& start) 
   binding.uuid = start.uuid;
   binding.terms = start.terms;
   binding.sync.emplace();
+  // If the last term names this site, it has missed the change that tells whether maintenance is paused.
+  binding.maintenance_paused = true;
   TRY(restart_log(context, binding.bucket, start.position, start.total_bytes));
   return store_binding(context, binding);
 }

@@ -107,8 +107,8 @@ Result<BoundBucket> begin_term(Context& context, const BeginTerm& command) {
   TRY_LET(Binding binding, expect_binding(context, command.bucket));
   TRY(check_new_term(binding, command));
   const std::uint64_t number = binding.fence.value_or(binding.terms.back()).number + 1;
+  if (command.kind == Term::Kind::promotion) binding.maintenance_paused = true;
   TRY(append_term(context, binding, {.number = number, .writer = command.writer, .kind = command.kind}));
-  binding.maintenance_paused = command.kind == Term::Kind::promotion;
   TRY(store_binding(context, binding));
   return with_head(context.state, std::move(binding));
 }

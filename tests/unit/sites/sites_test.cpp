@@ -9,6 +9,7 @@
 #include "firn/metadata/replay.h"
 #include "firn/metadata/retired_buckets.h"
 #include "machine.h"
+#include "sites/bindings.h"
 #include "sites/commands.h"
 #include "typed/table.h"
 
@@ -193,6 +194,21 @@ TEST_F(Writer, AFenceRejectsWritesAndDeletionAndNamesTheNewWriter) {
   const BeginTerm promotion{.bucket = bucket, .kind = Term::Kind::promotion, .writer = site('a'), .expected_term = 1};
   EXPECT_EQ(execute(promotion).value().binding.terms.back().number, 3U);
   EXPECT_TRUE(put("a"));
+}
+
+TEST_F(Writer, ASwitchoverPassesThePauseOfMaintenanceOn) {
+  for (const bool paused : {true, false}) {
+    const BoundBucket before = execute(ChangeBinding{.bucket = bucket, .maintenance_paused = paused}).value();
+    const std::uint64_t term = before.binding.terms.back().number;
+    ASSERT_TRUE(execute(BeginTerm{.bucket = bucket, .writer = site('b'), .expected_term = term}));
+    Binding target = before.binding;
+    target.maintenance_paused = !paused;
+    ASSERT_TRUE(adopt_terms(target, read(ReadChanges{bucket, before.head.sequence}).changes.at(0)));
+    EXPECT_EQ(target.maintenance_paused, paused);
+    const BeginTerm back{
+        .bucket = bucket, .kind = Term::Kind::promotion, .writer = site('a'), .expected_term = term + 1};
+    EXPECT_TRUE(execute(back).value().binding.maintenance_paused);
+  }
 }
 
 TEST_F(Writer, ARestoreBeginsATerm) {
