@@ -1,19 +1,112 @@
-#include "route_table.h"
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/metadata_file.h"
+#include "firn/push/pusher.h"
+#include "firn/push/targets.h"
+#include "route.h"
 
 namespace firn::server {
+namespace {
 
-// SKELETON
-Task<boost::json::object> list_replication_targets(const RouteRequest&, push::Pusher&) {
-  co_return Errc::not_implemented;
+namespace json = boost::json;
+using iceberg::kOptional;
+using iceberg::Shape;
+using push::Target;
+
+/// Without the credentials.
+json::object target_json(const std::string& name, const Target& target) {
+  return {{"name", name},
+          {"arn", push::format_arn(name, target)},
+          {"url", target.url},
+          {"bucket", target.bucket},
+          {"region", target.region},
+          {"bandwidth", target.bytes_per_second},
+          {"allow_onward_replication", target.allow_onward}};
 }
-Task<boost::json::object> add_replication_target(const RouteRequest&, push::Pusher&) {
-  co_return Errc::not_implemented;
+
+json::object bucket_json(const push::BucketStatus& status) {
+  json::array failures;
+  for (const push::Failure& failure : status.failures) {
+    failures.push_back(json::object{
+        {"key", failure.key}, {"version_id", metadata::to_string(failure.version)}, {"error", failure.error}});
+  }
+  return {{"bucket", status.bucket},
+          {"lag_changes", status.lag_changes},
+          {"lag_seconds", status.lag_seconds},
+          {"scanning", status.scanning},
+          {"scanned_objects", status.scanned_versions},
+          {"last_error", status.error},
+          {"failures", std::move(failures)}};
 }
-Task<boost::json::object> remove_replication_target(const RouteRequest&, push::Pusher&) {
-  co_return Errc::not_implemented;
+
+Result<Target> target_of(const json::object& body) {
+  TRY(iceberg::check_shape(body, "request",
+                           {{"url", Shape::string},
+                            {"bucket", Shape::string},
+                            {"access_key", Shape::string},
+                            {"secret_key", Shape::string},
+                            {"region", Shape::string, kOptional},
+                            {"ca_pem", Shape::string, kOptional},
+                            {"bandwidth", Shape::count, kOptional},
+                            {"allow_onward_replication", Shape::boolean, kOptional},
+                            {"replace", Shape::boolean, kOptional}}));
+  const auto member = [&body](std::string_view name) {
+    return std::string(iceberg::optional_text(body, name).value_or(""));
+  };
+  return Target{.url = member("url"),
+                .bucket = member("bucket"),
+                .region = member("region"),
+                .access_key = member("access_key"),
+                .secret_key = member("secret_key"),
+                .ca_pem = member("ca_pem"),
+                .bytes_per_second = static_cast<std::uint64_t>(iceberg::optional_number(body, "bandwidth").value_or(0)),
+                .allow_onward = iceberg::flag(body, "allow_onward_replication")};
 }
-Task<boost::json::object> resync_replication_target(const RouteRequest&, push::Pusher&) {
-  co_return Errc::not_implemented;
+
+}  // namespace
+
+Task<json::object> list_replication_targets(const RouteRequest&, push::Pusher& pusher) {
+  CO_TRY_LET(const auto all, co_await pusher.targets().list());
+  json::array rows;
+  for (const push::TargetStatus& status : all) {
+    json::object row = status.target ? target_json(status.name, *status.target) : json::object();
+    row["name"] = status.name;
+    row["missing"] = !status.target;
+    json::array buckets;
+    for (const push::BucketStatus& bucket : status.buckets) buckets.push_back(bucket_json(bucket));
+    row["buckets"] = std::move(buckets);
+    rows.push_back(std::move(row));
+  }
+  co_return json::object{{"targets", std::move(rows)}};
+}
+
+/// The settings come in the body, because the access log records the query.
+Task<json::object> add_replication_target(const RouteRequest& request, push::Pusher& pusher) {
+  CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
+  CO_TRY_LET(const Target target, target_of(body));
+  CO_TRY_LET(const auto added,
+             co_await pusher.targets().add(request.path.name, target, iceberg::flag(body, "replace")));
+  json::object row = target_json(request.path.name, added.target);
+  row["warning"] = added.warning;
+  co_return row;
+}
+
+Task<json::object> remove_replication_target(const RouteRequest& request, push::Pusher& pusher) {
+  CO_TRY(co_await pusher.targets().remove(request.path.name));
+  co_return json::object{{"name", request.path.name}};
+}
+
+Task<json::object> resync_replication_target(const RouteRequest& request, push::Pusher& pusher) {
+  const std::string bucket(request.http.parameter("bucket"));
+  CO_TRY_LET(const auto buckets, co_await pusher.targets().resync(request.path.name, bucket));
+  co_return json::object{{"name", request.path.name}, {"buckets", json::array(buckets.begin(), buckets.end())}};
 }
 
 }  // namespace firn::server

@@ -40,7 +40,6 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"policy", "NoSuchBucketPolicy", "The bucket policy does not exist"},
     {"publicAccessBlock", "NoSuchPublicAccessBlockConfiguration",
      "The public access block configuration was not found"},
-    {"replication", "ReplicationConfigurationNotFoundError", "The replication configuration was not found"},
     {"website", "NoSuchWebsiteConfiguration", "The specified bucket does not have a website configuration"},
 });
 

@@ -10,6 +10,7 @@
 #include "s3/object_headers.h"
 #include "s3/part_range.h"
 #include "s3/ranges.h"
+#include "s3/replication/status_header.h"
 #include "s3/timestamps.h"
 #include "s3/version_ids.h"
 
@@ -133,6 +134,7 @@ Task<Reply> get_object(Request& request) {
     CO_TRY(prepared);
     if (may_expire(request, bucket, found.object))
       co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
+    if (may_replicate(request, bucket)) co_await add_replication_status(request, bucket, found.object, answer.reply);
     answer.reply.stream = std::make_unique<ObjectBody>(std::move(reader));
     co_return std::move(answer.reply);
   }
@@ -148,6 +150,7 @@ Task<Reply> head_object(Request& request) {
   answer.reply.head_length = answer.range->length;
   if (may_expire(request, bucket, found.object))
     co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
+  if (may_replicate(request, bucket)) co_await add_replication_status(request, bucket, found.object, answer.reply);
   co_return std::move(answer.reply);
 }
 

@@ -9,6 +9,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/handlers.h"
 #include "s3/notification/handlers.h"
+#include "s3/replication/handlers.h"
 #include "s3/request_checks.h"
 
 namespace firn::gateway {
@@ -40,7 +41,7 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"GetBucketVersioning", kGet, kBucket, "versioning", "", "s3:GetBucketVersioning", Body::none,
      get_bucket_versioning},
     {"PutBucketVersioning", kPut, kBucket, "versioning", "", "s3:PutBucketVersioning", Body::document,
-     put_bucket_versioning, reject_conditions},
+     put_versioning_unless_replicated, reject_conditions},
     {"GetObjectLockConfiguration", kGet, kBucket, "object-lock", "", "s3:GetBucketObjectLockConfiguration", Body::none,
      get_object_lock_configuration},
     {"PutObjectLockConfiguration", kPut, kBucket, "object-lock", "", "s3:PutBucketObjectLockConfiguration",
@@ -188,11 +189,11 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeletePublicAccessBlock", kDelete, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::none,
      kDeleteSetting, reject_conditions},
     {"GetBucketReplication", kGet, kBucket, "replication", "", "s3:GetReplicationConfiguration", Body::none,
-     kGetSetting},
+     get_bucket_replication},
     {"PutBucketReplication", kPut, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::document,
-     kPutSetting, reject_conditions},
+     put_bucket_replication, reject_conditions},
     {"DeleteBucketReplication", kDelete, kBucket, "replication", "", "s3:PutReplicationConfiguration", Body::none,
-     kDeleteSetting, reject_conditions},
+     delete_bucket_replication, reject_conditions},
     {"GetBucketRequestPayment", kGet, kBucket, "requestPayment", "", "s3:GetBucketRequestPayment", Body::none, kAbsent},
     {"PutBucketRequestPayment", kPut, kBucket, "requestPayment", "", "s3:PutBucketRequestPayment", Body::none, kAbsent},
     {"GetBucketTagging", kGet, kBucket, "tagging", "", "s3:GetBucketTagging", Body::none, kGetSetting},

@@ -4,7 +4,7 @@ import pytest
 
 # AWS's sub-resources that Firn does not have. Asked by any method, the plain verb must not run.
 BUCKET_SUBRESOURCES = ["accelerate", "analytics", "encryption", "intelligent-tiering", "inventory", "logging",
-                       "metrics", "ownershipControls", "publicAccessBlock", "replication", "requestPayment",
+                       "metrics", "ownershipControls", "publicAccessBlock", "requestPayment",
                        "website", "policyStatus", "metadataTable", "session"]
 OBJECT_SUBRESOURCES = ["torrent", "select", "encryption", "annotation"]
 

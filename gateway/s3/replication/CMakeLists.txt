@@ -1,1 +1,7 @@
-# SKELETON: target_sources(firn_gateway PRIVATE ...)
+target_sources(firn_gateway PRIVATE
+  document.cpp
+  document.h
+  handlers.cpp
+  handlers.h
+  status_header.cpp
+  status_header.h)

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "s3/request.h"
+
+namespace firn::gateway {
+
+Task<Reply> get_bucket_replication(Request& request);
+Task<Reply> put_bucket_replication(Request& request);
+Task<Reply> delete_bucket_replication(Request& request);
+
+/// PutBucketVersioning, which cannot suspend versioning while the bucket has a replication configuration.
+Task<Reply> put_versioning_unless_replicated(Request& request);
+
+}  // namespace firn::gateway

@@ -1,0 +1,336 @@
+#include "round.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "batch.h"
+#include "firn/base/log.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/push/stream.h"
+
+namespace firn::push {
+namespace {
+
+using metadata::Change;
+using metadata::Object;
+using metadata::ScanPoint;
+using State = Item::State;
+using SteadyClock = std::chrono::steady_clock;
+using MaybeObject = std::optional<Object>;
+
+constexpr std::uint32_t kPageRows = 500;
+constexpr std::size_t kErrorBytesMax = 400;
+constexpr std::chrono::seconds kCheckInterval{10};
+/// The pause between retries of failed versions doubles from the first value to the second.
+constexpr std::chrono::milliseconds kRetryMin{500}, kRetryMax{30'000};
+
+std::string describe(const Error& failure) {
+  return (failure.detail.empty() ? std::string(to_string(failure.code)) : failure.detail).substr(0, kErrorBytesMax);
+}
+
+/// The stream's state was not at fault, or can no longer be written.
+bool is_superseded(Errc code) {
+  return code == Errc::revision_mismatch || code == Errc::consumer_lost || code == Errc::cancelled;
+}
+
+ScanPass pass_of(std::string_view key, const Object& version) {
+  if (version.delete_marker) return ScanPass::delete_markers;
+  return is_commit_file(key) ? ScanPass::commit_files : ScanPass::data;
+}
+
+class Round {
+ public:
+  Round(const Link& link, const std::string& target, RoundMemory& memory)
+      : link_(link), metadata_(link.store.metadata()), target_(target), memory_(memory) {}
+
+  Task<bool> run() {
+    CO_TRY_LET(const auto consumer, co_await read_consumer(metadata_, link_.bucket, target_));
+    if (!consumer) co_return false;
+    CO_TRY_LET(stored_, co_await read_configuration(metadata_, link_.bucket));
+    if (consumer->lost) {
+      log::warn("replication of bucket {} to {} fell behind the change log; scanning", configuration().bucket, target_);
+      CO_TRY(co_await restart_consumer(metadata_, *consumer));
+      co_return true;
+    }
+    CO_TRY_LET(stream_, open_stream(*consumer, configuration()));
+    CO_TRY(co_await load_failures());
+    if (stream_.unsaved || consumer->revision != memory_.consumer_revision) memory_.delivered.clear();
+    if (stream_.unsaved) CO_TRY(co_await save(stream_));
+
+    const Result<bool> more = co_await work();
+    const std::string problem = more ? std::string() : describe(more.error());
+    if (problem != stream_.state.error && (more || !is_superseded(more.error().code))) {
+      if (!more) log::warn("replication of bucket {} to {} failed: {}", configuration().bucket, target_, problem);
+      Stream next = stream_;
+      next.state.error = problem;
+      CO_TRY(co_await save(std::move(next)));
+    }
+    memory_.consumer_revision = stream_.consumer.revision;
+    co_return more;
+  }
+
+ private:
+  const Configuration& configuration() const { return stored_.configuration; }
+
+  Task<bool> work() {
+    if (!failures_.empty() && SteadyClock::now() >= memory_.retry_due) CO_TRY(co_await retry_failures());
+    if (stream_.state.pass != ScanPass::none) co_return co_await scan();
+    co_return co_await follow_log();
+  }
+
+  Task<> save(Stream next) {
+    next.state.failed = static_cast<std::uint32_t>(failures_.size());
+    CO_TRY(co_await save_stream(metadata_, next));
+    stream_ = std::move(next);
+    co_return Unit{};
+  }
+
+  /// A crash can leave failures that the cursor has not passed. Their changes are read again.
+  Task<> load_failures() {
+    CO_TRY_LET(StoredFailures stored, co_await read_failures(metadata_, link_.bucket, target_));
+    failures_ = stored.failures;
+    failures_revision_ = stored.revision;
+    const std::uint64_t cursor = stream_.consumer.cursor.sequence;
+    const auto is_ahead = [cursor](const Failure& failure) { return failure.sequence > cursor; };
+    if (std::erase_if(stored.failures, is_ahead) > 0) CO_TRY(co_await store_failures(std::move(stored.failures)));
+    stream_.unsaved = stream_.unsaved || stream_.state.failed != failures_.size();
+    co_return Unit{};
+  }
+
+  Task<> store_failures(std::vector<Failure> failures) {
+    using Action = metadata::EntryChange::Action;
+    metadata::ChangeEntries command{.scope = link_.bucket};
+    command.changes.push_back(stored_.unchanged());
+    command.changes.push_back({failures.empty() ? Action::remove : Action::put, std::string(kFailuresKind), target_,
+                               metadata::encode_value(FailureList{failures}), failures_revision_});
+    CO_TRY_LET(const metadata::Revision revision, co_await metadata::change_entries(metadata_, std::move(command)));
+    failures_revision_ = failures.empty() ? metadata::kAbsent : revision;
+    failures_ = std::move(failures);
+    co_return Unit{};
+  }
+
+  /// Nothing if the version is gone. Without `id`, the current version.
+  Task<MaybeObject> find_version(const std::string& key, std::optional<metadata::VersionId> id) {
+    auto found = co_await link_.store.find_version(link_.bucket, key, id, false);
+    if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return MaybeObject();
+    if (!found) co_return found.error();
+    if (id && found->object.version.sequence != id->sequence) co_return MaybeObject();  // Another null version.
+    co_return MaybeObject(std::move(found->object));
+  }
+
+  /// Null if the rules do not replicate the version.
+  const Rule* rule_for(std::string_view key, const Object& version) const {
+    const Rule* rule = find_rule(configuration().rules, target_, key, version.attributes.tags);
+    return rule != nullptr && version.delete_marker && !rule->delete_markers ? nullptr : rule;
+  }
+
+  Item make_item(const std::string& key, const Object& version, const Rule& rule, bool attributes_only) const {
+    Item item{.delivery = {key, version, rule.storage_class, memory_.interrupted, attributes_only}};
+    // Sending a noncurrent version would make it the target's current one.
+    item.delivery.send_if_missing = version.noncurrent_since_ms == 0 && stream_.state.covers(rule, version);
+    item.barrier = pass_of(key, version) != ScanPass::data;
+    const bool waits = item.barrier ? !failures_.empty() : std::ranges::count(failures_, key, &Failure::key) > 0;
+    if (waits) item.state = State::blocked;
+    return item;
+  }
+
+  /// The link that closes a loop has a new configuration, so it is checked before it sends anything.
+  Task<> check_destination() {
+    const bool fresh = memory_.checked_revision == stored_.revision && !memory_.interrupted;
+    if (fresh && SteadyClock::now() - memory_.checked < kCheckInterval) co_return Unit{};
+    CO_TRY_LET(std::string identity, co_await read_identity(metadata_, link_.bucket, configuration()));
+    CO_TRY(co_await link_.destination.check(std::move(identity)));
+    memory_.checked = SteadyClock::now();
+    memory_.checked_revision = stored_.revision;
+    co_return Unit{};
+  }
+
+  /// No two failures depend on each other, because an item never starts behind a failure that it must wait for.
+  Task<> retry_failures() {
+    std::vector<Item> items;
+    std::vector<Failure> retried;
+    for (const Failure& failure : failures_) {
+      CO_TRY_LET(const MaybeObject version, co_await find_version(failure.key, failure.version));
+      const Rule* rule = version ? rule_for(failure.key, *version) : nullptr;
+      if (rule == nullptr) continue;
+      items.push_back({.delivery = make_item(failure.key, *version, *rule, failure.attributes_only).delivery});
+      items.back().delivery.compare_first = true;
+      retried.push_back(failure);
+    }
+    if (!items.empty()) CO_TRY(co_await check_destination());
+    Batch batch(link_, items, items.size(), [](std::size_t) { return nothing(); });
+    const Result<std::size_t> outcome = co_await batch.run();
+    std::vector<Failure> remaining;
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      if (items[i].state == State::rejected) retried[i].error = describe(items[i].error);
+      if (items[i].state != State::delivered) remaining.push_back(std::move(retried[i]));
+    }
+    if (remaining.size() != failures_.size()) {
+      CO_TRY(co_await store_failures(std::move(remaining)));
+      CO_TRY(co_await save(stream_));
+    }
+    if (!outcome) co_return outcome.error();
+    memory_.retries = failures_.empty() ? 0 : memory_.retries + 1;
+    memory_.retry_due = SteadyClock::now() + std::min(kRetryMin * (1 << std::min(memory_.retries, 16U)), kRetryMax);
+    co_return Unit{};
+  }
+
+  static Task<> nothing() { co_return Unit{}; }
+
+  /// Records the rejected ones among the first `count` items, and then stores the progress.
+  Task<> save_progress(std::size_t count, Stream next) {
+    std::vector<Failure> failures = failures_;
+    for (; recorded_ < count; ++recorded_) {
+      const Item& item = items_[recorded_];
+      if (item.state != State::rejected) continue;
+      const Delivery& failed = item.delivery;
+      failures.push_back(
+          {failed.key, failed.version.version, item.sequence, failed.attributes_only, describe(item.error)});
+    }
+    if (failures.size() != failures_.size()) {
+      log::warn("replication of bucket {} to {}: a version failed: {}", configuration().bucket, target_,
+                failures.back().error);
+      CO_TRY(co_await store_failures(std::move(failures)));
+    }
+    co_return co_await save(std::move(next));
+  }
+
+  /// Delivers `items_`. `progress` gives the stream after so many of them.
+  Task<> deliver_items(std::function<Stream(std::size_t)> progress) {
+    if (items_.empty()) co_return co_await save(progress(0));
+    if (std::ranges::count(items_, State::waiting, &Item::state) > 0) CO_TRY(co_await check_destination());
+    Batch batch(link_, items_, kFailuresMax - failures_.size(),
+                [this, &progress](std::size_t count) { return save_progress(count, progress(count)); });
+    CO_TRY_LET(const std::size_t count, co_await batch.run());
+    if (count == items_.size()) co_return Unit{};
+    co_return error(Errc::precondition_failed, "later changes wait for the failed versions");
+  }
+
+  /// Removing the newest version of a key can make an old one current, which the scan has left out.
+  Task<> plan_promotion(const std::string& key) {
+    const StreamState& state = stream_.state;
+    if (!state.everything && state.since == state.floor && !configuration().replicates_existing(target_))
+      co_return Unit{};
+    CO_TRY_LET(const MaybeObject current, co_await find_version(key, std::nullopt));
+    const Rule* rule = current && current->version.sequence <= state.since ? rule_for(key, *current) : nullptr;
+    if (rule == nullptr || !state.covers(*rule, *current)) co_return Unit{};
+    items_.push_back(make_item(key, *current, *rule, false));
+    items_.back().delivery.compare_first = true;
+    co_return Unit{};
+  }
+
+  /// Adds at most one item.
+  Task<> plan(const Change& change) {
+    using enum Change::Kind;
+    const Change::Kind kind = change.kind;
+    if (kind == version_removed) co_return co_await plan_promotion(change.key);
+    const bool attributes =
+        kind == tags_changed || kind == tags_removed || kind == retention_changed || kind == legal_hold_changed;
+    MaybeObject version;
+    if (kind == marker_added && change.cause.kind != metadata::Cause::Kind::lifecycle) {
+      version = Object{.version = change.version, .delete_marker = true};
+    } else if (kind == put || kind == upload_completed || attributes) {
+      if (!change.record) co_return error(Errc::internal, "a change has no record of its version");
+      version = change.record;
+    }
+    const Rule* rule = version ? rule_for(change.key, *version) : nullptr;
+    if (rule != nullptr) items_.push_back(make_item(change.key, *version, *rule, attributes));
+    co_return Unit{};
+  }
+
+  Task<bool> follow_log() {
+    metadata::Position end = stream_.consumer.cursor;
+    const metadata::ReadChanges query{link_.bucket, end.sequence, kPageRows};
+    CO_TRY_LET(const metadata::ChangePage page, co_await metadata_.read(query));
+    if (page.changes.empty()) co_return false;
+    // A change that follows new rules must not be judged by the old ones.
+    CO_TRY_LET(const StoredConfiguration latest, co_await read_configuration(metadata_, link_.bucket));
+    if (latest.revision != stored_.revision) co_return true;
+    for (const Change& change : page.changes) {
+      const std::size_t planned = items_.size();
+      if (!memory_.delivered.contains(change.position.sequence)) CO_TRY(co_await plan(change));
+      if (items_.size() > planned) {
+        items_.back().previous = end;
+        items_.back().sequence = change.position.sequence;
+      }
+      end = change.position;
+    }
+    std::function<Stream(std::size_t)> progress = [this, end](std::size_t count) {
+      Stream next = stream_;
+      next.consumer.cursor = count < items_.size() ? items_[count].previous : end;
+      return next;
+    };
+    const Result<> done = co_await deliver_items(std::move(progress));
+    for (const Item& item : items_) {
+      if (item.state == State::delivered) memory_.delivered.insert(item.sequence);
+    }
+    memory_.delivered.erase(memory_.delivered.begin(), memory_.delivered.upper_bound(stream_.consumer.cursor.sequence));
+    if (!done) co_return done.error();
+    co_return end != page.head;
+  }
+
+  /// Selects the version of each key that was current at `since`. Returns where the next page begins.
+  std::optional<ScanPoint> plan_page(const metadata::Page<metadata::KeyedVersion>& page) {
+    const StreamState& state = stream_.state;
+    std::optional<ScanPoint> end;
+    for (const metadata::KeyedVersion& row : page.rows) {
+      if (end && end->key == row.key && !end->below_sequence) continue;
+      end = ScanPoint{row.key};
+      if (row.object.version.sequence > state.since) {
+        end->below_sequence = state.since + 1;
+        continue;
+      }
+      const Rule* rule = pass_of(row.key, row.object) == state.pass ? rule_for(row.key, row.object) : nullptr;
+      const auto is_this = [&row](const Failure& failure) { return failure.is_for(row.key, row.object.version); };
+      if (rule == nullptr || !state.covers(*rule, row.object) || std::ranges::any_of(failures_, is_this)) continue;
+      items_.push_back(make_item(row.key, row.object, *rule, false));
+      items_.back().delivery.compare_first = true;
+    }
+    return page.truncated ? end : std::nullopt;
+  }
+
+  /// The cursor rests during a scan, so the target receives one past state of the bucket, and then the later changes.
+  Task<bool> scan() {
+    const metadata::ScanVersions query{.bucket = link_.bucket, .after = stream_.consumer.scanned, .limit = kPageRows};
+    CO_TRY_LET(const auto page, co_await metadata_.read(query));
+    const std::optional<ScanPoint> end = plan_page(page);
+    const std::uint64_t before = stream_.consumer.scanned_versions;
+    std::function<Stream(std::size_t)> progress = [this, &end, before](std::size_t count) {
+      Stream next = stream_;
+      next.consumer.scanned_versions = before + count;
+      next.consumer.scanned = count < items_.size() ? ScanPoint{items_[count - 1].delivery.key} : end;
+      if (next.consumer.scanned) return next;
+      ScanPass& pass = next.state.pass;
+      pass = pass == ScanPass::delete_markers ? ScanPass::none : static_cast<ScanPass>(static_cast<int>(pass) + 1);
+      return next;
+    };
+    CO_TRY(co_await deliver_items(std::move(progress)));
+    co_return true;
+  }
+
+  const Link& link_;
+  metadata::Client& metadata_;
+  const std::string& target_;
+  RoundMemory& memory_;
+  StoredConfiguration stored_;
+  Stream stream_;  ///< As it is stored.
+  std::vector<Failure> failures_;
+  metadata::Revision failures_revision_ = metadata::kAbsent;
+  std::vector<Item> items_;
+  std::size_t recorded_ = 0;  ///< The rejected items below this index are in `failures_`.
+};
+
+}  // namespace
+
+Task<bool> run_round(const Link& link, const std::string& target, RoundMemory& memory) {
+  Round round(link, target, memory);
+  const Result<bool> more = co_await round.run();
+  memory.interrupted = !more;
+  co_return more;
+}
+
+}  // namespace firn::push

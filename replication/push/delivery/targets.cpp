@@ -1,0 +1,252 @@
+#include "firn/push/targets.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/this_coro.hpp>
+#include <chrono>
+#include <map>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "destination.h"
+#include "firn/base/clock.h"
+#include "firn/base/digest.h"
+#include "firn/base/log.h"
+#include "firn/base/random_bytes.h"
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/outbound/url.h"
+
+namespace firn::push {
+namespace {
+
+using metadata::ConsumerStatus;
+using metadata::EntryChange;
+using outbound::Response;
+
+/// Bounds the memory and the connections of a node.
+constexpr std::size_t kTargetsMax = 32;
+constexpr std::size_t kNameBytesMax = 63;
+constexpr std::size_t kCredentialBytesMax = 1024;
+constexpr std::size_t kPemBytesMax = 64 << 10;
+constexpr std::uint64_t kBandwidthMin = 16 << 10;
+/// Well below the timeout of the administration client.
+constexpr std::chrono::seconds kProbeTimeout{10};
+
+Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+Error rejected(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
+Error unknown(const std::string& name) { return rejected("there is no replication target " + name); }
+
+bool is_name(std::string_view text, std::string_view punctuation) {
+  const std::string letters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + std::string(punctuation);
+  return !text.empty() && text.size() <= kNameBytesMax && text.find_first_not_of(letters) == std::string_view::npos;
+}
+
+bool is_credential(std::string_view text) {
+  return !text.empty() && text.size() <= kCredentialBytesMax &&
+         std::ranges::none_of(text, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; });
+}
+
+Result<> normalize(const std::string& name, Target& target) {
+  if (!is_name(name, "_-")) return invalid("a target's name has 1 to 63 letters, digits, hyphens and underscores");
+  TRY_LET(const outbound::Url url, outbound::parse_url(target.url));
+  if (url.path != "/") return invalid("the URL must have no path; name the bucket with --bucket");
+  target.url = url.origin.text();
+  if (target.region.empty()) target.region = "us-east-1";
+  if (target.bucket.size() < 3 || !is_name(target.bucket, "._-")) {
+    return invalid("a bucket's name has 3 to 63 letters, digits, dots, hyphens and underscores");
+  }
+  if (!is_name(target.region, "._-"))
+    return invalid("a region has up to 63 letters, digits, dots, hyphens and underscores");
+  if (!is_credential(target.access_key) || !is_credential(target.secret_key)) {
+    return invalid("the access key and the secret key have 1 to 1024 bytes, and no control characters");
+  }
+  if (!url.origin.tls && !target.ca_pem.empty()) return invalid("a CA file needs an https URL");
+  if (target.ca_pem.size() > kPemBytesMax) return invalid("the CA file is larger than 64 KiB");
+  if (target.bytes_per_second != 0 && target.bytes_per_second < kBandwidthMin) {
+    return invalid("the bandwidth must be at least 16 KiB a second");
+  }
+  return Unit{};
+}
+
+class ProbeBody final : public outbound::BodyProducer {
+ public:
+  explicit ProbeBody(std::string_view text) : bytes_(as_bytes(text)) {}
+  Task<std::span<const ByteView>> next() override { co_return std::span<const ByteView>(&bytes_, 1); }
+
+ private:
+  const ByteView bytes_;
+};
+
+/// The body of the probe is its key. The checksum is that of `checksummed`.
+Task<Response> write_probe(Destination& destination, const std::string& key, std::string_view checksummed) {
+  Call put{"PUT", key};
+  put.headers.emplace_back("content-md5", to_base64(md5(as_bytes(checksummed))));
+  ProbeBody body(key);
+  co_return co_await destination.upload(std::move(put), key.size(), body);
+}
+
+/// Looks for the probe in the local metadata. That works through any name, proxy or load balancer.
+Task<bool> is_local(metadata::Client& metadata, const std::string& bucket_name, const std::string& key) {
+  const auto bucket = co_await metadata.find_bucket(bucket_name);
+  if (bucket.code() == Errc::no_such_bucket || bucket.code() == Errc::invalid_bucket_name) co_return false;
+  if (!bucket) co_return bucket.error();
+  const auto found = co_await metadata.find_object(bucket->id, key, false);
+  if (!found && found.code() != Errc::no_such_key) co_return found.error();
+  co_return found.has_value();
+}
+
+Task<Targets::Added> probe(metadata::Client& metadata, Target target) {
+  const auto executor = co_await boost::asio::this_coro::executor;
+  Destination destination(executor, target, kProbeTimeout);
+  const std::string none, key = ".firn-probe-" + to_string(random_uuid());
+  CO_TRY(co_await destination.check(none));
+  Result<Response> written = co_await write_probe(destination, key, none);
+  const bool verifies = !written;
+  if (written.code() == Errc::invalid_request) written = co_await write_probe(destination, key, key);
+  if (!written) co_return written.error();
+  const Result<bool> local = co_await is_local(metadata, target.bucket, key);
+  const auto head = co_await destination.head(key, none);
+  const std::string version_id(written->header("x-amz-version-id"));
+  const Result<> removed = co_await destination.s3().remove(key, version_id);
+  if (!verifies) co_return rejected("The store accepts an upload with a wrong Content-MD5.");
+  if (!head) co_return head.error();
+  if (!*head) co_return rejected("The store does not find an object that it has just stored.");
+  Targets::Added added{std::move(target)};
+  CO_TRY_LET(added.target.local, local);
+  if (!removed) added.warning = fmt::format("the probe object {} was not deleted: {}", key, removed.error().detail);
+  co_return added;
+}
+
+Task<> change_target(metadata::Client& metadata, EntryChange change) {
+  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
+  change.kind = kTargetKind;
+  command.changes.push_back(std::move(change));
+  CO_TRY(co_await metadata::change_entries(metadata, std::move(command)));
+  co_return Unit{};
+}
+
+struct NamedStream {
+  std::string bucket;
+  ConsumerStatus status;
+};
+
+/// By target, in the order of the buckets' names.
+Task<std::map<std::string, std::vector<NamedStream>>> all_streams(metadata::Client& metadata) {
+  std::map<std::string, std::vector<NamedStream>> all;
+  for (metadata::GroupId group; group.value < metadata.groups(); ++group.value) {
+    CO_TRY_LET(const auto streams, co_await list_streams(metadata, metadata::group_scope(group)));
+    for (const ConsumerStatus& status : streams) {
+      const auto stored = co_await read_configuration(metadata, status.consumer.bucket);
+      if (stored.code() == Errc::no_such_bucket) continue;
+      if (!stored) co_return stored.error();
+      const std::string target = target_of(status.consumer);
+      if (stored->configuration.generation_of(target) != 0)
+        all[target].push_back({stored->configuration.bucket, status});
+    }
+  }
+  for (auto& named : all) std::ranges::sort(named.second, {}, &NamedStream::bucket);
+  co_return all;
+}
+
+Task<BucketStatus> bucket_status(metadata::Client& metadata, const NamedStream& stream) {
+  const metadata::Consumer& consumer = stream.status.consumer;
+  CO_TRY_LET(const StreamState state, state_of(consumer));
+  CO_TRY_LET(StoredFailures stored, co_await read_failures(metadata, consumer.bucket, target_of(consumer)));
+  const bool restarted = consumer.lost || (consumer.scanning && state.cursor != consumer.cursor);
+  BucketStatus row{.bucket = stream.bucket,
+                   .lag_changes = lag_changes(stream.status),
+                   .lag_seconds = lag_seconds(stream.status),
+                   .scanning = restarted || state.pass != ScanPass::none,
+                   .scanned_versions = consumer.scanned_versions,
+                   .error = state.error,
+                   .failures = std::move(stored.failures)};
+  co_return row;
+}
+
+}  // namespace
+
+std::uint64_t lag_changes(const ConsumerStatus& status) {
+  return status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
+}
+
+std::uint64_t lag_seconds(const ConsumerStatus& status) {
+  if (status.oldest_ms == 0) return 0;
+  return std::max<UnixMs>(system_clock_source().now_unix_ms() - status.oldest_ms, 0) / 1000;
+}
+
+Task<Targets::Added> Targets::add(std::string name, Target target, bool replace) {
+  CO_TRY(normalize(name, target));
+  const metadata::GetFeatureLevel query;
+  CO_TRY_LET(const std::uint32_t level, co_await metadata_.read(query));
+  if (level < 2) co_return Errc::feature_level_required;
+  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
+  EntryChange change{.action = EntryChange::Action::put, .key = name};
+  if (const auto old = existing.find(name); old == existing.end()) {
+    if (existing.size() >= kTargetsMax)
+      co_return rejected(fmt::format("there cannot be more than {} targets", kTargetsMax));
+    change.expected = metadata::kAbsent;
+  } else if (!replace) {
+    co_return rejected("replication target " + name + " exists already; use --replace to change it");
+  } else if (old->second.bucket != target.bucket) {
+    co_return rejected("the bucket of a target cannot change, because it is part of the ARN");
+  }
+  const Result<Added> added = co_await probe(metadata_, std::move(target));
+  if (!added) co_return rejected("the target failed the check: " + added.error().detail);
+  change.value = metadata::encode_value(added->target);
+  CO_TRY(co_await change_target(metadata_, std::move(change)));
+  log::info("stored replication target {}", name);
+  co_return added;
+}
+
+Task<> Targets::remove(std::string name) {
+  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
+  if (!existing.contains(name)) co_return unknown(name);
+  CO_TRY_LET(auto streams, co_await all_streams(metadata_));
+  if (!streams[name].empty()) {
+    co_return rejected(fmt::format("bucket {} replicates to {}; change its replication configuration first",
+                                   streams[name].front().bucket, name));
+  }
+  const EntryChange change{.action = EntryChange::Action::remove, .key = name};
+  CO_TRY(co_await change_target(metadata_, change));
+  log::info("removed replication target {}", name);
+  co_return Unit{};
+}
+
+Task<std::vector<std::string>> Targets::resync(std::string name, std::string bucket) {
+  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
+  if (!existing.contains(name)) co_return unknown(name);
+  CO_TRY_LET(auto streams, co_await all_streams(metadata_));
+  std::vector<std::string> buckets;
+  for (const NamedStream& stream : streams[name]) {
+    if (!bucket.empty() && stream.bucket != bucket) continue;
+    CO_TRY(co_await refresh_stream(metadata_, stream.status.consumer.bucket, name, true));
+    buckets.push_back(stream.bucket);
+  }
+  if (!buckets.empty()) co_return buckets;
+  co_return rejected(bucket.empty() ? "no bucket replicates to " + name : "that bucket does not replicate to " + name);
+}
+
+Task<std::vector<TargetStatus>> Targets::list() {
+  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
+  CO_TRY_LET(auto streams, co_await all_streams(metadata_));
+  for (const auto& named : existing) streams.try_emplace(named.first);
+  std::vector<TargetStatus> all;
+  for (const auto& named : streams) {
+    TargetStatus status{.name = named.first};
+    if (existing.contains(status.name)) status.target = existing.at(status.name);
+    for (const NamedStream& stream : named.second) {
+      auto row = co_await bucket_status(metadata_, stream);
+      if (row.code() == Errc::no_such_bucket) continue;
+      if (!row) co_return row.error();
+      status.buckets.push_back(*std::move(row));
+    }
+    all.push_back(std::move(status));
+  }
+  co_return all;
+}
+
+}  // namespace firn::push

@@ -1,0 +1,274 @@
+#include "upload.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <exception>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "firn/base/digest.h"
+#include "firn/base/gate.h"
+#include "firn/base/wait_on.h"
+#include "firn/metadata/changes.h"
+
+namespace firn::push {
+namespace {
+
+using metadata::FoundObject;
+using outbound::Response;
+using Pieces = std::span<const ByteView>;
+
+constexpr std::uint64_t kWindowBytes = 2 << 20;
+/// Hashing this much takes 0.1 ms. More is hashed off the io thread.
+constexpr std::size_t kInlineHashBytesMax = 64 << 10;
+constexpr std::uint64_t kSinglePutBytesMax = 128 << 20;
+constexpr std::uint64_t kPartBytes = 32 << 20;
+// S3's limits.
+constexpr std::uint64_t kPartBytesMin = 5 << 20, kPartBytesMax = 5ULL << 30, kPartsMax = 10'000;
+/// The pause between attempts grows by a second each time.
+constexpr int kPartAttemptsMax = 3;
+
+/// Reads a range in windows. No local reader stays open while the target is slow, because readers share a memory
+/// budget with the clients' requests.
+class RangeBody final : public outbound::BodyProducer {
+ public:
+  RangeBody(const Link& link, const FoundObject& found, ByteRange range)
+      : link_(link), found_(found), range_(range), window_(std::min(range.length, kWindowBytes)) {}
+
+  Task<Pieces> next() override {
+    if (unsent_.empty()) {
+      CO_TRY_LET(unsent_, co_await next_window());
+    }
+    piece_ = unsent_.first(std::min(unsent_.size(), link_.destination.piece_bytes_max()));
+    unsent_ = unsent_.subspan(piece_.size());
+    if (piece_.empty()) co_return Pieces();
+    CO_TRY(co_await link_.destination.pace(piece_.size()));
+    if (link_.stopping()) co_return Errc::cancelled;
+    link_.sent_bytes.add(piece_.size());
+    co_return Pieces(&piece_, 1);
+  }
+
+  /// Reads the whole range, in place of `next`.
+  Task<std::string> compute_md5() {
+    Hasher hasher(HashAlgorithm::md5);
+    while (read_bytes_ < range_.length) {
+      CO_TRY_LET(const ByteView bytes, co_await next_window());
+      std::function<Result<>()> hash = [&hasher, bytes] {
+        hasher.update(bytes);
+        return Result<>();
+      };
+      if (bytes.size() <= kInlineHashBytesMax) {
+        CO_TRY(hash());
+      } else {
+        CO_TRY(co_await run_blocking<Unit>(link_.runtime, std::move(hash)));
+      }
+    }
+    co_return hasher.finish();
+  }
+
+ private:
+  Task<ByteView> next_window() {
+    if (link_.stopping()) co_return Errc::cancelled;
+    const std::size_t length = std::min(range_.length - read_bytes_, kWindowBytes);
+    const bool remote = found_.object.is_remote();  // One request to a tier serves all windows.
+    if (length > 0 && !reader_) {
+      const ByteRange wanted = remote ? range_ : ByteRange{range_.offset + read_bytes_, length};
+      CO_TRY_LET(reader_, link_.store.read(found_, wanted));
+      CO_TRY(co_await reader_->prepare());
+    }
+    for (std::size_t filled = 0; filled < length;) {
+      if (run_.empty()) {
+        CO_TRY_LET(run_, co_await reader_->next());
+      }
+      if (run_.empty()) co_return error(Errc::corrupt, "the version has fewer bytes than its size");
+      const std::size_t count = std::min(run_.size(), length - filled);
+      std::ranges::copy(run_.first(count), window_.data() + filled);
+      run_ = run_.subspan(count);
+      filled += count;
+    }
+    if (!remote) reader_.reset();
+    read_bytes_ += length;
+    co_return window_.view().first(length);
+  }
+
+  const Link& link_;
+  const FoundObject& found_;
+  const ByteRange range_;
+  Buffer window_;
+  std::unique_ptr<objects::ObjectReader> reader_;
+  std::uint64_t read_bytes_ = 0;
+  ByteView run_, unsent_, piece_;
+};
+
+Task<std::string> md5_of(const Link& link, const FoundObject& found, ByteRange range) {
+  RangeBody body(link, found, range);
+  co_return co_await body.compute_md5();
+}
+
+Task<Response> put_range(const Link& link, const FoundObject& found, ByteRange range, Call call, std::string md5) {
+  call.headers.emplace_back("content-md5", to_base64(md5));
+  RangeBody body(link, found, range);
+  co_return co_await link.destination.upload(std::move(call), range.length, body);
+}
+
+/// The ETag is usually the MD5, which saves a pass over the bytes. That of an imported or stitched object may not be.
+Task<> put_whole(const Link& link, const FoundObject& found, Call call) {
+  const ByteRange all{0, found.object.size_bytes};
+  if (std::string etag; found.object.etag.size() == 32 && from_hex(found.object.etag, etag)) {
+    const Result<Response> sent = co_await put_range(link, found, all, call, etag);
+    if (sent) co_return Unit{};
+    if (sent.error().detail.find("BadDigest") == std::string::npos) co_return sent.error();
+  }
+  CO_TRY_LET(const std::string md5, co_await md5_of(link, found, all));
+  CO_TRY(co_await put_range(link, found, all, call, md5));
+  co_return Unit{};
+}
+
+/// With the source's parts, the replica gets the same ETag.
+bool can_keep_parts(const metadata::Object& version) {
+  const auto& parts = version.parts;
+  std::uint64_t total = 0;
+  for (const metadata::PartInfo& part : parts) {
+    if (part.size_bytes > kPartBytesMax || (part.size_bytes < kPartBytesMin && &part != &parts.back())) return false;
+    total += part.size_bytes;
+  }
+  return parts.size() > 1 && total == version.size_bytes;
+}
+
+std::vector<ByteRange> parts_of(const metadata::Object& version) {
+  std::vector<ByteRange> ranges;
+  if (can_keep_parts(version)) {
+    for (const auto& part : version.parts)
+      ranges.push_back({ranges.empty() ? 0 : ranges.back().end(), part.size_bytes});
+    return ranges;
+  }
+  const std::uint64_t size = version.size_bytes, step = std::max(kPartBytes, (size + kPartsMax - 1) / kPartsMax);
+  for (std::uint64_t offset = 0; offset < size; offset += step)
+    ranges.push_back({offset, std::min(step, size - offset)});
+  return ranges;
+}
+
+class MultipartUpload {
+ public:
+  MultipartUpload(const Link& link, const FoundObject& found, const std::string& key)
+      : link_(link), found_(found), key_(key), parts_(parts_of(found.object)), etags_(parts_.size()) {}
+
+  Task<> run(Fields headers) {
+    co_await abort_earlier();
+    Call create = call("POST", "uploads", "");
+    create.headers = std::move(headers);
+    CO_TRY_LET(const Response created, co_await link_.destination.send(std::move(create)));
+    const auto ids = texts_at(created.body, {"InitiateMultipartUploadResult", "UploadId"});
+    if (ids.empty() || ids.front().empty()) co_return link_.destination.s3().invalid_response("no upload id");
+    id_ = ids.front();
+
+    Gate gate(link_.runtime.io(0).get_executor());
+    for (std::size_t i = 0; i < kPartsAtOnce && gate.enter(); ++i) {
+      spawn_quiet(link_.runtime.io(0), send_parts(Gate::Pass(gate)));
+    }
+    co_await gate.close();
+    if (result_) result_ = co_await complete();
+    if (!result_) co_await abort(id_);
+    co_return result_;
+  }
+
+ private:
+  Call call(std::string method, std::string parameter, std::string value) const {
+    return {std::move(method), key_, {{std::move(parameter), std::move(value)}}};
+  }
+
+  /// A failure is left to the next attempt's `abort_earlier`.
+  boost::asio::awaitable<void> abort(std::string id) {
+    Call request = call("DELETE", "uploadId", std::move(id));
+    [[maybe_unused]] const auto aborted = co_await link_.destination.send(std::move(request));
+  }
+
+  /// Aborts the uploads of the key that a crash or an outage has left.
+  boost::asio::awaitable<void> abort_earlier() {
+    Call list = call("GET", "uploads", "");
+    list.query.emplace_back("prefix", std::exchange(list.key, {}));
+    const Result<Response> listed = co_await link_.destination.send(std::move(list));
+    if (!listed) co_return;
+    const auto keys = texts_at(listed->body, {"ListMultipartUploadsResult", "Upload", "Key"});
+    const auto ids = texts_at(listed->body, {"ListMultipartUploadsResult", "Upload", "UploadId"});
+    for (std::size_t i = 0; i < std::min(keys.size(), ids.size()); ++i) {
+      if (keys[i] == key_ && !ids[i].empty()) co_await abort(ids[i]);
+    }
+  }
+
+  boost::asio::awaitable<void> send_parts([[maybe_unused]] Gate::Pass pass) {
+    try {
+      while (result_ && next_part_ < parts_.size()) {
+        Result<> sent = co_await send_part(next_part_++);
+        if (result_) result_ = std::move(sent);
+      }
+    } catch (const std::exception& thrown) {
+      result_ = error(Errc::internal, thrown.what());
+    }
+  }
+
+  Task<> send_part(std::size_t index) {
+    CO_TRY_LET(const std::string md5, co_await md5_of(link_, found_, parts_[index]));
+    Call put = call("PUT", "uploadId", id_);
+    put.query.emplace_back("partNumber", std::to_string(index + 1));
+    for (int attempt = 1;; ++attempt) {
+      const Result<Response> sent = co_await put_range(link_, found_, parts_[index], put, md5);
+      if (sent) {
+        etags_[index] = sent->header("etag");
+        co_return Unit{};
+      }
+      const bool transient = sent.code() == Errc::io_error || sent.code() == Errc::request_timeout;
+      if (!transient || attempt == kPartAttemptsMax) co_return sent.error();
+      boost::asio::steady_timer pause(link_.runtime.io(0), std::chrono::seconds(attempt - 1));
+      co_await pause.async_wait(boost::asio::use_awaitable);
+    }
+  }
+
+  Task<> complete() {
+    if (link_.stopping()) co_return Errc::cancelled;
+    Call request = call("POST", "uploadId", id_);
+    request.body = "<CompleteMultipartUpload>";
+    for (std::size_t i = 0; i < etags_.size(); ++i) {
+      request.body +=
+          fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", i + 1, xml_text(etags_[i]));
+    }
+    request.body += "</CompleteMultipartUpload>";
+    CO_TRY_LET(const Response response, co_await link_.destination.send(std::move(request)));
+    // S3 can report a failure after the status 200.
+    if (!texts_at(response.body, {"CompleteMultipartUploadResult"}).empty()) co_return Unit{};
+    co_return client_error(Errc::io_error, link_.destination.s3().rejection(response).message);
+  }
+
+  const Link& link_;
+  const FoundObject& found_;
+  const std::string& key_;
+  const std::vector<ByteRange> parts_;
+  std::vector<std::string> etags_;
+  std::string id_;
+  std::size_t next_part_ = 0;
+  Result<> result_;
+};
+
+}  // namespace
+
+bool is_sent_in_parts(const metadata::Object& version) {
+  return version.size_bytes > kSinglePutBytesMax || can_keep_parts(version);
+}
+
+Task<> upload_version(const Link& link, const std::string& key, const metadata::Object& version, Fields headers) {
+  const metadata::FindHeldBytes query{link.bucket, version};
+  CO_TRY_LET(const FoundObject found, co_await link.store.metadata().read(query));
+  if (is_sent_in_parts(version)) {
+    MultipartUpload upload(link, found, key);
+    co_return co_await upload.run(std::move(headers));
+  }
+  Call put{.method = "PUT", .key = key, .headers = std::move(headers)};
+  co_return co_await put_whole(link, found, std::move(put));
+}
+
+}  // namespace firn::push

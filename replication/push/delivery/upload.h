@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+
+#include "destination.h"
+#include "firn/base/metrics.h"
+#include "firn/base/runtime.h"
+#include "firn/objects/store.h"
+
+namespace firn::push {
+
+/// The services of one bucket's transfers to one target. They outlive the transfers.
+struct Link {
+  Runtime& runtime;
+  objects::Store& store;
+  BucketId bucket;
+  Destination& destination;
+  Counter& sent_bytes;
+  Counter& sent_versions;
+  std::function<bool()> stopping;
+};
+
+/// The parts of one upload that are sent at once.
+inline constexpr std::size_t kPartsAtOnce = 4;
+
+bool is_sent_in_parts(const metadata::Object& version);
+
+/// Stores the bytes of a version as a new version of `key` at the target, which verifies them by MD5. A multipart
+/// upload that fails is aborted.
+/// Memory: 2 MiB for each part that is being sent.
+Task<> upload_version(const Link& link, const std::string& key, const metadata::Object& version, Fields headers);
+
+}  // namespace firn::push
