@@ -95,6 +95,7 @@ std::string_view principal_of(const Cause& cause) {
 }  // namespace
 
 std::optional<Message> make_message(const Change& change, const Configuration& configuration, std::string_view region) {
+  if (change.replayed) return std::nullopt;  // The site that made the change reports it.
   const auto type = type_of(change);
   const Rule* const rule = type ? find_rule(configuration.rules, *type, change.key) : nullptr;
   if (rule == nullptr) return std::nullopt;

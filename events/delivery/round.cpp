@@ -32,13 +32,19 @@ struct Step {
   std::optional<Message> message;
 };
 
-Result<std::vector<Step>> plan(const Round& round, std::span<const Change> changes, Configuration rules) {
+Result<std::vector<Step>> plan(const Round& round, std::span<const Change> changes, Configuration rules,
+                               std::span<const Configuration> later) {
   const std::string own_prefix = round.target + '/';
   std::vector<Step> steps;
   for (const Change& change : changes) {
-    if (change.kind == Change::Kind::entry_put && change.entry_kind == kGenerationKind &&
+    for (const Configuration& next : later) {
+      const bool applies = next.after_sequence && *next.after_sequence < change.position.sequence;
+      if (applies && next.generation > rules.generation) rules = next;
+    }
+    if (change.kind == Change::Kind::entry_put && !change.replayed && change.entry_kind == kGenerationKind &&
         change.key.starts_with(own_prefix)) {
-      TRY_LET(rules, metadata::decode_value<Configuration>(change.value));
+      TRY_LET(Configuration next, metadata::decode_value<Configuration>(change.value));
+      if (next.generation >= rules.generation) rules = std::move(next);
     }
     steps.push_back(
         {change.position, rules.generation, !rules.rules.empty(), make_message(change, rules, round.region)});
@@ -92,7 +98,8 @@ bool note_outcome(const Round& round, const std::string& bucket, const Result<>&
 Task<bool> report_gap(const Round& round, const Stream& stream, const ConsumerStatus& status,
                       const StoredConfiguration& current) {
   const Result<> skipped = co_await stream.skip_gap(status, current);
-  if (skipped || skipped.code() == Errc::ambiguous) {
+  // A resync makes consumers lost even if they missed nothing.
+  if ((skipped || skipped.code() == Errc::ambiguous) && lag_changes(status) != 0) {
     round.counters.gaps.add();
     log::error("gap in the events of bucket {} for target {}: changes {} to {} left the change log undelivered",
                current.configuration.bucket, round.target, status.consumer.cursor.sequence + 1, status.head.sequence);
@@ -102,13 +109,17 @@ Task<bool> report_gap(const Round& round, const Stream& stream, const ConsumerSt
 }
 
 Task<bool> deliver_page(const Round& round, const Stream& stream, const ConsumerStatus& status,
-                        const std::string& bucket) {
+                        const Configuration& current) {
   CO_TRY_LET(StreamState state, state_of(status.consumer));
   const std::uint64_t first_generation = state.generation;
   CO_TRY_LET(Configuration rules, co_await stream.rules(first_generation));
+  std::vector<Configuration> later;
+  if (current.generation > first_generation) {
+    CO_TRY_LET(later, co_await stream.rules_after(first_generation));
+  }
   const metadata::ReadChanges query{round.bucket, status.consumer.cursor.sequence, kChangesPerRound};
   CO_TRY_LET(metadata::ChangePage page, co_await round.metadata.read(query));
-  CO_TRY_LET(std::vector<Step> steps, plan(round, std::exchange(page.changes, {}), std::move(rules)));
+  CO_TRY_LET(std::vector<Step> steps, plan(round, std::exchange(page.changes, {}), std::move(rules), later));
   const Result<> sent = co_await send_in_waves(round, steps);
 
   metadata::AdvanceConsumer advance{round.bucket, status.consumer};
@@ -120,7 +131,8 @@ Task<bool> deliver_page(const Round& round, const Stream& stream, const Consumer
     has_rules = step.has_rules;
   }
   const bool tried = std::ranges::any_of(steps, [](const Step& step) { return step.message.has_value(); });
-  if ((tried && note_outcome(round, bucket, sent, state)) || advance.consumer.cursor != status.consumer.cursor) {
+  if ((tried && note_outcome(round, current.bucket, sent, state)) ||
+      advance.consumer.cursor != status.consumer.cursor) {
     advance.consumer.state = metadata::encode_value(state);
     CO_TRY(co_await round.metadata.execute(advance));
   }
@@ -138,7 +150,7 @@ Task<bool> deliver_round(Round round) {
   if (!status) co_return false;
   CO_TRY_LET(const StoredConfiguration current, co_await read_configuration(round.metadata, round.bucket));
   if (status->consumer.lost) co_return co_await report_gap(round, stream, *status, current);
-  co_return co_await deliver_page(round, stream, *status, current.configuration.bucket);
+  co_return co_await deliver_page(round, stream, *status, current.configuration);
 }
 
 }  // namespace firn::events

@@ -79,13 +79,18 @@ Task<Gaps> Stream::gaps() const {
 Task<> Stream::skip_gap(const ConsumerStatus& status, const StoredConfiguration& current) const {
   CO_TRY_LET(const Gaps before, co_await gaps());
   const Gaps after{before.count + 1, before.changes + lag_changes(status), system_clock_source().now_unix_ms()};
+  Configuration rules = current.configuration;
+  rules.after_sequence = status.head.sequence;
   metadata::ChangeConsumers command{.bucket = bucket_};
   command.consumers.push_back(
       {.action = ConsumerChange::Action::restart, .name = status.consumer.name, .expected = status.consumer.revision});
   // The rules are the first change that the restarted consumer reads.
   command.entries.push_back(current.unchanged());
-  command.entries.push_back(put_generation(current.configuration, target_));
-  command.entries.push_back({EntryChange::Action::put, std::string(kGapsKind), target_, metadata::encode_value(after)});
+  command.entries.push_back(put_generation(rules, target_));
+  if (lag_changes(status) != 0) {
+    command.entries.push_back(
+        {EntryChange::Action::put, std::string(kGapsKind), target_, metadata::encode_value(after)});
+  }
   CO_TRY(co_await metadata_.execute(command));
   co_return Unit{};
 }
@@ -93,6 +98,20 @@ Task<> Stream::skip_gap(const ConsumerStatus& status, const StoredConfiguration&
 Task<metadata::Page<metadata::Entry>> Stream::generations() const {
   return metadata_.read(metadata::ListEntries{
       .scope = bucket_, .kind = std::string(kGenerationKind), .prefix = target_ + '/', .limit = kGenerationsPerPage});
+}
+
+Task<std::vector<Configuration>> Stream::rules_after(std::uint64_t generation) const {
+  const metadata::ListEntries query{.scope = bucket_,
+                                    .kind = std::string(kGenerationKind),
+                                    .prefix = target_ + '/',
+                                    .start_after = generation_key(target_, generation)};
+  CO_TRY_LET(const auto page, co_await metadata_.read(query));
+  std::vector<Configuration> later;
+  for (const metadata::Entry& entry : page.rows) {
+    CO_TRY_LET(Configuration rules, metadata::decode_value<Configuration>(entry.value));
+    later.push_back(std::move(rules));
+  }
+  co_return later;
 }
 
 Task<> Stream::prune(std::uint64_t generation) const {

@@ -47,6 +47,8 @@ class Stream {
 
   Task<std::optional<metadata::ConsumerStatus>> status() const;
   Task<Configuration> rules(std::uint64_t generation) const;
+  /// The stored generations that follow this one, oldest first.
+  Task<std::vector<Configuration>> rules_after(std::uint64_t generation) const;
   Task<Gaps> gaps() const;
 
   /// Moves a lost consumer to the head of the log, under the current rules, and records the gap.

@@ -8,6 +8,7 @@
 
 #include "firn/metadata/changes.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/sites.h"
 
 namespace firn::events {
 namespace {
@@ -74,6 +75,9 @@ Task<> write_configuration(metadata::Client& metadata, BucketId bucket, Configur
     CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
     if (old.configuration.rules == configuration.rules) co_return Unit{};
     configuration.generation = old.configuration.generation + 1;
+    const metadata::GetBinding binding{bucket};
+    CO_TRY_LET(const auto bound, co_await metadata.read(binding));
+    if (bound) configuration.after_sequence = bound->head.sequence;
     const metadata::ChangeConsumers command = replacement(bucket, old, configuration);
     const auto written = co_await metadata.execute(command);
     if (written) co_return Unit{};

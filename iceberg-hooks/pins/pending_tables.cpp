@@ -1,6 +1,7 @@
 #include "pending_tables.h"
 
 #include "firn/base/log.h"
+#include "firn/metadata/sites.h"
 #include "release.h"
 
 namespace firn::iceberg {
@@ -16,6 +17,13 @@ constexpr std::chrono::seconds kQuietPeriod = 30s;
 constexpr std::chrono::seconds kDelayMax = 15min;
 constexpr std::chrono::seconds kBackoffMin = 2s;
 constexpr std::chrono::seconds kBackoffMax = 15min;
+
+Task<bool> is_purge_paused(PinContext& context, const metadata::Table& table) {
+  if (!table.purge) co_return false;
+  const auto duties = co_await metadata::read_duties(context.metadata(), table.bucket);
+  if (!duties && duties.code() != Errc::no_such_bucket) co_return duties.error();
+  co_return duties && !duties->deletes_table_files;
+}
 
 }  // namespace
 
@@ -60,6 +68,8 @@ Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue,
         query.after_id = table.id;
         postponed += !awaits_pinning(table);
         if (awaits_pinning(table) != registered || !schedule.is_due(table, std::chrono::steady_clock::now())) continue;
+        CO_TRY_LET(const bool paused, co_await is_purge_paused(context, table));
+        if (paused) continue;
         const auto released = co_await queue.await(table.bucket, table.id, ReleaseQueue::Priority::background,
                                                    ReleaseQueue::TimePoint::max());
         if (run.stopping() || context.stopping) co_return jobs::Outcome{};

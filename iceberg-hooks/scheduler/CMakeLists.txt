@@ -22,6 +22,8 @@ firn_library(iceberg_scheduler
     run_control.cpp
     run_control.h
     scheduler.cpp
+    site_duties.cpp
+    site_duties.h
     sweep.cpp
     sweep.h
     table_key.cpp

@@ -7,6 +7,7 @@
 #include "firn/jobs/runner.h"
 #include "firn/objects/store.h"
 #include "remote_poller.h"
+#include "site_duties.h"
 #include "sweep.h"
 #include "table_metrics.h"
 
@@ -46,6 +47,11 @@ void Scheduler::start(jobs::Runner& runner) {
               .scope = jobs::Scope::cluster_leader,
               .interval = std::clamp<SchedulerContext::Duration>(180 * context.options.delay, 3s, 1h),
               .step = [state](jobs::Run& run) { return sweep_tables(state->context, run); },
+              .fenced = false});
+  runner.add({.name = "table-resume",
+              .scope = jobs::Scope::group_leader,
+              .interval = context.period_min(),
+              .step = [state](jobs::Run& run) { return queue_waiting_tables(state->context, run); },
               .fenced = false});
   if (!context.options.automatic) return;
   runner.add({.name = "table-polls",

@@ -7,6 +7,7 @@
 
 #include "firn/base/log.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/metadata/sites.h"
 #include "firn/metadata/table_queue.h"
 #include "records.h"
 #include "table_metrics.h"
@@ -28,6 +29,7 @@ class Sweep {
   Task<jobs::Outcome> run() {
     for (std::uint16_t group = 0; group < client_.groups(); ++group) {
       const BucketId scope = metadata::group_scope({group});
+      CO_TRY(co_await read_roles(scope));
       CO_TRY(co_await reconcile(scope));
       CO_TRY(co_await remove_old_results(scope));
     }
@@ -53,6 +55,20 @@ class Sweep {
     co_return Unit{};
   }
 
+  Task<> read_roles(BucketId scope) {
+    for (metadata::ListBindings query{.scope = scope};;) {
+      CO_TRY_LET(const auto page, co_await client_.read(query));
+      for (const metadata::BoundBucket& bound : page.rows) {
+        const metadata::Binding& binding = bound.binding;
+        query.after_bucket = binding.bucket;
+        if (binding.role != metadata::Binding::Role::writer) replicas_.insert(binding.bucket);
+        // The trash is replicated, but the mark that a bucket has one is not.
+        if (binding.role == metadata::Binding::Role::writer) trash_buckets_.insert(binding.name);
+      }
+      if (!page.truncated) co_return Unit{};
+    }
+  }
+
   /// Entries are read before tables and catalogs. An entry without its table is therefore not that of a new table.
   Task<> reconcile(BucketId scope) {
     std::set<std::string> known;
@@ -71,7 +87,7 @@ class Sweep {
       for (const metadata::Table& row : rows) {
         note_uuid(row.pointer.uuid);
         std::string key = metadata::table_key(row.bucket, row.id);
-        if (known.erase(key) == 0) unchecked.push_back(std::move(key));
+        if (known.erase(key) == 0 && !replicas_.contains(row.bucket)) unchecked.push_back(std::move(key));
       }
     };
     const Result<> listed = co_await for_each_table_page(client_, scope, compare);
@@ -109,11 +125,10 @@ class Sweep {
   }
 
   Task<> empty_abandoned() {
-    std::vector<std::string> buckets;
-    const std::function<void(const Entry&)> note = [&](const Entry& entry) { buckets.push_back(entry.key); };
+    const std::function<void(const Entry&)> note = [&](const Entry& entry) { trash_buckets_.insert(entry.key); };
     CO_TRY(co_await visit(metadata::kClusterScope, kTrashKind, note));
     Result<> all;
-    for (const std::string& name : buckets) {
+    for (const std::string& name : trash_buckets_) {
       CO_TRY(co_await check_running(run_));
       if (auto emptied = co_await empty_abandoned_in(name); !emptied) all = std::move(emptied);
     }
@@ -128,6 +143,8 @@ class Sweep {
       co_return co_await write(metadata::kClusterScope, std::move(changes));
     }
     if (!bucket) co_return bucket.error();
+    CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(client_, bucket->id));
+    if (!duties.deletes_table_files) co_return Unit{};
     const TrashBucket trash{context_.store, context_.clock, bucket->id, [this] { return check_running(run_); }};
     CO_TRY_LET(const auto owners, co_await list_trash_owners(trash));
     PolicyLevels levels;
@@ -148,6 +165,8 @@ class Sweep {
   metadata::Client& client_;
   jobs::Run& run_;
   std::set<std::string> uuids_;  // The tables that empty their own trash.
+  std::set<BucketId> replicas_;
+  std::set<std::string> trash_buckets_;
   std::size_t queued_ = 0, forgotten_ = 0, emptied_ = 0;
 };
 

@@ -86,7 +86,7 @@ Task<> TableRun::execute() {
   if (ran.code() == Errc::stale_attempt) co_return ran;
   if (ran) schedule_.failures = 0;
   if (!ran && !interrupted) note_obstacle(ran.error());
-  schedule_.timer_ms = interrupted ? std::optional(context_.now()) : next_timer(context_, schedule_);
+  schedule_.timer_ms = interrupted ? std::optional(context_.now()) : next_timer_without_paused_jobs();
 
   const auto key = TableKey::parse(assignment_.table);
   const bool missing = ran.code() == Errc::no_such_table;
@@ -117,7 +117,9 @@ Task<> TableRun::run_jobs() {
   if (assignment_.claim.takeovers >= kTakeoversMax) {
     co_return client_error(Errc::internal, fmt::format("The job lost its node {} times in a row.", kTakeoversMax));
   }
+  if (!key->is_remote()) CO_TRY(co_await read_duties(key->bucket, false));
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
+  if (key->is_remote()) CO_TRY(co_await read_duties(table.bucket.id, true));
   if (schedule_.uuid != table.version.metadata->uuid()) CO_TRY(co_await begin_schedule(table));
   const bool needs_pins = !request || kind_of(request->job).needs_pins;
   CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
@@ -133,11 +135,30 @@ Task<> TableRun::run_jobs() {
   const JobSettings settings = job_settings(policy);
   for (const JobKind& kind : job_kinds()) {
     const std::optional<UnixMs> due = schedule_.of(kind.id).due_ms;
-    const bool selected = request ? request->job == kind.id : due && *due <= context_.now();
+    const bool is_due = due && *due <= context_.now() && duties_.pause_reason(kind).empty();
+    const bool selected = request ? request->job == kind.id : is_due;
     if (selected) CO_TRY(co_await run_job(kind, table, settings));
   }
   plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
   co_return Unit{};
+}
+
+Task<> TableRun::read_duties(BucketId bucket, bool is_remote) {
+  const auto duties = co_await metadata::read_duties(context_.metadata, bucket);
+  if (duties.code() == Errc::no_such_bucket) co_return Unit{};  // Opening the table reports it.
+  if (!duties) co_return duties.error();
+  duties_ = {bucket, *duties, is_remote};
+  if (!duties->writes) co_return client_error(Errc::unprocessable, std::string(kReplicaObstacle));
+  co_return Unit{};
+}
+
+/// Paused jobs stay due, and run when the table is queued again.
+std::optional<UnixMs> TableRun::next_timer_without_paused_jobs() const {
+  TableSchedule runnable = schedule_;
+  for (const JobKind& kind : job_kinds()) {
+    if (!duties_.pause_reason(kind).empty()) runnable.of(kind.id).due_ms.reset();
+  }
+  return next_timer(context_, runnable);
 }
 
 JobSettings TableRun::job_settings(const Policy& policy) {
@@ -180,6 +201,8 @@ Task<> TableRun::run_job(const JobKind& kind, const OpenTable& table, const JobS
     co_return report.error();
   }
   if (!report && control_.interrupted()) co_return Errc::cancelled;
+  // The writer changed during the job.
+  if (report.code() == Errc::read_only_replica) CO_TRY(co_await read_duties(table.bucket.id, duties_.is_remote));
   fill(record, report);
   record.finished_ms = context_.now();
   record.cpu_ms = static_cast<std::uint64_t>(control_.cpu() / std::chrono::milliseconds(1));
@@ -191,6 +214,8 @@ Task<> TableRun::run_job(const JobKind& kind, const OpenTable& table, const JobS
 }
 
 Task<JobReport> TableRun::call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings) {
+  const std::string_view pause = duties_.pause_reason(kind);
+  if (!pause.empty() && !is_dry_run()) co_return JobReport{.reason = std::string(pause)};
   TableJob job{context_.runtime, context_.store, context_.clock, *table.access, control_, table.bucket};
   job.dry_run = is_dry_run();
   job.manual = assignment_.request.has_value();
@@ -233,6 +258,7 @@ Task<Changes> TableRun::table_changes() {
   const std::string& table = assignment_.table;
   Changes changes;
   changes.push_back(put_record(table, schedule_));
+  await_duties(duties_, table, changes);
   if (old_timer_ms_ && old_timer_ms_ != schedule_.timer_ms) {
     changes.push_back(remove_entry(kTimerKind, metadata::timed_key(*old_timer_ms_, table)));
   }

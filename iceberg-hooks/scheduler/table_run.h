@@ -9,6 +9,7 @@
 #include "job_kinds.h"
 #include "records.h"
 #include "run_control.h"
+#include "site_duties.h"
 #include "tables.h"
 
 namespace firn::iceberg {
@@ -39,6 +40,9 @@ class TableRun {
 
  private:
   Task<> run_jobs();
+  /// Errc::unprocessable at a replica.
+  Task<> read_duties(BucketId bucket, bool is_remote);
+  std::optional<UnixMs> next_timer_without_paused_jobs() const;
   JobSettings job_settings(const Policy& policy);
   Task<> begin_schedule(const OpenTable& table);
   Task<> run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
@@ -53,6 +57,7 @@ class TableRun {
   const Assignment assignment_;
   const std::function<bool()> others_wait_;
   RunControl control_;
+  TableDuties duties_;
   TableSchedule schedule_;
   std::optional<UnixMs> old_timer_ms_;
   std::vector<JobRecord> records_;

@@ -5,6 +5,7 @@
 
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/metadata/sites.h"
 #include "firn/metadata/table_queue.h"
 #include "records.h"
 
@@ -68,8 +69,9 @@ class BuiltInAccess final : public TableAccess {
 /// keep the table correct if an old attempt gets through nevertheless.
 class FenceCheckingAccess final : public TableAccess {
  public:
-  FenceCheckingAccess(metadata::Client& client, std::unique_ptr<TableAccess> remote, metadata::EntryFence fence)
-      : client_(client), remote_(std::move(remote)), fence_(std::move(fence)) {}
+  FenceCheckingAccess(metadata::Client& client, std::unique_ptr<TableAccess> remote, metadata::EntryFence fence,
+                      BucketId bucket)
+      : client_(client), remote_(std::move(remote)), fence_(std::move(fence)), bucket_(bucket) {}
 
   const std::string& name() const override { return remote_->name(); }
   std::optional<metadata::TableId> id() const override { return std::nullopt; }
@@ -78,6 +80,9 @@ class FenceCheckingAccess final : public TableAccess {
   Task<TableVersion> commit(const json::array& requirements, const json::array& updates) override {
     CO_TRY_LET(const auto claim, co_await read_entry(client_, fence_.scope, fence_.kind, fence_.key));
     if (!claim || claim->revision != fence_.revision) co_return Errc::stale_attempt;
+    // After a promotion elsewhere, the new writer may not have the files of this commit.
+    CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(client_, bucket_));
+    if (!duties.writes) co_return Errc::read_only_replica;
     co_return co_await remote_->commit(requirements, updates);
   }
 
@@ -85,6 +90,7 @@ class FenceCheckingAccess final : public TableAccess {
   metadata::Client& client_;
   const std::unique_ptr<TableAccess> remote_;
   const metadata::EntryFence fence_;
+  const BucketId bucket_;
 };
 
 Task<OpenTable> open_remote(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence) {
@@ -93,7 +99,10 @@ Task<OpenTable> open_remote(SchedulerContext& context, const TableKey& key, std:
   if (catalog == catalogs.end()) co_return client_error(Errc::no_such_table, "The table's catalog has been removed.");
   CO_TRY_LET(RemoteTable table, co_await context.remotes.open(catalog->name, key.name));
   OpenTable open{std::move(table.access), std::move(table.version), std::move(table.bucket), std::nullopt};
-  if (fence) open.access = std::make_unique<FenceCheckingAccess>(context.metadata, std::move(open.access), *fence);
+  if (fence) {
+    open.access =
+        std::make_unique<FenceCheckingAccess>(context.metadata, std::move(open.access), *fence, open.bucket.id);
+  }
   co_return open;
 }
 

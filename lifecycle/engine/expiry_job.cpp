@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "firn/metadata/sites.h"
 #include "services.h"
 
 namespace firn::lifecycle {
@@ -10,6 +11,13 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
   Batch batch(services, queue, clock);
   CO_TRY_LET(const bool has_rules, co_await batch.read());
   if (!has_rules) co_return Unit{};
+  if (queue.queue == metadata::DueQueue::expiry) {
+    CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(services.metadata, queue.bucket));
+    // Only the writer expires versions. A replica still evaluates its keys, which drops those that the writer removed.
+    if (!duties.writes) {
+      for (KeyPlan& plan : batch.plans()) plan.postpone({}, clock.now_unix_ms());
+    }
+  }
   metadata::ExpireVersions command{.bucket = queue.bucket, .rules = batch.fence().revision};
   for (const KeyPlan& plan : batch.plans()) {
     for (const Step& step : plan.steps()) {

@@ -8,6 +8,7 @@
 #include "firn/changelog/follower.h"
 #include "firn/jobs/runner.h"
 #include "firn/lifecycle/table_advisor.h"
+#include "firn/metadata/sites.h"
 #include "services.h"
 
 namespace firn::lifecycle {
@@ -182,6 +183,14 @@ Task<bool> index_bucket(Services& services, Consumer consumer, const jobs::Run& 
   co_return co_await changelog::follow(services.metadata, consumer, indexer);
 }
 
+/// A hidden bucket and one in its first sync are scanned when clients can read them.
+Task<bool> is_unavailable(Services& services, const Consumer& consumer) {
+  if (!consumer.scanning && !consumer.lost) co_return false;
+  const metadata::GetBinding query{consumer.bucket};
+  CO_TRY_LET(const auto bound, co_await services.metadata.read(query));
+  co_return bound && (bound->binding.sync || bound->binding.role > metadata::Binding::Role::replica);
+}
+
 /// One round over the buckets that have work.
 Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run& run) {
   const Clock& clock = run.context().clock;
@@ -199,6 +208,7 @@ Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run&
       query.after_name = consumer.name;
       const metadata::BucketQueue queue{consumer.bucket};
       if (run.stopping() || backoff.is_waiting(queue, clock)) continue;
+      if ((co_await is_unavailable(services, consumer)).value_or(false)) continue;
       if (consumer.scanning) {
         const auto usage = (co_await services.metadata.usage(consumer.bucket)).value_or(metadata::BucketUsage{});
         progress.done += consumer.scanned_versions;

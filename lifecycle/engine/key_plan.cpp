@@ -27,7 +27,8 @@ KeyPlan::KeyPlan(const metadata::DueKey& due, DueQueue queue, const Evaluator& e
   if (queue == DueQueue::uploads) {
     plan_uploads(due, evaluator, now_ms);
   } else if (due.claim == TableClaim::undecided) {
-    revisit_at(now_ms + pace.hour_ms);
+    // At a replica a table stays undecided, so the items of its deleted files must go.
+    if (!due.versions.empty()) revisit_at(now_ms + pace.hour_ms);
   } else if (due.claim != TableClaim::pinned) {
     plan_versions(due, queue == DueQueue::transition, evaluator, now_ms);
   }
@@ -70,6 +71,11 @@ void KeyPlan::plan_uploads(const metadata::DueKey& due, const Evaluator& evaluat
 }
 
 void KeyPlan::revisit_at(UnixMs time_ms) { progress_.next_ms = std::min(progress_.next_ms, time_ms); }
+
+void KeyPlan::postpone(std::string_view tier, UnixMs now_ms) {
+  const auto matches = [tier](const Step& step) { return step.action.tier == tier; };
+  if (std::erase_if(steps_, matches) != 0) revisit_at(now_ms + pace_.hour_ms);
+}
 
 void KeyPlan::note_failure(Errc failure, UnixMs now_ms) {
   switch (failure) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/lifecycle/evaluation.h"
@@ -29,6 +30,8 @@ class KeyPlan {
   const std::vector<Step>& steps() const { return steps_; }
   /// The key is evaluated again at this time at the latest.
   void revisit_at(UnixMs time_ms);
+  /// Drops the steps to `tier`, or those without a tier if it is empty. They are planned again in an hour.
+  void postpone(std::string_view tier, UnixMs now_ms);
   /// Schedules the retry of a step that failed.
   void note_failure(Errc failure, UnixMs now_ms);
   metadata::DueUpdate update(UnixMs now_ms) const;

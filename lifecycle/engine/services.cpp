@@ -39,7 +39,7 @@ Metrics& counts() {
 
 bool is_concurrent_change(Errc code) {
   return code == Errc::stale_attempt || code == Errc::revision_mismatch || code == Errc::no_such_bucket ||
-         code == Errc::cancelled;
+         code == Errc::cancelled || code == Errc::read_only_replica;
 }
 
 }  // namespace

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "firn/base/thrown_log.h"
+#include "firn/metadata/sites.h"
+#include "firn/metadata/tiers.h"
 #include "firn/tiers/mover.h"
 #include "services.h"
 
@@ -118,11 +120,30 @@ class Transitions {
     return chosen;
   }
 
+  /// Rules are replicated and tiers are not, so a rule may name a tier that only another site has.
+  Task<> postpone_missing_tiers(Batch& batch, const Clock& clock) {
+    std::set<std::string> tiers;
+    for (const KeyPlan& plan : batch.plans()) {
+      for (const Step& step : plan.steps()) tiers.emplace(step.action.tier);
+    }
+    for (const std::string& tier : tiers) {
+      const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), tier};
+      CO_TRY_LET(const auto entry, co_await services_->metadata.read(query));
+      if (entry) continue;
+      const metadata::GetBinding binding{batch.fence().scope};
+      CO_TRY_LET(const auto bound, co_await services_->metadata.read(binding));
+      if (!bound) break;
+      for (KeyPlan& plan : batch.plans()) plan.postpone(tier, clock.now_unix_ms());
+    }
+    co_return Unit{};
+  }
+
   Task<> move_batch(jobs::Run& run, BucketQueue queue) {
     const Clock& clock = run.context().clock;
     Batch batch(*services_, queue, clock);
     CO_TRY_LET(const bool has_rules, co_await batch.read());
     if (!has_rules) co_return Unit{};
+    CO_TRY(co_await postpone_missing_tiers(batch, clock));
     const std::string tier = choose_tier(batch);
     const auto waiting = std::ranges::find_if(batch.plans(), [](const KeyPlan& plan) { return !plan.steps().empty(); });
     if (waiting == batch.plans().end()) co_return co_await batch.finish();

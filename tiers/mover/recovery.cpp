@@ -3,6 +3,7 @@
 #include "concurrency.h"
 #include "contents.h"
 #include "firn/base/log.h"
+#include "firn/metadata/sites.h"
 #include "tier_job.h"
 #include "version_bytes.h"
 
@@ -128,13 +129,27 @@ class Recovery {
   Task<> walk_buckets() {
     for (std::string after;;) {
       CO_TRY_LET(const auto buckets, co_await services_.metadata.list_buckets(after, std::string(), kBucketsPerPage));
-      if (buckets.empty()) co_return Unit{};
+      if (buckets.empty()) co_return co_await walk_hidden_buckets();
       for (const metadata::Bucket& bucket : buckets) {
         if (metadata::group_of(bucket.id) != lane_.group) continue;
         const auto walked = co_await walk_bucket(bucket.id);
         if (!walked && walked.code() != Errc::no_such_bucket) co_return walked;
       }
       after = buckets.back().name;
+    }
+  }
+
+  /// Buckets that a resync fills or has replaced also refer to tier objects.
+  Task<> walk_hidden_buckets() {
+    for (metadata::ListBindings query{.scope = lane_.scope()};;) {
+      CO_TRY_LET(const auto page, co_await services_.metadata.read(query));
+      for (const metadata::BoundBucket& bound : page.rows) {
+        query.after_bucket = bound.binding.bucket;
+        if (bound.binding.role <= metadata::Binding::Role::replica) continue;
+        const auto walked = co_await walk_bucket(bound.binding.bucket);
+        if (!walked && walked.code() != Errc::no_such_bucket) co_return walked;
+      }
+      if (!page.truncated) co_return Unit{};
     }
   }
 

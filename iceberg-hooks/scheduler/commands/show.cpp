@@ -9,6 +9,7 @@
 #include "firn/metadata/table_queue.h"
 #include "job_kinds.h"
 #include "run_control.h"
+#include "site_duties.h"
 #include "tables.h"
 
 namespace firn::iceberg {
@@ -54,10 +55,12 @@ struct Outlook {
   std::string obstacle;
   std::optional<UnixMs> check_ms;  ///< When a queued table is checked.
   bool automatic = true;
+  TableDuties site;
 };
 
 std::string job_status(const JobKind& kind, const JobSchedule& job, const Outlook& outlook) {
   if (!outlook.obstacle.empty()) return outlook.obstacle;
+  if (const std::string_view pause = outlook.site.pause_reason(kind); !pause.empty()) return std::string(pause);
   const bool enabled = kind.enabled_by == nullptr || is_on(outlook.policy.*kind.enabled_by);
   if (!enabled && job.due_ms && kind.id == JobId::expire)
     return "Off in the policy. The next run only finishes an earlier expiry.";
@@ -77,7 +80,8 @@ json::object describe_jobs(TableSchedule& schedule, const Outlook& outlook) {
     if (kind.id == JobId::restore_trash) continue;
     const JobSchedule& job = schedule.of(kind.id);
     json::object row{{"status", job_status(kind, job, outlook)}, {"failures", job.failures}, {"last", nullptr}};
-    row["due_unix_ms"] = time_or_null(outlook.obstacle.empty() ? job.due_ms : std::nullopt);
+    const bool may_run = outlook.obstacle.empty() && outlook.site.pause_reason(kind).empty();
+    row["due_unix_ms"] = time_or_null(may_run ? job.due_ms : std::nullopt);
     if (job.last) row["last"] = to_json(*job.last);
     jobs[kind.name] = std::move(row);
   }
@@ -100,6 +104,9 @@ Task<json::object> TableCommands::show(std::string table) {
 
   if (open) {
     CO_TRY_LET(outlook.obstacle, co_await find_obstacle(context_, *open, true));
+    CO_TRY_LET(const auto duties, co_await metadata::read_duties(context_.metadata, open->bucket.id));
+    outlook.site = {open->bucket.id, duties, found.key.is_remote()};
+    if (!duties.writes) outlook.obstacle = kReplicaObstacle;
     CO_TRY(co_await describe_contents(context_, *open, outlook.policy, out));
   } else {
     outlook.obstacle = reason_of(open.error());

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,9 @@ struct Configuration {
   std::string bucket;
   std::string owner;
   std::vector<Rule> rules;
+  /// Set in a replicated bucket: the rules apply to the changes after this sequence number. A replica does not log its
+  /// own entries, so no row marks that point.
+  std::optional<std::uint64_t> after_sequence = {};
 
   bool names(std::string_view target) const;
   /// The same with only this target's rules.
