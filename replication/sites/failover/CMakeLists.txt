@@ -1,2 +1,6 @@
 target_sources(firn_replication PRIVATE
-  calls.cpp)
+  ../include/firn/replication/failover.h
+  promotion.cpp
+  selection.cpp
+  selection.h
+  switchover.cpp)

@@ -1,0 +1,300 @@
+#include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "failover/selection.h"
+#include "firn/base/gather.h"
+#include "firn/base/log.h"
+#include "firn/replication/failover.h"
+#include "firn/replication/peers.h"
+
+namespace firn::replication {
+namespace {
+
+using namespace std::chrono_literals;
+using metadata::BoundBucket;
+using metadata::Term;
+using Role = metadata::Binding::Role;
+
+/// Leaves time to begin the terms within 30 seconds of the request.
+constexpr std::chrono::seconds kCatchUpMax = 20s;
+constexpr std::chrono::milliseconds kPollInterval = 100ms;
+constexpr std::size_t kTermsPerCall = 1000;
+/// A follower may apply another term between the read of a binding and the command.
+constexpr int kAttemptsMax = 3;
+
+struct NewTerm {
+  Uuid bucket;
+  Term term;
+};
+
+/// Tells a peer of the terms that the caller has begun, sooner than its summary would.
+struct AnnounceTerms {
+  static constexpr std::string_view kCall = "terms";
+  using Response = Unit;
+  std::vector<NewTerm> terms;
+  Home home;
+};
+
+Task<> change_binding(metadata::Client& client, metadata::ChangeBinding command) {
+  const auto changed = co_await client.execute(std::move(command));
+  if (!changed && changed.code() != Errc::no_such_bucket) co_return changed.error();
+  co_return Unit{};
+}
+
+Task<> accept_terms(const Services& services, const Caller& caller, const AnnounceTerms& announced) {
+  std::map<Uuid, const Term*> terms;
+  for (const NewTerm& each : announced.terms) {
+    if (each.term.writer.id == caller.peer.id) terms[each.bucket] = &each.term;
+  }
+  CO_TRY_LET(const BoundBuckets own, co_await select_buckets(services.metadata, std::string()));
+  std::vector<Task<>> fences;
+  for (const BoundBucket& bound : own) {
+    const auto found = terms.find(bound.binding.uuid);
+    if (found == terms.end() || !caller.peer.takes(bound.binding.name)) continue;
+    if (!metadata::outranks(*found->second, highest_term(bound.binding))) continue;
+    fences.push_back(change_binding(services.metadata, {.bucket = bound.binding.bucket, .fence = *found->second}));
+  }
+  if (!fences.empty()) log::warn("site {} was promoted to writer of {} buckets", caller.peer.name, fences.size());
+  CO_TRY(co_await run_in_batches(services.runtime, std::move(fences)));
+  if (announced.home.site != caller.peer.id || !caller.peer.all_buckets) co_return Unit{};
+  const std::function<Result<>(SiteSet&)> adopt = [&announced](SiteSet& set) {
+    if (announced.home.term > set.home.term) set.home = announced.home;
+    return Unit{};
+  };
+  CO_TRY(co_await change_site_set(services.metadata, adopt));
+  co_return Unit{};
+}
+
+/// The changes of `theirs` that a replica can still fetch.
+std::uint64_t changes_ahead(const BoundBucket& own, const BoundBucket& theirs) {
+  const bool complete = !theirs.binding.sync && theirs.binding.role != Role::shadow;
+  if (!complete || metadata::relate(own, theirs).kind != metadata::Relation::Kind::behind) return 0;
+  return theirs.head.sequence - std::min(theirs.head.sequence, own.head.sequence);
+}
+
+class Promoter {
+ public:
+  Promoter(const Services& services, Membership membership, std::string bucket)
+      : services_(services), membership_(std::move(membership)), bucket_(std::move(bucket)) {}
+
+  Task<Promotion> run(bool force) {
+    const auto deadline = std::chrono::steady_clock::now() + kCatchUpMax;
+    CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+    CO_TRY(co_await read_peers());
+    boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
+    while (true) {
+      CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+      if (!force || !is_catching_up() || std::chrono::steady_clock::now() >= deadline) break;
+      timer.expires_after(kPollInterval);
+      co_await timer.async_wait(boost::asio::use_awaitable);
+    }
+    Promotion report = describe();
+    if (!force) co_return report;
+    if (!bucket_.empty() && !report.syncing.empty()) {
+      co_return client_error(Errc::site_conflict, "The first sync of " + bucket_ + " has not finished.");
+    }
+    std::vector<Task<>> commands;
+    for (const BoundBucket& bound : own_) commands.push_back(begin_term(bound.binding));
+    CO_TRY(co_await run_in_batches(services_.runtime, std::move(commands)));
+    if (bucket_.empty()) CO_TRY(co_await take_home());
+    if (!report.buckets.empty()) log::warn("forced promotion: this site now writes {} buckets", report.buckets.size());
+    CO_TRY(co_await announce(report));
+    co_return report;
+  }
+
+ private:
+  struct Peer {
+    PeerSummary reply;
+    /// The peer's buckets now, or at the last contact.
+    std::map<Uuid, const BoundBucket*> buckets = {};
+    UnixMs last_contact_ms = 0;
+  };
+
+  Task<> read_peers() {
+    CO_TRY_LET(std::vector<PeerSummary> replies, co_await read_summaries(services_, membership_));
+    peers_.reserve(replies.size());
+    for (PeerSummary& reply : replies) {
+      Peer& peer = peers_.emplace_back(Peer{.reply = std::move(reply)});
+      if (!peer.reply.summary) continue;
+      peer.buckets = index_by_uuid(*peer.reply.summary);
+      peer.last_contact_ms = system_clock_source().now_unix_ms();
+    }
+    co_return Unit{};
+  }
+
+  /// The followers pull from the most advanced site in reach by themselves.
+  bool is_catching_up() const {
+    return std::ranges::any_of(own_, [this](const BoundBucket& own) {
+      if (own.binding.role == Role::writer || own.binding.sync) return false;
+      if (own.binding.problem.kind > metadata::Problem::Kind::failing) return false;
+      return std::ranges::any_of(peers_, [&own](const Peer& peer) {
+        const auto theirs = peer.buckets.find(own.binding.uuid);
+        return peer.reply.summary && theirs != peer.buckets.end() && changes_ahead(own, *theirs->second) != 0;
+      });
+    });
+  }
+
+  PromotedBucket describe(const BoundBucket& own) const {
+    PromotedBucket row{.name = own.binding.name,
+                       .writer = highest_term(own.binding).writer.name,
+                       .last_change_ms = own.head_ms,
+                       .holes = own.binding.holes};
+    for (const Peer& peer : peers_) {
+      const auto found = peer.buckets.find(own.binding.uuid);
+      if (found == peer.buckets.end()) continue;
+      const BoundBucket& theirs = *found->second;
+      const metadata::Relation relation = metadata::relate(own, theirs);
+      const bool forked = relation.kind >= metadata::Relation::Kind::forked;
+      const std::uint64_t common = std::min(forked ? relation.fork : own.head.sequence, theirs.head.sequence);
+      if (theirs.head.sequence - common <= row.missing_changes) continue;
+      row.missing_changes = theirs.head.sequence - common;
+      row.missing_bytes = theirs.total_bytes - std::min(theirs.total_bytes, own.total_bytes);
+      row.ahead_site = peer.reply.peer.name;
+    }
+    return row;
+  }
+
+  Promotion describe() const {
+    Promotion report{.site = membership_.own().name};
+    std::set<std::string> incomplete;
+    std::set<Uuid> writers;
+    for (const Peer& peer : peers_) {
+      for (const auto& [uuid, theirs] : peer.buckets) {
+        if (bucket_.empty() && membership_.own().takes(theirs->binding.name)) incomplete.insert(theirs->binding.name);
+      }
+    }
+    for (const BoundBucket& own : own_) {
+      if (own.binding.sync) {
+        incomplete.insert(own.binding.name);
+        continue;
+      }
+      incomplete.erase(own.binding.name);
+      if (own.binding.role == Role::writer) {
+        ++report.already_writable;
+      } else {
+        report.buckets.push_back(describe(own));
+        writers.insert(highest_term(own.binding).writer.id);
+      }
+    }
+    report.syncing.assign(incomplete.begin(), incomplete.end());
+    for (const Peer& peer : peers_) {
+      report.peers.push_back({.name = peer.reply.peer.name,
+                              .reachable = peer.reply.summary.has_value(),
+                              .is_writer = writers.contains(peer.reply.peer.id),
+                              .last_contact_ms = peer.last_contact_ms});
+    }
+    return report;
+  }
+
+  /// The new term must also outrank those that only a peer has heard of.
+  Task<> store_fence(const metadata::Binding& binding) {
+    const Term* highest = &highest_term(binding);
+    for (const Peer& peer : peers_) {
+      const auto theirs = peer.buckets.find(binding.uuid);
+      if (theirs == peer.buckets.end()) continue;
+      const Term& term = highest_term(theirs->second->binding);
+      if (metadata::outranks(term, *highest)) highest = &term;
+    }
+    if (highest == &highest_term(binding)) co_return Unit{};
+    const metadata::ChangeBinding command{.bucket = binding.bucket, .fence = *highest};
+    co_return co_await change_binding(services_.metadata, command);
+  }
+
+  Task<> begin_term(metadata::Binding binding) {
+    if (binding.role == Role::writer || binding.sync) co_return Unit{};
+    CO_TRY(co_await store_fence(binding));
+    for (int attempt = 1;; ++attempt) {
+      const metadata::BeginTerm command{.bucket = binding.bucket,
+                                        .kind = Term::Kind::promotion,
+                                        .writer = membership_.own().ref(),
+                                        .expected_term = binding.terms.back().number};
+      const auto begun = co_await services_.metadata.execute(command);
+      if (begun || begun.code() == Errc::no_such_bucket) co_return Unit{};
+      const bool may_have_changed = begun.code() == Errc::site_conflict || begun.code() == Errc::ambiguous;
+      if (!may_have_changed || attempt == kAttemptsMax) co_return begun.error();
+      // By name, because a resync may have replaced the bucket.
+      CO_TRY_LET(const BoundBuckets current, co_await select_buckets(services_.metadata, binding.name));
+      binding = current.front().binding;
+      if (binding.role == Role::writer) co_return Unit{};
+    }
+  }
+
+  /// The new home outranks those of all sites in reach.
+  Task<> take_home() {
+    const std::function<Result<>(SiteSet&)> merge = [this](SiteSet& set) {
+      for (const Peer& peer : peers_) {
+        if (!peer.reply.summary) continue;
+        const Home& home = peer.reply.summary->set.home;
+        if (home.term > set.home.term && set.find(home.site) != nullptr) set.home = home;
+      }
+      return Unit{};
+    };
+    CO_TRY_LET(membership_, co_await change_site_set(services_.metadata, merge));
+    if (membership_.set.home.site == membership_.self) co_return Unit{};
+    CO_TRY(co_await move_home(services_.metadata, membership_.self));
+    CO_TRY_LET(membership_, co_await require_membership(services_.metadata));
+    co_return Unit{};
+  }
+
+  Task<> announce_to(const Peer& peer) {
+    if (!peer.reply.summary) co_return Errc::site_unreachable;
+    AnnounceTerms request{.home = membership_.set.home};
+    const CallOptions options{.timeout = 5s};
+    for (const BoundBucket& own : own_) {
+      if (own.binding.role != Role::writer || !peer.reply.peer.takes(own.binding.name)) continue;
+      request.terms.push_back({own.binding.uuid, own.binding.terms.back()});
+      if (request.terms.size() < kTermsPerCall) continue;
+      CO_TRY(co_await services_.peers.call(peer.reply.peer, request, options));
+      request.terms.clear();
+    }
+    co_return co_await services_.peers.call(peer.reply.peer, request, options);
+  }
+
+  /// A peer that is not informed now reads the terms from this site's summary later.
+  Task<> announce(Promotion& report) {
+    CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+    std::vector<Task<>> calls;
+    for (const Peer& peer : peers_) calls.push_back(announce_to(peer));
+    const auto results = co_await gather(services_.runtime, std::move(calls));
+    for (std::size_t i = 0; i < results.size(); ++i) report.peers[i].informed = results[i].has_value();
+    co_return Unit{};
+  }
+
+  const Services& services_;
+  Membership membership_;
+  const std::string bucket_;
+  std::vector<Peer> peers_;
+  BoundBuckets own_;
+};
+
+}  // namespace
+
+Task<Promotion> promote(const Services& services, std::string bucket, bool force) {
+  CO_TRY_LET(Membership membership, co_await require_membership(services.metadata));
+  Promoter promoter(services, std::move(membership), std::move(bucket));
+  co_return co_await promoter.run(force);
+}
+
+Task<std::vector<std::string>> resume_maintenance(const Services& services, std::string bucket) {
+  CO_TRY_LET(const BoundBuckets own, co_await select_buckets(services.metadata, std::move(bucket)));
+  std::vector<std::string> resumed;
+  std::vector<Task<>> commands;
+  for (const BoundBucket& bound : own) {
+    if (!bound.binding.maintenance_paused) continue;
+    resumed.push_back(bound.binding.name);
+    commands.push_back(
+        change_binding(services.metadata, {.bucket = bound.binding.bucket, .maintenance_paused = false}));
+  }
+  CO_TRY(co_await run_in_batches(services.runtime, std::move(commands)));
+  if (!resumed.empty()) log::info("table maintenance resumed in {} buckets", resumed.size());
+  co_return resumed;
+}
+
+void serve_promotion(Calls& calls, const Services& services) { calls.serve<AnnounceTerms>(services, accept_terms); }
+
+}  // namespace firn::replication

@@ -1,0 +1,65 @@
+#include "failover/selection.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "firn/base/gather.h"
+
+namespace firn::replication {
+
+using Role = metadata::Binding::Role;
+
+Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket) {
+  BoundBuckets selected;
+  for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
+    metadata::ListBindings query{.scope = metadata::group_scope(group)};
+    for (bool more = true; more;) {
+      CO_TRY_LET(auto page, co_await client.read(query));
+      more = page.truncated;
+      for (metadata::BoundBucket& bound : page.rows) {
+        query.after_bucket = bound.binding.bucket;
+        const bool visible = bound.binding.role == Role::writer || bound.binding.role == Role::replica;
+        if (visible && (bucket.empty() || bound.binding.name == bucket)) selected.push_back(std::move(bound));
+      }
+    }
+  }
+  if (!bucket.empty() && selected.empty()) {
+    co_return client_error(Errc::no_such_bucket, "This site has no replicated bucket " + bucket + ".");
+  }
+  std::ranges::sort(selected, {}, [](const metadata::BoundBucket& bound) { return bound.binding.name; });
+  co_return selected;
+}
+
+std::map<Uuid, const metadata::BoundBucket*> index_by_uuid(const Summary& summary) {
+  std::map<Uuid, const metadata::BoundBucket*> index;
+  for (const metadata::BoundBucket& bound : summary.buckets) {
+    if (bound.binding.terms.empty() || bound.binding.role > Role::shadow) continue;
+    const metadata::BoundBucket*& slot = index[bound.binding.uuid];
+    if (slot == nullptr || bound.binding.role == Role::shadow) slot = &bound;
+  }
+  return index;
+}
+
+const metadata::Term& highest_term(const metadata::Binding& binding) {
+  return binding.fence ? *binding.fence : binding.terms.back();
+}
+
+Task<> run_in_batches(Runtime& runtime, std::vector<Task<>> tasks) {
+  constexpr std::ptrdiff_t kBatch = 128;
+  for (auto next = tasks.begin(); next != tasks.end();) {
+    const auto end = next + std::min(kBatch, tasks.end() - next);
+    std::vector<Task<>> batch(std::make_move_iterator(next), std::make_move_iterator(end));
+    next = end;
+    const auto results = co_await gather(runtime, std::move(batch));
+    for (const Result<>& result : results) CO_TRY(result);
+  }
+  co_return Unit{};
+}
+
+void serve_failover(Calls& calls, const Services& services) {
+  serve_switchover(calls, services);
+  serve_promotion(calls, services);
+}
+
+}  // namespace firn::replication
