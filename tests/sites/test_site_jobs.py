@@ -1,0 +1,219 @@
+"""The catalog, table jobs, lifecycle and events at a replica, and after it has become the writer."""
+
+import pytest
+from pyiceberg.exceptions import ForbiddenError
+
+from harness import events
+from harness.catalog import SCHEMA, Rest, failure, set_property, table_path
+from harness.catalog_proxy import CatalogProxy
+from harness.events import make_webhook  # noqa: F401
+from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, keys_of, put_rules, rule
+from harness.site_tables import BUCKET, append, catalog_of, create_table, create_warehouse, ids, key_of, show
+from harness.sites import eventually, make_site, pair  # noqa: F401
+from harness.small_catalog import SmallCatalog
+from harness.table_admin import AUTOMATIC, TableAdmin
+from harness.tiers import await_tiered, count_tiered, make_tier, transition_rule  # noqa: F401
+
+VIEW = {"schema": SCHEMA, "properties": {}, "view-version": {
+    "version-id": 1, "schema-id": 0, "timestamp-ms": 1, "summary": {}, "default-namespace": ["db"],
+    "representations": [{"type": "sql", "sql": "select 1", "dialect": "spark"}]}}
+
+
+@pytest.fixture(autouse=True)
+def no_instance_metadata(monkeypatch):
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+
+
+def describe(site):
+    """All that the catalog lists."""
+    catalog, rest = catalog_of(site), Rest(site.server, BUCKET)
+    top = catalog.list_namespaces()
+    namespaces = top + [child for parent in top for child in catalog.list_namespaces(parent)]
+    return {
+        "namespaces": {levels: catalog.load_namespace_properties(levels) for levels in namespaces},
+        "tables": {name: catalog.load_table(name).metadata_location for name in catalog.list_tables("db")},
+        "views": {name: rest.ok("GET", table_path(name[-1], kind="views")) for name in catalog.list_views("db")},
+    }
+
+
+def delete_status(site, location):
+    return site.server.wire().request("DELETE", f"/{BUCKET}/{key_of(location)}").status
+
+
+def data_file(site, name):
+    return next(iter(catalog_of(site).load_table(f"db.{name}").scan().plan_files())).file.file_path
+
+
+def job_problems(site):
+    lines = site.server.log_text().splitlines()
+    return [line for line in lines if ("WARN" in line or "ERROR" in line) and ("table" in line or "lifecycle" in line)]
+
+
+def await_passes(site, job, count=2):
+    def passes():
+        samples = site.server.metrics().items()
+        return sum(value for name, value in samples if name.startswith("firn_job_steps_total") and f'"{job}"' in name)
+
+    first = passes()
+    eventually(lambda: passes() >= first + count)
+
+
+def test_a_replica_serves_the_catalog_and_rejects_changes(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    create_warehouse(east)
+    catalog, rest = catalog_of(east), Rest(east.server, BUCKET)
+    catalog.create_namespace("db.inner", {"owner": "a"})
+    catalog.create_namespace("gone")
+    for name in ("kept", "renamed", "replaced"):
+        create_table(east, name)
+    rest.ok("POST", "namespaces/db/views", VIEW | {"name": "v"})
+    east.add(west)
+    east.settle()
+    assert describe(west) == describe(east)
+
+    append(east, "kept")
+    catalog.rename_table("db.renamed", "db.moved")
+    location = catalog.load_table("db.replaced").location()
+    catalog.drop_table("db.replaced")
+    rest.create_table("renamed", location=location)
+    rest.create_table("replaced")
+    rest.ok("POST", table_path("v", kind="views"), set_property("x"))
+    catalog.update_namespace_properties("db.inner", updates={"owner": "b"})
+    catalog.drop_namespace("gone")
+    TableAdmin(east.server).policy(BUCKET, min_input_files=7)
+    east.settle()
+    assert describe(west) == describe(east)
+    assert ids(west, "kept") == list(range(20))
+    assert TableAdmin(west.server).policy(BUCKET) == TableAdmin(east.server).policy(BUCKET)
+
+    with pytest.raises(ForbiddenError, match=f"east at {east.url}"):
+        catalog_of(west).create_namespace("new")
+    replica = Rest(west.server, BUCKET)
+    assert failure(replica.send("POST", table_path("kept"), set_property("x"))) == (403, "ForbiddenException")
+    assert failure(replica.send("DELETE", table_path("kept"))) == (403, "ForbiddenException")
+    assert "replica" in TableAdmin(west.server).compact(f"{BUCKET}/db.kept")["reason"]
+    assert "replica" in show(west, "kept")["obstacle"] and not show(west, "kept")["fully_pinned"]
+    west.firn.json("verify")
+
+
+def test_the_guard_and_maintenance_follow_the_writer(make_site):  # noqa: F811
+    east, west = (make_site(name, environment=AUTOMATIC) for name in ("east", "west"))
+    east.add(west)
+    create_warehouse(east)
+    create_table(east, "t", commits=2)
+    dropped = create_table(east, "dropped").metadata_location
+    east.firn.json("site", "switchover", "west")
+    eventually(lambda: show(west, "t")["fully_pinned"])
+    assert delete_status(west, data_file(west, "t")) == 403
+
+    # East still has pins on the files that west now replaces, expires and leaves behind.
+    admin, old_file = TableAdmin(west.server), data_file(west, "t")
+    assert admin.compact(f"{BUCKET}/db.t")["outcome"] == "changed"
+    catalog_of(west).load_table("db.t").maintenance.expire_snapshots().older_than(PAST.replace(year=2100)).commit()
+    catalog_of(west).drop_table("db.dropped")
+    admin.policy(BUCKET, expire="on", expire_older_than="0s")
+    west.firn.json("site", "switchover", "east")
+    eventually(lambda: show(east, "t")["fully_pinned"])
+    assert delete_status(east, data_file(east, "t")) == 403
+    assert (delete_status(east, old_file), delete_status(east, dropped)) == (204, 204)
+    append(east, "t")
+    eventually(lambda: show(east, "t")["snapshots"] == 1)
+    east.settle()
+    assert ids(west, "t") == list(range(30))
+    for site in (east, west):
+        site.firn.json("verify")
+        assert job_problems(site) == []
+
+
+def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west", environment=AUTOMATIC, flags=["--metrics-public"])
+    east.add(west)
+    create_warehouse(east)
+    create_table(east, "t", commits=3)
+    purged = key_of(create_table(east, "purged").location())
+    TableAdmin(east.server).policy(BUCKET, compaction="off", expire="on", expire_older_than="0s")
+    east.settle()
+    east.server.kill()
+    west.firn.json("site", "promote", "--force")
+    eventually(lambda: show(west, "t")["fully_pinned"])
+    assert delete_status(west, data_file(west, "t")) == 403
+    catalog_of(west).purge_table("db.purged")
+
+    admin = TableAdmin(west.server)
+    for job in ("expire", "orphans", "empty-trash"):
+        assert "firn site resume" in admin.run(job, f"{BUCKET}/db.t")["reason"]
+    assert "firn site resume" in west.firn.text("table", "show", f"{BUCKET}/db.t")
+    await_passes(west, "table-pins")
+    assert show(west, "t")["snapshots"] == 3
+    assert sum(key.startswith(purged) for key in keys_of(west.s3, BUCKET)) == 5
+
+    assert west.firn.json("site", "resume")["resumed"] == [BUCKET]
+    eventually(lambda: show(west, "t")["snapshots"] == 1)
+    eventually(lambda: not any(key.startswith(purged) for key in keys_of(west.s3, BUCKET)))
+    assert ids(west, "t") == list(range(30))
+    assert job_problems(west) == []
+
+
+def test_another_catalog_is_maintained_only_by_a_writer_that_is_not_paused(pair):  # noqa: F811
+    east, west = pair
+    east.s3.create_bucket(Bucket=BUCKET)
+    proxy = CatalogProxy(SmallCatalog(east.server))
+    try:
+        table = proxy.backend.create("t", f"s3://{BUCKET}/t")
+        for number in range(3):
+            table.append([{"id": number, "region": "eu", "value": "v"}])
+        east.settle()
+        west.firn.json("catalog", "add", "other", "--url", proxy.url)
+        admin, commits = TableAdmin(west.server), len(proxy.commits())
+        assert "replica" in admin.compact("other/db.t")["reason"]
+        west.firn.json("site", "promote", "--force")
+        assert "firn site resume" in admin.compact("other/db.t")["reason"]
+        assert len(proxy.commits()) == commits
+        proxy.backend.objects = type(proxy.backend.objects)(west.server)
+        west.firn.json("site", "resume")
+        assert admin.compact("other/db.t")["outcome"] == "changed"
+    finally:
+        proxy.close()
+
+
+def test_lifecycle_expires_only_at_the_writer_and_transitions_where_the_tier_exists(make_site, make_tier):  # noqa: F811
+    east, west = make_site("east"), make_site("west", flags=SHORT_DAY)
+    cold, other = make_tier(), make_tier(name="OTHER")
+    for tier, site in ((cold, east), (cold, west), (other, east)):
+        tier.add(site.server)
+    east.s3.create_bucket(Bucket="data")
+    for key in ("cold/scanned", "old/scanned", "other/scanned"):
+        east.s3.put_object(Bucket="data", Key=key, Body=b"x" * 200_000)
+    # A day passes in a second only at west.
+    put_rules(east.s3, "data", rule("expire", "old/", Expiration={"Days": 1}),
+              transition_rule("COLD", "cold/", 1), transition_rule("OTHER", "other/", 1))
+    east.add(west)
+    east.settle()
+    for key in ("old/logged", "other/logged", "cold/logged"):
+        east.s3.put_object(Bucket="data", Key=key, Body=b"x" * 200_000)
+    await_tiered(west.server, "data", 2)
+    await_passes(west, "lifecycle-expiry", 5)
+    assert keys_of(west.s3, "data") == keys_of(east.s3, "data") and count_tiered(east.server, "data") == 0
+    assert west.server.metrics()["firn_lifecycle_failures_total"] == 0
+
+    east.firn.json("site", "switchover", "west")
+    await_equal(lambda: keys_of(east.s3, "data"), ["cold/logged", "cold/scanned", "other/logged", "other/scanned"])
+    assert job_problems(west) == []
+    west.firn.json("verify")
+
+
+def test_only_the_writer_sends_events(pair, make_webhook):  # noqa: F811
+    east, west = pair
+    east.s3.create_bucket(Bucket="data")
+    east.settle()
+    hooks = {site: make_webhook() for site in pair}
+    for site, hook in hooks.items():
+        arn = events.add_target(site.server, "hook", "--url", hook.url)["arn"]
+        events.configure(site.s3, "data", events.rule(arn))
+    east.s3.put_object(Bucket="data", Key="from-east", Body=b"1")
+    east.firn.json("site", "switchover", "west")
+    west.s3.put_object(Bucket="data", Key="from-west", Body=b"2")
+    west.settle()
+    for site, hook in hooks.items():
+        events.await_delivery(site.server, "hook")
+        assert list(hook.events()) == [("data", f"from-{site.name}")]
