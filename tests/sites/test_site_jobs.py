@@ -1,5 +1,7 @@
 """The catalog, table jobs, lifecycle and events at a replica, and after it has become the writer."""
 
+import re
+
 import pytest
 from pyiceberg.exceptions import ForbiddenError
 
@@ -45,14 +47,12 @@ def data_file(site, name):
 
 
 def job_problems(site):
-    lines = site.server.log_text().splitlines()
-    return [line for line in lines if ("WARN" in line or "ERROR" in line) and ("table" in line or "lifecycle" in line)]
+    return re.findall(r"^\S+ +(?:warn|error).*(?:table|lifecycle).*", site.server.log_text(), re.M | re.I)
 
 
 def await_passes(site, job, count=2):
     def passes():
-        samples = site.server.metrics().items()
-        return sum(value for name, value in samples if name.startswith("firn_job_steps_total") and f'"{job}"' in name)
+        return next(each["runs"] for each in TableAdmin(site.server).call("GET", "jobs")["jobs"] if each["name"] == job)
 
     first = passes()
     eventually(lambda: passes() >= first + count)
@@ -126,7 +126,7 @@ def test_the_guard_and_maintenance_follow_the_writer(make_site):  # noqa: F811
 
 
 def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_site):  # noqa: F811
-    east, west = make_site("east"), make_site("west", environment=AUTOMATIC, flags=["--metrics-public"])
+    east, west = make_site("east"), make_site("west", environment=AUTOMATIC)
     east.add(west)
     create_warehouse(east)
     create_table(east, "t", commits=3)

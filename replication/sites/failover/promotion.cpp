@@ -3,6 +3,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <chrono>
+#include <functional>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -77,6 +79,14 @@ std::uint64_t changes_ahead(const BoundBucket& own, const BoundBucket& theirs) {
   return theirs.head.sequence - std::min(theirs.head.sequence, own.head.sequence);
 }
 
+/// After a fork, the count includes all changes since the fork, and the bytes are an estimate.
+KnownLag lag_behind(const BoundBucket& own, const BoundBucket& theirs) {
+  const metadata::Relation relation = metadata::relate(own, theirs);
+  const std::uint64_t common = relation.kind >= metadata::Relation::Kind::forked ? relation.fork : own.head.sequence;
+  return {.changes = theirs.head.sequence - std::min(theirs.head.sequence, common),
+          .bytes = theirs.total_bytes - std::min(theirs.total_bytes, own.total_bytes)};
+}
+
 class Promoter {
  public:
   Promoter(const Services& services, Membership membership, std::string bucket)
@@ -110,9 +120,8 @@ class Promoter {
  private:
   struct Peer {
     PeerSummary reply;
-    /// The peer's buckets now, or at the last contact.
-    std::map<Uuid, const BoundBucket*> buckets = {};
-    UnixMs last_contact_ms = 0;
+    std::map<Uuid, const BoundBucket*> buckets = {};  ///< Empty if it is unreachable.
+    Contact contact = {};
   };
 
   Task<> read_peers() {
@@ -120,9 +129,12 @@ class Promoter {
     peers_.reserve(replies.size());
     for (PeerSummary& reply : replies) {
       Peer& peer = peers_.emplace_back(Peer{.reply = std::move(reply)});
-      if (!peer.reply.summary) continue;
-      peer.buckets = index_by_uuid(*peer.reply.summary);
-      peer.last_contact_ms = system_clock_source().now_unix_ms();
+      if (peer.reply.summary) {
+        peer.buckets = index_by_uuid(*peer.reply.summary);
+        peer.contact.last_ms = system_clock_source().now_unix_ms();
+      } else {
+        CO_TRY_LET(peer.contact, co_await read_contact(services_.metadata, peer.reply.peer.id));
+      }
     }
     co_return Unit{};
   }
@@ -146,14 +158,11 @@ class Promoter {
                        .holes = own.binding.holes};
     for (const Peer& peer : peers_) {
       const auto found = peer.buckets.find(own.binding.uuid);
-      if (found == peer.buckets.end()) continue;
-      const BoundBucket& theirs = *found->second;
-      const metadata::Relation relation = metadata::relate(own, theirs);
-      const bool forked = relation.kind >= metadata::Relation::Kind::forked;
-      const std::uint64_t common = std::min(forked ? relation.fork : own.head.sequence, theirs.head.sequence);
-      if (theirs.head.sequence - common <= row.missing_changes) continue;
-      row.missing_changes = theirs.head.sequence - common;
-      row.missing_bytes = theirs.total_bytes - std::min(theirs.total_bytes, own.total_bytes);
+      const KnownLag lag = found != peer.buckets.end() ? lag_behind(own, *found->second)
+                                                       : last_known_lag(peer.contact, own).value_or(KnownLag{});
+      if (lag.changes <= row.missing_changes) continue;
+      row.missing_changes = lag.changes;
+      row.missing_bytes = lag.bytes;
       row.ahead_site = peer.reply.peer.name;
     }
     return row;
@@ -186,7 +195,7 @@ class Promoter {
       report.peers.push_back({.name = peer.reply.peer.name,
                               .reachable = peer.reply.summary.has_value(),
                               .is_writer = writers.contains(peer.reply.peer.id),
-                              .last_contact_ms = peer.last_contact_ms});
+                              .last_contact_ms = peer.contact.last_ms});
     }
     return report;
   }
@@ -276,6 +285,7 @@ class Promoter {
 
 Task<Promotion> promote(const Services& services, std::string bucket, bool force) {
   CO_TRY_LET(Membership membership, co_await require_membership(services.metadata));
+  if (membership.own().removed) co_return client_error(Errc::site_conflict, "This site was removed from its set.");
   Promoter promoter(services, std::move(membership), std::move(bucket));
   co_return co_await promoter.run(force);
 }

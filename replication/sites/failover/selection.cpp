@@ -34,7 +34,7 @@ Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket) 
 std::map<Uuid, const metadata::BoundBucket*> index_by_uuid(const Summary& summary) {
   std::map<Uuid, const metadata::BoundBucket*> index;
   for (const metadata::BoundBucket& bound : summary.buckets) {
-    if (bound.binding.terms.empty() || bound.binding.role > Role::shadow) continue;
+    if (bound.binding.role > Role::shadow) continue;
     const metadata::BoundBucket*& slot = index[bound.binding.uuid];
     if (slot == nullptr || bound.binding.role == Role::shadow) slot = &bound;
   }

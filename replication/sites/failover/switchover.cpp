@@ -92,7 +92,7 @@ class Handover {
   /// Sets `progress_`, and lists the buckets that this site still writes.
   Task<> compare() {
     CO_TRY(co_await enroll_buckets(services_, membership_));
-    const ReadSummary query;
+    const ReadSummary query{};
     const CallOptions options{.timeout = 5s};
     const auto summary = co_await services_.peers.call(target_, query, options);
     if (!summary) {
@@ -101,6 +101,7 @@ class Handover {
                              fmt::format("Cannot reach the site {}: {}", target_.name,
                                          failure.message.empty() ? failure.detail : failure.message));
     }
+    CO_TRY(check_summary(*summary, membership_.set.id));
     // After the summary, so that the target is not ahead merely because of new writes.
     CO_TRY_LET(const BoundBuckets own, co_await select_buckets(services_.metadata, request_.bucket));
     const auto index = index_by_uuid(*summary);
