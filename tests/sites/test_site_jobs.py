@@ -86,7 +86,7 @@ def test_a_replica_serves_the_catalog_and_rejects_changes(make_site):  # noqa: F
     assert ids(west, "kept") == list(range(20))
     assert TableAdmin(west.server).policy(BUCKET) == TableAdmin(east.server).policy(BUCKET)
 
-    with pytest.raises(ForbiddenError, match=f"east at {east.url}"):
+    with pytest.raises(ForbiddenError, match=f"site east .{east.url}"):
         catalog_of(west).create_namespace("new")
     replica = Rest(west.server, BUCKET)
     assert failure(replica.send("POST", table_path("kept"), set_property("x"))) == (403, "ForbiddenException")

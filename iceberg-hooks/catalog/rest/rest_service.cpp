@@ -182,18 +182,6 @@ Result<json::object> parse_body(const Route& route, std::string_view text) {
   return body;
 }
 
-/// Rejects a change at a replica before it is planned. Exactly the routes that change the catalog have a `replay`.
-Task<> check_access(metadata::Client& client, const metadata::Bucket& warehouse, const Route& route) {
-  if (warehouse.access == metadata::BucketAccess::writable || route.replay == nullptr) co_return Unit{};
-  const metadata::GetBinding query{warehouse.id};
-  CO_TRY_LET(const auto bound, co_await client.read(query));
-  if (!bound || bound->binding.role == metadata::Binding::Role::writer) co_return Unit{};
-  const metadata::SiteRef writer = bound->binding.fence.value_or(bound->binding.terms.back()).writer;
-  co_return client_error(Errc::read_only_replica,
-                         fmt::format("The warehouse {} is a read-only replica. Its writer is the site {} at {}",
-                                     warehouse.name, writer.name, writer.url));
-}
-
 }  // namespace
 }  // namespace rest
 
@@ -232,7 +220,8 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   if (route.is_public) co_return co_await row.handler(call);
 
   CO_TRY_LET(call.caller.warehouse, co_await store_.find_bucket(route.bucket));
-  CO_TRY(co_await rest::check_access(call.client, call.caller.warehouse, row));
+  // Exactly the routes that change the catalog have a `replay`.
+  if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));
   call.caller.authorize = [&](std::string_view action, std::string_view key) {
     return request.authorize(action, {route.bucket, key});
   };
