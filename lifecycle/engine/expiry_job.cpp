@@ -1,22 +1,58 @@
+#include <chrono>
+#include <string>
 #include <utility>
 
+#include "firn/metadata/catalog.h"
+#include "firn/metadata/site_settings.h"
 #include "firn/metadata/sites.h"
 #include "services.h"
 
 namespace firn::lifecycle {
 namespace {
 
+Task<bool> has_unpinned_replayed_tables(metadata::Client& client, BucketId bucket) {
+  const metadata::GetEntry marker{.scope = bucket, .kind = std::string(metadata::kReplayedTablesKind)};
+  CO_TRY_LET(const auto marked, co_await client.read(marker));
+  metadata::ListPendingTables query{.scope = bucket};
+  for (bool more = marked.has_value(); more;) {
+    CO_TRY_LET(const auto page, co_await client.read(query));
+    more = page.truncated;
+    for (const metadata::Table& table : page.rows) {
+      if (table.state == metadata::TableState::live && !table.fully_pinned) co_return true;
+      query.after_bucket = table.bucket;
+      query.after_id = table.id;
+    }
+  }
+  co_return false;
+}
+
+/// False at a replica. Errc::cancelled while a new writer pins its tables, because only a pin protects a file outside
+/// its table's location. A damaged table is never fully pinned, so that wait ends after a day.
+Task<bool> may_expire(Services& services, metadata::BucketQueue queue, const Clock& clock) {
+  if (queue.queue != metadata::DueQueue::expiry) co_return true;
+  CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(services.metadata, queue.bucket));
+  bool pinning = false;
+  if (duties.writes) {
+    CO_TRY_LET(pinning, co_await has_unpinned_replayed_tables(services.metadata, queue.bucket));
+  }
+  if (!pinning) {
+    services.pinning_since.erase(queue.bucket);
+    co_return duties.writes;
+  }
+  const auto since = services.pinning_since.try_emplace(queue.bucket, clock.steady_now()).first->second;
+  if (clock.steady_now() - since < std::chrono::days(1)) co_return Errc::cancelled;
+  co_return true;
+}
+
 /// One batch of an expiry or upload queue.
 Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock& clock) {
+  CO_TRY_LET(const bool writes, co_await may_expire(services, queue, clock));
   Batch batch(services, queue, clock);
   CO_TRY_LET(const bool has_rules, co_await batch.read());
   if (!has_rules) co_return Unit{};
-  if (queue.queue == metadata::DueQueue::expiry) {
-    CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(services.metadata, queue.bucket));
-    // Only the writer expires versions. A replica still evaluates its keys, which drops those that the writer removed.
-    if (!duties.writes) {
-      for (KeyPlan& plan : batch.plans()) plan.postpone({}, clock.now_unix_ms());
-    }
+  // Only the writer expires versions. A replica still evaluates its keys, which drops those that the writer removed.
+  if (!writes) {
+    for (KeyPlan& plan : batch.plans()) plan.postpone({}, clock.now_unix_ms());
   }
   metadata::ExpireVersions command{.bucket = queue.bucket, .rules = batch.fence().revision};
   for (const KeyPlan& plan : batch.plans()) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -28,6 +29,8 @@ struct Services {
   ClockWatch clock_watch{pace};
   jobs::Runner* runner = nullptr;
   std::map<std::string, unsigned, std::less<>> transfers = {};  ///< Running batches by tier.
+  /// The buckets whose expiry waits for the pins of their tables.
+  std::map<BucketId, std::chrono::steady_clock::time_point> pinning_since = {};
 
   /// The clock cannot be trusted.
   bool paused(const Clock& clock);

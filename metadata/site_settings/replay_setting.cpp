@@ -133,6 +133,9 @@ Result<> reset_pins(Context& context, Table& table, const std::string& previous_
   if (table.kind == TableKind::table) {
     table.fully_pinned = false;
     unsettle(context, table);
+    const std::string marker = entry_suffix(kReplayedTablesKind, {});
+    TRY_LET(const auto marked, kEntryRows.get<Entry>(context.state, table.bucket, marker));
+    if (!marked) kEntryRows.put(context.state, table.bucket, marker, Entry{.revision = revision_of(context)});
     return {};
   }
   const std::string key = metadata_key(table);

@@ -14,6 +14,7 @@ from harness.site_tables import BUCKET, append, catalog_of, create_table, create
 from harness.sites import eventually, make_site, pair  # noqa: F401
 from harness.small_catalog import SmallCatalog
 from harness.table_admin import AUTOMATIC, TableAdmin
+from harness.tables import rows
 from harness.tiers import await_tiered, count_tiered, make_tier, transition_rule  # noqa: F401
 
 VIEW = {"schema": SCHEMA, "properties": {}, "view-version": {
@@ -200,6 +201,23 @@ def test_lifecycle_expires_only_at_the_writer_and_transitions_where_the_tier_exi
     await_equal(lambda: keys_of(east.s3, "data"), ["cold/logged", "cold/scanned", "other/logged", "other/scanned"])
     assert job_problems(west) == []
     west.firn.json("verify")
+
+
+def test_a_new_writer_pins_its_tables_before_it_expires_objects(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west", flags=SHORT_DAY)
+    east.add(west)
+    create_warehouse(east)
+    table = catalog_of(east).create_table("db.t", rows(1).schema, properties={"write.data.path": f"s3://{BUCKET}/raw"})
+    table.append(rows(10))
+    east.s3.put_object(Bucket=BUCKET, Key="raw/loose", Body=b"x")
+    east.settle()
+    put_rules(east.s3, BUCKET, rule("expire", "raw/", Expiration={"Days": 1}))
+    east.settle()
+    eventually(lambda: west.server.metrics().get("firn_lifecycle_due_keys_total", 0) >= 2)
+    east.server.kill()
+    west.firn.json("site", "promote", "--force")
+    eventually(lambda: "raw/loose" not in keys_of(west.s3, BUCKET))
+    assert show(west, "t")["fully_pinned"] and ids(west, "t") == list(range(10))
 
 
 def test_only_the_writer_sends_events(pair, make_webhook):  # noqa: F811

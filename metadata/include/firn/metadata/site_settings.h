@@ -18,6 +18,9 @@ inline constexpr auto kReplicatedKinds =
 /// Entries of other kinds belong to each site. A replica may write those, and they take no sequence number there.
 bool is_replicated_kind(std::string_view entry_kind);
 
+/// The local entry (bucket, kReplayedTablesKind, "") exists once a table has arrived without its pins.
+inline constexpr std::string_view kReplayedTablesKind = "table-replayed";
+
 struct SettingsPage {
   /// Each row as the `entry_put` or `catalog_changed` that would create it. Equal states give equal rows at all sites.
   std::vector<Change> rows;
