@@ -1,4 +1,17 @@
 target_sources(firn_replication PRIVATE
-  followers.cpp)
+  body_fetcher.cpp
+  body_fetcher.h
+  bucket_follower.cpp
+  bucket_follower.h
+  feed_reader.cpp
+  feed_reader.h
+  followers.cpp
+  pipeline.cpp
+  pipeline.h
+  repair.cpp
+  resources.cpp
+  resources.h
+  resync.h)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
-  ../include/firn/replication/followers.h)
+  ../include/firn/replication/followers.h
+  ../include/firn/replication/repair.h)

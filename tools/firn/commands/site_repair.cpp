@@ -1,12 +1,67 @@
+#include <fmt/format.h>
+
+#include <string>
+
 #include "command.h"
+#include "json_fields.h"
+#include "request.h"
 
 namespace firn::cli {
-
-// SKELETON
 namespace {
-Result<boost::json::object> request(const Arguments&, const Environment&) { return Errc::not_implemented; }
+
+using boost::json::object;
+
+constexpr Option kBucket{"--bucket", Option::Kind::text, "BUCKET", "A bucket that is a replica at this site.", true};
+constexpr Option kResyncOptions[]{
+    kBucket,
+    {"--refetch", Option::Kind::flag, "", "Transfer all bytes again. Use it when the replica's bytes are damaged."},
+};
+constexpr Option kSkipOptions[]{kBucket};
+
+Result<object> request_resync(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "site/resync",
+              {{"bucket", arguments.text("--bucket")}, {"refetch", arguments.flag("--refetch") ? "true" : "false"}});
+}
+
+Report render_resync(const object& result, const Arguments&) {
+  const std::string bucket = text_at(result, "bucket");
+  std::string text = fmt::format("Started a resync of bucket {} from site {}. To follow it, run: firn site status\n",
+                                 bucket, text_at(result, "source"));
+  if (flag_at(result, "keeps_own_changes")) {
+    text += fmt::format("Versions that only this site has will be kept in a bucket {}-returned-N.\n", bucket);
+  }
+  return {text};
+}
+
+Result<object> request_skip(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "site/skip", {{"bucket", arguments.text("--bucket")}});
+}
+
+Report render_skip(const object& result, const Arguments&) {
+  return {fmt::format("Bucket {} continues without version {} of {}. The status counts that version as a hole.\n",
+                      text_at(result, "bucket"), text_at(result, "version_id"), text_at(result, "key"))};
+}
+
 }  // namespace
-extern const Command kSiteResync{.name = "site resync", .summary = "Not built.", .request = request};
-extern const Command kSiteSkip{.name = "site skip", .summary = "Not built.", .request = request};
+
+extern const Command kSiteResync{
+    .name = "site resync",
+    .summary = "Rebuild this site's replica of a bucket from the writer.",
+    .options = kResyncOptions,
+    .request = request_resync,
+    .render = render_resync,
+    .details =
+        "Run it at the replica. Clients read the old state until the resync has finished. Bytes that the replica "
+        "already has are not transferred. If the replica has diverged, its own changes are kept in a separate bucket."};
+
+extern const Command kSiteSkip{
+    .name = "site skip",
+    .summary = "Let a replica continue without a version that the writer cannot read.",
+    .options = kSkipOptions,
+    .request = request_skip,
+    .render = render_skip,
+    .details =
+        "Run it at the replica. It skips only the version that the status names. A table that needs this version "
+        "does not open at the replica."};
 
 }  // namespace firn::cli

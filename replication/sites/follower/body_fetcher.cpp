@@ -1,0 +1,272 @@
+#include "follower/body_fetcher.h"
+
+#include <algorithm>
+#include <boost/asio/use_awaitable.hpp>
+#include <cstring>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "firn/base/digest.h"
+#include "firn/base/try.h"
+#include "firn/objects/store.h"
+#include "firn/replication/peers.h"
+
+namespace firn::replication::follower {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::uint64_t kMiB = 1 << 20;
+/// Staged pieces outlive a restart and an upgrade, so the division into pieces must not change.
+constexpr std::uint64_t kPieceBytesMin = 16 * kMiB;
+constexpr std::uint64_t kPiecesMax = 2'000;
+/// A transfer above 1 MiB holds several chunks of the volume client's memory, so it counts as this many.
+constexpr std::int64_t kLargeTransferUnits = 4;
+
+/// One transfer. Number 0 is a whole version.
+struct Piece {
+  std::uint32_t number = 0;
+  ByteRange range;
+};
+
+/// The last piece also takes the remainder.
+std::vector<Piece> pieces_of(std::uint64_t size_bytes) {
+  const std::uint64_t piece_bytes = std::max(kPieceBytesMin, (size_bytes / kPiecesMax / kMiB + 1) * kMiB);
+  std::vector<Piece> pieces(size_bytes / piece_bytes);
+  for (std::uint32_t i = 0; i < pieces.size(); ++i) pieces[i] = {i + 1, {i * piece_bytes, piece_bytes}};
+  pieces.back().range.length += size_bytes % piece_bytes;
+  return pieces;
+}
+
+class MemorySource final : public objects::BodySource {
+ public:
+  explicit MemorySource(std::string_view bytes) : rest_(bytes), length_bytes_(bytes.size()) {}
+  std::uint64_t length_bytes() const override { return length_bytes_; }
+  Task<std::size_t> read(MutableBytes into) override {
+    const std::size_t count = rest_.copy(reinterpret_cast<char*>(into.data()), into.size());
+    rest_.remove_prefix(count);
+    co_return count;
+  }
+
+ private:
+  std::string_view rest_;
+  const std::uint64_t length_bytes_;
+};
+
+/// Counts the bytes of a stream, and ends it when its pipeline is aborted.
+class WatchedSource final : public objects::BodySource {
+ public:
+  WatchedSource(objects::BodySource& stream, const Pipeline& pipeline) : stream_(stream), pipeline_(pipeline) {}
+  std::uint64_t length_bytes() const override { return stream_.length_bytes(); }
+  Task<> await_first_bytes() override { return stream_.await_first_bytes(); }
+  Task<std::size_t> read(MutableBytes into) override {
+    if (pipeline_.aborted()) co_return Errc::cancelled;
+    CO_TRY_LET(const std::size_t count, co_await stream_.read(into));
+    pipeline_.resources.received_bytes.add(count);
+    co_return count;
+  }
+
+ private:
+  objects::BodySource& stream_;
+  const Pipeline& pipeline_;
+};
+
+/// On any io thread.
+Task<objects::StagedBody> stage(const Pipeline& pipeline, const Wanted& wanted, ByteRange range) {
+  const Services& services = pipeline.resources.services;
+  if (wanted.fed.bytes) {
+    MemorySource source(*wanted.fed.bytes);
+    co_return co_await services.store.stage(pipeline.bucket(), source);
+  }
+  const ReadBytes request{
+      .bucket = pipeline.bucket_ref(), .token = wanted.fed.token, .offset = range.offset, .length = range.length};
+  CO_TRY_LET(const auto stream,
+             co_await services.peers.open(pipeline.plan.source, ReadBytes::kCall, metadata::wire::encode(request)));
+  if (stream->length_bytes() != range.length) co_return error(Errc::bad_digest, "a transfer has the wrong length");
+  WatchedSource source(*stream, pipeline);
+  co_return co_await services.store.stage(pipeline.bucket(), source);
+}
+
+/// On any io thread. A piece is committed at once, and the result is then empty.
+Task<objects::StagedBody> receive(const Pipeline& pipeline, const Wanted& wanted, Piece piece) {
+  CO_TRY_LET(objects::StagedBody staged, co_await stage(pipeline, wanted, piece.range));
+  if (piece.number == 0) co_return staged;
+  const metadata::StagePiece command{.bucket = pipeline.bucket(),
+                                     .transfer = transfer_id(wanted),
+                                     .number = piece.number,
+                                     .size_bytes = piece.range.length,
+                                     .bytes = std::move(staged.ref)};
+  CO_TRY(co_await pipeline.resources.services.metadata.execute(command));
+  staged.committed();
+  co_return objects::StagedBody{};
+}
+
+void give_up(Pipeline& pipeline, Step& step, Error failure) {
+  if (failure.code == Errc::unreadable_source && pipeline.plan.skipped == step.wanted->name) {
+    step.body = {.hole = true};
+  } else if (!step.body.hole) {
+    pipeline.fail(step, std::move(failure));
+  }
+}
+
+/// The bucket's units and the node's.
+using Units = std::pair<Budget::Share, Budget::Share>;
+
+asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_ptr<Step> step, Piece piece,
+                               Units units) {
+  // A local ends before the parameters, of which `pipeline` owns one of the budgets.
+  const Units held = std::move(units);
+  Resources& resources = pipeline->resources;
+  auto task = receive(*pipeline, *step->wanted, piece);
+  auto staged = co_await asio::co_spawn(resources.next_thread(), std::move(task), asio::use_awaitable);
+  if (!staged) {
+    give_up(*pipeline, *step, std::move(staged).error());
+  } else if (piece.number == 0) {
+    step->body.bytes = std::move(staged->ref);
+    step->committed = std::move(staged->committed);
+  } else {
+    ++pipeline->progress.pieces;
+  }
+  if (staged && !step->wanted->fed.bytes) resources.finished_transfers.add();
+  --step->transfers;
+  pipeline->changed.notify();
+}
+
+class BodyFetcher {
+ public:
+  explicit BodyFetcher(Pipeline& pipeline) : pipeline_(pipeline), resources_(pipeline.resources) {}
+
+  Task<> fetch(const std::shared_ptr<Step>& step) {
+    Wanted& wanted = *step->wanted;
+    if (wanted.fed.bytes) {
+      if (wanted.fed.bytes->size() != wanted.size_bytes) co_return error(Errc::bad_digest, "a body has the wrong size");
+      resources_.received_bytes.add(wanted.size_bytes);
+    }
+    if (wanted.fed.bytes && wanted.size_bytes <= metadata::kInlineBytesMax) {
+      step->body.bytes.inline_bytes = std::move(*wanted.fed.bytes);
+      co_return Unit{};
+    }
+    if (pipeline_.plan.unshared != wanted.name) step->body.shared = co_await find_local_bytes(wanted);
+    if (!wanted.fed.content_id.empty()) resources_.contents.put(content_key(wanted), wanted.name);
+    if (step->body.shared) co_return Unit{};
+    if (!wanted.fed.bytes && wanted.fed.token.empty()) {
+      co_return error(Errc::unreadable_source, "the version was skipped at that site");
+    }
+    if (comes_in_pieces(wanted)) co_return co_await start_pieces(step);
+    const Piece whole{.range = {0, wanted.size_bytes}};
+    co_await start(step, whole);
+    co_return Unit{};
+  }
+
+ private:
+  using Shared = std::optional<metadata::SharedVersion>;
+
+  std::string content_key(const Wanted& wanted) const {
+    const auto& source = pipeline_.plan.source.id.bytes;
+    return std::to_string(pipeline_.bucket().value) + ' ' + std::string(source.begin(), source.end()) +
+           wanted.fed.content_id;
+  }
+
+  static Shared share(BucketId bucket, const VersionName& name) {
+    return metadata::SharedVersion{
+        .bucket = bucket, .key = name.key, .version = name.version, .modified_ms = name.modified_ms};
+  }
+
+  /// The stored version `exact` of `key`, or else its current version, if that has the wanted size and ETag.
+  asio::awaitable<Shared> find_stored(BucketId bucket, const std::string& key, const VersionName* exact,
+                                      const Wanted& wanted) {
+    std::optional<metadata::VersionId> version;
+    if (exact) version = exact->version;
+    const auto found = co_await resources_.services.store.find_version(bucket, key, version, false);
+    if (!found) co_return std::nullopt;
+    const metadata::Object& stored = found->object;
+    if (stored.delete_marker || stored.size_bytes != wanted.size_bytes || stored.etag != wanted.etag ||
+        (exact && stored.modified_ms != exact->modified_ms)) {
+      co_return std::nullopt;
+    }
+    co_return share(bucket, {.key = key, .version = stored.version, .modified_ms = stored.modified_ms});
+  }
+
+  /// The same, in the target as it will be after the earlier steps.
+  asio::awaitable<Shared> find_in_target(const std::string& key, const VersionName* exact, const Wanted& wanted) {
+    while (const Step* earlier = pipeline_.last_change_of(key)) {
+      if (pipeline_.aborted()) co_return std::nullopt;
+      const std::optional<Wanted>& made = earlier->wanted;
+      if (made && made->name.key == key && (exact ? made->name == *exact : made->latest) &&
+          made->size_bytes == wanted.size_bytes && made->etag == wanted.etag) {
+        co_return share(pipeline_.bucket(), made->name);
+      }
+      co_await pipeline_.changed.wait();
+    }
+    co_return co_await find_stored(pipeline_.bucket(), key, exact, wanted);
+  }
+
+  asio::awaitable<Shared> find_local_bytes(const Wanted& wanted) {
+    Shared shared;
+    if (const auto& old_bucket = pipeline_.plan.old_bucket) {
+      shared = co_await find_stored(*old_bucket, wanted.name.key, &wanted.name, wanted);
+      ++(shared ? pipeline_.progress.shared : pipeline_.progress.fetched);
+    }
+    if (!shared && wanted.renamed_from) shared = co_await find_in_target(*wanted.renamed_from, nullptr, wanted);
+    if (shared || wanted.fed.content_id.empty()) co_return shared;
+    const VersionName* known = resources_.contents.find(content_key(wanted));
+    if (!known) co_return std::nullopt;
+    const VersionName original = *known;
+    co_return co_await find_in_target(original.key, &original, wanted);
+  }
+
+  asio::awaitable<void> start(const std::shared_ptr<Step>& step, Piece piece) {
+    const std::int64_t count = piece.range.length > kMiB ? kLargeTransferUnits : 1;
+    Units units;
+    units.first = co_await pipeline_.transfers.acquire(count);
+    units.second = co_await resources_.transfers.acquire(count);
+    if (pipeline_.aborted() || step->failure || step->body.hole) co_return;
+    ++step->transfers;
+    pipeline_.spawn(transfer(pipeline_.shared_from_this(), step, piece, std::move(units)));
+  }
+
+  Task<> start_pieces(const std::shared_ptr<Step>& step) {
+    const metadata::ListPieces query{.bucket = pipeline_.bucket(), .transfer = transfer_id(*step->wanted)};
+    CO_TRY_LET(const auto numbers, co_await resources_.services.metadata.read(query));
+    const std::set<std::uint32_t> staged(numbers.begin(), numbers.end());
+    step->body.transfer = query.transfer;
+    for (const Piece& piece : pieces_of(step->wanted->size_bytes)) {
+      if (pipeline_.aborted() || step->failure || step->body.hole) break;
+      if (!staged.contains(piece.number)) co_await start(step, piece);
+    }
+    co_return Unit{};
+  }
+
+  Pipeline& pipeline_;
+  Resources& resources_;
+};
+
+}  // namespace
+
+bool comes_in_pieces(const Wanted& wanted) { return !wanted.fed.bytes && wanted.size_bytes >= 2 * kPieceBytesMin; }
+
+Uuid transfer_id(const Wanted& wanted) {
+  const std::string name = metadata::wire::encode(wanted.name) + std::to_string(wanted.size_bytes) + ' ' + wanted.etag;
+  Uuid id;
+  std::memcpy(id.bytes.data(), sha256(as_bytes(name)).data(), id.bytes.size());
+  return id;
+}
+
+asio::awaitable<void> fetch_bodies(std::shared_ptr<Pipeline> pipeline) {
+  BodyFetcher fetcher(*pipeline);
+  while (!pipeline->aborted()) {
+    const std::shared_ptr<Step> step = pipeline->next_to_fetch();
+    if (!step) {
+      co_await pipeline->changed.wait();
+      continue;
+    }
+    if (step->wanted) {
+      Result<> started = co_await fetcher.fetch(step);
+      if (!started) give_up(*pipeline, *step, std::move(started).error());
+    }
+    pipeline->pass_on();
+  }
+}
+
+}  // namespace firn::replication::follower
