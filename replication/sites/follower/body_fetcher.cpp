@@ -82,7 +82,7 @@ Task<objects::StagedBody> stage(const Pipeline& pipeline, const Wanted& wanted, 
   const ReadBytes request{
       .bucket = pipeline.bucket_ref(), .token = wanted.fed.token, .offset = range.offset, .length = range.length};
   CO_TRY_LET(const auto stream,
-             co_await services.peers.open(pipeline.plan.source, ReadBytes::kCall, metadata::wire::encode(request)));
+             co_await services.peers.open(pipeline.plan.source, ReadBytes::kCall, encode_call(request)));
   if (stream->length_bytes() != range.length) co_return error(Errc::bad_digest, "a transfer has the wrong length");
   WatchedSource source(*stream, pipeline);
   co_return co_await services.store.stage(pipeline.bucket(), source);

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/replication/peers.h"
 #include "follower/bucket_follower.h"
 
 namespace firn::replication {
@@ -49,6 +50,7 @@ void Followers::follow(const metadata::BoundBucket& own, const Member& source, c
     group->gate = std::make_shared<Gate>(state_->resources.services.runtime.io(0).get_executor());
   }
   if (group->gate->closed()) return;
+  state_->resources.services.peers.note_leadership(metadata::group_of(replica));
   auto& running = group->running[replica];
   if (running) return running->update(own, source, theirs);
   const bool may_have_pieces = group->without_pieces.erase(replica) == 0;
