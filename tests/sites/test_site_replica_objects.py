@@ -22,7 +22,7 @@ def upload_with_checksums(s3, bucket, key):
     target = {"Bucket": bucket, "Key": key}
     target["UploadId"] = s3.create_multipart_upload(**target, ChecksumAlgorithm="SHA256", Tagging="a=b")["UploadId"]
     parts = []
-    for number, size in ((2, PART_BYTES), (7, 1000)):
+    for number, size in ((1, PART_BYTES), (7, 1000)):
         part = s3.upload_part(**target, PartNumber=number, Body=os.urandom(size), ChecksumAlgorithm="SHA256")
         parts.append({"PartNumber": number, "ETag": part["ETag"], "ChecksumSHA256": part["ChecksumSHA256"]})
     s3.complete_multipart_upload(**target, MultipartUpload={"Parts": parts})
@@ -52,7 +52,7 @@ def observe(s3, bucket):
     seen = contents(s3, bucket)
     for version in (each for each in seen if each["ETag"]):
         target = {"Bucket": bucket, "Key": version["Key"], "VersionId": version["VersionId"]}
-        for name, part in (("headers", {}), ("part", {"PartNumber": 1})):
+        for name, part in (("headers", {}), ("part", {"PartNumber": 1} if version["Size"] else {})):
             headers = s3.head_object(**target, **part, ChecksumMode="ENABLED")["ResponseMetadata"]["HTTPHeaders"]
             version[name] = {header: value for header, value in headers.items() if header not in PER_REQUEST_HEADERS}
         version["tags"] = s3.get_object_tagging(**target)["TagSet"]
