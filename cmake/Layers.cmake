@@ -42,7 +42,7 @@ set(ALLOW_events             changelog event_rules jobs metadata_client objects 
 set(ALLOW_replication        gateway jobs metadata_client objects outbound)
 set(ALLOW_push_rules         metadata_client)
 set(ALLOW_push               changelog jobs metadata_client objects outbound push_rules)
-set(ALLOW_import             gateway jobs metadata_client objects outbound)
+set(ALLOW_import             gateway jobs lifecycle_rules metadata_client objects outbound)
 
 # Tables.
 set(ALLOW_iceberg_format     "")

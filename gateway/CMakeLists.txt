@@ -100,6 +100,7 @@ firn_library(gateway
     s3/create_upload.cpp
     s3/delete_objects.cpp
     s3/document_memory.h
+    s3/documents.cpp
     s3/error_elements.cpp
     s3/error_elements.h
     s3/error_reply.cpp
@@ -162,6 +163,7 @@ firn_library(gateway
     include/firn/gateway/admin.h
     include/firn/gateway/authorizer.h
     include/firn/gateway/client_auth.h
+    include/firn/gateway/documents.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h

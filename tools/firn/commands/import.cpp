@@ -1,11 +1,206 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <chrono>
+#include <cstdio>
+#include <string>
+#include <thread>
+#include <utility>
+
 #include "command.h"
+#include "firn/base/try.h"
+#include "firn/tls/tls_files.h"
+#include "json_fields.h"
+#include "remote_credentials.h"
+#include "request.h"
+#include "text.h"
 
 namespace firn::cli {
-
-// SKELETON
 namespace {
-Result<boost::json::object> request(const Arguments&, const Environment&) { return Errc::not_implemented; }
+
+using Kind = Option::Kind;
+using boost::json::object;
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kPollMin{10};
+constexpr std::chrono::milliseconds kPollMax{500};
+constexpr std::chrono::seconds kProgressInterval{2};
+/// Longer lists are cut. --json has up to 1,000 entries.
+constexpr std::size_t kLinesMax = 100;
+
+constexpr Option kOptions[]{
+    {"--url", Kind::text, "URL", "The S3 endpoint of the source."},
+    {"--bucket", Kind::texts, "BUCKET", "Import only these buckets. The default is all."},
+    {"--refresh", Kind::flag, "", "Also update the tags and locks of versions that were copied earlier."},
+    {"--final", Kind::flag, "", "Cut over each bucket that is equal: enable its lifecycle rules, and end its import."},
+    {"--force", Kind::flag, "", "With --final, also cut over buckets that differ."},
+    {"--bandwidth", Kind::bytes, "BYTES", "Read at most so many bytes per second, such as 50MiB."},
+    {"--transfers", Kind::number, "N", "Copy so many keys at once. The default is 16.", false, 1, 128},
+    {"--timeout", Kind::number, "SECONDS", "How long a request may stall. The default is 30.", false, 1, 300},
+    {"--region", Kind::text, "REGION", "The region of the endpoint. The default is us-east-1."},
+    {"--source-ca-file", Kind::existing_file, "FILE", "Trust only these PEM certificates for the source."},
+    {"--credentials-file", Kind::existing_file, "FILE", "Read the two variables from this file's NAME=VALUE lines."},
+    {"--accept-etag-mismatch", Kind::flag, "", "For a source whose ETags are not MD5 digests of the objects."},
+    {"--status", Kind::flag, "", "Show the progress or the report of the last import."},
+    {"--cancel", Kind::flag, "", "Stop the running import."},
+};
+
+Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+Result<object> start_body(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
+  if (given.access_key.empty()) given.access_key = prompt_for("Access key");
+  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
+  if (given.access_key.empty() || given.secret_key.empty()) {
+    return usage("set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the source's credentials");
+  }
+  const auto& buckets = arguments.list("--bucket");
+  object body{{"url", arguments.text("--url")},
+              {"access_key", given.access_key},
+              {"secret_key", given.secret_key},
+              {"region", arguments.text("--region")},
+              {"bytes_per_second", arguments.number("--bandwidth")},
+              {"transfers", arguments.number("--transfers")},
+              {"timeout_seconds", arguments.number("--timeout")},
+              {"refresh", arguments.flag("--refresh")},
+              {"accept_etag_mismatch", arguments.flag("--accept-etag-mismatch")},
+              {"final", arguments.flag("--final")},
+              {"force", arguments.flag("--force")}};
+  body["buckets"] = boost::json::array(buckets.begin(), buckets.end());
+  if (const std::string& file = arguments.text("--source-ca-file"); !file.empty()) {
+    const auto trusted = read_tls_authorities({file, "--source-ca-file"});
+    if (!trusted) return usage(trusted.error().detail);
+    body["ca_pem"] = *trusted;
+  }
+  return body;
+}
+
+std::string progress_of(const object& status) {
+  const auto buckets = array_at(status, "buckets");
+  for (std::size_t i = 0; i < buckets.size(); ++i) {
+    const object& bucket = buckets[i].as_object();
+    const std::string state = text_at(bucket, "state");
+    const std::string where =
+        fmt::format("{} {} (bucket {} of {})", state, text_at(bucket, "name"), i + 1, buckets.size());
+    if (state == "comparing") {
+      return fmt::format("{}: {} of {}", where, number_at(bucket, "compared_versions"),
+                         format_count(number_at(bucket, "listed_versions"), "version"));
+    }
+    if (state != "copying") continue;
+    return fmt::format("{}: {} checked, {} copied, {}, {} removed, {} failed", where,
+                       format_count(number_at(bucket, "listed_versions"), "version"),
+                       number_at(bucket, "copied_versions"), format_bytes(number_at(bucket, "copied_bytes")),
+                       number_at(bucket, "removed_versions"), number_at(bucket, "failures"));
+  }
+  return "checking the buckets";
+}
+
+Result<object> await_end(const AdminClient& server, object status) {
+  const std::string id = text_at(status, "id");
+  auto shown_at = SteadyClock::now();
+  for (auto pause = kPollMin; text_at(status, "state") == "running"; pause = std::min(pause + pause / 2, kPollMax)) {
+    if (SteadyClock::now() - shown_at >= kProgressInterval) {
+      fmt::print(stderr, "{}\n", progress_of(status));
+      shown_at = SteadyClock::now();
+    }
+    std::this_thread::sleep_for(pause);
+    auto next = server.call("GET", "imports", {});
+    if (!next) return client_error(Errc::io_error, next.error().message + ". Repeat the command to continue.");
+    status = *std::move(next);
+    if (text_at(status, "id") == id) continue;
+    return client_error(Errc::io_error,
+                        "the server has restarted, or --endpoint leads to several nodes. Repeat the command with the "
+                        "address of one node to continue.");
+  }
+  return status;
+}
+
+Result<object> request(const Arguments& arguments, const Environment& environment) {
+  const bool shows = arguments.flag("--status"), cancels = arguments.flag("--cancel");
+  const bool starts = !arguments.text("--url").empty();
+  if (int{shows} + int{cancels} + int{starts} != 1) return usage("give exactly one of --url, --status and --cancel");
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  if (shows) return server.call("GET", "imports", {});
+  if (cancels) {
+    TRY_LET(object status, server.call("DELETE", "imports", {}));
+    return await_end(server, std::move(status));
+  }
+  TRY_LET(const object body, start_body(arguments, environment));
+  TRY_LET(object started, server.call("POST", "imports", {}, boost::json::serialize(body)));
+  TRY_LET(object status, await_end(server, std::move(started)));
+  if (text_at(status, "state") == "finished") return status;
+  return client_error(Errc::io_error, text_at(status, "error"));
+}
+
+std::string findings(const object& result, const char* list, const char* title, std::uint64_t total) {
+  if (total == 0) return {};
+  std::string text = fmt::format("\n{}:\n", title);
+  const auto rows = array_at(result, list);
+  const std::size_t shown = std::min(rows.size(), kLinesMax);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const object& row = rows[i].as_object();
+    const std::string id = text_at(row, "version_id");
+    text += fmt::format("  {}/{}{}: {}\n", text_at(row, "bucket"), text_at(row, "key"),
+                        id.empty() || id == "null" ? "" : " (version " + id + ")", text_at(row, "reason"));
+  }
+  if (total > shown) text += fmt::format("  and {} more (see --json and the server's log)\n", total - shown);
+  return text;
+}
+
+std::string notes(const object& result) {
+  std::string text;
+  for (const auto& each : array_at(result, "notes")) {
+    text += fmt::format("  {}: {}\n", text_at(each.as_object(), "bucket"), text_at(each.as_object(), "text"));
+  }
+  return text.empty() ? text : "\nNotes:\n" + text;
+}
+
+Report render(const object& result, const Arguments& arguments) {
+  const std::string state = text_at(result, "state");
+  if (state == "none") return {"No import has run on this node since it started.\n"};
+  Table table({"BUCKET", "STATE", "VERSIONS", "COPIED", "BYTES", "UPDATED", "REMOVED", "FAILED", "DIFFERENT"},
+              {2, 3, 4, 5, 6, 7, 8});
+  std::uint64_t failures = 0, differences = 0;
+  bool has_earlier = false;
+  for (const auto& each : array_at(result, "buckets")) {
+    const object& bucket = each.as_object();
+    const auto count = [&bucket](const char* name) { return std::to_string(number_at(bucket, name)); };
+    table.add({text_at(bucket, "name"), text_at(bucket, "state"), count("listed_versions"), count("copied_versions"),
+               format_bytes(number_at(bucket, "copied_bytes")), count("updated_versions"), count("removed_versions"),
+               count("failures"), count("differences")});
+    failures += number_at(bucket, "failures");
+    differences += number_at(bucket, "differences");
+    has_earlier = has_earlier || number_at(bucket, "listed_versions") > number_at(bucket, "copied_versions");
+  }
+  std::string text = table.text() + notes(result) + findings(result, "failures", "Failed", failures) +
+                     findings(result, "differences", "Differences", differences) + "\n";
+  if (state == "running") return {text + "The import from " + text_at(result, "url") + " is running.\n"};
+  if (state != "finished") {
+    return {text + "The import stopped: " + text_at(result, "error") + "\n",
+            arguments.flag("--cancel") ? ExitCode::success : ExitCode::failure};
+  }
+  if (has_earlier && !flag_at(result, "refresh")) {
+    text += "The tags and locks of versions from earlier runs were not compared. --refresh updates them.\n";
+  }
+  if (failures + differences == 0) return {text + "No differences found. Version ids at Firn are Firn's own.\n"};
+  return {fmt::format("{}{} and {} found.\n", text, format_count(failures, "failure"),
+                      format_count(differences, "difference")),
+          arguments.flag("--cancel") ? ExitCode::success : ExitCode::damage_found};
+}
+
 }  // namespace
-extern const Command kImport{.name = "import", .summary = "Not built.", .request = request};
+
+extern const Command kImport{
+    .name = "import",
+    .summary = "Copy buckets from MinIO or another S3 store, with versions and settings.",
+    .options = kOptions,
+    .request = request,
+    .render = render,
+    .details =
+        "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the source's credentials, or enter them on the "
+        "terminal. The server copies, and continues if this command is interrupted. Repeat the command to copy what "
+        "has changed. After the clients have stopped writing to the source, run it once more with --final. Versions "
+        "keep their order, times and ETags, and get new version ids. Exits with 3 if the two sides differ."};
 
 }  // namespace firn::cli

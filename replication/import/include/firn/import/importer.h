@@ -1,6 +1,10 @@
 #pragma once
 
+#include <boost/json/object.hpp>
+#include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "firn/base/runtime.h"
 #include "firn/jobs/runner.h"
@@ -8,16 +12,43 @@
 
 namespace firn::importing {
 
-/// Copies buckets from another S3 store.
+/// The flags of `firn import`: docs/import.md. An empty or zero value selects the default.
+struct Options {
+  std::string url, region, ca_pem;
+  std::string access_key, secret_key;
+  std::vector<std::string> buckets;
+  std::uint64_t bytes_per_second = 0;
+  std::uint64_t transfers = 0;
+  std::uint64_t timeout_seconds = 0;
+  bool refresh = false;
+  bool accept_etag_mismatch = false;
+  bool is_final = false;
+  bool force = false;
+  friend bool operator==(const Options&, const Options&) = default;
+};
+
+/// Copies buckets from another S3 store, one run at a time, on the node that received the request.
+///
+/// Threads: io thread 0, except `stop`. Transfers use all io threads.
+/// Durability: each version is committed with a receipt, from which a later run continues. The credential is only in
+/// memory, until the run ends. The last run's report is only in memory too.
+/// Memory: a few listing pages for each transfer, whatever the size of a bucket.
 class Importer {
  public:
   Importer(Runtime& runtime, objects::Store& store);
   ~Importer();
 
-  /// On io thread 0.
   void start(jobs::Runner& runner);
   /// Aborts the transfers. From the main thread, before the job runner stops.
   void stop();
+
+  /// Starts a run and returns its status. A run with the same options that is under way is joined.
+  /// Errc::invalid_argument, feature_level_required; invalid_request if another run is under way.
+  Task<boost::json::object> begin(Options options);
+  /// The progress or the report of the last run.
+  boost::json::object status() const;
+  /// Asks the run to end.
+  void cancel();
 
  private:
   struct State;

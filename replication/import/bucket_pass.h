@@ -1,0 +1,13 @@
+#pragma once
+
+#include "key_sync.h"
+#include "session.h"
+#include "source.h"
+
+namespace firn::importing {
+
+/// Lists the bucket at the source and at Firn, and runs `sync_key` for the keys of both, in parallel on all io threads.
+/// An error aborts the session.
+Task<> run_pass(Session& session, const SourceBucket& source, const Destination& destination, Pass pass);
+
+}  // namespace firn::importing

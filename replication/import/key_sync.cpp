@@ -1,0 +1,266 @@
+#include "key_sync.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "firn/objects/names.h"
+
+namespace firn::importing {
+namespace {
+
+using metadata::ImportedVersion;
+using State = ImportedVersion::State;
+
+/// The pause triples with each attempt, so five attempts outlast the election of a metadata leader.
+constexpr int kAttemptsMax = 5;
+constexpr int kDamagedAttemptsMax = 2;
+constexpr std::chrono::milliseconds kFirstPause{100};
+/// More findings of one key are summed up in one.
+constexpr std::size_t kFindingsMax = 100;
+
+constexpr std::array kEndsRun{Errc::cancelled,         Errc::stale_attempt,        Errc::no_such_bucket,
+                              Errc::read_only_replica, Errc::insufficient_storage, Errc::drive_full};
+/// Firn keeps a version for these reasons.
+constexpr std::array kProtected{Errc::invalid_object_state, Errc::object_locked, Errc::object_pinned};
+constexpr std::array kPermanent{Errc::invalid_request, Errc::invalid_argument, Errc::access_denied,
+                                Errc::unreadable_source};
+
+template <std::size_t Count>
+bool is_among(std::optional<Errc> code, const std::array<Errc, Count>& codes) {
+  return code && std::ranges::find(codes, *code) != codes.end();
+}
+
+/// One attempt on one key.
+class KeySync {
+ public:
+  KeySync(Worker& worker, Pass pass, const History& history)
+      : worker_(worker),
+        destination_(worker.destination),
+        metadata_(worker.session.store.metadata()),
+        copies_(pass == Pass::copy),
+        history_(history),
+        key_(history.key) {}
+
+  Task<> run() {
+    if (const Result<> valid = objects::check_key(key_); !valid) {
+      add_finding("Firn rejects the key: " + describe(valid.error()));
+      co_return Unit{};
+    }
+    CO_TRY(co_await load());
+    if (page_.written_by_client) {
+      if (!copies_) add_finding("a client has written or deleted this key at Firn");
+      co_return Unit{};
+    }
+    CO_TRY(co_await merge_all(history_.oldest));
+    for (std::size_t index = history_.section_ends.size(); index-- > 0;) {
+      CO_TRY_LET(const std::vector<SourceVersion> section, co_await worker_.source.section(history_, index));
+      CO_TRY(co_await merge_all(section));
+    }
+    co_return co_await remove_rest();
+  }
+
+  /// Passes the findings to the report, with the error that ended the attempt.
+  void publish(const Result<>& result) {
+    if (omitted_ > 0) findings_.push_back({key_, "", std::to_string(omitted_) + " more versions of this key"});
+    if (!result) findings_.push_back({key_, version_id_, describe(result.error())});
+    BucketReport& bucket = *destination_.report;
+    (copies_ ? bucket.listed : bucket.compared) += listed_;
+    for (const Finding& finding : findings_) {
+      if (copies_) {
+        worker_.session.report.fail(bucket, finding);
+      } else {
+        worker_.session.report.differ(bucket, finding);
+      }
+    }
+  }
+
+ private:
+  Task<> load() {
+    metadata::ScanImported query{.bucket = destination_.bucket, .key = key_};
+    if (position_ > 0) query.after_sequence = page_.versions.rows.back().receipt.version.sequence;
+    CO_TRY_LET(page_, co_await metadata_.read(std::move(query)));
+    position_ = 0;
+    co_return Unit{};
+  }
+
+  /// The oldest imported version that is not merged yet. Null after the last.
+  Task<const ImportedVersion*> peek() {
+    while (true) {
+      if (position_ == page_.versions.rows.size() && page_.versions.truncated) CO_TRY(co_await load());
+      const ImportedVersion* next = position_ < page_.versions.rows.size() ? &page_.versions.rows[position_] : nullptr;
+      if (next == nullptr || next->state != State::gone) co_return next;
+      if (copies_) CO_TRY(co_await remove(*next));
+      ++position_;
+    }
+  }
+
+  Task<> merge_all(const std::vector<SourceVersion>& newest_first) {
+    for (const SourceVersion& version : std::views::reverse(newest_first)) {
+      CO_TRY(worker_.session.running());
+      ++listed_;
+      const Result<> merged = co_await merge(version);
+      // Later versions are copied only past one that no repeated run could copy, because none can be inserted below.
+      if (merged.code() != Errc::unreadable_source) CO_TRY(merged);
+      if (!merged) add_finding(describe(merged.error()));
+    }
+    co_return Unit{};
+  }
+
+  Task<> merge(const SourceVersion& version) {
+    for (;; ++position_) {
+      CO_TRY_LET(const ImportedVersion* const local, co_await peek());
+      version_id_ = version.id;
+      if (local == nullptr) co_return co_await add(version);
+      if (local->receipt.source == version) {
+        ++position_;
+        co_return co_await keep(*local);
+      }
+      // The copy replaces it in one step.
+      if (local->receipt.source.is_null() && version.is_null()) continue;
+      CO_TRY_LET(const bool exists, co_await worker_.source.has(key_, local->receipt.source));
+      if (!exists) {
+        CO_TRY(co_await remove_deleted(*local));
+        continue;
+      }
+      // `version` belongs below `local`, so `local` is removed and copied again after it.
+      if (!copies_) co_return co_await add(version);
+      if (!worker_.source.lists_versions()) {
+        co_return client_error(Errc::invalid_request, "the source no longer lists the versions that were imported");
+      }
+      CO_TRY_LET(const bool readable, co_await worker_.source.has(key_, version));
+      if (!readable) co_return client_error(Errc::source_changed, "it was deleted at the source during the copy");
+      if (destination_.object_lock) {
+        add_finding("newer versions are already at Firn, and a bucket with object lock is never reordered");
+        co_return Unit{};
+      }
+      CO_TRY(co_await remove(*local));
+    }
+  }
+
+  Task<> add(const SourceVersion& version) {
+    if (!copies_) {
+      add_finding(version.delete_marker ? "the delete marker is missing at Firn" : "it is missing or outdated at Firn");
+      co_return Unit{};
+    }
+    CO_TRY_LET(page_.newest, co_await copy_version(worker_, key_, version, page_.newest));
+    co_return Unit{};
+  }
+
+  Task<> keep(const ImportedVersion& local) {
+    const bool edited = local.state == State::edited;
+    if (!copies_ && edited) add_finding("a client has changed its tags or lock at Firn");
+    if (!copies_ || !worker_.session.options.refresh || local.receipt.source.delete_marker) co_return Unit{};
+    CO_TRY_LET(auto attributes, co_await read_tags_and_lock(worker_, key_, local.receipt.source));
+    if (!edited && metadata::hash_tags_and_lock(attributes) == local.receipt.tags_and_lock) co_return Unit{};
+    metadata::UpdateImported command{destination_.bucket, destination_.fence, key_, local.receipt,
+                                     std::move(attributes)};
+    const Result<> updated = co_await metadata_.execute(std::move(command));
+    if (updated) ++destination_.report->updated;
+    co_return unless_protected(updated);
+  }
+
+  Task<> remove_rest() {
+    for (;; ++position_) {
+      CO_TRY_LET(const ImportedVersion* const local, co_await peek());
+      if (local == nullptr) co_return Unit{};
+      version_id_ = local->receipt.source.id;
+      CO_TRY_LET(const bool exists, co_await worker_.source.has(key_, local->receipt.source));
+      if (!exists) CO_TRY(co_await remove_deleted(*local));
+      // A store with another listing order yields this key at another time.
+      if (exists && !copies_ && !history_.empty()) add_finding("the source does not list it at this position");
+    }
+  }
+
+  Task<> remove_deleted(const ImportedVersion& local) {
+    version_id_ = local.receipt.source.id;
+    if (!copies_) {
+      add_finding("it was deleted at the source, and is still at Firn");
+      co_return Unit{};
+    }
+    const Result<> removed = co_await remove(local);
+    co_return unless_protected(removed);
+  }
+
+  Task<> remove(const ImportedVersion& local) {
+    metadata::RemoveImported command{destination_.bucket, destination_.fence, key_, local.receipt};
+    CO_TRY_LET(page_.newest, co_await metadata_.execute(std::move(command)));
+    if (local.state != State::gone) ++destination_.report->removed;
+    co_return Unit{};
+  }
+
+  /// A version that Firn protects does not keep the others of its key from being merged.
+  Result<> unless_protected(const Result<>& result) {
+    if (!is_among(result.code(), kProtected)) return result;
+    add_finding(describe(result.error()));
+    return {};
+  }
+
+  void add_finding(std::string reason) {
+    if (findings_.size() == kFindingsMax) {
+      ++omitted_;
+    } else {
+      findings_.push_back({key_, version_id_, std::move(reason)});
+    }
+  }
+
+  Worker& worker_;
+  const Destination& destination_;
+  metadata::Client& metadata_;
+  const bool copies_;
+  const History& history_;
+  const std::string& key_;
+  metadata::ImportedPage page_;
+  std::size_t position_ = 0;
+  std::string version_id_;  ///< The source's id of the version at hand.
+  std::vector<Finding> findings_;
+  std::uint64_t omitted_ = 0, listed_ = 0;
+};
+
+/// A key comes first among those that it is a prefix of.
+Task<History> list_again(Source& source, std::string key) {
+  Histories histories(source, key);
+  CO_TRY_LET(std::optional<History> first, co_await histories.next());
+  if (!first || first->key != key) first = History{.key = std::move(key)};
+  co_return *std::move(first);
+}
+
+bool may_pass(Errc code, int attempt) {
+  if (is_among(code, kPermanent) || is_among(code, kProtected)) return false;
+  return attempt < (code == Errc::bad_digest ? kDamagedAttemptsMax : kAttemptsMax);
+}
+
+}  // namespace
+
+Task<> sync_key(Worker& worker, Pass pass, History history) {
+  auto pause = kFirstPause;
+  for (int attempt = 1;; ++attempt, pause *= 3) {
+    const std::uint64_t commits = worker.commits;
+    KeySync sync(worker, pass, history);
+    const Result<> result = co_await sync.run();
+    CO_TRY(worker.session.running());
+    if (is_among(result.code(), kEndsRun)) co_return result;
+    const bool interrupted = result.code() == Errc::io_error || result.code() == Errc::request_timeout;
+    if (interrupted && worker.commits != commits) {
+      attempt = 1;
+      pause = kFirstPause;
+    }
+    if (result || !may_pass(result.error().code, attempt)) {
+      // An outage would fail every key in turn.
+      if (result.code() == Errc::durability_unavailable) co_return result;
+      if (interrupted || result.code() == Errc::access_denied) CO_TRY(co_await worker.source.ping());
+      sync.publish(result);
+      co_return Unit{};
+    }
+    CO_TRY(co_await worker.session.pause(pause));
+    if (result.code() != Errc::source_changed) continue;
+    CO_TRY_LET(history, co_await list_again(worker.source, history.key));
+  }
+}
+
+}  // namespace firn::importing

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <cstdint>
+
+#include "source.h"
+#include "transfer.h"
+
+namespace firn::importing {
+
+enum class Pass : std::uint8_t {
+  copy,     ///< Makes Firn's versions equal to the source's, and reports those for which that fails.
+  compare,  ///< Changes nothing, and reports each difference.
+};
+
+/// Merges the source's versions of one key with the imported ones, oldest first. `history` is empty for a key that
+/// only Firn lists. A version is removed as deleted only after the source has confirmed that it is gone.
+///
+/// It retries by itself. An error means that the run cannot continue.
+Task<> sync_key(Worker& worker, Pass pass, History history);
+
+}  // namespace firn::importing

@@ -1,0 +1,110 @@
+#include "report.h"
+
+#include <utility>
+
+#include "firn/base/clock.h"
+#include "firn/base/log.h"
+#include "firn/base/random_bytes.h"
+#include "firn/gateway/documents.h"
+#include "firn/objects/names.h"
+#include "firn/outbound/url.h"
+
+namespace firn::importing {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::size_t kTextBytesMax = 2048;
+
+/// JSON strings must be UTF-8, and a source can send any bytes.
+std::string shown(std::string_view text) {
+  text = text.substr(0, kTextBytesMax);
+  return objects::is_utf8(text) ? std::string(text) : outbound::percent_encode(text, " /:,");
+}
+
+json::object bucket_json(const BucketReport& bucket) {
+  return {{"name", shown(bucket.name)},
+          {"state", bucket.state.load()},
+          {"listed_versions", bucket.listed.load()},
+          {"copied_versions", bucket.copied.load()},
+          {"copied_bytes", bucket.copied_bytes.load()},
+          {"removed_versions", bucket.removed.load()},
+          {"updated_versions", bucket.updated.load()},
+          {"compared_versions", bucket.compared.load()},
+          {"unverified_versions", bucket.unverified.load()},
+          {"failures", bucket.failures.load()},
+          {"differences", bucket.differences.load()}};
+}
+
+}  // namespace
+
+std::string describe(const Error& failure) {
+  if (failure.message.empty() && !failure.detail.empty()) return failure.detail;
+  return gateway::documents::message_of(failure);
+}
+
+Report::Report(const Options& options)
+    : head_{{"id", to_string(random_uuid())},
+            {"state", "running"},
+            {"url", options.url},
+            {"refresh", options.refresh},
+            {"final", options.is_final},
+            {"started_unix_ms", system_clock_source().now_unix_ms()}} {}
+
+BucketReport& Report::add_bucket(std::string name) {
+  const std::scoped_lock lock(mutex_);
+  BucketReport& bucket = buckets_.emplace_back();
+  bucket.name = std::move(name);
+  return bucket;
+}
+
+void Report::note(std::string_view bucket, std::string_view text) {
+  log::info("import of {}: {}", bucket, text);
+  const std::scoped_lock lock(mutex_);
+  notes_.push_back(json::object{{"bucket", shown(bucket)}, {"text", shown(text)}});
+}
+
+void Report::fail(BucketReport& bucket, const Finding& finding) {
+  ++bucket.failures;
+  log::warn("import of {}/{} (version {}) failed: {}", bucket.name, finding.key, finding.version_id, finding.reason);
+  const std::scoped_lock lock(mutex_);
+  add(failures_, bucket, finding);
+}
+
+void Report::differ(BucketReport& bucket, const Finding& finding) {
+  ++bucket.differences;
+  log::info("import of {}/{} (version {}) differs: {}", bucket.name, finding.key, finding.version_id, finding.reason);
+  const std::scoped_lock lock(mutex_);
+  add(differences_, bucket, finding);
+}
+
+void Report::add(json::array& list, const BucketReport& bucket, const Finding& finding) {
+  if (list.size() == kFindingsMax) return;
+  list.push_back(json::object{{"bucket", shown(bucket.name)},
+                              {"key", shown(finding.key)},
+                              {"version_id", shown(finding.version_id)},
+                              {"reason", shown(finding.reason)}});
+}
+
+void Report::end(const Result<>& result) {
+  const std::scoped_lock lock(mutex_);
+  head_["ended_unix_ms"] = system_clock_source().now_unix_ms();
+  head_["state"] = "finished";
+  if (result) return;
+  head_["state"] = result.code() == Errc::cancelled ? "cancelled" : "failed";
+  head_["error"] = shown(describe(result.error()));
+}
+
+json::object Report::status() const {
+  const std::scoped_lock lock(mutex_);
+  json::object all = head_;
+  json::array buckets;
+  for (const BucketReport& bucket : buckets_) buckets.push_back(bucket_json(bucket));
+  all["buckets"] = std::move(buckets);
+  all["notes"] = notes_;
+  all["failures"] = failures_;
+  all["differences"] = differences_;
+  return all;
+}
+
+}  // namespace firn::importing

@@ -1,0 +1,84 @@
+#include "session.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+
+namespace firn::importing {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+/// A pause notices an abort after this time at most.
+constexpr std::chrono::milliseconds kAbortPoll{100};
+
+}  // namespace
+
+Session::Session(Runtime& given_runtime, objects::Store& given_store, Report& given_report, Options given_options,
+                 outbound::Origin origin)
+    : runtime(given_runtime),
+      store(given_store),
+      report(given_report),
+      options(std::move(given_options)),
+      origin_(std::move(origin)) {}
+
+std::shared_ptr<outbound::S3Client> Session::connect(const boost::asio::any_io_executor& executor, std::string bucket,
+                                                     std::string region) {
+  const outbound::Target target{
+      .origin = origin_, .ca_pem = options.ca_pem, .stall_timeout = std::chrono::seconds(options.timeout_seconds)};
+  auto client = std::make_shared<outbound::S3Client>(
+      executor, target,
+      outbound::S3Bucket{std::move(bucket), std::move(region), options.access_key, options.secret_key});
+  const std::scoped_lock lock(mutex_);
+  if (aborted_) client->close();
+  std::erase_if(clients_, [](const Client& each) { return each.second.expired(); });
+  clients_.emplace_back(executor, client);
+  return client;
+}
+
+void Session::abort(Error reason) {
+  const std::scoped_lock lock(mutex_);
+  if (aborted_) return;
+  reason_ = std::move(reason);
+  aborted_ = true;
+  for (const Client& each : clients_) {
+    boost::asio::post(each.first, [weak = each.second] {
+      if (const auto client = weak.lock()) client->close();
+    });
+  }
+}
+
+Result<> Session::running() const {
+  if (!aborted_) return {};
+  const std::scoped_lock lock(mutex_);
+  return reason_;
+}
+
+Task<> Session::pause(SteadyClock::duration duration) const {
+  const SteadyClock::time_point end = SteadyClock::now() + duration;
+  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
+  while (!aborted_ && SteadyClock::now() < end) {
+    timer.expires_at(std::min<SteadyClock::time_point>(end, SteadyClock::now() + kAbortPoll));
+    co_await timer.async_wait(boost::asio::use_awaitable);
+  }
+  co_return running();
+}
+
+Task<> Session::throttle(std::size_t bytes) {
+  if (options.bytes_per_second == 0) co_return running();
+  const std::chrono::duration<double> cost(static_cast<double>(bytes) / static_cast<double>(options.bytes_per_second));
+  SteadyClock::duration wait{};
+  {
+    const std::scoped_lock lock(mutex_);
+    const SteadyClock::time_point now = SteadyClock::now();
+    // The time of the read itself counts towards its cost.
+    paid_at_ = std::max<SteadyClock::time_point>(paid_at_, now - kAbortPoll) +
+               std::chrono::duration_cast<SteadyClock::duration>(cost);
+    wait = paid_at_ - now;
+  }
+  co_return co_await pause(wait);
+}
+
+}  // namespace firn::importing

@@ -1,0 +1,385 @@
+#include "transfer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "firn/base/digest.h"
+#include "firn/metadata/checksum.h"
+#include "firn/metadata/wire.h"
+#include "firn/objects/names.h"
+
+namespace firn::importing {
+namespace {
+
+using metadata::ChecksumAlgorithm;
+using metadata::ChecksumType;
+using metadata::Part;
+using outbound::Download;
+using Fields = Source::Fields;
+
+/// An interruption loses at most one piece, or one part of a multipart object.
+constexpr std::uint64_t kPieceBytes = 16 << 20;
+constexpr std::uint64_t kObjectBytesMax = 5ULL << 40;
+/// Keeps the traffic even under a bandwidth limit.
+constexpr std::size_t kThrottledReadBytes = 64 << 10;
+/// Part numbers may have gaps. The first part is looked for among so many.
+constexpr std::uint32_t kFirstPartMax = 16;
+/// The user metadata that marks an upload of the import. Its value identifies the source's version.
+constexpr std::string_view kUploadMark = "firn-import";
+
+/// The digests of all bytes of a version.
+struct Digests {
+  Digests(bool with_md5, ChecksumAlgorithm algorithm)
+      : md5(with_md5 ? ChecksumAlgorithm::md5 : ChecksumAlgorithm::none),
+        checksum(algorithm),
+        needs_bytes(with_md5 || algorithm != ChecksumAlgorithm::none) {}
+
+  void update(ByteView bytes) {
+    md5.update(bytes);
+    checksum.update(bytes);
+  }
+
+  metadata::RunningChecksum md5, checksum;
+  bool needs_bytes;
+};
+
+/// The body of one response. The store rejects it if it does not have `length_bytes`.
+class ResponseBody final : public objects::BodySource {
+ public:
+  /// `download` is null for an empty body.
+  ResponseBody(Worker& worker, std::unique_ptr<Download> download, std::uint64_t length_bytes, Digests& digests)
+      : worker_(worker), download_(std::move(download)), length_bytes_(length_bytes), digests_(digests) {}
+
+  std::uint64_t length_bytes() const override { return length_bytes_; }
+
+  Task<std::size_t> read(MutableBytes into) override {
+    if (!download_) co_return std::size_t{0};
+    if (worker_.session.options.bytes_per_second != 0) into = into.first(std::min(into.size(), kThrottledReadBytes));
+    CO_TRY_LET(const std::size_t count, co_await download_->read(into));
+    digests_.update(into.first(count));
+    worker_.destination.report->copied_bytes += count;
+    CO_TRY(co_await worker_.session.throttle(count));
+    co_return count;
+  }
+
+ private:
+  Worker& worker_;
+  std::unique_ptr<Download> download_;
+  std::uint64_t length_bytes_;
+  Digests& digests_;
+};
+
+const std::string* mark_of(const metadata::Upload& upload) {
+  const metadata::NameValues& values = upload.attributes.user_metadata;
+  return values.size() == 1 && values.front().first == kUploadMark ? &values.front().second : nullptr;
+}
+
+std::string etag_of_parts(const std::vector<Part>& parts) {
+  Hasher hasher(HashAlgorithm::md5);
+  for (const Part& part : parts) {
+    std::string raw;
+    if (from_hex(part.etag, raw)) hasher.update(as_bytes(raw));
+  }
+  return fmt::format("{}-{}", to_hex(hasher.finish()), parts.size());
+}
+
+std::string checksum_of_parts(const std::vector<Part>& parts, ChecksumAlgorithm algorithm) {
+  metadata::RunningChecksum checksum(algorithm);
+  for (const Part& part : parts) checksum.update(as_bytes(part.checksum.value));
+  return checksum.finish();
+}
+
+Error wrong_range() { return client_error(Errc::invalid_part, "the source does not serve the requested range"); }
+
+std::string lower_case(std::string text) {
+  for (char& letter : text) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter | 0x20) : letter;
+  return text;
+}
+
+/// The copy of one version that has bytes.
+class Transfer {
+ public:
+  Transfer(Worker& worker, metadata::ImportVersion& command)
+      : worker_(worker),
+        store_(worker.session.store),
+        command_(command),
+        key_(command.key),
+        version_(command.source),
+        etag_parts_(parts_of_etag(version_.etag)) {}
+
+  /// Stores the bytes, and completes the command.
+  Task<> prepare() {
+    if (version_.size_bytes > kObjectBytesMax) co_return client_error(Errc::invalid_request, "it is larger than 5 TiB");
+    if (version_.size_bytes <= kPieceBytes && etag_parts_.value_or(0) <= 1) {
+      CO_TRY(co_await fetch_whole());
+    } else {
+      CO_TRY(co_await fetch_pieces());
+    }
+    if (const Result<> verified = verify(); !verified) {
+      if (command_.upload) CO_TRY(co_await store_.abort_upload(command_.bucket, key_, *command_.upload));
+      co_return verified;
+    }
+    command_.attributes = std::move(headers_.attributes);
+    if (headers_.has_tags) {
+      CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(key_, version_));
+    }
+    co_return Unit{};
+  }
+
+  void committed() {
+    if (staged_.committed) staged_.committed();
+    BucketReport& report = *worker_.destination.report;
+    if (!verified_) ++report.unverified;
+    if (headers_.encrypted) ++report.decrypted;
+    if (!etag_parts_) ++report.new_etags;
+  }
+
+ private:
+  Task<> fetch_whole() {
+    const Fields none;
+    CO_TRY_LET(auto download, co_await worker_.source.get(key_, version_, none, none));
+    CO_TRY_LET(headers_, parse_object_headers(download->head()));
+    digests_.emplace(true, headers_.checksum.algorithm);
+    ResponseBody body(worker_, std::move(download), version_.size_bytes, *digests_);
+    CO_TRY_LET(staged_, co_await store_.stage(command_.bucket, body));
+    command_.body = std::move(staged_.ref);
+    co_return Unit{};
+  }
+
+  Task<> fetch_pieces() {
+    const Fields none;
+    CO_TRY_LET(const outbound::Response head, co_await worker_.source.head(key_, version_, none));
+    CO_TRY_LET(headers_, parse_object_headers(head));
+    // Not every store counts the tags in the response to a HEAD.
+    headers_.has_tags = true;
+    CO_TRY_LET(by_parts_, co_await serves_parts());
+    Result<> fetched = co_await fetch_into_upload();
+    if (by_parts_ && fetched.code() == Errc::invalid_part) {
+      // MinIO serves the wrong parts of an upload that skipped part numbers.
+      CO_TRY(co_await store_.abort_upload(command_.bucket, key_, upload_.id));
+      by_parts_ = false;
+      fetched = co_await fetch_into_upload();
+    }
+    CO_TRY(fetched);
+    for (const Part& piece : pieces_) {
+      command_.body.slices.insert(command_.body.slices.end(), piece.slices.begin(), piece.slices.end());
+    }
+    co_return Unit{};
+  }
+
+  /// Errc::invalid_part if the pieces that the store serves do not add up to the object.
+  Task<> fetch_into_upload() {
+    const bool one_part = etag_parts_.value_or(0) <= 1;
+    digests_.emplace(one_part, one_part || !is_composite() ? headers_.checksum.algorithm : ChecksumAlgorithm::none);
+    pieces_.clear();
+    offset_ = 0;
+    CO_TRY(co_await open_upload());
+    CO_TRY(co_await resume());
+    std::uint32_t number = pieces_.empty() ? 1 : pieces_.back().number + 1;
+    for (; offset_ < version_.size_bytes || (by_parts_ && pieces_.size() < *etag_parts_); ++number) {
+      if (number > objects::kPartNumberMax) co_return wrong_range();
+      CO_TRY(co_await fetch_piece(number));
+    }
+    co_return Unit{};
+  }
+
+  /// The upload may have skipped a part's number, or the object may have been replaced by one with fewer parts.
+  Task<> expect_unchanged() {
+    const Fields none;
+    CO_TRY(co_await worker_.source.head(key_, version_, none));
+    co_return Unit{};
+  }
+
+  bool is_composite() const { return headers_.checksum.type == ChecksumType::composite; }
+
+  /// Whether the store serves the parts that the ETag counts by their numbers.
+  Task<bool> serves_parts() {
+    if (etag_parts_.value_or(0) <= 1) co_return false;
+    for (std::uint32_t number = 1; number <= kFirstPartMax; ++number) {
+      Fields query;
+      query.emplace_back("partNumber", std::to_string(number));
+      const auto head = co_await worker_.source.head(key_, version_, std::move(query));
+      if (head.code() == Errc::invalid_range) continue;
+      if (head.code() == Errc::not_implemented || head.code() == Errc::unreadable_source) break;
+      if (!head) co_return head.error();
+      co_return parse_number(head->header("x-amz-mp-parts-count")) ==
+          etag_parts_&& parse_number(head->header("content-length")) <= objects::kPutBytesMax;
+    }
+    co_return false;
+  }
+
+  Task<> open_upload() {
+    const std::string mark = to_hex(sha256(as_bytes(
+        fmt::format("{} {} {}", by_parts_, to_hex(headers_.checksum.value), metadata::wire::encode(version_)))));
+    const metadata::UploadQuery query{.bucket = command_.bucket, .prefix = key_};
+    CO_TRY_LET(const metadata::UploadPage page, co_await store_.list_uploads(query));
+    const auto found = std::ranges::find_if(page.uploads, [&](const metadata::Upload& each) {
+      return each.key == key_ && mark_of(each) != nullptr && *mark_of(each) == mark;
+    });
+    if (found != page.uploads.end()) {
+      upload_ = *found;
+    } else {
+      metadata::Upload wanted{.key = key_};
+      wanted.attributes.user_metadata.emplace_back(kUploadMark, mark);
+      CO_TRY_LET(upload_, co_await store_.create_upload(command_.bucket, std::move(wanted)));
+    }
+    command_.upload = upload_.id;
+    co_return Unit{};
+  }
+
+  /// Takes over the pieces of earlier attempts, and reads them back for the digests.
+  Task<> resume() {
+    for (std::uint32_t marker = 0;;) {
+      CO_TRY_LET(auto page,
+                 co_await store_.list_parts(command_.bucket, key_, upload_.id, marker, metadata::kPageRowsMax));
+      for (Part& piece : page.parts) {
+        // Only a record can be read with its inline bytes. Such a piece is small, and is fetched again.
+        if (piece.size_bytes <= metadata::kInlineBytesMax) co_return Unit{};
+        if (digests_->needs_bytes) CO_TRY(co_await read_back(piece));
+        offset_ += piece.size_bytes;
+        pieces_.push_back(std::move(piece));
+      }
+      if (!page.truncated) co_return Unit{};
+      marker = page.next_part_number_marker;
+    }
+  }
+
+  Task<> read_back(const Part& piece) {
+    const metadata::FoundObject found{.object = {.size_bytes = piece.size_bytes, .slices = piece.slices}};
+    CO_TRY_LET(const auto reader, store_.read(found, {0, piece.size_bytes}));
+    CO_TRY(co_await reader->prepare());
+    while (true) {
+      CO_TRY_LET(const ByteView bytes, co_await reader->next());
+      if (bytes.empty()) co_return worker_.session.running();
+      digests_->update(bytes);
+    }
+  }
+
+  Task<> fetch_piece(std::uint32_t number) {
+    const std::uint64_t size = version_.size_bytes, rest = size - offset_;
+    std::uint64_t length = std::min(rest, std::max(kPieceBytes, size / objects::kPartNumberMax + 1));
+    std::unique_ptr<Download> download;
+    if (rest > 0) {
+      Fields query, headers;
+      if (by_parts_) query.emplace_back("partNumber", std::to_string(number));
+      if (!by_parts_) headers.emplace_back("range", fmt::format("bytes={}-{}", offset_, offset_ + length - 1));
+      auto opened = co_await worker_.source.get(key_, version_, std::move(query), std::move(headers));
+      if (by_parts_ && opened.code() == Errc::invalid_range) co_return co_await expect_unchanged();
+      CO_TRY_LET(download, std::move(opened));
+      if (by_parts_) length = parse_number(download->head().header("content-length")).value_or(0);
+      const std::string expected = fmt::format("bytes {}-{}/{}", offset_, offset_ + length - 1, size);
+      if (length == 0 || length > std::min(rest, objects::kPutBytesMax) ||
+          (length != size && download->head().header("content-range") != expected)) {
+        co_return wrong_range();
+      }
+    }
+    ResponseBody body(worker_, std::move(download), length, *digests_);
+    objects::PartRequest request{.bucket = command_.bucket, .key = key_, .upload = upload_, .number = number};
+    request.integrity.kept = by_parts_ && is_composite() ? headers_.checksum.algorithm : ChecksumAlgorithm::none;
+    CO_TRY_LET(Part piece, co_await store_.put_part(std::move(request), body));
+    pieces_.push_back(std::move(piece));
+    offset_ += length;
+    ++worker_.commits;
+    co_return Unit{};
+  }
+
+  /// One matching digest proves the transfer. Sets the command's ETag, checksum and parts.
+  Result<> verify() {
+    const std::string md5_digits = to_hex(digests_->md5.finish());
+    const metadata::Checksum& stated = headers_.checksum;
+    std::string checksum = digests_->checksum.finish();
+    std::vector<Part> parts;
+    if (by_parts_) parts = std::move(pieces_);
+    if (etag_parts_ == 1U) {
+      parts.push_back(
+          {.number = 1, .size_bytes = version_.size_bytes, .etag = md5_digits, .checksum = {.value = checksum}});
+    }
+    if (is_composite()) checksum = parts.empty() ? "" : checksum_of_parts(parts, stated.algorithm);
+    const bool checksum_matches = !checksum.empty() && checksum == stated.value;
+
+    command_.etag = etag_parts_ ? lower_case(version_.etag) : md5_digits;
+    std::string etag;
+    if (etag_parts_ == 0U) etag = md5_digits;
+    if (!parts.empty()) etag = etag_of_parts(parts);
+    verified_ = checksum_matches || etag == command_.etag;
+    // The ETag of an encrypted object need not be a digest of its bytes.
+    const bool etag_must_match = !etag.empty() && !headers_.encrypted && !worker_.session.options.accept_etag_mismatch;
+    if (!verified_ && !checksum.empty()) {
+      return client_error(Errc::bad_digest, "the received bytes do not match the source's checksum");
+    }
+    if (!verified_ && etag_must_match) {
+      return client_error(Errc::bad_digest, "the received bytes do not match the source's ETag");
+    }
+    if (checksum_matches) command_.checksum = stated;
+    for (const Part& part : parts) {
+      command_.parts.push_back(
+          {part.number, part.size_bytes, checksum_matches && is_composite() ? part.checksum.value : ""});
+    }
+    return {};
+  }
+
+  Worker& worker_;
+  objects::Store& store_;
+  metadata::ImportVersion& command_;
+  const std::string& key_;
+  const SourceVersion& version_;
+  const std::optional<std::uint32_t> etag_parts_;
+  ObjectHeaders headers_;
+  std::optional<Digests> digests_;
+  objects::StagedBody staged_;
+  metadata::Upload upload_;
+  std::vector<Part> pieces_;
+  std::uint64_t offset_ = 0;
+  bool by_parts_ = false;  ///< The pieces are the source's parts, and not ranges.
+  bool verified_ = false;
+};
+
+}  // namespace
+
+Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& key, const SourceVersion& version,
+                                           metadata::NewestVersion newest) {
+  const Destination& destination = worker.destination;
+  metadata::ImportVersion command{
+      .bucket = destination.bucket, .fence = destination.fence, .key = key, .newest = newest, .source = version};
+  Transfer transfer(worker, command);
+  if (!version.delete_marker) CO_TRY(co_await transfer.prepare());
+  CO_TRY_LET(newest, co_await worker.session.store.metadata().execute(command));
+  if (!version.delete_marker) transfer.committed();
+  ++destination.report->copied;
+  ++worker.commits;
+  co_return newest;
+}
+
+Task<metadata::Attributes> read_tags_and_lock(Worker& worker, const std::string& key, const SourceVersion& version) {
+  metadata::Attributes attributes;
+  if (worker.destination.object_lock) {
+    const Fields none;
+    CO_TRY_LET(const outbound::Response head, co_await worker.source.head(key, version, none));
+    CO_TRY_LET(const ObjectHeaders headers, parse_object_headers(head));
+    attributes.retention = headers.attributes.retention;
+    attributes.legal_hold = headers.attributes.legal_hold;
+  }
+  CO_TRY_LET(attributes.tags, co_await worker.source.tags(key, version));
+  co_return attributes;
+}
+
+Task<> abort_unfinished_copies(objects::Store& store, BucketId bucket) {
+  for (metadata::UploadQuery query{.bucket = bucket};;) {
+    CO_TRY_LET(const metadata::UploadPage page, co_await store.list_uploads(query));
+    for (const metadata::Upload& upload : page.uploads) {
+      if (mark_of(upload) == nullptr) continue;
+      const Result<> aborted = co_await store.abort_upload(bucket, upload.key, upload.id);
+      if (aborted.code() != Errc::no_such_upload) CO_TRY(aborted);
+    }
+    if (!page.truncated) co_return Unit{};
+    query.key_marker = page.next_key_marker;
+    query.upload_id_marker = page.next_upload_id_marker;
+  }
+}
+
+}  // namespace firn::importing

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "firn/metadata/import.h"
+#include "session.h"
+#include "source.h"
+
+namespace firn::importing {
+
+/// The state of one of a bucket's parallel tasks.
+struct Worker {
+  Session& session;
+  const Destination& destination;
+  Source& source;
+  std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
+};
+
+/// Copies one version or delete marker on top of `newest`. The pieces of a large version wait in a multipart upload,
+/// from which a later attempt continues. Errc::bad_digest if the bytes contradict the source's ETag and checksum.
+Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& key, const SourceVersion& version,
+                                           metadata::NewestVersion newest);
+
+/// The tags, retention and legal hold that the version has at the source now.
+Task<metadata::Attributes> read_tags_and_lock(Worker& worker, const std::string& key, const SourceVersion& version);
+
+/// Aborts the uploads that `copy_version` has left in the bucket.
+Task<> abort_unfinished_copies(objects::Store& store, BucketId bucket);
+
+}  // namespace firn::importing
