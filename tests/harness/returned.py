@@ -1,6 +1,7 @@
 """Forks between sites, and the buckets in which a returning site keeps its unreplicated changes."""
 
 import json
+import socket
 
 import pytest
 from botocore.exceptions import ClientError
@@ -20,6 +21,20 @@ def error_of(call, **arguments):
         call(**arguments)
     response = raised.value.response
     return response["ResponseMetadata"]["HTTPStatusCode"], response["Error"]["Code"], response["Error"]["Message"]
+
+
+def begin_put(site, bucket, length):
+    """The connection of a PUT that has sent its head, and waits for 100 Continue."""
+    client = site.server.client(signature_version="s3v4")
+    host, target = client.generate_presigned_url("put_object", {"Bucket": bucket, "Key": "slow"}).split("/", 3)[2:]
+    connection = socket.create_connection((site.server.host, site.server.port), timeout=60)
+    head = f"PUT /{target} HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\nExpect: 100-continue\r\n\r\n"
+    connection.sendall(head.encode())
+    return connection
+
+
+def status_line(connection):
+    return connection.recv(4096).split(b"\r\n")[0]
 
 
 def fail_over(old, new):

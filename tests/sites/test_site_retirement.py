@@ -13,11 +13,14 @@ from harness.returned import (
     assert_consistent,
     await_removals,
     await_returned,
+    begin_put,
     bucket_names,
     error_of,
     fail_over,
     identities,
+    status_line,
 )
+from harness.site_proxy import proxy_for  # noqa: F401
 from harness.sites import Site, contents, eventually, make_site, pair  # noqa: F401
 
 RETIREMENT_DELAY_SECONDS = 2
@@ -103,6 +106,7 @@ def test_a_returning_writer_keeps_every_unreplicated_version_aside(pair, rng, fu
     assert_consistent(east.server)
 
 
+@pytest.mark.faults_only
 def test_the_report_lists_lost_table_commits_and_continues_on_further_pages(pair):  # noqa: F811
     east, west = pair
     name = "w" * 63
@@ -174,6 +178,30 @@ def test_a_deletion_at_a_former_writer_does_not_reach_the_promoted_site(pair):  
     east.server.start()
     west.settle()
     assert keys_at(east, "lake") == keys_at(west, "lake") == ["key"]
+
+
+@pytest.mark.faults_only
+def test_a_write_that_outlasts_its_bucket_is_not_acknowledged(make_site, proxy_for):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    links = proxy_for(east), proxy_for(west)
+    east.s3.create_bucket(Bucket="lake")
+    east.add(west)
+    east.settle()
+    for link in links:
+        link.cut()
+    put(east, "lake", "unreplicated", b"body")
+    with begin_put(east, "lake", 100_000) as connection:
+        assert status_line(connection) == b"HTTP/1.1 100 Continue"
+        west.firn.json("site", "promote", "--force")
+        for link in links:
+            link.heal()
+        sent = 0
+        while "lake-returned-1" not in bucket_names(east):
+            assert sent < 99_000
+            sent += connection.send(bytes(100))
+            time.sleep(0.1)
+        connection.sendall(bytes(100_000 - sent))
+        assert status_line(connection) == b"HTTP/1.1 503 Service Unavailable"
 
 
 def read_until_swapped(node, buckets):

@@ -1,12 +1,19 @@
 """The requests that a replica rejects, and writers that come back from a backup or without any data."""
 
 import shutil
-import socket
 
 import pytest
 from s3.test_administration import remove_metadata, restore
 
-from harness.returned import assert_consistent, await_returned, bucket_names, error_of, identities
+from harness.returned import (
+    assert_consistent,
+    await_returned,
+    begin_put,
+    bucket_names,
+    error_of,
+    identities,
+    status_line,
+)
 from harness.site_proxy import DROP, proxy_for  # noqa: F401
 from harness.sites import contents, eventually, make_site, pair  # noqa: F401
 
@@ -21,17 +28,6 @@ def restore_from(site, backup):
 
 def states(site, replica):
     return {row["bucket"]: row["state"] for row in site.replicas(replica.name)}
-
-
-def response_to_head_alone(site, bucket):
-    """The status line for a PUT whose client waits for 100 Continue."""
-    url = site.server.client(signature_version="s3v4").generate_presigned_url("put_object",
-                                                                              {"Bucket": bucket, "Key": "large"})
-    host, target = url.split("/", 3)[2:]
-    with socket.create_connection((site.server.host, site.server.port), timeout=60) as connection:
-        connection.sendall(f"PUT /{target} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 100000\r\n"
-                           "Expect: 100-continue\r\n\r\n".encode())
-        return connection.recv(4096).split(b"\r\n")[0]
 
 
 def test_a_replica_is_unavailable_and_then_rejects_writes(make_site, proxy_for):  # noqa: F811
@@ -53,8 +49,9 @@ def test_a_replica_is_unavailable_and_then_rejects_writes(make_site, proxy_for):
     east.settle()
     west.server.restart()
     assert west.s3.get_object(Bucket="lake", Key="key")["Body"].read() == b"body"
-    assert (response_to_head_alone(east, "lake"), response_to_head_alone(west, "lake")) == (
-        b"HTTP/1.1 100 Continue", b"HTTP/1.1 403 Forbidden")
+    for site, expected in (east, b"HTTP/1.1 100 Continue"), (west, b"HTTP/1.1 403 Forbidden"):
+        with begin_put(site, "lake", 100_000) as connection:
+            assert status_line(connection) == expected
     for call, arguments in (
         (west.s3.put_object, {"Bucket": "lake", "Key": "key", "Body": b"other"}),
         (west.s3.delete_object, {"Bucket": "lake", "Key": "missing"}),

@@ -343,7 +343,7 @@ TEST_F(Objects, StayOnTheAskedVersionWhenAReadStartsOver) {
 }
 
 TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
-  metadata.finds = 0;
+  metadata.finds = metadata.typed_reads = 0;
   put("k", "text");
   for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
   EXPECT_EQ(metadata.finds, 3U);
