@@ -127,20 +127,19 @@ Result<> list_table(Context& context, Table& table, const Table& theirs) {
   return listed;
 }
 
-/// Pins are not replicated. A view has only one, which follows from its row. A table is pinned, and its stale pins are
-/// released, when this site becomes the writer.
+/// Pins are not replicated. Like a registration, this pins only the metadata file. A table's other files are pinned,
+/// and its stale pins released, when this site becomes the writer.
 Result<> reset_pins(Context& context, Table& table, const std::string& previous_key) {
-  if (table.kind == TableKind::table) {
-    table.fully_pinned = false;
-    unsettle(context, table);
-    const std::string marker = entry_suffix(kReplayedTablesKind, {});
-    TRY_LET(const auto marked, kEntryRows.get<Entry>(context.state, table.bucket, marker));
-    if (!marked) kEntryRows.put(context.state, table.bucket, marker, Entry{.revision = revision_of(context)});
-    return {};
-  }
-  const std::string key = metadata_key(table);
+  const std::string key = table.state == TableState::live || table.purge ? metadata_key(table) : std::string();
   if (key != previous_key) TRY(remove_pins(context, table, {previous_key}));
-  return table.state == TableState::live && !key.empty() ? add_pin(context, table, key) : Result<>();
+  if (!key.empty()) TRY(add_pin(context, table, key));
+  if (table.kind != TableKind::table) return {};
+  table.fully_pinned = false;
+  unsettle(context, table);
+  const std::string marker = entry_suffix(kReplayedTablesKind, {});
+  TRY_LET(const auto marked, kEntryRows.get<Entry>(context.state, table.bucket, marker));
+  if (!marked) kEntryRows.put(context.state, table.bucket, marker, Entry{.revision = revision_of(context)});
+  return {};
 }
 
 Result<> replay_table(Context& context, BucketId bucket, const Change& change) {

@@ -55,8 +55,8 @@ class Racers:
                 yield self
             finally:
                 self.stopping.set()
-            for thread in threads:
-                thread.result()
+                for thread in threads:
+                    thread.result()
 
     def await_wins(self, site):
         first = len(self.won)
@@ -76,6 +76,7 @@ class Racers:
 def racers_on(east, west):
     for bucket in ("one", "two"):
         east.s3.create_bucket(Bucket=bucket)
+    east.settle()
     return Racers([east, west], ["one", "two"])
 
 
@@ -137,6 +138,7 @@ def test_switchover_changes_nothing_unless_the_target_can_take_over(pair):  # no
 def test_promotion_reports_the_loss_and_a_returning_writer_is_fenced_at_start(pair):  # noqa: F811
     east, west = pair
     east.s3.create_bucket(Bucket="data")
+    east.settle()
     east.s3.put_object(Bucket="data", Key="replicated", Body=b"1")
     lose_writer(east, west, lambda: east.s3.put_object(Bucket="data", Key="late", Body=b"2"))
 

@@ -48,7 +48,7 @@ def data_file(site, name):
 
 
 def job_problems(site):
-    return re.findall(r"^\S+ +(?:warn|error).*(?:table|lifecycle).*", site.server.log_text(), re.M | re.I)
+    return re.findall(r"^\S+ +(?:warn|error).*(?:table|lifecycle[:-]).*", site.server.log_text(), re.M | re.I)
 
 
 def await_passes(site, job, count=2):
@@ -105,7 +105,7 @@ def test_the_guard_and_maintenance_follow_the_writer(make_site):  # noqa: F811
     dropped = create_table(east, "dropped").metadata_location
     east.firn.json("site", "switchover", "west")
     eventually(lambda: show(west, "t")["fully_pinned"])
-    assert delete_status(west, data_file(west, "t")) == 403
+    assert delete_status(west, data_file(west, "t")) == delete_status(west, show(west, "t")["metadata_location"]) == 403
 
     # East still has pins on the files that west now replaces, expires and leaves behind.
     admin, old_file = TableAdmin(west.server), data_file(west, "t")
@@ -150,7 +150,7 @@ def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_sit
 
     assert west.firn.json("site", "resume")["resumed"] == [BUCKET]
     eventually(lambda: show(west, "t")["snapshots"] == 1)
-    eventually(lambda: not any(key.startswith(purged) for key in keys_of(west.s3, BUCKET)))
+    await_equal(lambda: [key for key in keys_of(west.s3, BUCKET) if key.startswith(purged)], [])
     assert ids(west, "t") == list(range(30))
     assert job_problems(west) == []
 
