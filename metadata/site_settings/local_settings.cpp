@@ -7,6 +7,7 @@
 #include "apply/catalog.h"
 #include "changes/change_rows.h"
 #include "firn/metadata/due_keys.h"
+#include "firn/metadata/import.h"
 #include "firn/metadata/site_settings.h"
 #include "firn/metadata/sites.h"
 #include "site_settings/replay_setting.h"
@@ -30,11 +31,9 @@ std::string_view kind_of_entry(std::string_view row) {
   return suffix.substr(0, suffix.find('\0'));
 }
 
-Result<> copy_local_entries(Context& context, BucketId from, BucketId shadow) {
-  const std::string prefix = kEntryRows.key(from);
-  const std::string end = end_of_prefix(prefix);
+Result<> copy_local_entries(Context& context, const std::string& begin, const std::string& end, BucketId shadow) {
   std::vector<std::pair<std::string, Entry>> entries;
-  const auto cursor = context.state.scan(kEntryRows.family, prefix, end);
+  const auto cursor = context.state.scan(kEntryRows.family, begin, end);
   for (; cursor->valid(); cursor->next()) {
     const std::string_view kind = kind_of_entry(cursor->key());
     if (is_replicated_kind(kind) || kind == kLocalOnlyKind) continue;
@@ -134,7 +133,10 @@ Result<> reset_lifecycle_consumer(Context& context, BucketId bucket, bool has_ru
 }
 
 Result<> inherit_local_settings(Context& context, BucketId from, BucketId shadow) {
-  TRY(copy_local_entries(context, from, shadow));
+  // An import has one receipt per version, which is valid only in its own bucket. Other kinds have few entries.
+  const std::string receipts = kEntryRows.key(from, entry_suffix(kImportReceiptKind, {}));
+  TRY(copy_local_entries(context, kEntryRows.key(from), receipts, shadow));
+  TRY(copy_local_entries(context, end_of_prefix(receipts), end_of_prefix(kEntryRows.key(from)), shadow));
   TRY_LET(const LogHead old_head, load_head(context.state, from));
   TRY_LET(const LogHead new_head, load_head(context.state, shadow));
   TRY_LET(const std::vector<Consumer> consumers, load_consumers(context.state, from));

@@ -10,7 +10,17 @@ from harness.catalog import SCHEMA, Rest, failure, set_property, table_path
 from harness.catalog_proxy import CatalogProxy
 from harness.events import make_webhook  # noqa: F401
 from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, keys_of, put_rules, rule
-from harness.site_tables import BUCKET, append, catalog_of, create_table, create_warehouse, ids, key_of, show
+from harness.site_tables import (
+    BUCKET,
+    append,
+    catalog_of,
+    create_table,
+    create_warehouse,
+    ids,
+    key_of,
+    lose_writer,
+    show,
+)
 from harness.sites import eventually, make_site, pair  # noqa: F401
 from harness.small_catalog import SmallCatalog
 from harness.table_admin import AUTOMATIC, TableAdmin
@@ -81,6 +91,8 @@ def test_a_replica_serves_the_catalog_and_rejects_changes(make_site):  # noqa: F
     rest.ok("POST", table_path("v", kind="views"), set_property("x"))
     catalog.update_namespace_properties("db.inner", updates={"owner": "b"})
     catalog.drop_namespace("gone")
+    purged = key_of(create_table(east, "purged").location())
+    catalog.purge_table("db.purged")
     TableAdmin(east.server).policy(BUCKET, min_input_files=7)
     east.settle()
     assert describe(west) == describe(east)
@@ -94,6 +106,9 @@ def test_a_replica_serves_the_catalog_and_rejects_changes(make_site):  # noqa: F
     assert failure(replica.send("DELETE", table_path("kept"))) == (403, "ForbiddenException")
     assert "replica" in TableAdmin(west.server).compact(f"{BUCKET}/db.kept")["reason"]
     assert "replica" in show(west, "kept")["obstacle"] and not show(west, "kept")["fully_pinned"]
+    await_equal(lambda: [key for key in keys_of(west.s3, BUCKET) if key.startswith(purged)], [])
+    await_passes(east, "table-pins", 1)
+    east.firn.json("site", "verify")
     west.firn.json("verify")
 
 
@@ -235,3 +250,15 @@ def test_only_the_writer_sends_events(pair, make_webhook):  # noqa: F811
     for site, hook in hooks.items():
         events.await_delivery(site.server, "hook")
         assert list(hook.events()) == [("data", f"from-{site.name}")]
+
+    # A resync replaces west's bucket. Its notification configuration stays.
+    lose_writer(west, east, lambda: west.s3.put_object(Bucket="data", Key="unreplicated", Body=b"3"))
+    east.firn.json("site", "promote", "--force")
+    east.s3.put_object(Bucket="data", Key="promoted", Body=b"4")
+    west.server.start()
+    east.firn.json("site", "switchover", "west")
+    events.await_delivery(west.server, "hook")
+    west.s3.put_object(Bucket="data", Key="resynced", Body=b"5")
+    eventually(lambda: ("data", "resynced") in hooks[west].events() and ("data", "promoted") in hooks[east].events())
+    assert ("data", "promoted") not in hooks[west].events()
+    west.firn.json("verify")
