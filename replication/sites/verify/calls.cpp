@@ -1,8 +1,0 @@
-#include "firn/replication/calls.h"
-
-namespace firn::replication {
-
-// SKELETON
-void serve_verification(Calls&, const Services&) {}
-
-}  // namespace firn::replication
