@@ -1,8 +1,8 @@
 """Measures site replication, for Firn and for MinIO.
 
-Every site is one server with six drives and 4+2 coding. Replication's CPU time is that of both sites while they take and
-replicate a load, less that of a lone site for the same load. The link of the rate and lag rows has 50 ms of delay in
-each direction, and needs root, vde2 and nftables.
+Every site is one server with six drives and 4+2 coding. Replication's CPU time is that of both sites while they take
+and replicate a load, less that of a lone site for the same load. The link of the row `rate` has 50 ms of delay in each
+direction, and needs root, vde2 and nftables.
 """
 
 import argparse
