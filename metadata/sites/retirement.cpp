@@ -8,6 +8,7 @@
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/site_settings.h"
 #include "lifecycle/due_rows.h"
+#include "replay/holes.h"
 #include "rows/bytes.h"
 #include "site_settings/replay_setting.h"
 #include "sites/site_rows.h"
@@ -103,13 +104,13 @@ class Step {
     TRY_LET(const auto binding, load_binding(context_.state, named->id));
     // A successor that has left replication since has no binding.
     const bool same = binding ? binding->uuid == own.uuid : named->id == own.counterpart;
-    if (same) successor_ = named->id;
+    if (same) successor_ = binding.value_or(Binding{.bucket = named->id});
     return {};
   }
 
   Result<std::optional<KeyedVersion>> find_in_successor(std::string_view key, std::optional<VersionId> version) const {
     if (!successor_) return std::optional<KeyedVersion>();
-    return load_version(context_.state, *successor_, key, version);
+    return load_version(context_.state, successor_->bucket, key, version);
   }
 
   Result<> read_log() {
@@ -183,6 +184,11 @@ class Step {
 
   Result<bool> is_kept(std::string_view key, const Object& version) const {
     if (version.delete_marker || state_.reason == Retirement::Reason::discarded) return false;
+    if (successor_) {
+      // The source could not read the version, so this may be the last good copy.
+      TRY_LET(const bool skipped, is_hole(context_.state, *successor_, key, version.version));
+      if (skipped) return true;
+    }
     TRY_LET(const auto mark,
             get_row(context_.state, kChangedVersionRows.family, mark_key(bucket_, key, version.version)));
     const bool changed = mark || state_.log_trimmed;
@@ -190,7 +196,11 @@ class Step {
     if (!changed && !locked) return false;
     TRY_LET(const auto other, find_in_successor(key, version.version));
     if (!other) return true;
-    return changed ? hash_record(other->object) != hash_record(version) : !is_same_version(other->object, version);
+    if (changed) return hash_record(other->object) != hash_record(version);
+    // A writer with a wrong clock may have shortened compliance retention.
+    const Retention& retention = other->object.attributes.retention;
+    return !is_same_version(other->object, version) ||
+           !check_retention_change(version.attributes.retention, retention, context_.command_ms, true);
   }
 
   Result<> sweep() {
@@ -287,7 +297,7 @@ class Step {
   Context& context_;
   Retirement& state_;
   const BucketId bucket_;
-  std::optional<BucketId> successor_;
+  std::optional<Binding> successor_;
 };
 
 Result<std::optional<Retirement>> advance_retirement(Context& context, const AdvanceRetirement& command) {

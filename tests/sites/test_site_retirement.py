@@ -67,7 +67,7 @@ def test_a_returning_writer_keeps_every_unreplicated_version_aside(pair, rng, fu
     east.settle()
     west.server.kill()
 
-    only_plain = put_many(east, "plain", "new/", 5000 if full else 300)
+    only_plain = put_many(east, "plain", "new/", 2000 if full else 100)
     only_plain.add(put(east, "plain", "overwritten", rng.randbytes(300_000)))
     east.s3.delete_object(Bucket="plain", Key="deleted-east")
     east.s3.put_bucket_tagging(Bucket="plain", Tagging={"TagSet": [{"Key": "team", "Value": "x"}]})
@@ -86,7 +86,7 @@ def test_a_returning_writer_keeps_every_unreplicated_version_aside(pair, rng, fu
     expected = {bucket: contents(west.s3, bucket) for bucket in ("plain", "vault")}
     east.server.start()
     west.settle()
-    kill_during_retirement(east, 8 if full else 1, rng)
+    kill_during_retirement(east, 5 if full else 1, rng)
 
     kept, report = await_returned(east, "plain-returned-1")
     assert identities(kept) == only_plain

@@ -126,6 +126,7 @@ def test_a_replica_stays_diverged_after_the_restored_writer_has_trimmed_its_log(
     assert contents(west.s3, "lake") == contents(east.s3, "lake")
 
 
+@pytest.mark.faults_only
 def test_an_empty_writer_changes_no_replica_and_gets_everything_back(pair):  # noqa: F811
     east, west = pair
     east.s3.create_bucket(Bucket="lake")

@@ -5,8 +5,11 @@
 #include <thread>
 #include <vector>
 
+#include "firn/metadata/replay.h"
+#include "firn/metadata/retired_buckets.h"
 #include "groups/group_backup.h"
 #include "machine.h"
+#include "sites/commands.h"
 #include "test_cluster.h"
 
 /// A cluster whose buckets are divided among two metadata groups.
@@ -143,6 +146,31 @@ TEST_F(Groups, SeeNoBucketInANameAloneAndLetItBeMadeAgain) {
   EXPECT_GT(again->id, buckets[1].id);
   EXPECT_EQ(cluster.run(client(1).find_bucket("b")).value().id, again->id);
   EXPECT_TRUE(cluster.run(client(1).put_object(put_inline(again->id, "key", "body"))));
+}
+
+TEST_F(Groups, FindAShadowWhoseSwapWasInterruptedBeforeGroupZeroLearnedOfIt) {
+  begin();
+  ASSERT_TRUE(cluster.run(cluster.node(1).raise_level()));
+  const SyncStart start{.uuid = gateway(9), .terms = {{.number = 1, .writer = {.id = gateway(2)}}}, .position = {1, 7}};
+  ASSERT_TRUE(cluster.run(client(1).create_bucket("c", "")));
+  const BucketId replica = cluster.run(create_replica(client(1), "lake", gateway(1), start)).value().binding.bucket;
+  ASSERT_EQ(group_of(replica), kSecond);
+  const BucketId shadow = cluster.run(create_shadow(client(1), replica, start, {})).value().binding.bucket;
+  EXPECT_EQ(names(2), (std::set<std::string>{"a", "b", "c", "lake"}));
+  ASSERT_TRUE(cluster.run(client(1).execute(SyncSettings{.bucket = shadow, .position = start.position})));
+  ASSERT_TRUE(cluster.run(client(1).execute(FinishSync{.bucket = shadow, .position = start.position})));
+  ASSERT_TRUE(cluster.run(client(1).execute(SwapShadow{shadow})));
+  restart_all();
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    const Result<Bucket> found = cluster.run(client(node).find_bucket("lake"));
+    ASSERT_TRUE(found);
+    EXPECT_EQ(found->id, shadow);
+    EXPECT_EQ(found->access, BucketAccess::read_only);
+  }
+  const Retirement retired = cluster.run(client(2).read(ListRetirements{group_scope(kSecond)})).value().rows.at(0);
+  EXPECT_EQ(cluster.run(alone(3, kFirst).find_bucket("lake")).value().id, retired.bucket);
+  ASSERT_TRUE(cluster.run(release_name(client(2), retired)));
+  EXPECT_EQ(cluster.run(alone(3, kFirst).find_bucket("lake")).value().id, shadow);
 }
 
 TEST_F(Groups, ListBucketsPageByPageWithoutThoseThatAreNamesAlone) {

@@ -8,6 +8,7 @@
 
 #include "firn/metadata/replay.h"
 #include "firn/metadata/retired_buckets.h"
+#include "firn/metadata/site_settings.h"
 #include "machine.h"
 #include "sites/bindings.h"
 #include "sites/commands.h"
@@ -161,14 +162,20 @@ class Writer : public testing::Test {
     return start;
   }
 
-  /// Resyncs from a source that has no objects.
-  Result<BoundBucket> resync(const SyncStart& start) {
+  /// Resyncs from a source that has these versions.
+  Result<BoundBucket> resync(const SyncStart& start, const std::vector<SyncVersion>& versions = {}) {
     EXPECT_TRUE(execute(ChangeBinding{.bucket = bucket, .fence = start.terms.back()}));
     const BucketId shadow = execute(ReserveBucketId{}).value();
     EXPECT_TRUE(execute(CreateShadow{.bucket = bucket, .shadow = shadow, .start = start}));
     EXPECT_EQ(execute(SwapShadow{shadow}).code(), Errc::site_conflict);
-    EXPECT_TRUE(execute(SyncSettings{.bucket = shadow, .position = start.position}));
-    EXPECT_TRUE(execute(FinishSync{.bucket = shadow, .position = start.position}));
+    EXPECT_TRUE(
+        execute(SyncSettings{.bucket = shadow, .position = start.position, .rows = read(ScanSettings{bucket}).rows}));
+    std::optional<ScanPoint> after;
+    for (const SyncVersion& each : versions) {
+      EXPECT_TRUE(execute(SyncVersion{shadow, start.position, after, each.version, each.body}));
+      after = point_after(each.version);
+    }
+    EXPECT_TRUE(execute(FinishSync{shadow, start.position, after}));
     EXPECT_EQ(machine.problem(), "");
     return execute(SwapShadow{shadow});
   }
@@ -258,6 +265,24 @@ TEST_F(Writer, RetirementKeepsEverythingMissingIfTheLogWasTrimmed) {
   EXPECT_TRUE(state.log_trimmed);
   EXPECT_EQ(state.report_prefix, "firn-report-2/");
   EXPECT_THAT(keys(), ElementsAre("firn-report/1.json", "old"));
+}
+
+TEST_F(Writer, RetirementKeepsVersionsThatTheResyncSkippedOrUnlocked) {
+  const DefaultRetention rule{.mode = RetentionMode::compliance, .days = 1};
+  ASSERT_TRUE(execute(ConfigureVersioning{bucket, Versioning::State::enabled, DefaultRetention{}}));
+  ASSERT_TRUE(put("a skipped"));
+  ASSERT_TRUE(execute(ConfigureVersioning{.bucket = bucket, .object_lock = rule}));
+  for (const char* key : {"b unlocked", "c equal"}) ASSERT_TRUE(put(key));
+  std::vector<SyncVersion> versions;
+  for (KeyedVersion& version : read(ScanVersions{.bucket = bucket}).rows) {
+    version.object.slices.clear();
+    versions.push_back({.version = version, .body = {.bytes = {.inline_bytes = "body"}}});
+  }
+  versions.at(0).body = {.hole = true};
+  versions.at(1).version.object.attributes.retention = {};
+  ASSERT_TRUE(resync(promoted_at(bound()), versions));
+  ASSERT_TRUE(retire());
+  EXPECT_THAT(keys(), ElementsAre("a skipped", "b unlocked"));
 }
 
 TEST_F(Writer, RetirementLeavesNoBucketIfNothingIsKept) {
