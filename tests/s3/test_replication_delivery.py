@@ -20,6 +20,7 @@ from harness.wire import Answer
 
 MIB = 1 << 20
 FLAGS = ["--metrics-public"]
+make_tier = tiers.make_tier
 
 
 def running(server):
@@ -179,8 +180,11 @@ def test_commit_files_and_delete_markers_wait_for_a_slow_upload(source, remote, 
             return s3_error(500, "InternalError")
         if request.method == "PUT" and request.path.endswith("t/slow"):
             release.wait(60)
+        if request.method == "DELETE":
+            before_delete.append(link.status(commits[-1]))
         return None
 
+    before_delete = []
     proxy.script = script
     for key in ["t/slow", *commits]:
         link.put(key)
@@ -193,6 +197,7 @@ def test_commit_files_and_delete_markers_wait_for_a_slow_upload(source, remote, 
     release.set()
     link.settle()
     assert link.is_equal()
+    assert before_delete == ["COMPLETED"], "a crash must not repeat a commit file after a later deletion"
 
 
 def test_a_rejected_version_is_failed_and_holds_back_only_what_depends_on_it(make_server, remote, proxy):
@@ -358,6 +363,26 @@ def test_the_bandwidth_limit_holds(source, remote):
     link.settle()
     assert (datetime.datetime.now() - begun).total_seconds() > 0.85
     assert link.metric("sent_bytes_total") == MIB
+
+
+@pytest.mark.faults_only
+def test_tiered_objects_are_sent_and_expiry_is_not(make_server, make_tier, remote, rng):
+    source = make_server(flags=["--lifecycle-day", "1s"]).start()
+    link, tier = Link(source, remote), make_tier().add(source)
+
+    def set_lifecycle(*rules):
+        link.s3.put_bucket_lifecycle_configuration(Bucket=link.bucket, LifecycleConfiguration={"Rules": list(rules)})
+
+    link.put("whole", rng.randbytes(5 * MIB))
+    put_in_parts(link, "parts", rng.randbytes(5 * MIB + 1))
+    set_lifecycle(tiers.transition_rule(tier.name))
+    tiers.await_tiered(source, link.bucket, 2)
+    link.configure(existing=True).settle()
+    assert link.is_equal()
+    set_lifecycle({"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}})
+    eventually(lambda: not link.s3.list_objects_v2(Bucket=link.bucket)["KeyCount"])
+    link.settle()
+    assert set(link.replicas()) == {"whole", "parts"}
 
 
 def delta_options(server):
