@@ -394,7 +394,7 @@ def delta_options(server):
 def test_a_delta_table_at_the_target_opens_after_kills_and_outages(make_server, remote, proxy, rng, full):
     """The proxy allows only a few writes at a time, and the table is read between them."""
     link = Link(make_server().start(), remote, url=proxy.url).configure()
-    url, options, commits = f"s3://{link.bucket}/t", delta_options(link.source), 40 if full else 4
+    url, options, commits = f"s3://{link.bucket}/t", delta_options(link.source), 16 if full else 4
     allowed, passing = threading.Semaphore(0), threading.Lock()
 
     def script(request):

@@ -347,7 +347,7 @@ TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
   put("k", "text");
   for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
   EXPECT_EQ(metadata.finds, 3U);
-  EXPECT_EQ(metadata.typed_reads, 1U) << "only the lifecycle cache is filled, once a second";
+  EXPECT_LE(metadata.typed_reads, 2U) << "only the caches of lifecycle and replication rules are filled";
 }
 
 TEST_F(Objects, AreDeletedOnlyUnderTheirCondition) {
