@@ -256,7 +256,7 @@ def test_existing_objects_are_scanned_with_commit_files_last(source, remote, pro
         link.put(key)
     link.s3.delete_object(Bucket=link.bucket, Key="deleted")
     older, newer = link.put("twice", b"older"), link.put("twice", b"newer")
-    reject(proxy, lambda request: request.path.endswith("t/part"), 500, "InternalError")
+    reject(proxy, lambda request: request.path.endswith("t/part"))
     link.configure(existing=True)
     link.wait_for(lambda row: row["last_error"])
     link.put("t/part", b"written during the scan")
