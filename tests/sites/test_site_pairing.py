@@ -2,6 +2,7 @@
 
 import http.server
 import threading
+import time
 
 import pytest
 from botocore.exceptions import ClientError
@@ -15,6 +16,8 @@ from upgrade.test_feature_level import machine, restart_with  # noqa: F401
 from upgrade.test_rolling import earlier  # noqa: F401
 
 make_site, pair, proxy_for = sites.make_site, sites.pair, site_proxy.proxy_for
+
+DELETION_RECORD_SECONDS = 60
 
 
 def fill(site, bucket, body=b"rows"):
@@ -175,6 +178,24 @@ def test_a_removed_site_stays_read_only_until_it_is_added_again_or_detached(pair
     west.s3.put_object(Bucket="lake", Key="mine", Body=b"")
     assert site_names(west) == []
     assert "bucket lake exists at" in rejection(east, west)
+
+
+@pytest.mark.faults_only
+def test_a_site_that_is_added_again_brings_no_deleted_bucket_back(pair):
+    east, west = pair
+    east.s3.create_bucket(Bucket="gone")
+    east.settle()
+    east.firn.json("site", "remove", "west")
+    east.s3.delete_bucket(Bucket="gone")
+    time.sleep(DELETION_RECORD_SECONDS + 3)
+    east.add(west)
+    fill(east, "lake")
+    east.settle(bucket="lake")
+    assert bucket_names(east) == ["lake"]
+    assert "no longer has the bucket" in west.replicas(bucket="gone")[0]["problem"]
+    west.firn.json("site", "remove", "west", "--bucket", "gone")
+    west.s3.delete_bucket(Bucket="gone")
+    east.settle()
 
 
 def test_a_writer_that_was_removed_while_it_was_down_is_fenced_at_its_start(pair):

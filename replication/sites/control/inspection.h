@@ -26,6 +26,7 @@ struct BucketFacts {
   UnixMs next_ms = 0;                         ///< The time of the first change after the position; 0 if unknown.
   std::uint64_t versions = 0, bytes = 0;
   UnixMs now_ms = 0;
+  Uuid occupant = {};  ///< The uuid of the bucket that has taken the name, if it has one.
 };
 
 struct Inspection {

@@ -89,6 +89,9 @@ void SitePass::start_creations(const Membership& membership, const Views& peers,
       if (!membership.own().takes(binding.name) || valid_deletion(all, binding.uuid) != nullptr) continue;
       if (best_source(membership.set, peers, binding).bucket != &theirs) continue;
       if (metadata::outranks(highest_term(binding, all), binding.terms.back())) continue;
+      // The writer may have deleted the bucket while this source was no member. It must not return by itself.
+      const SiteView* writer = find_view(all, binding.terms.back().writer.id);
+      if (writer != nullptr && writer->copy(binding.uuid) == nullptr) continue;
       missing.push_back({binding.name, binding.uuid});
       not_before_[binding.uuid] = Time::max();
       if (missing.size() == kCreationsMax) break;

@@ -61,7 +61,12 @@ class Survey {
       tasks.push_back(inquire(services_, *membership_.set.find(site), site == membership_.self, inquiry));
     }
     CO_TRY(co_await run_all(services_.runtime, std::move(tasks)));
-    for (const Open& open : open_) judge_replica(open.evidence, status_.buckets[open.bucket].replicas[open.replica]);
+    for (Open& open : open_) {
+      // A bucket was deleted and created again: the name is about to be free.
+      auto& facts = open.evidence.at_replica;
+      if (facts && valid_deletion(views_, facts->occupant) != nullptr) facts.reset();
+      judge_replica(open.evidence, status_.buckets[open.bucket].replicas[open.replica]);
+    }
     list_pending();
     std::ranges::stable_sort(status_.buckets, {}, &BucketStatus::name);
     CO_TRY(co_await list_local());

@@ -60,6 +60,7 @@ Task<BucketFacts> inspect(metadata::Client& client, const BucketQuestion& questi
   CO_TRY_LET(Occupant occupant, co_await find_occupant(client, question.name));
   if (!occupant.bound || occupant.bound->binding.uuid != question.uuid) {
     facts.name_taken = occupant.bound || occupant.has_contents;
+    if (occupant.bound) facts.occupant = occupant.bound->binding.uuid;
     co_return facts;
   }
   facts.copy = std::move(occupant.bound);
