@@ -141,6 +141,7 @@ def test_three_sites_learn_of_each_other_and_of_changes(make_site):
     assert bucket_names(east) == ["lake", "logs"]
 
 
+@pytest.mark.faults_only
 def test_an_interrupted_pairing_can_be_repeated(make_site, proxy_for):
     east, west = make_site("east"), make_site("west")
     fill(east, "lake")
@@ -211,6 +212,7 @@ def test_a_writer_that_was_removed_while_it_was_down_is_fenced_at_its_start(pair
     assert east.status()["removed"]
 
 
+@pytest.mark.faults_only
 def test_sites_verify_each_others_certificates(make_site, tmp_path):
     authority = Authority(tmp_path / "ca")
     certificate, key = authority.issue("site")

@@ -133,6 +133,7 @@ def test_a_hanging_site_delays_nothing_and_its_removal_frees_the_log(linked, mak
     eventually(lambda: not any('"west"' in name for name in east.server.metrics() if name.startswith("firn_site_lag")))
 
 
+@pytest.mark.faults_only
 def test_idle_sites_propose_nothing_and_send_no_bindings(linked):
     east, west, to_east, _ = linked
     for number in range(30):
