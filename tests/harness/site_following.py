@@ -9,9 +9,10 @@ import random
 import threading
 
 from harness.client_threads import ClientThreads
-from harness.sites import eventually
+from harness.sites import contents, eventually
 
 METRICS = ["--metrics-public"]
+RECEIVED = "firn_site_replicated_bytes_total"
 # Inline, sent with a page, and streamed.
 SIZES = (300, 40_000, 400_000)
 # The largest body that comes with a page. 16 of them fill one.
@@ -40,6 +41,17 @@ def listing(site, bucket):
 def counter(site, name):
     """The sum over all labels."""
     return sum(value for series, value in site.server.metrics().items() if series.partition("{")[0] == name)
+
+
+def live_bytes(site):
+    return sum(drive["live_bytes"] for drive in site.server.status()["drives"])
+
+
+def assert_equal(bucket, writer, *replicas):
+    expected = contents(writer.s3, bucket)
+    for replica in replicas:
+        writer.settle(replica, bucket)
+        assert contents(replica.s3, bucket) == expected, replica.name
 
 
 def replica_row(site, bucket):
@@ -136,12 +148,14 @@ class PageGate:
 
     def __init__(self, proxy):
         self.requests, self.allowed = [], 0
+        self.arrivals = collections.Counter()
         self.changed = threading.Condition()
         proxy.hook = self.hook
 
     def hook(self, call, body):
         if call == "versions":
             with self.changed:
+                self.arrivals[body] += 1
                 if body not in self.requests:
                     self.requests.append(body)
                 self.changed.wait_for(lambda: self.requests.index(body) < self.allowed)

@@ -1,149 +1,170 @@
 """A replica follows the log of its writer: order, failed transfers, shared bytes and unreadable versions."""
 
+import functools
 import itertools
+import shutil
 
 import pytest
 
 from harness import records
+from harness.server import FirnServer
 from harness.site_following import (
     METRICS,
+    RECEIVED,
     SIZES,
     History,
     HistoryReader,
     PageGate,
+    assert_equal,
     await_problem,
     counter,
     fill,
     listing,
+    live_bytes,
     rename,
     replica_row,
 )
-from harness.site_proxy import CUT, DROP, FLIP, HANG, LOSE, proxy_for  # noqa: F401
-from harness.sites import contents, eventually, make_site  # noqa: F401
+from harness.site_proxy import CUT, DROP, FLIP, HANG, LOSE, SiteProxy
+from harness.sites import Site, eventually
 
 MIB = 1 << 20
-RECEIVED = "firn_site_replicated_bytes_total"
+BUCKETS = ("states", "faults", "renames", "large", "paused", "destroyed", "other")
+
+
+@pytest.fixture(scope="module")
+def shared_sites(tmp_path_factory):
+    root = tmp_path_factory.mktemp("following")
+    servers = [FirnServer(root / name, flags=[*METRICS, "--reclaim-grace", "1"]) for name in ("east", "west")]
+    proxy = SiteProxy(servers[0].endpoint)
+    try:
+        east, west = (Site(server.root.name, server.start()) for server in servers)
+        east.url = proxy.url
+        for bucket in BUCKETS:
+            east.s3.create_bucket(Bucket=bucket)
+        east.add(west)
+        east.settle()
+        yield east, west, proxy
+        assert west.server.stop() == 0
+    finally:
+        proxy.close()
+        for server in servers:
+            server.kill()
+        shutil.rmtree(root, ignore_errors=True)
 
 
 @pytest.fixture
-def linked(make_site, proxy_for):  # noqa: F811
-    """The writer, its replica with the bucket "data", and the proxy through which the replica reads."""
-    east, west = make_site("east", flags=[*METRICS, "--reclaim-grace", "1"]), make_site("west", flags=METRICS)
-    proxy = proxy_for(east)
-    east.s3.create_bucket(Bucket="data")
-    east.add(west)
-    east.settle()
-    return east, west, proxy
-
-
-def assert_equal(east, west, bucket="data"):
-    east.settle(bucket=bucket)
-    assert contents(west.s3, bucket) == contents(east.s3, bucket)
+def linked(request, shared_sites):
+    """The writer, its replica, and the proxy through which the replica reads. Each test has one of BUCKETS."""
+    east, west, proxy = shared_sites
+    request.node.servers = [east.server, west.server]
+    proxy.calls.clear()
+    yield shared_sites
+    proxy.hook = lambda call, body: None
+    proxy.heal()
 
 
 def test_a_reader_sees_only_states_of_the_writer_in_order_also_during_a_resync(linked, seed, rng):
     east, west, proxy = linked
-    fill(east, "data", {f"k{i:02}": rng.randbytes(SIZES[i % 3]) for i in range(40)})
-    east.settle()
-    history = History(east, "data", [f"k{i:02}" for i in range(40)], seed)
+    keys = [f"k{i:02}" for i in range(40)]
+    fill(east, "states", {key: rng.randbytes(rng.choice(SIZES)) for key in keys})
+    east.settle(bucket="states")
+    history = History(east, "states", keys, seed)
     reader, gate = HistoryReader(west, history).start(), PageGate(proxy)
     history.start()
     try:
         reader.await_state(60)
-        assert west.firn.json("site", "resync", "--bucket", "data")["keeps_own_changes"] is False
+        assert west.firn.json("site", "resync", "--bucket", "states")["keeps_own_changes"] is False
         gate.waiting()
         history.await_more(30)
-        assert replica_row(west, "data")["state"] == "syncing"
+        assert replica_row(west, "states")["state"] == "syncing"
         gate.open()
         reader.await_state(history.count + 30)
     finally:
         history.stop()
         reader.stop()
-    assert "resync finished" in west.server.log_text()
+    assert "bucket states: resync finished" in west.server.log_text()
     assert len(reader.seen) > 2
-    assert_equal(east, west)
-    assert west.server.stop() == 0
+    assert_equal("states", east, west)
+
+
+def fail_call(call, action, name, body):
+    return action if name == call and b"faults" in body else None
 
 
 def test_no_change_passes_a_failed_transfer(linked, rng):
     east, west, proxy = linked
     for number, (call, action) in enumerate(itertools.product(("log", "bytes"), (DROP, LOSE, CUT, FLIP))):
-        before = listing(west, "data")
+        before = listing(west, "faults")
         failures = counter(west, "firn_site_replication_failures_total")
-        proxy.hook = lambda name, _, call=call, action=action: action if name == call else None
+        proxy.hook = functools.partial(fail_call, call, action)
         proxy.heal()  # Ends the long poll that has passed the hook.
-        east.s3.put_object(Bucket="data", Key=f"file-{number}", Body=rng.randbytes(400_000))
-        east.s3.put_object(Bucket="data", Key="commit", Body=f"file-{number}")
+        east.s3.put_object(Bucket="faults", Key=f"file-{number}", Body=rng.randbytes(400_000))
+        east.s3.put_object(Bucket="faults", Key="commit", Body=f"file-{number}")
         eventually(lambda failures=failures: counter(west, "firn_site_replication_failures_total") >= failures + 2)
         if action == FLIP:
-            assert await_problem(west, "data", "damaged in transit")["state"] == "stalled"
-        assert listing(west, "data") == before, (call, action)
+            assert await_problem(west, "faults", "damaged in transit")["state"] == "stalled"
+        assert listing(west, "faults") == before, (call, action)
         proxy.hook = lambda name, body: None
-        eventually(lambda: listing(west, "data") == listing(east, "data"), explain=west.status)
-    assert_equal(east, west)
-    assert not replica_row(west, "data")["problem"]
-    assert proxy.calls["begin-sync"] == 1
+        eventually(lambda: listing(west, "faults") == listing(east, "faults"), explain=west.status)
+    assert_equal("faults", east, west)
+    assert not replica_row(west, "faults")["problem"]
+    assert proxy.calls["begin-sync"] == 0
 
 
 def test_renames_and_copies_transfer_no_bytes(linked, rng):
     east, west, proxy = linked
-    east.s3.put_object(Bucket="data", Key="old", Body=rng.randbytes(MIB))
-    east.settle()
-    west.server.restart()  # It forgets which contents it has.
-    proxy.cut()
-    assert rename(east, "data", "old", "renamed").status == 200
-    east.s3.put_object(Bucket="data", Key="temporary", Body=rng.randbytes(2 * MIB))
-    assert rename(east, "data", "temporary", "final").status == 200
-    east.s3.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
-    east.s3.copy_object(Bucket="data", Key="copy", CopySource="data/final")
-    assert rename(east, "data", "renamed", "renamed-again").status == 200
-    proxy.heal()
-    assert_equal(east, west)
+    east.s3.put_object(Bucket="renames", Key="old", Body=rng.randbytes(MIB))
+    east.settle(bucket="renames")
+    west.server.kill()  # It forgets which contents it has.
+    assert rename(east, "renames", "old", "renamed").status == 200
+    east.s3.put_object(Bucket="renames", Key="temporary", Body=rng.randbytes(2 * MIB))
+    assert rename(east, "renames", "temporary", "final").status == 200
+    east.s3.put_bucket_versioning(Bucket="renames", VersioningConfiguration={"Status": "Enabled"})
+    east.s3.copy_object(Bucket="renames", Key="copy", CopySource="renames/final")
+    assert rename(east, "renames", "renamed", "renamed-again").status == 200
+    west.server.start()
+    assert_equal("renames", east, west)
     assert counter(west, RECEIVED) == 2 * MIB
     assert counter(west, "firn_site_shared_bytes_total") == 6 * MIB
 
 
-def test_a_large_transfer_resumes_after_a_kill(linked, rng):
+def test_a_large_transfer_holds_back_no_other_bucket_and_resumes_after_a_kill(linked, rng):
     east, west, proxy = linked
-    calls = itertools.count()
+    calls, transfers = itertools.count(), counter(west, "firn_site_transfers_total")
     proxy.hook = lambda call, _: HANG if call == "bytes" and next(calls) >= 2 else None
-    east.s3.put_object(Bucket="data", Key="large", Body=rng.randbytes(MIB) * 48)
-    east.s3.put_object(Bucket="data", Key="later", Body=b"after the large one")
-    eventually(lambda: counter(west, "firn_site_transfers_total") == 2)
-    assert listing(west, "data") == {}
-    east.s3.create_bucket(Bucket="other")
+    east.s3.put_object(Bucket="large", Key="three-pieces", Body=rng.randbytes(MIB + 1) * 48)
+    east.s3.put_object(Bucket="large", Key="later", Body=b"after the large one")
+    eventually(lambda: counter(west, "firn_site_transfers_total") == transfers + 2)
     east.s3.put_object(Bucket="other", Key="small", Body=b"not held back")
-    assert_equal(east, west, "other")
+    assert_equal("other", east, west)
+    assert listing(west, "large") == {}
 
     west.server.kill()
     proxy.hook = lambda call, body: None
     west.server.start()
-    assert_equal(east, west)
+    assert_equal("large", east, west)
     assert counter(west, "firn_site_transfers_total") == 1
-
-
-def live_bytes(site):
-    return sum(drive["live_bytes"] for drive in site.server.status()["drives"])
 
 
 def test_a_paused_replica_replays_versions_that_were_overwritten_and_reclaimed(linked, rng):
     east, west, proxy = linked
+    received = counter(west, RECEIVED)
     proxy.cut()
     for size in SIZES:
         for key in ("overwritten", "overwritten", "deleted"):
-            east.s3.put_object(Bucket="data", Key=f"{key}-{size}", Body=rng.randbytes(size))
-        east.s3.delete_object(Bucket="data", Key=f"deleted-{size}")
+            east.s3.put_object(Bucket="paused", Key=f"{key}-{size}", Body=rng.randbytes(size))
+        east.s3.delete_object(Bucket="paused", Key=f"deleted-{size}")
     # The part of an aborted upload is freed after all of these, and no replica needs it.
-    upload = {"Bucket": "data", "Key": "aborted"}
+    upload = {"Bucket": "paused", "Key": "aborted"}
     upload["UploadId"] = east.s3.create_multipart_upload(**upload)["UploadId"]
     east.s3.upload_part(**upload, PartNumber=1, Body=rng.randbytes(100_000))
     stored = live_bytes(east)
     east.s3.abort_multipart_upload(**upload)
     eventually(lambda: live_bytes(east) < stored)
     proxy.heal()
-    assert_equal(east, west)
-    assert counter(west, RECEIVED) >= 3 * sum(SIZES)
-    assert proxy.calls["begin-sync"] == 1
+    assert_equal("paused", east, west)
+    assert counter(west, RECEIVED) - received >= 3 * sum(SIZES)
+    assert proxy.calls["begin-sync"] == 0
 
 
 def destroy(site, size):
@@ -157,25 +178,23 @@ def destroy(site, size):
 
 def test_a_destroyed_body_stops_only_its_bucket_until_it_is_skipped(linked, rng):
     east, west, proxy = linked
-    east.s3.create_bucket(Bucket="other")
-    east.s3.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
-    assert "not stuck" in west.firn.refused("site", "skip", "--bucket", "data")
-    assert "not a replica" in east.firn.refused("site", "resync", "--bucket", "data")
+    east.s3.put_bucket_versioning(Bucket="destroyed", VersioningConfiguration={"Status": "Enabled"})
+    assert "not stuck" in west.firn.refused("site", "skip", "--bucket", "destroyed")
+    assert "not a replica" in east.firn.refused("site", "resync", "--bucket", "destroyed")
     proxy.cut()
     sizes = {"before": 400_000, "lost-1": 500_001, "between": 100, "lost-2": 500_001, "after": 400_000}
-    versions = {key: east.s3.put_object(Bucket="data", Key=key, Body=rng.randbytes(size))["VersionId"]
+    versions = {key: east.s3.put_object(Bucket="destroyed", Key=key, Body=rng.randbytes(size))["VersionId"]
                 for key, size in sizes.items()}
     east.s3.put_object(Bucket="other", Key="fine", Body=rng.randbytes(400_000))
     destroy(east, 500_001)
     proxy.heal()
 
     for lost, present in (("lost-1", {"before"}), ("lost-2", {"before", "between"})):
-        row = await_problem(west, "data", f"version {versions[lost]} of {lost}")
-        assert row["state"] == "stalled"
-        assert set(listing(west, "data")) == present
-        skipped = west.firn.json("site", "skip", "--bucket", "data")
+        assert await_problem(west, "destroyed", f"version {versions[lost]} of {lost}")["state"] == "stalled"
+        assert_equal("other", east, west)
+        assert set(listing(west, "destroyed")) == present
+        skipped = west.firn.json("site", "skip", "--bucket", "destroyed")
         assert (skipped["key"], skipped["version_id"]) == (lost, versions[lost])
-        assert_equal(east, west, "other")
-    eventually(lambda: set(listing(west, "data")) == {"before", "between", "after"})
-    row = eventually(lambda: not (row := replica_row(west, "data"))["problem"] and row)
+    eventually(lambda: set(listing(west, "destroyed")) == {"before", "between", "after"})
+    row = eventually(lambda: not (row := replica_row(west, "destroyed"))["problem"] and row)
     assert row["holes"] == 2

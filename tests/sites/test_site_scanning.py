@@ -1,5 +1,7 @@
 """First syncs and resyncs under writes, kills and changes of the writer."""
 
+import datetime
+import itertools
 import re
 import shutil
 import subprocess
@@ -7,22 +9,24 @@ import time
 
 import pytest
 
+from harness.cluster import clock_of
 from harness.lifecycle_rules import PAST, SHORT_DAY, put_rules, rule
 from harness.site_following import (
     METRICS,
     PAGE_BODY_BYTES,
+    RECEIVED,
     History,
     PageGate,
+    assert_equal,
     await_problem,
     counter,
     fill,
     listing,
+    live_bytes,
     replica_row,
 )
-from harness.site_proxy import CUT, FLIP, LOSE, proxy_for  # noqa: F401
-from harness.sites import Site, contents, eventually, make_site  # noqa: F401
-
-RECEIVED = "firn_site_replicated_bytes_total"
+from harness.site_proxy import CUT, FLIP, HANG, LOSE, proxy_for  # noqa: F401
+from harness.sites import Site, eventually, make_site  # noqa: F401
 
 
 def create_pages(site, rng, pages, versions=1):
@@ -36,42 +40,37 @@ def create_pages(site, rng, pages, versions=1):
     return keys
 
 
-def assert_equal(writer, *replicas):
-    writer.settle()
-    expected = contents(writer.s3, "data")
-    for replica in replicas:
-        assert contents(replica.s3, "data") == expected, replica.name
-
-
-def test_a_sync_outlasts_the_log_and_resumes_after_kills(make_site, proxy_for, seed, rng):  # noqa: F811
+@pytest.mark.faults
+def test_a_sync_outlasts_the_log_and_resumes_after_kills(make_site, proxy_for, seed, rng, full):  # noqa: F811
     east, west = make_site("east", flags=METRICS), make_site("west")
     proxy = proxy_for(east)
-    keys = create_pages(east, rng, 12)
+    slow_pages = 8 if full else 0
+    keys = create_pages(east, rng, 5 + slow_pages)
     gate = PageGate(proxy)
     faults = [proxy.once("settings", LOSE), proxy.once("settings", FLIP), proxy.once("log", CUT)]
     history = History(east, "data", keys[::8], seed).start()
     try:
         east.add(west)
         gate.step()
-        gate.step()
+        eventually(lambda: replica_row(west, "data")["sync"]["versions"] > 0)
+        first_page_requests = gate.arrivals[gate.requests[0]]
         west.server.restart()
         gate.step()
-        east.server.flags += ["--change-log-age", "5s"]
+        east.server.flags += ["--change-log-age", "5s"] if full else []
         east.server.restart()
         gate.step()
-        for _ in range(6):
-            assert replica_row(west, "data")["state"] == "syncing"
-            assert listing(west, "data") is None
+        for _ in range(slow_pages):
             time.sleep(1.3)  # Together longer than the log's age and the interval of its trimming.
             gate.step()
+        assert (replica_row(west, "data")["state"], listing(west, "data")) == ("syncing", None)
         gate.open()
         eventually(lambda: listing(west, "data") is not None, explain=west.status)
     finally:
         history.stop()
     assert all(fault.is_set() for fault in faults)
-    assert_equal(east, west)
+    assert_equal("data", east, west)
     assert proxy.calls["begin-sync"] == 1
-    assert proxy.response_bytes["versions"] < 16 * 16 * PAGE_BODY_BYTES
+    assert gate.arrivals[gate.requests[0]] == first_page_requests
 
 
 def around_scan_key(gate, keys):
@@ -100,7 +99,7 @@ def test_versions_removed_around_the_scan_key_return_nowhere(make_site, proxy_fo
     gate.open()
     east.settle(west)
     north.server.start()
-    assert_equal(east, west, north)
+    assert_equal("data", east, west, north)
     assert set(listing(west, "data")) == set(keys) - {*deleted, *expired}
 
 
@@ -122,12 +121,12 @@ def test_a_trimmed_log_leads_to_a_resync_that_fetches_only_new_bytes(make_site, 
     gate.waiting()
     assert listing(west, "data") == before
     gate.open()
-    assert_equal(east, west)
+    assert_equal("data", east, west)
     assert counter(west, RECEIVED) - received == 200_000
 
     west.firn.json("site", "resync", "--bucket", "data", "--refetch")
     eventually(lambda: counter(west, RECEIVED) - received == 500_000)
-    assert_equal(east, west)
+    assert_equal("data", east, west)
 
 
 @pytest.mark.faults_only
@@ -150,8 +149,7 @@ def test_a_scan_continues_from_a_new_writer(make_site, proxy_for, seed, rng):  #
     finally:
         history.stop()
         gate.open()
-    north.settle(west)
-    assert contents(west.s3, "data") == contents(north.s3, "data")
+    assert_equal("data", north, west)
     assert new.calls["begin-sync"] == 0
 
 
@@ -183,12 +181,12 @@ def test_a_writer_on_older_drives_changes_nothing_until_a_resync(make_site, tmp_
     assert (replica_row(west, "data")["state"], listing(west, "data")) == ("diverged", before)
 
     assert west.firn.json("site", "resync", "--bucket", "data")["keeps_own_changes"] is True
-    assert_equal(east, west)
+    assert_equal("data", east, west)
     assert "only-west" in eventually(lambda: listing(west, "data-returned-1"))
 
 
 @pytest.mark.faults_only
-def test_a_cluster_resumes_a_resync_after_its_leader_is_killed(make_site, make_cluster, proxy_for, seed, rng):  # noqa: F811
+def test_a_resync_survives_its_leader(make_site, make_cluster, proxy_for, seed, rng):  # noqa: F811
     cluster = make_cluster(flags=["--metadata-groups", "2"]).start()
     east, west = make_site("east"), Site("west", cluster.nodes[0])
     proxy = proxy_for(east)
@@ -208,5 +206,40 @@ def test_a_cluster_resumes_a_resync_after_its_leader_is_killed(make_site, make_c
         leader.start()
     finally:
         history.stop()
-    assert_equal(east, west)
+    assert_equal("data", east, west)
     assert proxy.calls["begin-sync"] == 3
+
+
+@pytest.mark.faults_only
+def test_the_pieces_of_a_version_that_is_deleted_during_a_scan_are_dropped(make_site, proxy_for, rng):  # noqa: F811
+    east, west = make_site("east"), make_site("west", flags=[*METRICS, "--reclaim-grace", "1"])
+    proxy, calls = proxy_for(east), itertools.count()
+    proxy.hook = lambda call, _: HANG if call == "bytes" and next(calls) > 0 else None
+    east.s3.create_bucket(Bucket="data")
+    east.s3.put_object(Bucket="data", Key="two-pieces", Body=rng.randbytes(1 << 20) * 32)
+    east.add(west)
+    eventually(lambda: counter(west, "firn_site_transfers_total") == 1)
+    assert live_bytes(west) > 16 << 20
+    west.server.kill()
+    east.s3.delete_object(Bucket="data", Key="two-pieces")
+    west.server.start()
+    assert_equal("data", east, west)
+    eventually(lambda: live_bytes(west) == 0)
+
+
+@pytest.mark.faults_only
+def test_a_replica_keeps_a_locked_version_until_its_own_clock_agrees(make_site, tmp_path):  # noqa: F811
+    clock = tmp_path / "clock"
+    clock.write_text("-200s")
+    east, west = make_site("east"), make_site("west", environment=clock_of(clock))
+    east.s3.create_bucket(Bucket="data", ObjectLockEnabledForBucket=True)
+    east.add(west)
+    east.settle()
+    until = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=5)
+    version = east.s3.put_object(Bucket="data", Key="locked", Body=b"kept", ObjectLockMode="COMPLIANCE",
+                                 ObjectLockRetainUntilDate=until)["VersionId"]
+    eventually(lambda: east.server.wire().delete("/data/locked", query=[("versionId", version)]).status == 204)
+    assert await_problem(west, "data", "still locked")["state"] == "stalled"
+    assert set(listing(west, "data")) == {"locked"}
+    clock.write_text("+0s")
+    assert_equal("data", east, west)
