@@ -108,6 +108,7 @@ def test_a_trimmed_log_leads_to_a_resync_that_fetches_only_new_bytes(make_site, 
     proxy = proxy_for(east)
     east.s3.create_bucket(Bucket="data")
     fill(east, "data", {key: rng.randbytes(100_000) for key in ("kept", "replaced", "deleted")})
+    fill(east, "data", {f"many-{i}": b"%03d" % i for i in range(300)})  # More than one page of the old bucket.
     east.add(west)
     east.settle()
     before, received = listing(west, "data"), counter(west, RECEIVED)
@@ -125,7 +126,7 @@ def test_a_trimmed_log_leads_to_a_resync_that_fetches_only_new_bytes(make_site, 
     assert counter(west, RECEIVED) - received == 200_000
 
     west.firn.json("site", "resync", "--bucket", "data", "--refetch")
-    eventually(lambda: counter(west, RECEIVED) - received == 500_000)
+    eventually(lambda: counter(west, RECEIVED) - received == 500_900)
     assert_equal("data", east, west)
 
 
@@ -151,6 +152,30 @@ def test_a_scan_continues_from_a_new_writer(make_site, proxy_for, seed, rng):  #
         gate.open()
     assert_equal("data", north, west)
     assert new.calls["begin-sync"] == 0
+
+
+@pytest.mark.faults_only
+def test_the_trimmed_log_of_another_replica_discards_no_scan(make_site, proxy_for, rng):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    north = make_site("north", flags=[*METRICS, "--change-log-age", "1s"])
+    writer, replica = proxy_for(east), proxy_for(north)
+    create_pages(east, rng, 3)
+    east.add(north)
+    east.settle()
+    gate = PageGate(writer)
+    east.add(west)
+    gate.step()
+    west.server.kill()
+    east.s3.put_object(Bucket="data", Key="key-000", Body=b"trimmed at north")
+    east.settle(north)
+    eventually(lambda: counter(north, "firn_change_log_consumers_lost_total") > 0)
+    east.server.kill()
+    west.server.start()
+    await_problem(west, "data", "the writer is unreachable")
+    gate.open()
+    east.server.start()
+    assert_equal("data", east, west)
+    assert (writer.calls["begin-sync"], replica.calls["begin-sync"]) == (2, 0)
 
 
 @pytest.mark.faults_only

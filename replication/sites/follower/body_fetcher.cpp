@@ -39,6 +39,10 @@ std::vector<Piece> pieces_of(std::uint64_t size_bytes) {
   return pieces;
 }
 
+std::string identity_of(const VersionName& name, std::uint64_t size_bytes, const std::string& etag) {
+  return metadata::wire::encode(name) + ' ' + std::to_string(size_bytes) + ' ' + etag;
+}
+
 class MemorySource final : public objects::BodySource {
  public:
   explicit MemorySource(std::string_view bytes) : rest_(bytes), length_bytes_(bytes.size()) {}
@@ -133,9 +137,53 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   pipeline->changed.notify();
 }
 
+/// Reads the old bucket of a resync alongside the scan, a page at a time. It keeps only hashes: the commit compares the
+/// versions themselves.
+class OldVersions {
+ public:
+  explicit OldVersions(Pipeline& pipeline) : pipeline_(pipeline) {}
+
+  /// Ask in the order of the scan. A version that cannot be read counts as missing.
+  asio::awaitable<bool> contains(const Wanted& wanted) {
+    const VersionName& name = wanted.name;
+    const bool covered =
+        name.key < last_.key || (name.key == last_.key && name.version.sequence >= last_.version.sequence);
+    if (truncated_ && !covered) co_await read_from(name);
+    co_return hashes_.contains(hash_of(name, wanted.size_bytes, wanted.etag));
+  }
+
+ private:
+  static constexpr std::uint32_t kPageRows = 256;
+
+  static std::size_t hash_of(const VersionName& name, std::uint64_t size_bytes, const std::string& etag) {
+    return std::hash<std::string>{}(identity_of(name, size_bytes, etag));
+  }
+
+  asio::awaitable<void> read_from(const VersionName& first) {
+    const metadata::ScanVersions query{.bucket = *pipeline_.plan.old_bucket,
+                                       .after = metadata::ScanPoint{first.key, first.version.sequence + 1},
+                                       .limit = kPageRows};
+    const Budget::Share units = co_await pipeline_.resources.transfers.acquire(kLargeTransferUnits);
+    const auto page = co_await pipeline_.resources.services.metadata.read(query);
+    hashes_.clear();
+    if (!page) co_return;
+    truncated_ = page->truncated;
+    for (const auto& [key, object, latest] : page->rows) {
+      last_ = {.key = key, .version = object.version, .modified_ms = object.modified_ms};
+      hashes_.insert(hash_of(last_, object.size_bytes, object.etag));
+    }
+  }
+
+  Pipeline& pipeline_;
+  std::set<std::size_t> hashes_;
+  VersionName last_;
+  bool truncated_ = true;
+};
+
 class BodyFetcher {
  public:
-  explicit BodyFetcher(Pipeline& pipeline) : pipeline_(pipeline), resources_(pipeline.resources) {}
+  explicit BodyFetcher(Pipeline& pipeline)
+      : pipeline_(pipeline), resources_(pipeline.resources), old_versions_(pipeline) {}
 
   Task<> fetch(const std::shared_ptr<Step>& step) {
     Wanted& wanted = *step->wanted;
@@ -147,7 +195,7 @@ class BodyFetcher {
       step->body.bytes.inline_bytes = std::move(*wanted.fed.bytes);
       co_return Unit{};
     }
-    if (pipeline_.plan.unshared != wanted.name) step->body.shared = co_await find_local_bytes(wanted);
+    if (pipeline_.plan.unshared != wanted.name) step->body.shared = co_await find_local_bytes(*step);
     if (!wanted.fed.content_id.empty()) resources_.contents.put(content_key(wanted), wanted.name);
     if (step->body.shared) co_return Unit{};
     if (!wanted.fed.bytes && wanted.fed.token.empty()) {
@@ -174,8 +222,8 @@ class BodyFetcher {
   }
 
   /// The stored version `exact` of `key`, or else its current version, if that has the wanted size and ETag.
-  asio::awaitable<Shared> find_stored(BucketId bucket, const std::string& key, const VersionName* exact,
-                                      const Wanted& wanted) {
+  asio::awaitable<Shared> find_stored(const std::string& key, const VersionName* exact, const Wanted& wanted) {
+    const BucketId bucket = pipeline_.bucket();
     std::optional<metadata::VersionId> version;
     if (exact) version = exact->version;
     const auto found = co_await resources_.services.store.find_version(bucket, key, version, false);
@@ -188,7 +236,7 @@ class BodyFetcher {
     co_return share(bucket, {.key = key, .version = stored.version, .modified_ms = stored.modified_ms});
   }
 
-  /// The same, in the target as it will be after the earlier steps.
+  /// The same, as the bucket will be after the earlier steps.
   asio::awaitable<Shared> find_in_target(const std::string& key, const VersionName* exact, const Wanted& wanted) {
     while (const Step* earlier = pipeline_.last_change_of(key)) {
       if (pipeline_.aborted()) co_return std::nullopt;
@@ -199,14 +247,16 @@ class BodyFetcher {
       }
       co_await pipeline_.changed.wait();
     }
-    co_return co_await find_stored(pipeline_.bucket(), key, exact, wanted);
+    co_return co_await find_stored(key, exact, wanted);
   }
 
-  asio::awaitable<Shared> find_local_bytes(const Wanted& wanted) {
+  asio::awaitable<Shared> find_local_bytes(const Step& step) {
+    const Wanted& wanted = *step.wanted;
     Shared shared;
-    if (const auto& old_bucket = pipeline_.plan.old_bucket) {
-      shared = co_await find_stored(*old_bucket, wanted.name.key, &wanted.name, wanted);
-      ++(shared ? pipeline_.progress.shared : pipeline_.progress.fetched);
+    if (pipeline_.plan.old_bucket && step.scans()) {
+      const bool found = co_await old_versions_.contains(wanted);
+      if (found) shared = share(*pipeline_.plan.old_bucket, wanted.name);
+      ++(found ? pipeline_.progress.shared : pipeline_.progress.fetched);
     }
     if (!shared && wanted.renamed_from) shared = co_await find_in_target(*wanted.renamed_from, nullptr, wanted);
     if (shared || wanted.fed.content_id.empty()) co_return shared;
@@ -240,6 +290,7 @@ class BodyFetcher {
 
   Pipeline& pipeline_;
   Resources& resources_;
+  OldVersions old_versions_;
 };
 
 }  // namespace
@@ -247,7 +298,7 @@ class BodyFetcher {
 bool comes_in_pieces(const Wanted& wanted) { return !wanted.fed.bytes && wanted.size_bytes >= 2 * kPieceBytesMin; }
 
 Uuid transfer_id(const Wanted& wanted) {
-  const std::string name = metadata::wire::encode(wanted.name) + std::to_string(wanted.size_bytes) + ' ' + wanted.etag;
+  const std::string name = identity_of(wanted.name, wanted.size_bytes, wanted.etag);
   Uuid id;
   std::memcpy(id.bytes.data(), sha256(as_bytes(name)).data(), id.bytes.size());
   return id;
