@@ -10,6 +10,7 @@ from harness import records
 from harness.server import FirnServer
 from harness.site_following import (
     METRICS,
+    PAGE_BODY_BYTES,
     RECEIVED,
     SIZES,
     History,
@@ -66,25 +67,27 @@ def linked(request, shared_sites):
 def test_a_reader_sees_only_states_of_the_writer_in_order_also_during_a_resync(linked, seed, rng):
     east, west, proxy = linked
     keys = [f"k{i:02}" for i in range(40)]
-    fill(east, "states", {key: rng.randbytes(rng.choice(SIZES)) for key in keys})
+    fill(east, "states", {f"{key}-constant": rng.randbytes(PAGE_BODY_BYTES) for key in keys})  # Three pages of a scan.
     east.settle(bucket="states")
     history = History(east, "states", keys, seed)
     reader, gate = HistoryReader(west, history).start(), PageGate(proxy)
     history.start()
     try:
         reader.await_state(60)
-        assert west.firn.json("site", "resync", "--bucket", "states")["keeps_own_changes"] is False
+        assert west.firn.json("site", "resync", "--bucket", "states", "--refetch")["keeps_own_changes"] is False
         gate.waiting()
         history.await_more(30)
         assert replica_row(west, "states")["state"] == "syncing"
         gate.open()
         reader.await_state(history.count + 30)
+        west.firn.json("site", "resync", "--bucket", "states")
+        reader.await_state(history.count + 30)
     finally:
         history.stop()
         reader.stop()
-    assert "bucket states: resync finished" in west.server.log_text()
     assert len(reader.seen) > 2
     assert_equal("states", east, west)
+    assert replica_row(west, "states")["resyncs"] == 2
 
 
 def fail_call(call, action, name, body):

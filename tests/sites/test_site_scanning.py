@@ -40,11 +40,11 @@ def create_pages(site, rng, pages, versions=1):
     return keys
 
 
-@pytest.mark.faults
-def test_a_sync_outlasts_the_log_and_resumes_after_kills(make_site, proxy_for, seed, rng, full):  # noqa: F811
+@pytest.mark.faults_only
+def test_a_sync_outlasts_the_log_and_resumes_after_kills(make_site, proxy_for, seed, rng):  # noqa: F811
     east, west = make_site("east", flags=METRICS), make_site("west")
     proxy = proxy_for(east)
-    slow_pages = 8 if full else 0
+    slow_pages = 8
     keys = create_pages(east, rng, 5 + slow_pages)
     gate = PageGate(proxy)
     faults = [proxy.once("settings", LOSE), proxy.once("settings", FLIP), proxy.once("log", CUT)]
@@ -56,7 +56,7 @@ def test_a_sync_outlasts_the_log_and_resumes_after_kills(make_site, proxy_for, s
         first_page_requests = gate.arrivals[gate.requests[0]]
         west.server.restart()
         gate.step()
-        east.server.flags += ["--change-log-age", "5s"] if full else []
+        east.server.flags += ["--change-log-age", "5s"]
         east.server.restart()
         gate.step()
         for _ in range(slow_pages):
@@ -166,12 +166,13 @@ def test_the_trimmed_log_of_another_replica_discards_no_scan(make_site, proxy_fo
     east.add(west)
     gate.step()
     west.server.kill()
+    losses = counter(north, "firn_change_log_consumers_lost_total")
     east.s3.put_object(Bucket="data", Key="key-000", Body=b"trimmed at north")
     east.settle(north)
-    eventually(lambda: counter(north, "firn_change_log_consumers_lost_total") > 0)
+    eventually(lambda: counter(north, "firn_change_log_consumers_lost_total") > losses)
     east.server.kill()
     west.server.start()
-    await_problem(west, "data", "the writer is unreachable")
+    eventually(lambda: "its change log is trimmed, and the writer is unreachable" in west.server.log_text())
     gate.open()
     east.server.start()
     assert_equal("data", east, west)
