@@ -15,7 +15,8 @@ from harness.tier_proxy import TierProxy
 from harness.tiers import remote_store
 
 MIB = 1 << 20
-KINDS = ["firn", pytest.param("minio", marks=[] if os.environ.get("MINIO_BINARY") else [pytest.mark.engines])]
+MINIO_MARKS = [] if os.environ.get("MINIO_BINARY") else [pytest.mark.engines]
+KINDS = ["firn", pytest.param("minio", marks=MINIO_MARKS)]
 HEADERS = ("ETag", "LastModified", "ContentLength", "ContentType", "ContentEncoding", "ContentDisposition",
            "ContentLanguage", "CacheControl", "ExpiresString", "Metadata", "ObjectLockMode",
            "ObjectLockRetainUntilDate", "ObjectLockLegalHoldStatus", "ChecksumCRC32", "ChecksumSHA256")

@@ -171,7 +171,8 @@ Report render(const object& result, const Arguments& arguments) {
                count("failures"), count("differences")});
     failures += number_at(bucket, "failures");
     differences += number_at(bucket, "differences");
-    has_earlier = has_earlier || number_at(bucket, "listed_versions") > number_at(bucket, "copied_versions");
+    const std::uint64_t attempted = number_at(bucket, "copied_versions") + number_at(bucket, "failures");
+    has_earlier = has_earlier || number_at(bucket, "listed_versions") > attempted;
   }
   std::string text = table.text() + notes(result) + findings(result, "failures", "Failed", failures) +
                      findings(result, "differences", "Differences", differences) + "\n";
