@@ -1,13 +1,16 @@
 #include "changes/change_hash.h"
 
+#include <array>
+#include <bit>
 #include <string>
 #include <string_view>
 
 #include "firn/hash/checksum.h"
-#include "rows/bytes.h"
 
 namespace firn::metadata {
 namespace {
+
+static_assert(std::endian::native == std::endian::little, "add byte swaps before porting");
 
 /// Fields are listed by hand, because a member that a later release appends to a struct must not change old hashes.
 class HashInput {
@@ -16,7 +19,8 @@ class HashInput {
 
   template <class... Numbers>
   void numbers(Numbers... values) {
-    (append_little(bytes_, static_cast<std::uint64_t>(values)), ...);
+    const std::array words{static_cast<std::uint64_t>(values)...};
+    bytes_.append(reinterpret_cast<const char*>(words.data()), sizeof words);
   }
   template <class... Texts>
   void texts(const Texts&... values) {

@@ -9,6 +9,7 @@
 #include "changes/change_hash.h"
 #include "changes/change_rows.h"
 #include "firn/metadata/site_settings.h"
+#include "replay/holes.h"
 #include "replay/pieces.h"
 #include "rows/bytes.h"
 #include "sites/bindings.h"
@@ -58,7 +59,7 @@ bool is_local(const Change& change) {
 
 Result<LogState> load_log_state(const Context& context, BucketId bucket) {
   TRY_LET(const LogHead head, head_of(context, bucket));
-  return LogState{.counts = head.counts(), .mode = head.mode};
+  return LogState{.counts = head.counts(), .numbers_versions = head.numbers_versions, .mode = head.mode};
 }
 
 Result<> expect_writable(const Context& context, BucketId bucket) {
@@ -139,8 +140,7 @@ Result<> set_log_mode(Context& context, BucketId bucket, LogMode mode) {
   TRY_LET(LogHead head, load_head(context.state, bucket));
   if (head.mode == mode) return {};
   if (std::exchange(head.mode, mode) == LogMode::replica) TRY(drop_pieces(context, bucket, {}, UINT32_MAX));
-  // Replay stores versioning settings without `reserve_sequence`, and they outlast the binding.
-  head.numbers_versions = true;
+  if (mode == LogMode::local) TRY(drop_holes(context.state, bucket, UINT32_MAX));
   store_head(context.state, bucket, head);
   return {};
 }

@@ -20,6 +20,7 @@ enum class LogMode : std::uint8_t {
 
 struct LogState {
   bool counts = false;  ///< If false, `record_change` and `keep_for_consumers` do nothing, so a command may skip them.
+  bool numbers_versions = false;  ///< If false, the bucket has no versioning settings.
   LogMode mode = LogMode::local;
 };
 /// Costs one lookup.
@@ -44,7 +45,7 @@ Result<> keep_moved_for_consumers(Context& context, BucketId bucket, std::string
 /// Appends another site's change as it is. The caller has checked that it continues the log.
 Result<> append_replayed(Context& context, BucketId bucket, Change change);
 
-/// Never alters the position. Drops the staged pieces of a bucket that stops being a replica.
+/// Never alters the position. A bucket that stops being a replica loses its staged pieces, and a local one its holes.
 Result<> set_log_mode(Context& context, BucketId bucket, LogMode mode);
 
 /// Drops the log's rows, and continues it from another site's position. Existing consumers become lost.

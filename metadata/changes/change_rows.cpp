@@ -1,12 +1,38 @@
 #include "changes/change_rows.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <type_traits>
 #include <utility>
 
 #include "firn/metadata/wire.h"
 #include "rows/bytes.h"
 
 namespace firn::metadata {
+namespace {
+
+/// Like `wire::encode`, but leaves out zeros and empty texts, which are most members of the rows that each write
+/// stores. All members must default to those.
+template <class Message>
+std::string encode_sparse(const Message& message) {
+  constexpr std::size_t kUsualBytes = 256;
+  std::string out;
+  out.reserve(kUsualBytes);
+  wire::detail::each_member(message, [&out]<class T>(std::size_t tag, const T& member) {
+    if constexpr (std::is_same_v<T, std::optional<Object>>) {
+      if (member) wire::append_bytes(out, tag, encode_sparse(*member));
+    } else if constexpr (std::is_same_v<T, Attributes> || std::is_same_v<T, Cause> || std::is_same_v<T, Checksum>) {
+      wire::append_bytes(out, tag, encode_sparse(member));
+    } else if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, Retention>) {
+      if (member != T{}) wire::detail::write(out, tag, member);
+    } else {
+      wire::detail::write(out, tag, member);
+    }
+  });
+  return out;
+}
+
+}  // namespace
 
 std::uint64_t HeldBytes::local_bytes() const {
   std::uint64_t bytes = 0;
@@ -14,9 +40,9 @@ std::uint64_t HeldBytes::local_bytes() const {
   return bytes;
 }
 
-std::string encode(const LogHead& row) { return wire::encode(row); }
+std::string encode(const LogHead& row) { return encode_sparse(row); }
 bool decode(std::string_view payload, LogHead& row) { return wire::decode(payload, row); }
-std::string encode(const Change& row) { return wire::encode(row); }
+std::string encode(const Change& row) { return encode_sparse(row); }
 bool decode(std::string_view payload, Change& row) { return wire::decode(payload, row); }
 std::string encode(const Consumer& row) { return wire::encode(row); }
 bool decode(std::string_view payload, Consumer& row) { return wire::decode(payload, row); }

@@ -41,7 +41,7 @@ struct LogHead {
   LogMode mode = LogMode::local;
   UnixMs head_ms = 0;  ///< The time of the newest change, unless `mode` is local.
 
-  bool counts() const { return numbers_versions || consumers > 0; }
+  bool counts() const { return numbers_versions || consumers > 0 || mode != LogMode::local; }
 };
 
 /// Bytes that a version gave up at the row's sequence number, or in an unlogged move just before it.

@@ -26,7 +26,7 @@ Result<> add_hole(KeyValues& state, Binding& binding, std::string_view key, cons
 /// Does nothing if the version is no hole.
 Result<> remove_hole(KeyValues& state, Binding& binding, std::string_view key, const VersionId& version);
 
-/// Erases the holes of at most `limit` keys of a deleted bucket, and returns how many.
+/// Erases the holes of at most `limit` keys of a bucket without a binding, and returns how many.
 Result<std::uint32_t> drop_holes(KeyValues& state, BucketId bucket, std::uint32_t limit);
 
 }  // namespace firn::metadata

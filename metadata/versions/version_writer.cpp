@@ -42,8 +42,7 @@ bool is_rejection(Errc code) {
 Result<VersionWriter> VersionWriter::open(Context& context, BucketId bucket) {
   TRY_LET(const LogState log, load_log_state(context, bucket));
   VersionWriter writer(context, bucket, log);
-  // Every bucket with versioning settings counts its changes, so a plain bucket needs no second lookup.
-  if (!log.counts) return writer;
+  if (!log.numbers_versions) return writer;
   TRY_LET(writer.versioning_, load_versioning(context.state, bucket));
   return writer;
 }
