@@ -212,6 +212,71 @@ def test_a_writer_that_was_removed_while_it_was_down_is_fenced_at_its_start(pair
     assert east.status()["removed"]
 
 
+def test_a_writer_whose_list_shrank_while_it_was_down_is_fenced_at_its_start(pair):
+    east, west = pair
+    fill(east, "lake")
+    fill(east, "logs")
+    east.settle()
+    east.server.kill()
+    west.firn.json("site", "promote", "--force")
+    west.firn.json("site", "set", "east", "--bucket", "logs")
+    east.server.start()
+    with pytest.raises(ClientError, match="west"):
+        east.s3.put_object(Bucket="lake", Key="late", Body=b"")
+
+
+def member(site, name):
+    return next(each for each in site.status()["sites"] if each["name"] == name)
+
+
+def await_summary(site, peer, rate):
+    """Returns when `site` has merged a summary that `peer` sent after the call."""
+    peer.firn.json("site", "set", peer.name, "--bandwidth", str(rate))
+    eventually(lambda: member(site, peer.name)["bytes_per_second"] == rate, explain=site.status)
+
+
+def test_a_limited_site_cannot_widen_its_access(make_site):
+    east, north = make_site("east"), make_site("north")
+    fill(east, "lake")
+    fill(east, "payroll")
+    east.add(north, "--bucket", "lake")
+    east.settle()
+    for flags in (["--all-buckets"], ["--bucket", "lake", "--bucket", "payroll"]):
+        assert "change bucket lists at site east" in north.firn.refused("site", "set", "north", *flags)
+
+    # These steps are for a lost home, but this one is still running.
+    north.firn.json("site", "promote", "--force")
+    north.firn.json("site", "remove", "east")
+    north.firn.json("site", "set", "north", "--all-buckets")
+    await_summary(east, north, 1 << 20)
+    status, limited = east.status(), member(east, "north")
+    assert (status["home"], status["removed"]) == ("east", False)
+    assert (limited["all_buckets"], limited["buckets"]) == (False, ["lake"])
+    assert bucket_names(north) == ["lake"]
+
+
+def test_a_copy_that_was_left_out_neither_fences_nor_deletes_the_bucket(make_site):
+    east, north = make_site("east"), make_site("north")
+    east.s3.create_bucket(Bucket="lake")
+    fill(east, "logs")
+    east.add(north, "--bucket", "lake", "--bucket", "logs")
+    east.settle()
+    north.server.kill()
+    east.firn.json("site", "set", "north", "--bucket", "logs")
+    east.server.kill()
+    north.server.start()
+    north.firn.json("site", "promote", "--force", "--bucket", "lake")
+    east.server.start()
+    eventually(lambda: member(north, "north")["buckets"] == ["logs"])
+    await_summary(east, north, 1 << 20)
+    east.s3.put_bucket_versioning(Bucket="lake", VersioningConfiguration={"Status": "Enabled"})
+
+    north.s3.delete_bucket(Bucket="lake")
+    for rate in (2 << 20, 3 << 20):
+        await_summary(east, north, rate)
+    east.s3.put_object(Bucket="lake", Key="later", Body=b"")
+
+
 @pytest.mark.faults_only
 def test_sites_verify_each_others_certificates(make_site, tmp_path):
     authority = Authority(tmp_path / "ca")

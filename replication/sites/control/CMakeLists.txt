@@ -13,6 +13,8 @@ target_sources(firn_replication PRIVATE
   members.cpp
   membership.cpp
   pairing.cpp
+  peer_rights.cpp
+  peer_rights.h
   peer_watch.cpp
   peer_watch.h
   reconciler.cpp

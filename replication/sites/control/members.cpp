@@ -63,6 +63,15 @@ Result<> check_overview(const Membership& membership, const Member& site) {
   return {};
 }
 
+/// A site with a bucket list grants no access while a site with all buckets is a member.
+Result<> check_may_change_lists(const Membership& membership) {
+  if (membership.own().all_buckets) return {};
+  for (const Member& peer : membership.peers()) {
+    if (peer.all_buckets) return conflict("change bucket lists at site " + peer.name + ", which has all buckets");
+  }
+  return {};
+}
+
 Result<> check_membership(const Membership& membership) {
   if (!membership.own().removed) return {};
   return conflict("this site was removed from its set; detach it with: firn site remove " + membership.own().name);
@@ -81,7 +90,6 @@ void apply_changes(const SiteChanges& changes, Member& member) {
 
 Task<> check_bucket_list(const Services& services, const Membership& membership, const Member& site) {
   if (site.id == membership.set.home.site) co_return conflict(site.name + " is the home site, and takes all buckets");
-  CO_TRY(check_overview(membership, site));
   CO_TRY_LET(const Views views, co_await read_views(services, membership));
   const Member& before = *membership.set.find(site.id);
   for (const std::string& name : site.buckets) {
@@ -164,6 +172,7 @@ Task<ChangedSite> change_member(const Services& services, std::string name, Site
   CO_TRY_LET(Membership membership, co_await require_membership(services.metadata));
   CO_TRY(check_membership(membership));
   CO_TRY_LET(const Member* before, find_member(membership.set, name));
+  if (changes.buckets) CO_TRY(check_may_change_lists(membership));
   ChangedSite changed{.site = *before};
   apply_changes(changes, changed.site);
   CO_TRY(check_member(changed.site));

@@ -3,6 +3,7 @@
 #include <boost/asio/redirect_error.hpp>
 #include <utility>
 
+#include "control/peer_rights.h"
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
 #include "firn/replication/peers.h"
@@ -79,17 +80,20 @@ Task<> PeerWatch::poll(Loop& loop) {
   const CallOptions options{.timeout = kPollTimeout};
   const UnixMs asked_ms = system_clock_source().now_unix_ms();
   ReadSummary request;
-  if (loop.seen.view) request.known = loop.seen.view->summary().digests;
+  // A longer bucket list needs the buckets that the earlier view dropped.
+  if (loop.seen.view && loop.view_revision == peer.revision) request.known = loop.seen.view->summary().digests;
   CO_TRY_LET(Summary summary, co_await services_.peers.call(peer, request, options));
   CO_TRY(check_summary(summary, loop.set));
   loop.seen.time_ms = asked_ms;
   if (summary.digests == request.known) co_return Unit{};
-  if (loop.seen.view) {
+  drop_foreign_buckets(summary, peer);
+  if (!request.known.empty()) {
     for (const metadata::BoundBucket& bucket : loop.seen.view->summary().buckets) {
       if (request.known[shard_of(bucket)] == summary.digests[shard_of(bucket)]) summary.buckets.push_back(bucket);
     }
   }
   loop.seen.view = std::make_shared<const SiteView>(peer.id, std::move(summary));
+  loop.view_revision = peer.revision;
   ++generation_;
   co_return Unit{};
 }

@@ -48,6 +48,7 @@ class PeerWatch {
     Uuid set;
     bool wanted = true;
     Seen seen;
+    std::uint64_t view_revision = 0;  ///< The revision of `peer` when `seen.view` was read.
     std::string problem;
     boost::asio::steady_timer timer;
   };

@@ -11,6 +11,7 @@
 
 #include "control/bucket_pass.h"
 #include "control/local_buckets.h"
+#include "control/peer_rights.h"
 #include "control/peer_watch.h"
 #include "control/site_metrics.h"
 #include "control/site_pass.h"
@@ -90,6 +91,7 @@ Task<> fence_from(const Services& services, Uuid set, Member peer, const std::ve
     log::warn("site {} does not respond; this site accepts writes unless it learns of a newer writer", peer.name);
     co_return Unit{};
   }
+  drop_foreign_buckets(*summary, peer);
   const Views views{std::make_shared<const SiteView>(peer.id, *std::move(summary))};
   co_return co_await fence_buckets(services, written, views);
 }

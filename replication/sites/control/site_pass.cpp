@@ -6,6 +6,7 @@
 
 #include "control/contact.h"
 #include "control/local_buckets.h"
+#include "control/peer_rights.h"
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
 #include "firn/replication/feed.h"
@@ -45,11 +46,7 @@ boost::asio::awaitable<void> SitePass::stop() {
 
 Task<> SitePass::merge(const Membership& membership, const Views& views) {
   const std::function<Result<>(SiteSet&)> change = [&views](SiteSet& set) -> Result<> {
-    for (const auto& view : views) {
-      // A removed site has no say in the set.
-      if (set.id == view->summary().set.id && set.find(view->site()) != nullptr)
-        merge_site_sets(set, view->summary().set);
-    }
+    for (const auto& view : views) merge_from_peer(set, view->site(), view->summary().set);
     return {};
   };
   CO_TRY_LET(const Membership merged, co_await change_site_set(services_.metadata, change));

@@ -11,6 +11,7 @@
 
 #include "control/inspection.h"
 #include "control/local_buckets.h"
+#include "control/peer_rights.h"
 #include "control/replica_state.h"
 #include "control/site_view.h"
 #include "firn/replication/peers.h"
@@ -89,7 +90,7 @@ class Survey {
     }
     SiteSet merged = membership_.set;
     for (const PeerSummary& each : summaries) {
-      if (each.summary) merge_site_sets(merged, each.summary->set);
+      if (each.summary) merge_from_peer(merged, each.peer.id, each.summary->set);
     }
     const Member* home = merged.find(merged.home.site);
     status_ = {.site = membership_.own().name,

@@ -7,6 +7,7 @@
 
 #include "control/inspection.h"
 #include "control/local_buckets.h"
+#include "control/peer_rights.h"
 #include "control/site_view.h"
 #include "firn/hash/checksum.h"
 #include "firn/metadata/replay.h"
@@ -20,8 +21,9 @@ namespace {
 using metadata::BoundBucket;
 using metadata::DeletedBucket;
 
+/// A former writer must learn of its successor, also after its removal or a change of its bucket list.
 bool may_see(const Member& caller, const std::string& name, const std::vector<metadata::Term>& terms) {
-  if (!caller.removed) return caller.takes(name);
+  if (caller.takes(name)) return true;
   return std::ranges::any_of(terms, [&caller](const metadata::Term& term) { return term.writer.id == caller.id; });
 }
 
@@ -90,6 +92,7 @@ Task<> read_summary(const Services& services, Uuid set, ReadSummary request, Pee
   into.summary = co_await services.peers.call(into.peer, request);
   if (!into.summary) co_return Unit{};
   if (auto checked = check_summary(*into.summary, set); !checked) into.summary = std::move(checked).error();
+  if (into.summary) drop_foreign_buckets(*into.summary, into.peer);
   co_return Unit{};
 }
 
