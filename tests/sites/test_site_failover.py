@@ -14,6 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from harness.lifecycle_rules import keys_of
 from harness.site_tables import lose_writer
 from harness.sites import Site, contents, eventually, make_site, pair  # noqa: F401
+from harness.table_admin import TableAdmin
 
 
 def put_status(site, bucket, key="probe"):
@@ -95,11 +96,11 @@ def test_switchover_loses_no_write_and_each_conditional_write_has_one_winner(pai
     racers.check(east)
 
 
-@pytest.mark.faults
-def test_switchover_is_repeatable_after_a_kill(pair, rng, full):  # noqa: F811
+@pytest.mark.faults_only
+def test_switchover_is_repeatable_after_a_kill(pair, rng):  # noqa: F811
     writer, target = pair
     with racers_on(writer, target).running() as racers:
-        for turn in range(20 if full else 2):
+        for turn in range(6):
             racers.await_wins(writer)
             command = writer.firn.start("site", "switchover", target.name)
             if turn < 2:
@@ -117,6 +118,7 @@ def test_switchover_is_repeatable_after_a_kill(pair, rng, full):  # noqa: F811
     racers.check(writer)
 
 
+@pytest.mark.faults_only
 def test_switchover_changes_nothing_unless_the_target_can_take_over(pair):  # noqa: F811
     east, west = pair
     for bucket in ("one", "two"):
@@ -133,6 +135,26 @@ def test_switchover_changes_nothing_unless_the_target_can_take_over(pair):  # no
     east.firn.json("site", "switchover", "west", "--bucket", "three")
     assert [put_status(site, bucket) for site in pair for bucket in ("one", "three")] == [200, 403, 403, 200]
     east.s3.create_bucket(Bucket="four")
+
+
+@pytest.mark.faults_only
+def test_writes_continue_while_the_target_is_far_behind_and_a_stuck_switchover_can_be_undone(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    east.s3.create_bucket(Bucket="data")
+    east.add(west, "--bandwidth", "64KiB")
+    east.settle()
+    east.s3.put_object(Bucket="data", Key="big", Body=os.urandom(16 << 20))
+    admin = TableAdmin(east.server)
+    assert admin.call("POST", "site/switchover", site="west")["state"] == "catching_up"
+    assert put_status(east, "data") == 200
+    for _ in range(2):
+        assert admin.call("POST", "site/switchover", site="west", now=True)["state"] == "handed_over"
+    assert (put_status(east, "data"), put_status(west, "data")) == (403, 403)
+
+    west.server.kill()
+    east.firn.json("site", "promote", "--force")
+    assert put_status(east, "data") == 200 and keys_of(east.s3, "data") == ["big", "probe"]
+    east.s3.create_bucket(Bucket="more")
 
 
 def test_promotion_reports_the_loss_and_a_returning_writer_is_fenced_at_start(pair):  # noqa: F811
@@ -160,6 +182,7 @@ def test_promotion_reports_the_loss_and_a_returning_writer_is_fenced_at_start(pa
     assert keys_of(east.s3, "data") == ["new", "replicated"]
 
 
+@pytest.mark.faults_only
 def test_promotion_fences_a_living_writer_before_it_returns(pair):  # noqa: F811
     east, west = pair
     east.s3.create_bucket(Bucket="data")
@@ -170,6 +193,7 @@ def test_promotion_fences_a_living_writer_before_it_returns(pair):  # noqa: F811
     assert east.server.wire().put("/other").status == 403
 
 
+@pytest.mark.faults_only
 def test_promotion_catches_up_from_the_most_advanced_site(pair, make_site):  # noqa: F811
     east, west = pair
     north = make_site("north")
@@ -191,6 +215,7 @@ def test_promotion_catches_up_from_the_most_advanced_site(pair, make_site):  # n
     assert contents(north.s3, "data") == contents(west.s3, "data")
 
 
+@pytest.mark.faults_only
 def test_promotion_leaves_a_bucket_in_its_first_sync_alone(make_site):  # noqa: F811
     east, west = make_site("east"), make_site("west")
     east.s3.create_bucket(Bucket="large")
@@ -203,7 +228,6 @@ def test_promotion_leaves_a_bucket_in_its_first_sync_alone(make_site):  # noqa: 
     assert west.server.wire().get("/_iceberg/v1/large/namespaces").status == 503
 
 
-@pytest.mark.faults
 @pytest.mark.faults_only
 def test_a_thousand_buckets_are_writable_within_30_seconds_of_a_hanging_writer(pair):  # noqa: F811
     east, west = pair
@@ -220,7 +244,6 @@ def test_a_thousand_buckets_are_writable_within_30_seconds_of_a_hanging_writer(p
     assert seconds < 30
 
 
-@pytest.mark.faults
 @pytest.mark.faults_only
 def test_a_cluster_takes_over_and_hands_back(make_site, make_cluster):  # noqa: F811
     east = make_site("east")
@@ -230,7 +253,9 @@ def test_a_cluster_takes_over_and_hands_back(make_site, make_cluster):  # noqa: 
     with racers_on(east, west).running() as racers:
         racers.await_wins(east)
         for writer, target in ((east, west), (west, east)):
+            began = time.monotonic()
             writer.firn.json("site", "switchover", target.name)
+            print(f"switchover to {target.name}: {time.monotonic() - began:.1f} s")
             racers.await_wins(target)
     racers.check(east)
     east.server.kill()

@@ -112,6 +112,7 @@ def test_a_replica_serves_the_catalog_and_rejects_changes(make_site):  # noqa: F
     west.firn.json("verify")
 
 
+@pytest.mark.faults_only
 def test_the_guard_and_maintenance_follow_the_writer(make_site):  # noqa: F811
     east, west = (make_site(name, environment=AUTOMATIC) for name in ("east", "west"))
     east.add(west)
@@ -170,6 +171,7 @@ def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_sit
     assert job_problems(west) == []
 
 
+@pytest.mark.faults_only
 def test_another_catalog_is_maintained_only_by_a_writer_that_is_not_paused(pair):  # noqa: F811
     east, west = pair
     east.s3.create_bucket(Bucket=BUCKET)
@@ -218,6 +220,7 @@ def test_lifecycle_expires_only_at_the_writer_and_transitions_where_the_tier_exi
     west.firn.json("verify")
 
 
+@pytest.mark.faults_only
 def test_a_new_writer_pins_its_tables_before_it_expires_objects(make_site):  # noqa: F811
     east, west = make_site("east"), make_site("west", flags=SHORT_DAY)
     east.add(west)
