@@ -65,7 +65,7 @@ std::string_view TableDuties::pause_reason(const JobKind& kind) const {
   // Another catalog may name files that this site has not received. Restoring the trash only brings files back.
   const bool affected = is_remote ? kind.id != JobId::restore_trash : kind.fills_trash || kind.id == JobId::empty_trash;
   if (duties.deletes_table_files || !affected) return {};
-  return "Paused since a forced promotion. Check the tables, then run `firn site resume`.";
+  return "Paused since a promotion or a site removal. Check the tables, then run `firn site resume`.";
 }
 
 void await_duties(const TableDuties& limited, std::string_view table, Changes& changes) {

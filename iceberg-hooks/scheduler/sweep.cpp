@@ -7,6 +7,7 @@
 
 #include "firn/base/log.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/metadata/former_replicas.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/table_queue.h"
 #include "records.h"
@@ -63,7 +64,8 @@ class Sweep {
         query.after_bucket = binding.bucket;
         if (binding.role != metadata::Binding::Role::writer) replicas_.insert(binding.bucket);
         // The trash is replicated, but the mark that a bucket has one is not.
-        if (binding.role == metadata::Binding::Role::writer) trash_buckets_.insert(binding.name);
+        if (!binding.is_hidden() && !binding.sync) trash_buckets_.insert(binding.name);
+        if (binding.terms.size() > 1) shared_.insert(binding.bucket);
       }
       if (!page.truncated) co_return Unit{};
     }
@@ -114,10 +116,14 @@ class Sweep {
       if (entry.modified_ms + kResultLifetimeMs < context_.now()) old.push_back(entry.key);
     };
     CO_TRY(co_await visit(scope, RequestResult::kKind, note));
+    co_return co_await remove_entries(scope, RequestResult::kKind, std::move(old));
+  }
+
+  Task<> remove_entries(BucketId scope, std::string_view kind, std::vector<std::string> old) {
     while (!old.empty()) {
       Changes changes;
       for (; !old.empty() && changes.size() < metadata::kEntryChangesMax; old.pop_back()) {
-        changes.push_back(remove_entry(RequestResult::kKind, old.back()));
+        changes.push_back(remove_entry(kind, old.back()));
       }
       CO_TRY(co_await write(scope, std::move(changes)));
     }
@@ -135,6 +141,23 @@ class Sweep {
     co_return all;
   }
 
+  /// The tables of a replicated bucket that are known to be dropped. Forgets old ones that have no trash.
+  Task<std::set<std::string>> read_dropped(BucketId bucket, const std::vector<std::string>& owners) {
+    const std::set<std::string> with_trash(owners.begin(), owners.end());
+    std::set<std::string> dropped;
+    std::vector<std::string> old;
+    const std::function<void(const Entry&)> note = [&](const Entry& entry) {
+      if (with_trash.contains(entry.key)) {
+        dropped.insert(entry.key);
+      } else if (entry.modified_ms + kResultLifetimeMs < context_.now()) {
+        old.push_back(entry.key);
+      }
+    };
+    CO_TRY(co_await visit(bucket, metadata::kDroppedTableKind, note));
+    CO_TRY(co_await remove_entries(bucket, metadata::kDroppedTableKind, std::move(old)));
+    co_return dropped;
+  }
+
   Task<> empty_abandoned_in(const std::string& name) {
     const auto bucket = co_await client_.find_bucket(name);
     if (bucket.code() == Errc::no_such_bucket) {
@@ -144,14 +167,16 @@ class Sweep {
     }
     if (!bucket) co_return bucket.error();
     CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(client_, bucket->id));
-    if (!duties.deletes_table_files) co_return Unit{};
     const TrashBucket trash{context_.store, context_.clock, bucket->id, [this] { return check_running(run_); }};
     CO_TRY_LET(const auto owners, co_await list_trash_owners(trash));
+    CO_TRY_LET(const std::set<std::string> dropped, co_await read_dropped(bucket->id, owners));
+    if (!duties.deletes_table_files) co_return Unit{};
     PolicyLevels levels;
     CO_TRY_LET(levels.parent, co_await read_policy(context_, bucket->id, ""));
     const std::chrono::seconds retention(levels.effective().trash_retention.value());
     for (const std::string& uuid : owners) {
-      if (uuids_.contains(uuid)) continue;
+      // Another site may have maintained a table whose catalog is unknown here.
+      if (uuids_.contains(uuid) || (shared_.contains(bucket->id) && !dropped.contains(uuid))) continue;
       CO_TRY_LET(const JobReport report, co_await empty_abandoned_trash(trash, uuid, retention));
       if (!report.changed) continue;
       log::info("trash of the dropped table {} in {}: {}", uuid, name, report.reason);
@@ -166,6 +191,7 @@ class Sweep {
   jobs::Run& run_;
   std::set<std::string> uuids_;  // The tables that empty their own trash.
   std::set<BucketId> replicas_;
+  std::set<BucketId> shared_;  // Buckets that have had more than one term.
   std::set<std::string> trash_buckets_;
   std::size_t queued_ = 0, forgotten_ = 0, emptied_ = 0;
 };

@@ -35,6 +35,8 @@ Result<> claim_name(Context& context, Table& table, const TableName& name);
 Result<> move_pointer(Context& context, Table& table, const TablePointer& pointer);
 /// Frees the name and the location of a live table.
 void unlist_table(Context& context, const Table& table);
+/// In a replicated bucket, notes that the table's trash is abandoned.
+Result<> note_dropped(Context& context, const Table& table);
 
 // pins.cpp
 /// A row in state `staged`, not yet stored.

@@ -3,6 +3,8 @@
 #include "apply/catalog.h"
 #include "apply/table_queue.h"
 #include "changes/catalog_changes.h"
+#include "changes/change_rows.h"
+#include "firn/metadata/former_replicas.h"
 #include "query/table_locations.h"
 #include "typed/define.h"
 
@@ -115,6 +117,7 @@ Result<> drop_table(Context& context, const DropTable& drop) {
   table.modified_ms = context.now_ms;
   store_table(context, table);
   TRY(record_table(context, table));
+  TRY(note_dropped(context, table));
   if (!drop.purge) TRY(forget_table(context, table));
   return queue_table(context, table);
 }
@@ -186,6 +189,19 @@ Result<> move_pointer(Context& context, Table& table, const TablePointer& pointe
 void unlist_table(Context& context, const Table& table) {
   kNameRows.erase(context.state, table.bucket, name_suffix(table.kind, table.name));
   if (table.pointer.location) kLocationRows.erase(context.state, table.bucket, *table.pointer.location);
+}
+
+Result<> note_dropped(Context& context, const Table& table) {
+  if (table.kind != TableKind::table || table.pointer.uuid.size() > kEntryKeyBytesMax) return {};
+  TRY_LET(const LogHead head, load_head(context.state, table.bucket));
+  if (head.mode == LogMode::local) return {};
+  std::string uuid = table.pointer.uuid;
+  for (char& letter : uuid) {
+    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  }
+  const Entry entry{.revision = revision_of(context), .modified_ms = context.now_ms};
+  kEntryRows.put(context.state, table.bucket, entry_suffix(kDroppedTableKind, uuid), entry);
+  return {};
 }
 
 }  // namespace firn::metadata

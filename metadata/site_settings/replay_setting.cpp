@@ -160,6 +160,7 @@ Result<> replay_table(Context& context, BucketId bucket, const Change& change) {
   table.guard_off = theirs.guard_off;
   table.purge = theirs.purge;
   table.policy = theirs.policy;
+  if (table.state == TableState::dropped) TRY(note_dropped(context, table));
   TRY(reset_pins(context, table, previous_key));
   store_table(context, table);
   if (ends) TRY(forget_table(context, table));

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "firn/metadata/former_replicas.h"
 #include "firn/metadata/retired_buckets.h"
 #include "firn/metadata/sites.h"
 #include "sites/commands.h"
@@ -125,9 +126,14 @@ bool is_deleted_by(const BoundBucket& copy, const DeletedBucket& deleted) {
 Task<BucketDuties> read_duties(Client& client, BucketId bucket) {
   const GetBinding query{bucket};
   CO_TRY_LET(const std::optional<BoundBucket> bound, co_await client.read(query));
-  if (!bound) co_return BucketDuties{};
-  const bool writes = bound->binding.role == Binding::Role::writer;
-  co_return BucketDuties{.writes = writes, .deletes_table_files = writes && !bound->binding.maintenance_paused};
+  const bool writes = !bound || bound->binding.role == Binding::Role::writer;
+  if (!writes || (bound && bound->binding.maintenance_paused)) {
+    co_return BucketDuties{.writes = writes, .deletes_table_files = false};
+  }
+  const GetEntry mark{.scope = bucket, .kind = std::string(kDetachedKind)};
+  const auto detached = co_await client.read(mark);
+  if (!detached && detached.code() != Errc::no_such_bucket) co_return detached.error();
+  co_return BucketDuties{.deletes_table_files = !detached || !*detached};
 }
 
 Error read_only_error(const Binding& binding) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "apply/entries.h"
+#include "firn/metadata/former_replicas.h"
 #include "firn/metadata/site_settings.h"
 #include "sites/commands.h"
 #include "sites/site_rows.h"
@@ -118,6 +119,9 @@ Result<BoundBucket> change_binding(Context& context, const ChangeBinding& comman
   if (binding.role == Role::retired) return site_conflict("This copy of bucket " + binding.name + " is retired.");
   if (command.unbind) {
     if (binding.sync || binding.is_hidden()) return site_conflict("Bucket " + binding.name + " is still syncing.");
+    if (binding.role == Role::replica || binding.maintenance_paused) {
+      put_entry(context, binding.bucket, kDetachedKind, {}, {});
+    }
     TRY(unbind(context, binding));
     return with_head(context.state, std::move(binding));
   }

@@ -194,6 +194,18 @@ def test_promotion_fences_a_living_writer_before_it_returns(pair):  # noqa: F811
 
 
 @pytest.mark.faults_only
+def test_promotion_skips_a_copy_that_is_no_longer_replicated(pair):  # noqa: F811
+    east, west = pair
+    for bucket in ("one", "two"):
+        east.s3.create_bucket(Bucket=bucket)
+    east.settle()
+    west.firn.json("site", "set", "west", "--bucket", "one")
+    assert "no longer replicates" in west.firn.refused("site", "promote", "--force", "--bucket", "two")
+    assert [row["name"] for row in west.firn.json("site", "promote", "--force")["buckets"]] == ["one"]
+    assert (put_status(east, "two"), put_status(west, "two")) == (200, 403)
+
+
+@pytest.mark.faults_only
 def test_promotion_catches_up_from_the_most_advanced_site(pair, make_site):  # noqa: F811
     east, west = pair
     north = make_site("north")

@@ -1,5 +1,6 @@
 """The catalog, table jobs, lifecycle and events at a replica, and after it has become the writer."""
 
+import contextlib
 import re
 
 import pytest
@@ -175,13 +176,9 @@ def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_sit
 def test_another_catalog_is_maintained_only_by_a_writer_that_is_not_paused(pair):  # noqa: F811
     east, west = pair
     east.s3.create_bucket(Bucket=BUCKET)
-    proxy = CatalogProxy(SmallCatalog(east.server))
-    try:
-        table = proxy.backend.create("t", f"s3://{BUCKET}/t")
-        for number in range(3):
-            table.append([{"id": number, "region": "eu", "value": "v"}])
+    with contextlib.closing(CatalogProxy(SmallCatalog(east.server))) as proxy:
+        add_other_catalog(west, proxy)
         east.settle()
-        west.firn.json("catalog", "add", "other", "--url", proxy.url)
         admin, commits = TableAdmin(west.server), len(proxy.commits())
         assert "replica" in admin.compact("other/db.t")["reason"]
         west.firn.json("site", "promote", "--force")
@@ -190,8 +187,56 @@ def test_another_catalog_is_maintained_only_by_a_writer_that_is_not_paused(pair)
         proxy.backend.objects = type(proxy.backend.objects)(west.server)
         west.firn.json("site", "resume")
         assert admin.compact("other/db.t")["outcome"] == "changed"
-    finally:
-        proxy.close()
+
+
+def add_other_catalog(site, proxy):
+    """The table other/db.t, with three snapshots."""
+    table = proxy.backend.create("t", f"s3://{BUCKET}/t")
+    for number in range(3):
+        table.append([{"id": number, "region": "eu", "value": "v"}])
+    site.firn.json("catalog", "add", "other", "--url", proxy.url)
+
+
+@pytest.mark.faults_only
+def test_a_detached_replica_does_not_commit_to_another_catalog_until_resumed(pair):  # noqa: F811
+    east, west = pair
+    east.s3.create_bucket(Bucket=BUCKET)
+    with contextlib.closing(CatalogProxy(SmallCatalog(east.server))) as proxy:
+        add_other_catalog(west, proxy)
+        east.settle()
+        east.firn.json("site", "remove", "west")
+        eventually(lambda: west.firn.run("site", "remove", "west").returncode == 0)
+        admin = TableAdmin(west.server)
+        assert "firn site resume" in admin.compact("other/db.t")["reason"] and proxy.commits() == []
+        assert west.firn.json("site", "resume", "--bucket", BUCKET)["resumed"] == [BUCKET]
+        assert admin.compact("other/db.t")["outcome"] == "changed"
+
+
+@pytest.mark.faults_only
+def test_a_new_writer_empties_only_the_trash_of_tables_that_it_saw_dropped(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west", environment=AUTOMATIC)
+    east.add(west)
+    create_warehouse(east)
+    east.settle()
+    dropped = str(create_table(east, "t", commits=2).metadata.table_uuid)
+    admin = TableAdmin(east.server)
+    with contextlib.closing(CatalogProxy(SmallCatalog(east.server))) as proxy:
+        add_other_catalog(east, proxy)
+        for name in ("other/db.t", f"{BUCKET}/db.t"):
+            assert admin.expire(name, older_than="0s")["outcome"] == "changed"
+        foreign = admin.show("other/db.t")["uuid"]
+    catalog_of(east).drop_table("db.t")
+    admin.policy(BUCKET, trash_retention="0s")
+
+    def trash(site, uuid):
+        return [key for key in keys_of(site.s3, BUCKET) if "trash" in key and uuid in key]
+
+    kept = trash(east, foreign)
+    assert kept and trash(east, dropped)
+    east.firn.json("site", "switchover", "west")
+    await_equal(lambda: trash(west, dropped), [])
+    await_passes(west, "table-sweep", 1)
+    assert trash(west, foreign) == kept
 
 
 def test_lifecycle_expires_only_at_the_writer_and_transitions_where_the_tier_exists(make_site, make_tier):  # noqa: F811
@@ -228,12 +273,20 @@ def test_a_new_writer_pins_its_tables_before_it_expires_objects(make_site):  # n
     table = catalog_of(east).create_table("db.t", rows(1).schema, properties={"write.data.path": f"s3://{BUCKET}/raw"})
     table.append(rows(10))
     east.s3.put_object(Bucket=BUCKET, Key="raw/loose", Body=b"x")
+    # Without its manifest list the table cannot be pinned.
+    manifest_list = {"Bucket": BUCKET, "Key": key_of(table.current_snapshot().manifest_list)}
+    saved = east.s3.get_object(**manifest_list)["Body"].read()
+    east.firn.json("table", "guard", f"{BUCKET}/db.t", "off")
+    east.s3.delete_object(**manifest_list)
     east.settle()
     put_rules(east.s3, BUCKET, rule("expire", "raw/", Expiration={"Days": 1}))
     east.settle()
     eventually(lambda: west.server.metrics().get("firn_lifecycle_due_keys_total", 0) >= 2)
     east.server.kill()
     west.firn.json("site", "promote", "--force")
+    await_passes(west, "lifecycle-expiry", 40)
+    assert sum(key.startswith("raw/") for key in keys_of(west.s3, BUCKET)) == 2
+    west.s3.put_object(**manifest_list, Body=saved)
     eventually(lambda: "raw/loose" not in keys_of(west.s3, BUCKET))
     assert show(west, "t")["fully_pinned"] and ids(west, "t") == list(range(10))
 

@@ -11,6 +11,7 @@
 #include "failover/selection.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/metadata/former_replicas.h"
 #include "firn/replication/failover.h"
 #include "firn/replication/peers.h"
 
@@ -46,6 +47,22 @@ Task<> change_binding(metadata::Client& client, metadata::ChangeBinding command)
   const auto changed = co_await client.execute(std::move(command));
   if (!changed && changed.code() != Errc::no_such_bucket) co_return changed.error();
   co_return Unit{};
+}
+
+/// Returns whether the bucket's maintenance was paused.
+Task<bool> end_pause(metadata::Client& client, BucketId bucket) {
+  const metadata::GetBinding binding{bucket};
+  CO_TRY_LET(const auto bound, co_await client.read(binding));
+  const bool promoted = bound && bound->binding.maintenance_paused;
+  const metadata::ChangeBinding change{.bucket = bucket, .maintenance_paused = false};
+  if (promoted) CO_TRY(co_await change_binding(client, change));
+  const metadata::GetEntry mark{.scope = bucket, .kind = std::string(metadata::kDetachedKind)};
+  CO_TRY_LET(const auto detached, co_await client.read(mark));
+  if (!detached) co_return promoted;
+  metadata::ChangeEntries removal{.scope = bucket};
+  removal.changes.push_back({.action = metadata::EntryChange::Action::remove, .kind = mark.kind});
+  CO_TRY(co_await client.execute(std::move(removal)));
+  co_return true;
 }
 
 Task<> accept_terms(const Services& services, const Caller& caller, const AnnounceTerms& announced) {
@@ -94,11 +111,11 @@ class Promoter {
 
   Task<Promotion> run(bool force) {
     const auto deadline = std::chrono::steady_clock::now() + kCatchUpMax;
-    CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+    CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
     CO_TRY(co_await read_peers());
     boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
     while (true) {
-      CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+      CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
       if (!force || !is_catching_up() || std::chrono::steady_clock::now() >= deadline) break;
       timer.expires_after(kPollInterval);
       co_await timer.async_wait(boost::asio::use_awaitable);
@@ -266,7 +283,7 @@ class Promoter {
 
   /// A peer that is not informed now reads the terms from this site's summary later.
   Task<> announce(Promotion& report) {
-    CO_TRY_LET(own_, co_await select_buckets(services_.metadata, bucket_));
+    CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
     std::vector<Task<>> calls;
     for (const Peer& peer : peers_) calls.push_back(announce_to(peer));
     const auto results = co_await gather(services_.runtime, std::move(calls));
@@ -291,16 +308,24 @@ Task<Promotion> promote(const Services& services, std::string bucket, bool force
 }
 
 Task<std::vector<std::string>> resume_maintenance(const Services& services, std::string bucket) {
-  CO_TRY_LET(const BoundBuckets own, co_await select_buckets(services.metadata, std::move(bucket)));
+  constexpr std::size_t kPage = 1000;
+  if (!bucket.empty()) CO_TRY(co_await services.metadata.find_bucket(bucket));
   std::vector<std::string> resumed;
-  std::vector<Task<>> commands;
-  for (const BoundBucket& bound : own) {
-    if (!bound.binding.maintenance_paused) continue;
-    resumed.push_back(bound.binding.name);
-    commands.push_back(
-        change_binding(services.metadata, {.bucket = bound.binding.bucket, .maintenance_paused = false}));
+  for (std::string after;;) {
+    CO_TRY_LET(const auto page, co_await services.metadata.list_buckets(after, bucket, kPage));
+    std::vector<Task<bool>> tasks;
+    for (const metadata::Bucket& each : page) {
+      if (bucket.empty() || each.name == bucket) tasks.push_back(end_pause(services.metadata, each.id));
+    }
+    // A bucket sorts before the others that its name is a prefix of.
+    const auto results = co_await gather(services.runtime, std::move(tasks));
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      if (!results[i] && results[i].code() != Errc::no_such_bucket) co_return results[i].error();
+      if (results[i].value_or(false)) resumed.push_back(page[i].name);
+    }
+    if (page.size() < kPage || !bucket.empty()) break;
+    after = page.back().name;
   }
-  CO_TRY(co_await run_in_batches(services.runtime, std::move(commands)));
   if (!resumed.empty()) log::info("table maintenance resumed in {} buckets", resumed.size());
   co_return resumed;
 }

@@ -31,6 +31,17 @@ Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket) 
   co_return selected;
 }
 
+Task<BoundBuckets> select_followed(metadata::Client& client, const Member& own, std::string bucket) {
+  CO_TRY_LET(BoundBuckets selected, co_await select_buckets(client, bucket));
+  std::erase_if(selected, [&own](const metadata::BoundBucket& bound) {
+    return bound.binding.role != Role::writer && !own.takes(bound.binding.name);
+  });
+  if (!bucket.empty() && selected.empty()) {
+    co_return client_error(Errc::site_conflict, "This site no longer replicates " + bucket + ".");
+  }
+  co_return selected;
+}
+
 std::map<Uuid, const metadata::BoundBucket*> index_by_uuid(const Summary& summary) {
   std::map<Uuid, const metadata::BoundBucket*> index;
   for (const metadata::BoundBucket& bound : summary.buckets) {

@@ -15,6 +15,9 @@ using BoundBuckets = std::vector<metadata::BoundBucket>;
 /// This site's writers and replicas, or the one of that name. Errc::no_such_bucket if that is not replicated.
 Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket);
 
+/// The same without the read-only copies that `own` no longer replicates. Errc::site_conflict if `bucket` is one.
+Task<BoundBuckets> select_followed(metadata::Client& client, const Member& own, std::string bucket);
+
 /// A peer's writers and replicas by uuid. A shadow takes the place of its replica, which is then out of date.
 std::map<Uuid, const metadata::BoundBucket*> index_by_uuid(const Summary& summary);
 

@@ -189,7 +189,7 @@ void merge(SwitchoverProgress& sum, const SwitchoverProgress& part) {
 Task<SwitchoverProgress> take_over(const Services& services, const Membership& membership, RequestSwitchover request) {
   std::set<Uuid> writers;
   if (request.bucket.empty() && membership.own().all_buckets) writers.insert(membership.set.home.site);
-  CO_TRY_LET(const BoundBuckets own, co_await select_buckets(services.metadata, request.bucket));
+  CO_TRY_LET(const BoundBuckets own, co_await select_followed(services.metadata, membership.own(), request.bucket));
   SwitchoverProgress sum;
   for (const BoundBucket& bound : own) {
     if (bound.binding.role == Role::writer) {

@@ -210,7 +210,7 @@ extern const Command kSitePromote{
         "are missing afterwards. If the previous writer is reachable, use firn site switchover."};
 
 extern const Command kSiteResume{.name = "site resume",
-                                 .summary = "Resume the table maintenance that a forced promotion paused.",
+                                 .summary = "Resume the table maintenance that a promotion or a site removal paused.",
                                  .options = kResumeOptions,
                                  .request = resume,
                                  .render = render_resume};
