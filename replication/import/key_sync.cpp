@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <ranges>
 #include <string>
@@ -16,6 +17,8 @@ namespace {
 
 using metadata::ImportedVersion;
 using State = ImportedVersion::State;
+/// A page of a key's imported versions begins after this sequence number. Unset: at the oldest.
+using PageStart = std::optional<std::uint64_t>;
 
 /// The pause triples with each attempt, so five attempts outlast the election of a metadata leader.
 constexpr int kAttemptsMax = 5;
@@ -36,6 +39,18 @@ bool is_among(std::optional<Errc> code, const std::array<Errc, Count>& codes) {
   return code && std::ranges::find(codes, *code) != codes.end();
 }
 
+PageStart start_after(const metadata::ImportedPage& page) { return page.versions.rows.back().receipt.version.sequence; }
+
+PageStart start_at(const ImportedVersion& local) {
+  const std::uint64_t sequence = local.receipt.version.sequence;
+  return sequence == 0 ? PageStart() : PageStart(sequence - 1);
+}
+
+Error blocked_by_client() {
+  return client_error(Errc::invalid_object_state,
+                      "it cannot be restored, because a client has changed a newer version at Firn");
+}
+
 /// One attempt on one key.
 class KeySync {
  public:
@@ -52,7 +67,7 @@ class KeySync {
       add_finding("Firn rejects the key: " + describe(valid.error()));
       co_return Unit{};
     }
-    CO_TRY(co_await load());
+    CO_TRY(co_await load(std::nullopt));
     if (page_.written_by_client) {
       if (!copies_) add_finding("a client has written or deleted this key at Firn");
       co_return Unit{};
@@ -81,10 +96,13 @@ class KeySync {
   }
 
  private:
-  Task<> load() {
-    metadata::ScanImported query{.bucket = destination_.bucket, .key = key_};
-    if (position_ > 0) query.after_sequence = page_.versions.rows.back().receipt.version.sequence;
-    CO_TRY_LET(page_, co_await metadata_.read(std::move(query)));
+  Task<metadata::ImportedPage> read_page(PageStart start) {
+    metadata::ScanImported query{.bucket = destination_.bucket, .key = key_, .after_sequence = start};
+    co_return co_await metadata_.read(std::move(query));
+  }
+
+  Task<> load(PageStart start) {
+    CO_TRY_LET(page_, co_await read_page(start));
     position_ = 0;
     co_return Unit{};
   }
@@ -92,7 +110,8 @@ class KeySync {
   /// The oldest imported version that is not merged yet. Null after the last.
   Task<const ImportedVersion*> peek() {
     while (true) {
-      if (position_ == page_.versions.rows.size() && page_.versions.truncated) CO_TRY(co_await load());
+      if (position_ == page_.versions.rows.size() && page_.versions.truncated)
+        CO_TRY(co_await load(start_after(page_)));
       const ImportedVersion* next = position_ < page_.versions.rows.size() ? &page_.versions.rows[position_] : nullptr;
       if (next == nullptr || next->state != State::gone) co_return next;
       if (copies_) CO_TRY(co_await remove(*next));
@@ -106,7 +125,9 @@ class KeySync {
       ++listed_;
       const Result<> merged = co_await merge(version);
       // Later versions are copied only past one that no repeated run could copy, because none can be inserted below.
-      if (merged.code() != Errc::unreadable_source) CO_TRY(merged);
+      // Versions that a reorder has removed are restored past any permanent failure.
+      const bool permanent = is_among(merged.code(), kPermanent) || merged.code() == Errc::bad_digest;
+      if (merged.code() != Errc::unreadable_source && !(reordered_ && permanent)) CO_TRY(merged);
       if (!merged) add_finding(describe(merged.error()));
     }
     co_return Unit{};
@@ -128,7 +149,7 @@ class KeySync {
         CO_TRY(co_await remove_deleted(*local));
         continue;
       }
-      // `version` belongs below `local`, so `local` is removed and copied again after it.
+      // `version` belongs below `local`.
       if (!copies_) co_return co_await add(version);
       if (!worker_.source.lists_versions()) {
         co_return client_error(Errc::invalid_request, "the source no longer lists the versions that were imported");
@@ -139,8 +160,54 @@ class KeySync {
         add_finding("newer versions are already at Firn, and a bucket with object lock is never reordered");
         co_return Unit{};
       }
-      CO_TRY(co_await remove(*local));
+      const Result<> inserted = co_await insert_below(start_at(*local), version);
+      co_return unless_protected(inserted);
     }
+  }
+
+  /// Replaces the imported versions from `first` on by `version`. The rest of the merge copies them again.
+  Task<> insert_below(PageStart first, const SourceVersion& version) {
+    CO_TRY(co_await check_replaceable(first));
+    BeforeCommit make_room = [this, first] { return remove_newer(first); };
+    CO_TRY_LET(page_.newest, co_await copy_version(worker_, key_, version, page_.newest, std::move(make_room)));
+    co_return Unit{};
+  }
+
+  /// Fails unless the versions from `first` on can be removed and read again. Returns the starts of their pages.
+  /// A lock that a client has set counts as an edit.
+  Task<std::vector<PageStart>> check_replaceable(PageStart first) {
+    for (std::vector<PageStart> starts(1, first);;) {
+      CO_TRY_LET(const metadata::ImportedPage page, co_await read_page(starts.back()));
+      if (page.written_by_client) co_return blocked_by_client();
+      for (const ImportedVersion& local : page.versions.rows) {
+        if (local.state == State::edited) co_return blocked_by_client();
+        // A version that the source has deleted needs no copy.
+        if (local.state == State::intact) CO_TRY(co_await worker_.source.has(key_, local.receipt.source));
+      }
+      if (!page.versions.truncated) co_return starts;
+      starts.push_back(start_after(page));
+    }
+  }
+
+  Task<metadata::NewestVersion> remove_newer(PageStart first) {
+    // Clients may have changed the key during the transfer.
+    CO_TRY_LET(const std::vector<PageStart> starts, co_await check_replaceable(first));
+    const Result<> removed = co_await remove_newest_first(starts);
+    CO_TRY(co_await load(first));
+    CO_TRY(removed);
+    co_return page_.newest;
+  }
+
+  /// In this order a table's pin rejects the first removal, and a later rejection leaves no gap in the history.
+  Task<> remove_newest_first(const std::vector<PageStart>& starts) {
+    for (const PageStart start : std::views::reverse(starts)) {
+      CO_TRY_LET(const metadata::ImportedPage page, co_await read_page(start));
+      for (const ImportedVersion& local : std::views::reverse(page.versions.rows)) {
+        CO_TRY(co_await remove(local));
+        reordered_ = true;
+      }
+    }
+    co_return Unit{};
   }
 
   Task<> add(const SourceVersion& version) {
@@ -148,7 +215,7 @@ class KeySync {
       add_finding(version.delete_marker ? "the delete marker is missing at Firn" : "it is missing or outdated at Firn");
       co_return Unit{};
     }
-    CO_TRY_LET(page_.newest, co_await copy_version(worker_, key_, version, page_.newest));
+    CO_TRY_LET(page_.newest, co_await copy_version(worker_, key_, version, page_.newest, nullptr));
     co_return Unit{};
   }
 
@@ -217,6 +284,7 @@ class KeySync {
   const std::string& key_;
   metadata::ImportedPage page_;
   std::size_t position_ = 0;
+  bool reordered_ = false;  ///< Versions were removed to be copied again.
   std::string version_id_;  ///< The source's id of the version at hand.
   std::vector<Finding> findings_;
   std::uint64_t omitted_ = 0, listed_ = 0;

@@ -342,12 +342,15 @@ class Transfer {
 }  // namespace
 
 Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& key, const SourceVersion& version,
-                                           metadata::NewestVersion newest) {
+                                           metadata::NewestVersion newest, BeforeCommit before_commit) {
   const Destination& destination = worker.destination;
   metadata::ImportVersion command{
       .bucket = destination.bucket, .fence = destination.fence, .key = key, .newest = newest, .source = version};
   Transfer transfer(worker, command);
   if (!version.delete_marker) CO_TRY(co_await transfer.prepare());
+  if (before_commit) {
+    CO_TRY_LET(command.newest, co_await before_commit());
+  }
   CO_TRY_LET(newest, co_await worker.session.store.metadata().execute(command));
   if (!version.delete_marker) transfer.committed();
   ++destination.report->copied;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "firn/metadata/import.h"
@@ -17,10 +18,13 @@ struct Worker {
   std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
 };
 
+/// Runs when a version's bytes are stored and verified. Returns the version to commit it on top of.
+using BeforeCommit = std::function<Task<metadata::NewestVersion>()>;
+
 /// Copies one version or delete marker on top of `newest`. The pieces of a large version wait in a multipart upload,
 /// from which a later attempt continues. Errc::bad_digest if the bytes contradict the source's ETag and checksum.
 Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& key, const SourceVersion& version,
-                                           metadata::NewestVersion newest);
+                                           metadata::NewestVersion newest, BeforeCommit before_commit);
 
 /// The tags, retention and legal hold that the version has at the source now.
 Task<metadata::Attributes> read_tags_and_lock(Worker& worker, const std::string& key, const SourceVersion& version);

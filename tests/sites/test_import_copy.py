@@ -1,15 +1,18 @@
 """firn import: versions, settings, repeated runs and the cut-over."""
 
 import datetime
+import io
 import json
 import time
 
 import deltalake
+import pyarrow.parquet
 import pytest
 from botocore.exceptions import ClientError
 from pyiceberg.catalog.sql import SqlCatalog
 
 from harness import imports, sites
+from harness.catalog import pyiceberg_catalog
 from harness.imports import MIB, Migration, forward, is_listing, is_read, notes, query_of, reasons
 from harness.sites import contents, eventually
 from harness.tables import rows
@@ -159,6 +162,27 @@ def test_a_write_of_a_client_during_the_transfer_wins(move, proxy, versioning):
     proxy.script = write_first
     assert "a client has written" in reasons(move.run(code=3), "differences")["raced"]
     assert move.read("raced") == b"client"
+
+
+def test_the_versions_of_a_pinned_key_are_not_reordered(move):
+    move.create("Enabled")
+    data = io.BytesIO()
+    pyarrow.parquet.write_table(rows(3), data)
+    for _ in range(3):
+        move.put("raw.parquet", data.getvalue())
+    move.run()
+
+    def ids():
+        listing = move.new.list_object_versions(Bucket=move.bucket, Prefix="raw")
+        return [each["VersionId"] for each in listing["Versions"]]
+
+    kept = ids()
+    move.new.delete_object(**move.at("raw.parquet", kept.pop()))
+    catalog = pyiceberg_catalog(move.server, move.bucket)
+    catalog.create_namespace("db")
+    catalog.create_table("db.t", rows(1).schema).add_files([f"s3://{move.bucket}/raw.parquet"])
+    assert "live file" in reasons(move.run(code=3), "failures")["raw.parquet"]
+    assert ids() == kept
 
 
 def test_locks_are_kept_and_the_default_retention_is_not_applied(move):

@@ -113,6 +113,34 @@ def test_a_version_is_removed_only_if_the_source_confirms_it(move, proxy):
     move.assert_equal()
 
 
+@pytest.mark.parametrize("obstacle", ["tags", "damage", "archive", "write"])
+def test_newer_versions_stay_if_an_older_one_cannot_be_restored(move, proxy, obstacle):
+    move.create("Enabled")
+    oldest, middle, _ = (move.put("k", body) for body in (b"x", b"y", b"z"))
+    move.run()
+
+    def ids():
+        return [each["VersionId"] for each in move.new.list_object_versions(Bucket=move.bucket)["Versions"]]
+
+    def script(request):
+        version = query_of(request).get("versionId")
+        if obstacle == "archive" and version == middle:
+            return s3_error(403, "InvalidObjectState")
+        if obstacle == "write" and version == oldest and is_read(request, "k"):
+            kept.insert(0, move.new.put_object(**move.at("k"), Body=b"client")["VersionId"])
+        if obstacle == "damage" and version == oldest and is_read(request, "k"):
+            return flipped(forward(proxy, request))
+        return None
+
+    kept = ids()
+    move.new.delete_object(**move.at("k", kept.pop()))
+    if obstacle == "tags":
+        move.new.put_object_tagging(**move.at("k"), Tagging={"TagSet": [{"Key": "a", "Value": "1"}]})
+    proxy.script = script
+    assert "k" in reasons(move.run(code=3), "differences")
+    assert ids() == kept
+
+
 def test_listings_in_another_order_and_without_encoding(move, proxy):
     move.create("Enabled")
     for key in ("a+b%20", "c", "d", "e"):
