@@ -272,6 +272,63 @@ def test_existing_objects_are_scanned_with_commit_files_last(source, remote, pro
     assert link.is_equal()
 
 
+def test_a_version_that_the_scan_left_out_is_pending_once_it_is_current(source, remote, proxy):
+    link = Link(source, remote, url=proxy.url)
+    link.put("k", b"older")
+    newer = link.put("k", b"newer")
+    link.configure(existing=True).settle()
+    proxy.script = lambda request: s3_error(500, "InternalError")
+    link.s3.delete_object(Bucket=link.bucket, Key="k", VersionId=newer)
+    assert link.status("k") == "PENDING"
+    heal(proxy)
+    link.settle()
+    assert link.is_equal()
+    assert link.status("k") == "COMPLETED"
+
+
+def test_a_version_that_was_tagged_while_noncurrent_is_sent_once_it_is_current(source, remote):
+    link = Link(source, remote).configure(markers=False, Filter={"Tag": {"Key": "a", "Value": "1"}})
+    older, newer = link.put("k", b"older"), link.put("k", b"newer", Tagging="a=1")
+    set_tags(link, "k", {"a": "1"}, VersionId=older)
+    link.settle()
+    link.s3.delete_object(Bucket=link.bucket, Key="k", VersionId=newer)
+    link.settle()
+    assert link.is_equal()
+    assert link.status("k") == "COMPLETED"
+    link.s3.delete_object(Bucket=link.bucket, Key="k", VersionId=link.put("k", b"third", Tagging="a=1"))
+    link.settle()
+    assert len(link.versions()) == 3
+
+
+def test_a_404_of_a_proxy_does_not_skip_a_delete_marker(source, remote, proxy):
+    link = Link(source, remote, url=proxy.url).configure()
+    link.put("k")
+    link.settle()
+    proxy.script = lambda request: s3_error(500, "InternalError")
+    link.s3.delete_object(Bucket=link.bucket, Key="k")
+    link.wait_for(lambda row: row["last_error"])  # After an outage, a HEAD precedes each change.
+    proxy.script = lambda request: Answer(404, "", {}, b"") if request.path.endswith("/k") else None
+    assert link.wait_for(lambda row: not row["lag_changes"])["failures"]
+    heal(proxy)
+    link.settle()
+    assert link.replicas() == {}
+
+
+def test_a_change_fails_if_it_matches_several_replicas_without_a_mark(source, remote):
+    link = Link(source, remote, lock=True).configure()
+    older, _, single = (link.put(key, Metadata={"m": "x" * 2000}, ObjectLockLegalHoldStatus="ON")
+                        for key in ("twice", "twice", "once"))
+    for key, version in (("once", single), ("twice", older)):
+        link.s3.put_object_legal_hold(Bucket=link.bucket, Key=key, VersionId=version, LegalHold={"Status": "OFF"})
+    row = link.wait_for(lambda row: not row["lag_changes"])
+    heads = [link.remote_s3.head_object(Bucket=link.destination, Key=each["Key"], VersionId=each["VersionId"])
+             for each in link.versions()]
+    assert [head["ObjectLockLegalHoldStatus"] for head in heads] == ["OFF", "ON", "ON"]
+    assert "several versions" in row["failures"][0]["error"]
+    assert link.status("twice", VersionId=older) == "FAILED"
+    link.s3.delete_bucket_replication(Bucket=link.bucket)
+
+
 def test_a_resync_sends_only_the_objects_that_the_target_lacks(source, any_store):
     link = Link(source, any_store)
     link.put("before")

@@ -153,32 +153,58 @@ Task<> update_attributes(const Link& link, const Delivery& delivery, const Respo
   co_return Unit{};
 }
 
-Task<Found> find_replica(const Link& link, const Delivery& delivery, std::string version_id) {
-  CO_TRY_LET(Found head, co_await link.destination.head(delivery.key, std::move(version_id)));
+Task<Found> find_current_replica(const Link& link, const Delivery& delivery) {
+  const std::string current;
+  CO_TRY_LET(Found head, co_await link.destination.head(delivery.key, current));
   if (head && !is_replica_of(*head, delivery.version)) head.reset();
   co_return head;
 }
 
+/// Errc::invalid_object_state if the version has no mark and several replicas have its bytes.
 Task<Found> search_versions(const Link& link, const Delivery& delivery) {
+  const bool marked = !source_mark(delivery.version).empty();
+  Found found;
   for (outbound::S3Marker after; !link.stopping();) {
     CO_TRY_LET(const outbound::S3Page page, co_await link.destination.s3().list_versions(delivery.key, after));
     for (const outbound::S3Entry& entry : page.entries) {
       if (entry.key != delivery.key || entry.delete_marker || entry.size_bytes != delivery.version.size_bytes) continue;
-      CO_TRY_LET(Found found, co_await find_replica(link, delivery, entry.version_id));
-      if (found) co_return found;
+      CO_TRY_LET(Found head, co_await link.destination.head(delivery.key, entry.version_id));
+      if (!head) co_return link.destination.s3().invalid_response("HTTP 404 for a version that the target lists");
+      if (!is_replica_of(*head, delivery.version)) continue;
+      if (marked) co_return head;
+      if (found) {
+        co_return client_error(Errc::invalid_object_state,
+                               "several versions at the target have these bytes, and the user metadata has no room "
+                               "for the source's version id");
+      }
+      found = std::move(head);
     }
     const auto is_other = [&delivery](const outbound::S3Entry& entry) { return entry.key != delivery.key; };
-    if (!page.next || page.entries.empty() || std::ranges::any_of(page.entries, is_other)) co_return Found();
+    if (!page.next || page.entries.empty() || std::ranges::any_of(page.entries, is_other)) co_return found;
     after = *page.next;
   }
   co_return Errc::cancelled;
 }
 
+/// True only if the store itself says that the key has no current version. A proxy may respond 404 during an outage.
+Task<bool> is_deleted(outbound::S3Client& s3, const std::string& key) {
+  const outbound::Request request = s3.sign("HEAD", key, {}, {});
+  CO_TRY_LET(const Response head, co_await s3.http().send(request));
+  if (head.status / 100 == 2) co_return false;
+  if (head.status != 404) co_return s3.rejection(head);
+  if (head.header("x-amz-delete-marker") == "true") co_return true;
+  const outbound::S3Range first_byte{.offset = 0, .length = 1};
+  const auto read = co_await s3.get(key, first_byte);
+  if (read.code() == Errc::no_such_key) co_return true;
+  if (read || read.code() == Errc::invalid_range) co_return false;
+  co_return read.error();
+}
+
 Task<> add_delete_marker(const Link& link, const Delivery& delivery) {
   const std::string current;
   if (delivery.compare_first) {
-    CO_TRY_LET(const Found live, co_await link.destination.head(delivery.key, current));
-    if (!live) co_return Unit{};
+    CO_TRY_LET(const bool deleted, co_await is_deleted(link.destination.s3(), delivery.key));
+    if (deleted) co_return Unit{};
   }
   CO_TRY(co_await link.destination.s3().remove(delivery.key, current));
   link.sent_versions.add();
@@ -191,12 +217,11 @@ Task<> deliver(const Link& link, const Delivery& delivery) {
   const Object& version = delivery.version;
   if (version.delete_marker) co_return co_await add_delete_marker(link, delivery);
   // Without a mark, an earlier version with the same bytes would pass for this one.
-  const bool compare =
-      (delivery.compare_first || version.size_bytes >= kCompareBytesMin) && !source_mark(version).empty();
+  const bool compare = (delivery.compare_first || delivery.attributes_only || version.size_bytes >= kCompareBytesMin) &&
+                       !source_mark(version).empty();
   Found replica;
-  if (compare || delivery.attributes_only) {
-    const std::string current;
-    CO_TRY_LET(replica, co_await find_replica(link, delivery, current));
+  if (compare) {
+    CO_TRY_LET(replica, co_await find_current_replica(link, delivery));
   }
   if (!replica && delivery.attributes_only) {
     CO_TRY_LET(replica, co_await search_versions(link, delivery));

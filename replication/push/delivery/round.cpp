@@ -210,15 +210,22 @@ class Round {
     co_return error(Errc::precondition_failed, "later changes wait for the failed versions");
   }
 
-  /// Removing the newest version of a key can make an old one current, which the scan has left out.
-  Task<> plan_promotion(const std::string& key) {
+  /// Removing the newest version of a key can make an old one current that was not sent: the scan has left it out,
+  /// or it got matching tags while it was noncurrent.
+  Task<> plan_promotion(const Change& removal) {
     const StreamState& state = stream_.state;
-    if (!state.everything && state.since == state.floor && !configuration().replicates_existing(target_))
-      co_return Unit{};
-    CO_TRY_LET(const MaybeObject current, co_await find_version(key, std::nullopt));
-    const Rule* rule = current && current->version.sequence <= state.since ? rule_for(key, *current) : nullptr;
+    const auto has_tags = [this](const Rule& rule) { return rule.target == target_ && !rule.tags.empty(); };
+    const bool scanned = state.everything || state.since != state.floor || configuration().replicates_existing(target_);
+    if (!scanned && std::ranges::none_of(configuration().rules, has_tags)) co_return Unit{};
+    CO_TRY_LET(const MaybeObject current, co_await find_version(removal.key, std::nullopt));
+    // A later version is sent by its own changes.
+    if (!current || current->version.sequence > removal.position.sequence) co_return Unit{};
+    const Rule* rule = rule_for(removal.key, *current);
     if (rule == nullptr || !state.covers(*rule, *current)) co_return Unit{};
-    items_.push_back(make_item(key, *current, *rule, false));
+    const bool logged = current->version.sequence > state.since;
+    if (logged && (rule->tags.empty() || current->changed == 0)) co_return Unit{};
+    // The log may have sent it already. It is then among the target's versions, and is not sent twice.
+    items_.push_back(make_item(removal.key, *current, *rule, logged));
     items_.back().delivery.compare_first = true;
     co_return Unit{};
   }
@@ -227,7 +234,7 @@ class Round {
   Task<> plan(const Change& change) {
     using enum Change::Kind;
     const Change::Kind kind = change.kind;
-    if (kind == version_removed) co_return co_await plan_promotion(change.key);
+    if (kind == version_removed) co_return co_await plan_promotion(change);
     const bool attributes =
         kind == tags_changed || kind == tags_removed || kind == retention_changed || kind == legal_hold_changed;
     MaybeObject version;

@@ -39,7 +39,8 @@ Status progress_of(const Stream& stream, std::uint64_t head, const Rule& rule, c
   if (version.version.sequence > cursor) return Status::pending;
   if (version.version.sequence <= stream.state.since) {
     if (!current || !stream.state.covers(rule, version)) return Status::unknown;
-    if (stream.state.pass != ScanPass::none) return Status::pending;
+    // The scan has left it out if a later change made it current.
+    if (stream.state.pass != ScanPass::none || cursor < head) return Status::pending;
   }
   // The version may match only since a change of its tags. Such a change sends only a current version.
   if (!rule.tags.empty() && version.changed != 0) {
