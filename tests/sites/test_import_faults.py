@@ -116,7 +116,7 @@ def test_a_version_is_removed_only_if_the_source_confirms_it(move, proxy):
 @pytest.mark.parametrize("obstacle", ["tags", "damage", "archive", "write"])
 def test_newer_versions_stay_if_an_older_one_cannot_be_restored(move, proxy, obstacle):
     move.create("Enabled")
-    oldest, middle, _ = (move.put("k", body) for body in (b"x", b"y", b"z"))
+    oldest, _, newest = (move.put("k", body) for body in (b"x", b"y", b"z"))
     move.run()
 
     def ids():
@@ -124,7 +124,7 @@ def test_newer_versions_stay_if_an_older_one_cannot_be_restored(move, proxy, obs
 
     def script(request):
         version = query_of(request).get("versionId")
-        if obstacle == "archive" and version == middle:
+        if obstacle == "archive" and version == newest:
             return s3_error(403, "InvalidObjectState")
         if obstacle == "write" and version == oldest and is_read(request, "k"):
             kept.insert(0, move.new.put_object(**move.at("k"), Body=b"client")["VersionId"])
