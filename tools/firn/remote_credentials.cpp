@@ -6,6 +6,8 @@
 #include <fstream>
 #include <utility>
 
+#include "firn/base/try.h"
+
 namespace firn::cli {
 namespace {
 
@@ -47,6 +49,15 @@ std::string prompt_for(std::string_view label) {
   if (isatty(STDIN_FILENO) != 1) return {};
   const char* typed = getpass(fmt::format("{}: ", label).c_str());
   return typed == nullptr ? "" : typed;
+}
+
+Result<Credential> require_remote_keys(const std::string& file, const Environment& environment,
+                                       std::string_view description) {
+  TRY_LET(Credential given, read_remote_credential(file, environment));
+  if (given.access_key.empty()) given.access_key = prompt_for("Access key of the other system");
+  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
+  if (!given.access_key.empty() && !given.secret_key.empty()) return given;
+  return client_error(Errc::invalid_argument, fmt::format("set {} and {} to {}", kAccessKey, kSecretKey, description));
 }
 
 }  // namespace firn::cli

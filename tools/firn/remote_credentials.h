@@ -18,4 +18,8 @@ Result<Credential> read_remote_credential(const std::string& file, const Environ
 /// Asks on the terminal, without echo. Empty if standard input is not a terminal.
 std::string prompt_for(std::string_view label);
 
+/// `read_remote_credential`, with a prompt for each key that is missing. `description` names them in the error.
+Result<Credential> require_remote_keys(const std::string& file, const Environment& environment,
+                                       std::string_view description);
+
 }  // namespace firn::cli

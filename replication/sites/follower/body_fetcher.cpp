@@ -124,6 +124,7 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   Resources& resources = pipeline->resources;
   auto task = receive(*pipeline, *step->wanted, piece);
   auto staged = co_await asio::co_spawn(resources.next_thread(), std::move(task), asio::use_awaitable);
+  if (staged && !step->wanted->fed.bytes) resources.finished_transfers.add();
   if (!staged) {
     give_up(*pipeline, *step, std::move(staged).error());
   } else if (piece.number == 0) {
@@ -132,7 +133,6 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   } else {
     ++pipeline->progress.pieces;
   }
-  if (staged && !step->wanted->fed.bytes) resources.finished_transfers.add();
   --step->transfers;
   pipeline->changed.notify();
 }

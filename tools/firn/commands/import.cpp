@@ -49,12 +49,8 @@ constexpr Option kOptions[]{
 Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 
 Result<object> start_body(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
-  if (given.access_key.empty()) given.access_key = prompt_for("Access key");
-  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
-  if (given.access_key.empty() || given.secret_key.empty()) {
-    return usage("set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the source's credentials");
-  }
+  TRY_LET(const Credential given,
+          require_remote_keys(arguments.text("--credentials-file"), environment, "the source's credentials"));
   const auto& buckets = arguments.list("--bucket");
   object body{{"url", arguments.text("--url")},
               {"access_key", given.access_key},

@@ -103,12 +103,7 @@ Result<object> request_add(const Arguments& arguments, const Environment& enviro
   TRY_LET(object body, settings_of(arguments));
   TRY(add_authorities(arguments, "--own-ca-file", "own_ca_pem", body));
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  TRY_LET(Credential given, read_remote_credential({}, environment));
-  if (given.access_key.empty()) given.access_key = prompt_for("Access key of the other site's administrator");
-  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
-  if (given.access_key.empty() || given.secret_key.empty()) {
-    return usage("set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the other site's administrator credential");
-  }
+  TRY_LET(const Credential given, require_remote_keys({}, environment, "the other site's administrator credential"));
   body["own_name"] = arguments.text("--own-name");
   body["own_url"] = arguments.text("--own-url");
   body["access_key"] = given.access_key;

@@ -57,13 +57,8 @@ std::string location_of(const object& tier) {
 Result<object> request_add(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string path, path_of(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
-  if (given.access_key.empty()) given.access_key = prompt_for("Access key");
-  if (!given.access_key.empty() && given.secret_key.empty()) given.secret_key = prompt_for("Secret key");
-  if (given.access_key.empty() || given.secret_key.empty()) {
-    return client_error(Errc::invalid_argument,
-                        "set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the remote store's credentials");
-  }
+  TRY_LET(const Credential given,
+          require_remote_keys(arguments.text("--credentials-file"), environment, "the remote store's credentials"));
   object body{{"url", arguments.text("--url")},
               {"bucket", arguments.text("--bucket")},
               {"prefix", arguments.text("--prefix")},

@@ -51,16 +51,23 @@ struct Calls {
   template <class Request>
   void serve(const Services& services,
              Task<typename Request::Response> (*handler)(const Services&, const Caller&, const Request&)) {
-    handlers[Request::kCall] = [&services, handler](const Caller& caller, std::string_view bytes) -> Task<std::string> {
-      Request request{};
-      if (!decode_call(bytes, request)) co_return error(Errc::bad_request, "malformed call");
-      CO_TRY_LET(const auto response, co_await handler(services, caller, request));
-      co_return encode_call(response);
+    handlers[Request::kCall] = [&services, handler](const Caller& caller, std::string_view bytes) {
+      return run<Request>(handler, services, caller, bytes);
     };
   }
 
   std::map<std::string_view, Handler> handlers;
   std::map<std::string_view, StreamHandler> streams;
+
+ private:
+  template <class Request, class Function>
+  static Task<std::string> run(Function handler, const Services& services, const Caller& caller,
+                               std::string_view bytes) {
+    Request request{};
+    if (!decode_call(bytes, request)) co_return error(Errc::bad_request, "malformed call");
+    CO_TRY_LET(const auto response, co_await handler(services, caller, request));
+    co_return encode_call(response);
+  }
 };
 
 // Each part of site replication adds its calls.
