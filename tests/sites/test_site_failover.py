@@ -41,7 +41,8 @@ class Racers:
                 status = rejected.response["ResponseMetadata"]["HTTPStatusCode"]
                 assert status in (403, 409, 412, 503), rejected
                 if status == 412:
-                    number = len(keys_of(s3, bucket)) if number == 0 else number + 1
+                    with contextlib.suppress(BotoCoreError):  # The site may have been killed since.
+                        number = len(keys_of(s3, bucket)) if number == 0 else number + 1
                 else:
                     time.sleep(0.01)
             except BotoCoreError:

@@ -188,7 +188,7 @@ TEST(TheCommandLine, ExplainsMistakes) {
 }
 
 TEST(TheCommandLine, PrintsTheHelpOfTheInnermostCommand) {
-  EXPECT_THAT(help_of({"--help"}), HasSubstr("\n  replace-drive  Replace a failed drive"));
+  EXPECT_THAT(help_of({"--help"}), HasSubstr("\n  replace-drive       Replace a failed drive"));
   EXPECT_THAT(help_of({"metadata", "-h"}), HasSubstr("\n  force-membership  Offline"));
   EXPECT_THAT(help_of({"metadata", "restore", "--help"}),
               HasSubstr("Usage: firn metadata restore FILE [--node NUMBER] [--metadata-groups COUNT]\n"));
