@@ -51,6 +51,6 @@ firn_library(admin
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
-       iceberg_scheduler events import lifecycle push replication tier_mover tier_store
+       iceberg_scheduler events identity import kms lifecycle minio_admin policy push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -17,7 +17,16 @@ set(ALLOW_volume             erasure volume_client volume_wire)
 set(ALLOW_metadata           metadata_client)
 set(ALLOW_metadata_transport metadata)
 set(ALLOW_objects            ${CLIENTS})
-set(ALLOW_gateway            event_rules lifecycle_rules objects metadata_client push_rules)
+set(ALLOW_gateway            event_rules identity lifecycle_rules objects metadata_client policy push_rules)
+
+# Identity and encryption.
+set(ALLOW_policy             "")
+set(ALLOW_identity           metadata_client policy)
+set(ALLOW_federation         identity outbound policy)
+set(ALLOW_iam_api            gateway identity policy)
+set(ALLOW_minio_admin        gateway identity metadata_client objects policy)
+set(ALLOW_kms                jobs metadata_client objects outbound)
+set(ALLOW_audit              event_rules events gateway)
 
 # The control plane. Only `node` starts the metadata and volume servers.
 set(ALLOW_jobs               ${CLIENTS})
@@ -27,7 +36,7 @@ set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
 set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
                              event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
-                             tier_mover tier_store)
+                             tier_mover tier_store identity kms minio_admin policy)
 
 # Lifecycle, tiers and events.
 set(ALLOW_changelog          jobs metadata_client)
@@ -39,7 +48,7 @@ set(ALLOW_event_rules        metadata_client)
 set(ALLOW_events             changelog event_rules jobs metadata_client objects outbound)
 
 # Other sites and stores.
-set(ALLOW_replication        gateway jobs metadata_client objects outbound)
+set(ALLOW_replication        gateway identity jobs metadata_client objects outbound)
 set(ALLOW_push_rules         metadata_client)
 set(ALLOW_push               changelog jobs metadata_client objects outbound push_rules)
 set(ALLOW_import             gateway jobs lifecycle_rules metadata_client objects outbound)
@@ -48,7 +57,7 @@ set(ALLOW_import             gateway jobs lifecycle_rules metadata_client object
 set(ALLOW_iceberg_format     "")
 set(ALLOW_iceberg_model      iceberg_format)
 set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client objects)
-set(ALLOW_iceberg_catalog    gateway iceberg_model iceberg_pins metadata_client objects)
+set(ALLOW_iceberg_catalog    gateway iceberg_model iceberg_pins identity metadata_client objects policy)
 set(TABLE_JOBS               iceberg_access iceberg_format iceberg_model iceberg_pins metadata_client objects)
 set(ALLOW_iceberg_access     iceberg_format iceberg_model iceberg_pins metadata_client objects)
 
@@ -71,7 +80,8 @@ set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config iceberg_catalog iceberg_cleanu
                              iceberg_tiering jobs)
 
 # The programs without their `main`.
-set(ALLOW_server             ${ALLOW_admin} admin changelog iceberg_catalog iceberg_pins iceberg_tiering)  # tools/firnd
+set(ALLOW_server             ${ALLOW_admin} admin audit changelog federation iam_api iceberg_catalog iceberg_pins
+                             iceberg_tiering)  # tools/firnd
 set(ALLOW_cli                config gateway node)   # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.

@@ -19,6 +19,7 @@ firn_library(gateway
     auth/remote_signing.cpp
     auth/request_signer.cpp
     auth/root_authorizer.cpp
+    auth/root_authorizer.h
     auth/signature_v2.cpp
     auth/signature_v2.h
     auth/signature_v4.cpp
@@ -162,13 +163,15 @@ firn_library(gateway
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/authorizer.h
+    include/firn/gateway/bucket_access.h
     include/firn/gateway/client_auth.h
     include/firn/gateway/documents.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
-  DEPS base hash tls event_rules lifecycle_rules objects metadata_client push_rules
+  DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client policy push_rules
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml
+  PUBLIC_LINKS Boost::json  # Public so that the tests match the precompiled headers.
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <memory> <optional> <span> <string> <string_view>
     <unordered_map> <utility> <variant> <vector>
@@ -178,6 +181,8 @@ firn_library(gateway
     <boost/beast/http/empty_body.hpp> <boost/beast/http/fields.hpp> <boost/beast/http/parser.hpp>
     <boost/beast/http/verb.hpp>)
 
+add_subdirectory(s3/access)
+add_subdirectory(s3/encryption)
 add_subdirectory(s3/lifecycle)
 add_subdirectory(s3/notification)
 add_subdirectory(s3/replication)

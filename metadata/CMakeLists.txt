@@ -13,7 +13,10 @@ firn_library(metadata_client
     include/firn/metadata/table_locations.h
     include/firn/metadata/checksum.h
     include/firn/metadata/client.h
+    include/firn/metadata/encryption.h
     include/firn/metadata/entries.h
+    include/firn/metadata/map_record.h
+    include/firn/metadata/sealed.h
     include/firn/metadata/entry_value.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h

@@ -10,7 +10,8 @@ if(FIRN_TESTS)
       <optional> <string> <thread> <vector> <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>
       <boost/asio/steady_timer.hpp> <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <firn/base/wait_on.h>
     LINKS GTest::gmock)
-  foreach(module base hash erasure config volume metadata gateway jobs placement maintenance cluster node admin tools)
+  foreach(module base hash erasure config volume metadata gateway jobs placement maintenance cluster node admin tools
+                 policy identity cipher)
     add_subdirectory(unit/${module})
   endforeach()
   add_subdirectory(unit/outbound)

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "auth/hoisted_headers.h"
+#include "auth/root_authorizer.h"
 #include "auth/signature_v4.h"
 #include "firn/gateway/client_auth.h"
 #include "firn/objects/names.h"
@@ -118,7 +119,6 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   request.headers = combined ? &*combined : &with_query;
   if (is_s3_control_request(request)) return invalid("S3 Control requests cannot be signed.");
   request.identity = caller.identity;
-  request.authorizer = caller.authorizer;
   const Operation& operation = route(request.method, scope_of(request), request.query, *request.headers);
   if (auto allowed = authorize_operation(operation, request); !allowed) return allowed.error();
 

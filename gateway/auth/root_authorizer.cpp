@@ -1,5 +1,5 @@
+#include "auth/root_authorizer.h"
 #include "auth/credentials.h"
-#include "firn/gateway/authorizer.h"
 
 namespace firn::gateway {
 namespace {

@@ -44,7 +44,6 @@ ServiceRequest service_request(const MountedCall::Parts& parts, std::string peer
                          .request_id = sent.request_id,
                          .tls = sent.tls,
                          .received_ms = sent.received_ms,
-                         .authorizer = parts.context.authorizer,
                          .credentials = &parts.context.credentials,
                          .domains = &parts.context.options.domains};
   for (const auto& parameter : sent.query.parameters()) {

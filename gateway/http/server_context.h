@@ -6,8 +6,8 @@
 #include <string>
 
 #include "auth/authenticator.h"
+#include "auth/root_authorizer.h"
 #include "firn/base/refusal_log.h"
-#include "firn/gateway/authorizer.h"
 #include "firn/gateway/server.h"
 #include "http/access_log.h"
 #include "http/mount_table.h"

@@ -1,4 +1,5 @@
 #include "firn/gateway/service.h"
+#include "auth/root_authorizer.h"
 
 namespace firn::gateway {
 namespace {
@@ -19,7 +20,7 @@ const std::string* ServiceRequest::header(std::string_view lower_case_name) cons
 }
 
 Result<> ServiceRequest::authorize(std::string_view action, const Resource& resource) const {
-  if (authorizer == nullptr || !authorizer->allows(identity, action, resource)) return Errc::access_denied;
+  if (!root_only_authorizer().allows(identity, action, resource)) return Errc::access_denied;
   return Unit{};
 }
 

@@ -66,7 +66,6 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
   request_.tls = !context_.options.tls_certificate_path.empty();
   request_.region = context_.options.region;
   request_.documents = &context_.documents;
-  request_.authorizer = context_.authorizer;
   request_.lifecycle = &context_.lifecycle;
   request_.source_address = address_of(peer_);
 }

@@ -33,7 +33,9 @@ firn_library(objects
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
     include/firn/objects/compose.h
+    include/firn/objects/key_source.h
     include/firn/objects/names.h
+    include/firn/objects/settings_cache.h
     include/firn/objects/pin_releaser.h
     include/firn/objects/store.h
     include/firn/objects/text_body.h

@@ -100,7 +100,7 @@ Result<> authorize_operation(const Operation& operation, const Request& request)
 }
 
 Result<> authorize(const Request& request, std::string_view action, const Resource& resource) {
-  if (!request.authorizer->allows(request.identity, action, resource)) return Errc::access_denied;
+  if (!root_only_authorizer().allows(request.identity, action, resource)) return Errc::access_denied;
   return Unit{};
 }
 

@@ -2,8 +2,8 @@
 
 #include <string_view>
 
+#include "auth/root_authorizer.h"
 #include "firn/base/ids.h"
-#include "firn/gateway/authorizer.h"
 #include "s3/operation.h"
 
 namespace firn::gateway {

@@ -15,6 +15,10 @@
 #include "firn/base/result.h"
 #include "firn/gateway/authorizer.h"
 
+namespace firn::identity {
+class Directory;
+}
+
 namespace firn::metadata {
 struct Bucket;
 }
@@ -28,6 +32,7 @@ namespace firn::gateway {
 class DocumentMemory;
 class LifecycleCache;
 struct Operation;
+class RequestAccess;
 
 using Fields = boost::beast::http::fields;
 using Verb = boost::beast::http::verb;
@@ -89,11 +94,14 @@ struct Request {
   std::string_view host_id;  ///< x-amz-id-2: the same for every answer of this process.
   std::string host;          ///< As the client named us, for Location.
   bool tls = false;
-  std::string_view region;  ///< Ours, as configured.
+  /// The client reached us or a trusted proxy by TLS, or the operator allows SSE-C without.
+  bool may_send_keys = false;
+  identity::Directory* directory = nullptr;  ///< Null in a gateway that knows only the root credential.
+  std::string_view region;                   ///< Ours, as configured.
   UnixMs received_ms = 0;
   objects::Store* store = nullptr;
   DocumentMemory* documents = nullptr;  ///< Outlives the request.
-  const Authorizer* authorizer = nullptr;
+  RequestAccess* access = nullptr;      ///< See s3/authorization.h.
   LifecycleCache* lifecycle = nullptr;  ///< Outlives the request.
   std::string_view source_address;      ///< The client's IP address.
   // Set by run_operation, and valid while the handler runs.

@@ -139,7 +139,12 @@ void add_extent_part(const volume::ExtentPart& part, BodyCache& cache, std::vect
 
 }  // namespace
 
-Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& found, ByteRange range) {
+Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& found, ByteRange range,
+                                                  std::string_view) {
+  return read_stored(found, range);  // SKELETON
+}
+
+Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundObject& found, ByteRange range) {
   FIRN_ASSERT(range.end() <= found.object.size_bytes);
   if (found.object.is_remote()) return read_remote(tier_source_, open_reads_, found, range);
   std::vector<Run> runs;

@@ -8,6 +8,12 @@ namespace iceberg {
 class RemoteCatalogs;
 class TableCommands;
 }  // namespace iceberg
+namespace identity {
+class Directory;
+}
+namespace kms {
+class Keys;
+}
 namespace importing {
 class Importer;
 }
@@ -39,6 +45,8 @@ struct MountedServices {
   const replication::Services& sites;
   push::Pusher& pusher;
   importing::Importer& importer;
+  identity::Directory* directory = nullptr;
+  kms::Keys* keys = nullptr;
 };
 
 }  // namespace firn::server

@@ -130,6 +130,29 @@ enum class Errc : std::uint16_t {
   site_conflict,      ///< The state of a site or bucket does not allow the request.
   unreadable_source,  ///< The other site cannot read the bytes of a version.
 
+  // Identity and encryption.
+  expired_token,
+  invalid_identity_token,
+  identity_provider_unavailable,
+  authorizer_unavailable,  ///< The external authoriser gave no decision.
+  too_many_attempts,
+  malformed_policy,
+  packed_policy_too_large,
+  validation_error,  ///< An invalid parameter of an IAM or STS call.
+  no_such_entity,
+  entity_already_exists,
+  delete_conflict,
+  limit_exceeded,
+  quota_exceeded,
+  malformed_acl,
+  unresolvable_grant,
+  malformed_post_request,
+  invalid_policy_document,
+  invalid_encryption_algorithm,
+  kms_not_configured,
+  kms_unavailable,  ///< The KMS does not respond, or cannot unwrap a key.
+  no_such_kms_key,
+
   kCount,
 };
 

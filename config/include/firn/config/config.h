@@ -83,6 +83,18 @@ struct Config {
   std::chrono::seconds tier_sweep_period{0};
   std::chrono::seconds change_log_age_max{0};
 
+  /// Where the master keys are. At most one of `master_keys` and `vault_url` is set.
+  struct Kms {
+    std::string master_keys;  ///< NAME:BASE64, one for each line. The first is the default key.
+    std::string vault_url, vault_token, vault_token_path, vault_mount, vault_key, vault_namespace, vault_ca_path;
+  };
+  Kms kms;
+  std::string opa_url, opa_token, opa_ca_path;
+  std::vector<std::string> trusted_proxies;  ///< Addresses and CIDR ranges.
+  std::string audit_log_path;
+  std::string audit_target;  ///< The name of an event target.
+  bool sse_c_over_http = false;
+
   /// One of the list that every node is given.
   struct Node {
     std::string host;

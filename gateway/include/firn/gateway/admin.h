@@ -21,6 +21,7 @@ struct AdminRequest {
   std::vector<std::pair<std::string, std::string>> parameters;  ///< Decoded, in the order sent.
   std::string body = {};
   Identity identity = {};
+  Access* access = nullptr;  ///< For the further resources that a route touches.
 
   /// The first of that name, or `fallback`.
   std::string parameter(std::string_view name, std::string_view fallback = {}) const {
@@ -40,7 +41,7 @@ struct AdminReply {
 class AdminHandler {
  public:
   virtual ~AdminHandler() = default;
-  /// The action that the Authorizer checks for a route, with `path` as the resource. Must have static storage. Called
+  /// The action that is checked for a route, with `path` as the resource. Must have static storage. Called
   /// before authentication, for unknown routes too.
   virtual std::string_view action([[maybe_unused]] std::string_view method,
                                   [[maybe_unused]] std::string_view path) const {

@@ -1,15 +1,33 @@
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
+
+#include "firn/base/result.h"
+
+namespace firn::identity {
+struct Principal;
+}
+namespace firn::metadata {
+struct Object;
+}
+namespace firn::policy {
+class Policy;
+}
 
 namespace firn::gateway {
+
+using TextPairs = std::vector<std::pair<std::string, std::string>>;
 
 /// The authenticated sender of a request. All fields are empty for an anonymous request.
 struct Identity {
   std::string access_key;
-  std::string canonical_id;  ///< The owner id S3 shows in listings and ACLs.
+  std::string canonical_id;  ///< Of its account: the owner id S3 shows in listings and ACLs.
   std::string display_name;
+  std::shared_ptr<const identity::Principal> principal = {};
 
   bool anonymous() const { return access_key.empty(); }
 };
@@ -22,19 +40,21 @@ struct Resource {
   /// The keys are in a body that is not read yet (DeleteObjects). The question is whether the action could be allowed
   /// on any key. Each key is checked afterwards.
   bool any_key = false;
+  std::string_view arn = {};                 ///< For IAM and STS, in place of `bucket` and `name`.
+  const policy::Policy* trust = nullptr;     ///< The trust policy of the role that `arn` names.
+  const metadata::Object* object = nullptr;  ///< The version in question, for its tags, owner and ACL.
+  const TextPairs* context = nullptr;        ///< Further condition keys, in lower case. A key may repeat.
 };
 
-/// Decides every S3 operation, admin route and mounted route before its handler runs.
-///
-/// Threads: any io thread, concurrently. Must not block.
-class Authorizer {
+/// The rights of one request: its principal and condition keys, and the policies as they were when it began.
+/// `action` is an IAM action name such as "s3:GetObject". A denial is Errc::access_denied.
+class Access {
  public:
-  virtual ~Authorizer() = default;
-  /// `action` is an IAM action name such as "s3:GetObject".
-  virtual bool allows(const Identity& principal, std::string_view action, const Resource& resource) const = 0;
+  virtual ~Access() = default;
+  /// Asks the policies, and then the external authoriser if there is one. On the request's io thread.
+  virtual Task<> check(std::string_view action, Resource resource) = 0;
+  /// Asks the policies alone, without waiting. Denies for a bucket that no `check` has named before. Any thread.
+  virtual Result<> check_policies(std::string_view action, const Resource& resource) const = 0;
 };
-
-/// Allows the root credential everything and everyone else nothing.
-const Authorizer& root_only_authorizer();
 
 }  // namespace firn::gateway

@@ -12,6 +12,12 @@
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
 
+namespace firn::identity {
+class Directory;
+class ExternalAuthorizer;
+class WebTokens;
+}  // namespace firn::identity
+
 namespace firn::objects {
 class Store;
 }
@@ -20,9 +26,18 @@ namespace firn::gateway {
 
 class AdminHandler;
 class Authorizer;
+class AuditSink;
 struct Mount;
 
-/// The one root credential, until IAM fills the seam behind it.
+/// The services behind authentication and authorisation. Null ones are absent. They must outlive the server.
+struct Security {
+  identity::Directory* directory = nullptr;  ///< Without it, only the root credential is known.
+  identity::WebTokens* web_tokens = nullptr;
+  identity::ExternalAuthorizer* external = nullptr;
+  AuditSink* audit = nullptr;
+};
+
+/// The server's own administrator.
 struct RootCredential {
   std::string access_key;
   std::string secret_key;
@@ -77,6 +92,8 @@ class Server {
     /// place of the one that has waited longest for a signed request; only when none waits is it told 503 SlowDown.
     std::size_t connections_max = 16'384;
     std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);  ///< For expiry and restore dates.
+    std::vector<std::string> trusted_proxies;  ///< Addresses and CIDR ranges whose X-Forwarded-* headers count.
+    bool sse_c_over_http = false;
   };
   struct Parts {
     Runtime& runtime;
@@ -93,6 +110,8 @@ class Server {
   virtual ~Server() = default;
   /// Adds a service (service.h), which is reachable once `serve` is called. From the main thread, before `serve`.
   virtual void mount(Mount mount) = 0;
+  /// From the main thread, before `serve`.
+  virtual void secure(Security) {}  // SKELETON
   /// Requests are answered from now on. `admin` answers /firn/admin/v1/…; null: there is no such path. Both must
   /// outlive the server. Once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;

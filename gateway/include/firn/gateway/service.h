@@ -12,6 +12,10 @@
 #include "firn/base/result.h"
 #include "firn/gateway/authorizer.h"
 
+namespace firn::identity {
+class Directory;
+}
+
 namespace firn::objects {
 class ObjectReader;
 }
@@ -19,8 +23,6 @@ class ObjectReader;
 namespace firn::gateway {
 
 class CredentialSource;
-
-using TextPairs = std::vector<std::pair<std::string, std::string>>;
 
 /// A request to a mounted service. Paths are relative to the mount's prefix: "/v1/config", or empty.
 struct ServiceRequest {
@@ -34,19 +36,22 @@ struct ServiceRequest {
   std::string body;      ///< Empty in Service::route.
   std::string peer;      ///< The client's address and port.
   Identity identity;     ///< Anonymous in Service::route and on public routes.
+  /// The secret of the key that signed the request. MinIO's admin API encrypts bodies with it.
+  std::string_view secret_key = {};
   std::string request_id;
   bool tls = false;
   UnixMs received_ms = 0;
 
   // Set by the gateway, which outlives the request.
-  const Authorizer* authorizer = nullptr;
+  identity::Directory* directory = nullptr;  ///< Null in a gateway that knows only the root credential.
+  Access* access = nullptr;  ///< Checks further resources that the request touches. Null in Service::route.
   const CredentialSource* credentials = nullptr;      ///< For the functions of client_auth.h.
   const std::vector<std::string>* domains = nullptr;  ///< The same.
 
   /// The first value of that name, or null.
   const std::string* parameter(std::string_view name) const;
   const std::string* header(std::string_view lower_case_name) const;
-  /// Checks a further resource that the request touches. Errc::access_denied.
+  /// The same as `access->check_policies`.
   Result<> authorize(std::string_view action, const Resource& resource) const;
 };
 
@@ -57,12 +62,15 @@ struct ServiceResponse {
   std::string body;
   /// Sent in place of `body`, and already prepared. A failure cuts the connection.
   std::shared_ptr<objects::ObjectReader> stream = {};
+  /// Replaces the route's label, for a service that learns the operation from the body. Must have static storage.
+  std::string_view operation = {};
+  std::string_view error_code = {};  ///< For the audit log, if the service renders an error itself. Static storage.
 };
 
 /// The service's classification of a request, made from its head alone.
 struct ServiceRoute {
   std::string_view operation;  ///< Label in metrics and the access log. Must have static storage.
-  /// Passed to the Authorizer, with `bucket` and `name` as the resource. Must have static storage.
+  /// Checked before the handler runs, with `bucket` and `name` as the resource. Must have static storage.
   std::string_view action;
   std::string bucket;
   std::string name;
@@ -71,6 +79,9 @@ struct ServiceRoute {
   /// Skips authentication and authorisation: health probes, and routes that check a secret themselves.
   bool is_public = false;
   std::size_t index = 0;  ///< For the service's own use, such as the row of its route table.
+  /// The action or its resource is in the body, so the handler calls `access->check`. The gateway replaces the
+  /// response with an error if the handler succeeds without that.
+  bool handler_authorizes = false;
 };
 
 /// All bodies share the gateway's 64 MiB budget for documents. Beyond it a request fails with Errc::slow_down.
@@ -95,14 +106,18 @@ enum class Authentication : std::uint8_t {
   s3_header,
   /// A bearer token from `token_response`, or Signature V4 as Iceberg REST clients send it.
   bearer_or_sigv4,
+  /// Signature V4 for the service "iam" or "sts", or none: the handler then sees an anonymous identity.
+  query_api,
 };
 
 /// A failure, for a mount's error format to render.
 struct ServiceError {
   Errc code = Errc::internal;
-  unsigned status = 500;         ///< S3's status for the code.
-  std::string_view message;      ///< For the client. May quote the request, so it needs escaping.
-  bool unauthenticated = false;  ///< The credentials are missing, wrong or expired.
+  unsigned status = 500;          ///< S3's status for the code.
+  std::string_view message;       ///< For the client. May quote the request, so it needs escaping.
+  bool unauthenticated = false;   ///< The credentials are missing, wrong or expired.
+  std::string_view s3_code = {};  ///< S3's name for the code.
+  std::string_view request_id = {};
 };
 
 /// One row of the mount table.
@@ -110,7 +125,9 @@ struct ServiceError {
 /// The prefix matches whole path segments, on any Host. One exception: if the Host names a bucket, a preflight request
 /// or a request signed for the service "s3" addresses an object in that bucket.
 struct Mount {
-  std::string prefix;  ///< "/_iceberg". Its first segment must not be a valid bucket name.
+  /// "/_iceberg". Its first segment must not be a valid bucket name. Empty for Authentication::query_api, which gets
+  /// the requests to "/" that are a POST or have the parameter Action.
+  std::string prefix;
   Authentication authentication = Authentication::s3_header;
   Service* service = nullptr;                                      ///< Must outlive the server.
   ServiceResponse (*error_format)(const ServiceError&) = nullptr;  ///< Null: S3's XML.

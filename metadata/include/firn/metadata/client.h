@@ -47,6 +47,7 @@ struct PutObject {
   std::vector<PartInfo> parts;  ///< Kept by a copy of a multipart object.
   BodyRef body;
   Cause cause = {};
+  std::vector<CipherRun> cipher = {};
 };
 struct Committed {
   VersionOrder order;
@@ -103,6 +104,7 @@ struct ListEntry {
   std::string tier = {};  ///< Empty unless the version has moved to a tier.
   bool restoring = false;
   UnixMs restored_until_ms = 0;
+  std::string owner = {};  ///< As in Attributes.
 };
 /// Entries and common prefixes together count towards max_keys; each vector is in key order.
 struct ListPage {
@@ -131,7 +133,7 @@ struct PutPart {
   BucketId bucket;
   std::string key;
   Uuid upload;
-  Part part;  ///< number, size, etag, checksum; slices come from body.
+  Part part;  ///< number, size, etag, checksum, cipher; slices come from body.
   BodyRef body;
 };
 struct PartPage {
@@ -160,12 +162,19 @@ struct Completed {
   Committed committed;
   Checksum checksum;
   std::uint64_t size_bytes = 0;
+  Encryption encryption = {};
 };
 
 /// An entry (entries.h) that is created together with its bucket.
 struct InitialEntry {
   std::string kind, key, value;
 };
+
+class Sealer;
+
+/// Entries that gateways keep in memory: those of the cluster scope whose kind begins with "iam-", and the entries of
+/// kind "s3-setting" of all buckets.
+enum class Watched : std::uint8_t { identity, bucket_settings };
 
 /// The metadata tier as gateways and hooks see it.
 ///
@@ -183,6 +192,18 @@ class Client {
   virtual std::uint16_t groups() const { return 1; }
   /// The client that asks this group alone: for leases, which each grants by itself.
   virtual Client& group(GroupId) { return *this; }
+
+  /// Returns when this node's copy of group 0, or of this client's one group, has every write acknowledged before the
+  /// call. `find_bucket` includes such a barrier.
+  virtual Task<> barrier() { co_return Unit{}; }
+  virtual bool needs_barrier() const { return false; }
+  /// Rises whenever such entries may have changed in that copy, before the change is acknowledged or a barrier passes
+  /// it. An atomic load, and comparable within this process only.
+  virtual std::uint64_t generation(Watched) const { return 0; }
+
+  /// See sealed.h. Set once, before the first secret is stored or read.
+  void set_sealer(Sealer* sealer) { sealer_ = sealer; }
+  Sealer* sealer() const { return sealer_; }
 
   /// Runs a typed command, such as those of entries.h and catalog.h. Errc::feature_level_required below its level.
   /// Pass a named variable: g++ 12 miscompiles a braced temporary inside a `co_await` expression.
@@ -259,6 +280,9 @@ class Client {
   virtual Task<std::vector<DegradedExtent>> list_extents(SetId set, ExtentId after, std::size_t limit) = 0;
   /// Objects with at least one extent recorded missing a shard, or with a shard on a drive that is out. Exact.
   virtual Task<std::uint64_t> count_below_full_redundancy() = 0;
+
+ private:
+  Sealer* sealer_ = nullptr;
 };
 
 }  // namespace firn::metadata

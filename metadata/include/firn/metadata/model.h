@@ -9,6 +9,8 @@
 #include "firn/base/clock.h"
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
+#include "firn/metadata/encryption.h"
+#include "firn/metadata/map_record.h"
 
 namespace firn::metadata {
 
@@ -91,6 +93,9 @@ struct Attributes {
   NameValues tags;
   Retention retention = {};  ///< In a write: if unset, apply uses the bucket's default.
   LegalHold legal_hold = LegalHold::unset;
+  Encryption encryption = {};  ///< In a write through objects::Store: if off, the bucket's default applies.
+  std::string owner = {};      ///< The id of the owning account. Empty: the bucket's owner.
+  std::string acl = {};        ///< The gateway's encoding of the grants. Empty: the owner alone has access.
 };
 
 /// Names one version of a key. versions.h converts it to and from the text of S3's version id.
@@ -118,7 +123,7 @@ struct TierSlice {
 /// Where a version's bytes are after a transition.
 struct Tiered {
   std::string tier;               ///< The tier's name.
-  std::vector<TierSlice> slices;  ///< In order; their lengths add up to the version's size.
+  std::vector<TierSlice> slices;  ///< In order; their lengths add up to the version's `stored_bytes`.
   bool restoring = false;         ///< A restore was requested and has not finished.
   UnixMs restored_until_ms = 0;   ///< When the local copy of a restore ends; 0: there is none.
 };
@@ -141,7 +146,7 @@ struct Object {
   Checksum checksum;
   Attributes attributes;
   std::vector<PartInfo> parts;  ///< Empty unless it came by multipart upload.
-  std::vector<Slice> slices;    ///< In order; their lengths add up to size_bytes. Empty if `is_remote`.
+  std::vector<Slice> slices;    ///< In order; their lengths add up to `stored_bytes`. Empty if `is_remote`.
   VersionId version = {};
   bool delete_marker = false;      ///< A marker has no bytes, entity tag or attributes.
   UnixMs noncurrent_since_ms = 0;  ///< 0 for the newest version of a key.
@@ -149,7 +154,10 @@ struct Object {
   /// state of the record.
   std::uint64_t changed = 0;
   std::optional<Tiered> tiered = {};
+  std::vector<CipherRun> cipher = {};  ///< In order; their plain lengths add up to size_bytes. Empty if not encrypted.
 
+  /// The length on the drives, in a tier and between sites. `size_bytes` is the length that clients see.
+  std::uint64_t stored_bytes() const { return metadata::stored_bytes(size_bytes, cipher); }
   /// Its bytes are only in a tier.
   bool is_remote() const { return tiered && slices.empty(); }
 };
@@ -182,52 +190,9 @@ struct Part {
   std::string etag;
   Checksum checksum;
   std::vector<Slice> slices;
-};
+  std::vector<CipherRun> cipher = {};
 
-/// A drive and a stripe set as the metadata tier records them (the volume tier's ClusterMap says the same in its own
-/// words).
-struct DriveRecord {
-  DriveIndex index;
-  Uuid uuid;  ///< Zero until a node that was let in has formatted it.
-  std::string domain;
-  bool out = false;
-  bool leaving = false;  ///< To be emptied: what it holds moves to other drives, and nothing comes to it.
-  bool closing = false;  ///< Its node is about to stop: new extents go to sets without it, as far as there can be such.
-  std::uint64_t capacity_bytes = 0;  ///< Of its file system, roughly: how much it is to have. 0: not told yet.
-  std::string zone = {};             ///< Where its node stands; empty: not told, or not by all nodes yet.
-};
-/// A place of a set whose shard moves, or has moved, from one drive to the member of today.
-struct MoveRecord {
-  std::uint8_t shard = 0;
-  DriveIndex from;
-  Uuid from_uuid;
-  bool done = false;  ///< The member holds all that `from` had taken. Until then both are read.
-};
-struct SetRecord {
-  SetId id;
-  SetEpoch epoch;
-  std::uint8_t data_shards = 0;
-  std::uint8_t parity_shards = 0;
-  std::vector<DriveIndex> members;
-  bool open = true;
-  bool stopgap = false;                ///< Formed over what was left while drives were out.
-  std::vector<MoveRecord> moves = {};  ///< At most one for a shard: its last.
-};
-/// A node that came after the cluster began, or is to go. Those of the beginning are in every node's list.
-struct NodeRecord {
-  NodeId node;
-  std::string host;
-  std::uint16_t port = 0;  ///< S3's.
-  bool leaving = false;
-  bool retired = false;  ///< Gone for good: its number is never used again.
-};
-struct MapRecord {
-  std::uint64_t version = 0;
-  Uuid cluster;
-  std::vector<DriveRecord> drives;
-  std::vector<SetRecord> sets;
-  std::vector<NodeRecord> nodes = {};
-  std::uint32_t next_drive = 0;  ///< Above all indexes ever given; 0: that is one above the last of `drives`.
+  std::uint64_t stored_bytes() const { return metadata::stored_bytes(size_bytes, cipher); }
 };
 
 /// An extent known to lack shards: written while a drive was out, or found damaged.

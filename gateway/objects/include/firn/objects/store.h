@@ -20,11 +20,13 @@ namespace firn::objects {
 
 class BodyCache;
 class ExtentIds;
+class KeySource;
 class OpenReads;
 class PinReleaser;
 class TierSource;
 struct BodyPlace;
 struct ComposeRequest;
+class SettingsCache;
 
 /// What the client says the bytes must turn out to be, and which checksum to keep.
 struct Integrity {
@@ -41,11 +43,13 @@ struct PutRequest {
   metadata::Attributes attributes;
   Integrity integrity;
   metadata::Cause cause = {};
+  std::string customer_key = {};  ///< SSE-C: the 32 bytes.
 };
 struct PutResult {
   metadata::Committed committed;
   metadata::Checksum checksum;
   std::uint64_t size_bytes = 0;
+  metadata::Encryption encryption = {};
 };
 
 /// Whether a source as found now may be copied. Called again when the source changed meanwhile.
@@ -56,6 +60,7 @@ struct CopySource {
   std::string key;
   SourceCheck check;                                ///< May be empty.
   std::optional<metadata::VersionId> version = {};  ///< Unset: the current one.
+  std::string customer_key = {};
 };
 struct CopyRequest {
   CopySource source;
@@ -67,11 +72,13 @@ struct CopyRequest {
   bool keep_tags = true;
   ChecksumAlgorithm algorithm = ChecksumAlgorithm::none;  ///< none: the source's. Another: its bytes are read once.
   metadata::Cause cause = {};
+  std::string customer_key = {};
 };
 struct CopyResult {
   metadata::Committed committed;
   metadata::Checksum checksum;
   std::size_t part_count = 0;  ///< Of a copied multipart object.
+  metadata::Encryption encryption = {};
 };
 
 struct PartRequest {
@@ -80,6 +87,7 @@ struct PartRequest {
   metadata::Upload upload;  ///< As `find_upload` gave it.
   std::uint32_t number = 0;
   Integrity integrity;
+  std::string customer_key = {};
 };
 struct PartCopyRequest {
   BucketId bucket;
@@ -89,6 +97,7 @@ struct PartCopyRequest {
   CopySource source;
   /// The range to copy, from the source as found. Empty: all of it.
   std::function<Result<ByteRange>(const metadata::Object&)> range;
+  std::string customer_key = {};
 };
 
 /// Bytes that are durable on the drives and that no command refers to yet.
@@ -147,6 +156,11 @@ class Store {
   void set_pin_releaser(PinReleaser* releaser) { pin_releaser_ = releaser; }
   /// Reads of versions that are only in a tier go to `source`. Null: they fail with Errc::tier_unavailable.
   void set_tier_source(TierSource* source) { tier_source_ = source; }
+  /// Keys of SSE-S3 and SSE-KMS come from `source`. Null: they fail with Errc::kms_not_configured.
+  void set_key_source(KeySource* source) { key_source_ = source; }
+  KeySource* key_source() const { return key_source_; }
+  /// The buckets' settings, from memory (settings_cache.h).
+  SettingsCache& settings() { return *settings_; }
   /// For typed commands and queries.
   metadata::Client& metadata() { return metadata_; }
 
@@ -165,9 +179,13 @@ class Store {
   Task<metadata::FoundObject> find_version(BucketId bucket, std::string_view key,
                                            std::optional<metadata::VersionId> version, bool with_bodies);
   /// `found` must come from find_with_bodies (its bodies are shared); the range must lie within the object.
-  Result<std::unique_ptr<ObjectReader>> read(const metadata::FoundObject& found, ByteRange range);
+  /// Decrypts. An SSE-C version fails with Errc::invalid_request without its key, and access_denied with another.
+  Result<std::unique_ptr<ObjectReader>> read(const metadata::FoundObject& found, ByteRange range,
+                                             std::string_view customer_key = {});
+  /// The bytes as they are stored, which needs no key. The range must lie within `stored_bytes`.
+  Result<std::unique_ptr<ObjectReader>> read_stored(const metadata::FoundObject& found, ByteRange range);
   Task<PutResult> put(PutRequest request, BodySource& body);
-  /// Writes a body of any size for a typed command of the bucket.
+  /// Writes a body of any size for a typed command of the bucket, without encrypting it.
   Task<StagedBody> stage(BucketId bucket, BodySource& body);
   /// By reference: no byte moves. They are written anew between buckets of two metadata groups, and where the copy
   /// would refer to too many pieces. A source that changes meanwhile is read again, a few times.
@@ -200,6 +218,8 @@ class Store {
   std::atomic<bool> copies_cancelled_ = false;
   std::atomic<PinReleaser*> pin_releaser_ = nullptr;
   std::atomic<TierSource*> tier_source_ = nullptr;
+  std::atomic<KeySource*> key_source_ = nullptr;
+  std::shared_ptr<SettingsCache> settings_;
   std::vector<std::unique_ptr<ExtentIds>> extent_ids_;  // By metadata group.
   std::shared_ptr<BodyCache> body_cache_;               // Shared with readers, which may outlive the store by a moment.
   std::shared_ptr<OpenReads> open_reads_;               // The same.

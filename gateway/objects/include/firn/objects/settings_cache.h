@@ -1,0 +1,43 @@
+#pragma once
+
+#include <any>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+
+#include "firn/metadata/client.h"
+
+namespace firn::objects {
+
+/// All entries of kind "s3-setting" of one bucket, from one state.
+struct BucketSettings {
+  metadata::NameValues values;  ///< By subresource.
+  /// The gateway keeps its parsed form of the access settings here.
+  mutable std::once_flag parsed_once;
+  mutable std::any parsed;
+
+  /// Null if the bucket has no such setting.
+  const std::string* find(std::string_view subresource) const;
+};
+using BucketSettingsPtr = std::shared_ptr<const BucketSettings>;
+
+/// Keeps the settings until metadata::Watched::bucket_settings changes.
+///
+/// Threads: any io thread.
+class SettingsCache {
+ public:
+  explicit SettingsCache(metadata::Client& metadata);
+  ~SettingsCache();
+  /// The settings as of the caller's last `find_bucket` or later, with a barrier if the bucket is not in group 0.
+  /// Errc::no_such_bucket.
+  Task<BucketSettingsPtr> read(BucketId bucket);
+  /// The same, or null if that would have to wait.
+  BucketSettingsPtr cached(BucketId bucket) const;
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace firn::objects

@@ -1,0 +1,2 @@
+target_sources(firn_gateway PRIVATE
+  skeleton.cpp)

@@ -1,0 +1,5 @@
+add_subdirectory(policy)
+add_subdirectory(directory)
+add_subdirectory(federation)
+add_subdirectory(iam_api)
+add_subdirectory(minio_admin)

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "firn/identity/principal.h"
+
+namespace firn::identity {
+
+/// The resource's side of a decision.
+struct Target {
+  std::string_view account;                ///< The owner. Empty: the caller's own account.
+  const policy::Policy* policy = nullptr;  ///< The bucket policy or the trust policy.
+  bool is_role = false;                    ///< The trust policy must allow, even within the account.
+  bool acl_grants_account = false;         ///< An ACL grants the action to the caller's account.
+  bool acl_grants_public = false;          ///< An ACL grants it to a group that includes the caller.
+  bool policy_only_denies = false;         ///< The bucket policy cannot allow this caller.
+};
+
+/// The views last as long as the principal and the target's policy.
+struct Decision {
+  enum class Reason : std::uint8_t { owner, statement, acl, explicit_deny, no_allow, outside_limit };
+  bool allowed = false;
+  Reason reason = Reason::no_allow;
+  std::string_view policy = {};  ///< The name of the policy that decided, if one did.
+  std::string_view sid = {};
+  std::uint32_t statement = 0;
+};
+
+/// AWS's evaluation logic. `principal` is null for an anonymous caller. Adds the principal's names and condition keys
+/// to the question. Pure.
+Decision decide(const Principal* principal, const policy::Question& question, const Target& target);
+
+/// One sentence for people.
+std::string describe(const Decision& decision);
+
+/// The ARN of a resource for the service of `action`. `name` is a key for "s3:", and the catalog's name of a namespace
+/// or table for "s3tables:". Appends to `out`.
+void append_resource_arn(std::string& out, std::string_view action, std::string_view bucket, std::string_view name);
+
+}  // namespace firn::identity

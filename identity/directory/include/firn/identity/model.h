@@ -1,0 +1,92 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "firn/base/clock.h"
+#include "firn/metadata/model.h"
+
+/// The records of the directory. Members are stored by position (wire.h): append only.
+namespace firn::identity {
+
+using metadata::NameValues;
+
+/// The account of the server's root key. It always exists, and only its principals can administer Firn.
+inline constexpr std::string_view kDefaultAccount = "000000000000";
+
+/// Owns buckets, and has users, groups, roles and policies of its own.
+struct Account {
+  std::string id;  ///< Twelve digits.
+  std::string name, email;
+  std::string canonical_id;
+  UnixMs created_ms = 0;
+};
+
+/// The numbers are on disk.
+enum class EntityKind : std::uint8_t { user = 0, group = 1, role = 2 };
+
+struct Entity {
+  EntityKind kind = EntityKind::user;
+  std::string account, name;
+  std::string path = "/";
+  std::string id;  ///< Random and never reused. Keys and sessions refer to it.
+  UnixMs created_ms = 0;
+  bool enabled = true;
+  std::vector<std::string> attached;  ///< The ARNs of managed policies.
+  NameValues inline_policies;
+  std::string boundary;  ///< The ARN of a managed policy, or empty.
+  NameValues tags;
+  std::vector<std::string> groups;  ///< Of a user: the ids of its groups.
+  std::string trust_policy, description;
+  std::uint32_t max_session_seconds = 3600;
+  std::uint64_t generation = 0;  ///< Raising it ends all sessions.
+};
+
+struct PolicyVersion {
+  std::uint32_t number = 1;
+  std::string document;
+  UnixMs created_ms = 0;
+};
+
+/// A built-in one has the account "aws".
+struct ManagedPolicy {
+  std::string account, name;
+  std::string path = "/";
+  std::string id, description;
+  UnixMs created_ms = 0;
+  std::vector<PolicyVersion> versions;
+  std::uint32_t default_version = 1;
+  NameValues tags;
+};
+
+struct AccessKey {
+  std::string id, secret;
+  std::string account;
+  std::string user;  ///< The user's id. Empty: the account's root.
+  bool active = true;
+  UnixMs created_ms = 0;
+  UnixMs expires_ms = 0;  ///< 0: never.
+  bool is_service_account = false;
+  std::string policy;  ///< Limits a service account. Empty: it has all rights of its user.
+  std::string name, description;
+};
+
+struct OidcProvider {
+  std::string account;
+  std::string url;  ///< The issuer.
+  std::string id;
+  UnixMs created_ms = 0;
+  std::vector<std::string> client_ids, thumbprints;
+  NameValues tags;
+  /// The claim that names policies, for sessions without a role. Empty: the provider's tokens need a role.
+  std::string policy_claim;
+  std::string ca_pem;
+};
+
+std::string arn_of(const Entity& entity);
+std::string arn_of(const ManagedPolicy& policy);
+std::string arn_of(const OidcProvider& provider);
+
+}  // namespace firn::identity

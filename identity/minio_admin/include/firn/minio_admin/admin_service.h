@@ -1,0 +1,17 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "firn/base/runtime.h"
+#include "firn/gateway/service.h"
+#include "firn/identity/directory.h"
+#include "firn/objects/store.h"
+
+namespace firn::minio_admin {
+
+/// MinIO's admin API at /minio/admin. The references must outlive the service.
+std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store, Runtime& runtime);
+gateway::Mount mount_of(gateway::Service& service);
+
+}  // namespace firn::minio_admin
