@@ -23,6 +23,7 @@ firn_library(metadata_client
     include/firn/metadata/table_queue.h
     include/firn/metadata/typed.h
     include/firn/metadata/changes.h
+    include/firn/metadata/checked_change.h
     include/firn/metadata/import.h
     include/firn/metadata/replay.h
     include/firn/metadata/retired_buckets.h
