@@ -104,6 +104,18 @@ Result<> authorize(const Request& request, std::string_view action, const Resour
   return Unit{};
 }
 
+// SKELETON
+Result<> authorize_object(const Request&, const metadata::Object&) { return Unit{}; }
+Result<> authorize_source(const Request&, std::string_view, std::string_view, const metadata::Object&) {
+  return Unit{};
+}
+Task<> check_access(const Request& request, std::string_view action, Resource resource) {
+  co_return authorize(request, action, resource);
+}
+Task<> authenticate_form(Request&, FormSignature) { co_return Errc::not_implemented; }
+Task<> authorize_form(Request&) { co_return Errc::not_implemented; }
+const BucketAccess* bucket_access_of(const Request&) { return nullptr; }
+
 Result<> check_expected_owner(const Request& request, std::string_view header) {
   const std::string_view expected = request.header(header);
   if (!expected.empty() && expected != request.identity.canonical_id) return Errc::access_denied;

@@ -8,6 +8,8 @@
 
 namespace firn::gateway {
 
+class BucketAccess;
+
 /// Runs an operation. This is the only caller of handlers. In order:
 ///  1. the Authorizer decides the operation's action on the request's bucket and key;
 ///  2. the bucket is looked up;
@@ -26,6 +28,37 @@ std::string_view action_on_version(std::string_view action);
 
 /// For a further resource that a handler touches. Errc::access_denied.
 Result<> authorize(const Request& request, std::string_view action, const Resource& resource);
+
+/// Decides the operation's actions again on the version that the handler serves or changes, whose tags, owner and ACL
+/// may differ from those that `run_operation` saw. Costs nothing unless a policy or an ACL depends on them.
+Result<> authorize_object(const Request& request, const metadata::Object& object);
+
+/// The same for the source of a copy or a rename.
+Result<> authorize_source(const Request& request, std::string_view bucket, std::string_view key,
+                          const metadata::Object& object);
+
+/// Checks a resource that the request's body names.
+Task<> check_access(const Request& request, std::string_view action, Resource resource);
+
+/// The credentials in the fields of a PostObject form.
+struct FormSignature {
+  std::string_view policy;      ///< In Base64, as sent. This is the signed text.
+  std::string_view signature;   ///< x-amz-signature, or Signature for V2.
+  std::string_view credential;  ///< x-amz-credential for V4: "KEY/DATE/REGION/s3/aws4_request". Empty for V2.
+  std::string_view access_key;  ///< AWSAccessKeyId for V2.
+  std::string_view token;       ///< x-amz-security-token, or empty.
+};
+
+/// Verifies the signature and makes its signer the request's identity. A form without one stays anonymous.
+Task<> authenticate_form(Request& request, FormSignature form);
+
+/// Checks a form as the PutObject that it stands for, with the further actions and the condition keys of its fields.
+/// The handler first sets `request.key`, and points `request.headers` at the fields as PutObject's headers. It restores
+/// `request.headers` before it returns. `run_operation` has looked the bucket up, but has checked nothing.
+Task<> authorize_form(Request& request);
+
+/// The settings of the request's bucket that its checks used. Null if the bucket does not exist.
+const BucketAccess* bucket_access_of(const Request& request);
 
 /// Errc::access_denied if the header names an owner other than the bucket's.
 Result<> check_expected_owner(const Request& request, std::string_view header);
