@@ -1,2 +1,4 @@
 target_sources(firn_gateway PRIVATE
-  skeleton.cpp)
+  bucket_default.h
+  skeleton.cpp
+  sse_headers.h)
