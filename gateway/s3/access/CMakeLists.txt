@@ -1,2 +1,3 @@
 target_sources(firn_gateway PRIVATE
+  new_object.h
   skeleton.cpp)

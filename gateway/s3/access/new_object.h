@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstdint>
+
+#include "firn/metadata/model.h"
+#include "s3/request.h"
+
+// The checks of a write against the settings of the request's bucket. Errc::no_such_bucket.
+namespace firn::gateway {
+
+/// Sets `owner` and `acl` from the caller, x-amz-acl and x-amz-grant-*. Both stay empty while ACLs are off.
+/// Errc::access_control_list_not_supported, access_denied (a blocked public ACL), invalid_argument, invalid_request,
+/// unresolvable_grant.
+Task<> set_owner_and_acl(const Request& request, metadata::Attributes& attributes);
+
+/// Errc::quota_exceeded if `further_bytes` do not fit into the bucket's quota. Reads nothing if there is no quota.
+Task<> check_quota(const Request& request, std::uint64_t further_bytes);
+
+/// Whether `check_quota` could fail. A caller that has to look up the size can skip that otherwise.
+bool has_quota(const Request& request);
+
+}  // namespace firn::gateway
