@@ -1,5 +1,6 @@
 firn_library(base
   SOURCES
+    src/aead.cpp
     src/assert.cpp
     src/buffer.cpp
     src/buffer_arena.cpp
@@ -20,6 +21,7 @@ firn_library(base
     src/text_codec.cpp
     src/wait_on.cpp
   HEADERS
+    include/firn/base/aead.h
     include/firn/base/assert.h
     include/firn/base/await_descriptor.h
     include/firn/base/buffer.h

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -83,10 +84,11 @@ struct Config {
   std::chrono::seconds tier_sweep_period{0};
   std::chrono::seconds change_log_age_max{0};
 
-  /// Where the master keys are. At most one of `master_keys` and `vault_url` is set.
+  /// Where the master keys are.
   struct Kms {
-    std::string master_keys;  ///< NAME:BASE64, one for each line. The first is the default key.
+    std::vector<std::pair<std::string, std::string>> master_keys;  ///< Each name, and the key's 32 bytes.
     std::string vault_url, vault_token, vault_token_path, vault_mount, vault_key, vault_namespace, vault_ca_path;
+    std::string previous_cluster_key;
   };
   Kms kms;
   std::string opa_url, opa_token, opa_ca_path;
