@@ -15,13 +15,13 @@ import subprocess
 import sys
 import time
 
-from s3_tests import ACCESS_KEY, FILES, SECRET_KEY, WANTED, certificate, firn_over_tls, firn_users, group_of, listed, outcomes_in
+from s3_tests import ACLS_ON, FILES, WANTED, certificate, firn_over_tls, firn_users, group_of, listed, outcomes_in
 from s3_tests import run_suite
 
-from harness.server import free_port
+from harness.server import ACCESS_KEY, SECRET_KEY, free_port
 
-# Lifecycle tests need tiers and a shortened day, which only s3_tests.py sets up.
-COMPARED = [group for group in WANTED if group != "lifecycle"]
+# Lifecycle tests need tiers and a shortened day, which only s3_tests.py sets up. MinIO has no IAM API.
+COMPARED = [group for group in WANTED if group not in ("lifecycle", "IAM", "STS")]
 
 # What MinIO says of the owner of everything.
 MINIO_OWNER = {"display_name": "minio", "user_id": "02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4"}
@@ -124,8 +124,12 @@ def main(checkout, python, binary, folder, *arguments):
         server = Minio(binary, inner, python)
         return server, server.users
 
+    def start_firn(inner):
+        server = firn_over_tls(inner)
+        return server, firn_users(server)
+
     minio = run(suite, folder / "minio", start_minio, arguments)
-    firn = run(suite, folder / "firn", lambda inner: (firn_over_tls(inner), firn_users()), arguments)
+    firn = run(suite, folder / "firn", start_firn, [*ACLS_ON, *arguments])
     print(*table(firn, minio), sep="\n")
     for (group, name), outcome in sorted(firn.items()):
         if outcome != "passed" and minio.get((group, name)) == "passed":

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """Runs a checkout of ceph/s3-tests against firnd over HTTPS and compares what fails with what is known to fail.
 
-    build/venv/bin/python tests/conformance/s3_tests.py CHECKOUT PYTHON [pytest arguments]
+    build/venv/bin/python tests/conformance/s3_tests.py CHECKOUT PYTHON [--groups A,B] [pytest arguments]
 
 CHECKOUT is a clone at the commit named in README.md beside this file, PYTHON an interpreter that has the suite's
 requirements. By hand only: no test of ours calls it. Ends with 0 when exactly the listed tests failed.
 """
 
+import base64
 import collections
 import contextlib
-import hashlib
 import os
 import pathlib
 import re
@@ -21,14 +21,19 @@ import xml.etree.ElementTree as ElementTree
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
-from harness.server import ACCESS_KEY, SECRET_KEY, FirnServer  # noqa: E402
+from harness.identities import make_account  # noqa: E402
+from harness.server import FirnServer  # noqa: E402
 from harness.tiers import CREDENTIALS, Tier  # noqa: E402
 
-FILES = ("test_s3.py", "test_headers.py")
+FILES = ("test_s3.py", "test_headers.py", "test_iam.py", "test_sts.py")
+GROUP_OF_FILE = {"test_headers": "authentication headers", "test_iam": "IAM", "test_sts": "STS"}
+# The suite names the last two.
+MASTER_KEYS = ("default", "testkey-1", "testkey-2")
 TIERS = ("WARM", "COLD")
 # The suite waits in multiples of its interval. A rule is due up to one day after its days have passed, as on AWS.
 DAY_SECONDS, INTERVAL_SECONDS = 7, 8
 WAITING_PROCESSES = 8
+ACLS_ON = ("-p", "acls_on")
 
 # The first that fits a test's name is its group; what fits none is about objects and nothing more.
 GROUPS = [
@@ -36,7 +41,8 @@ GROUPS = [
     ("lifecycle", r"^lifecycle|^restore_|^read_through|delete_marker_expiration"),
     ("object lock", r"^object_lock"),
     ("POST forms", r"^post_object"),
-    ("encryption", r"encrypt|sse_|_enc_|copy_enc|copy_part_enc|kms"),
+    ("SSE-C", r"sse_c|^encrypted_transfer"),
+    ("SSE-S3 and KMS", r"encrypt|sse_|_enc_|copy_enc|copy_part_enc|kms"),
     ("CORS", r"cors"),
     ("presigned", r"presign|x_amz_expires|raw_|put_authenticated"),
     ("usage", r"usage"),
@@ -58,13 +64,14 @@ GROUPS = [
 ]
 WANTED = ("bucket-basic", "object-basic", "list v1", "list v2", "range", "copy", "multipart", "multi-delete", "conditional",
           "checksums", "presigned", "metadata", "tagging", "authentication headers", "CORS", "versioning",
-          "object lock", "lifecycle")
+          "object lock", "lifecycle", "policy", "ACL", "POST forms", "SSE-C", "SSE-S3 and KMS", "IAM", "STS")
 
 
 def group_of(name, file):
-    if "test_headers" in file:
-        return "authentication headers"
-    bare = name.removeprefix("test_")
+    for stem, group in GROUP_OF_FILE.items():
+        if stem in file:
+            return group
+    bare = name.removeprefix("test_").partition("[")[0]
     return next((group for group, pattern in GROUPS if re.search(pattern, bare)), "object-basic")
 
 
@@ -74,14 +81,18 @@ def listed(name):
     return dict(line.split(None, 1) for line in lines if line and not line.startswith("#"))
 
 
-def firn_users():
-    """One account plays every part, since there is one credential."""
-    owner = hashlib.sha256(b"firn root account").hexdigest()
-    user = {"display_name": "root", "user_id": owner, "email": "root@example.com", "access_key": ACCESS_KEY,
-            "secret_key": SECRET_KEY}
-    lifecycle = {"storage_classes": ",".join(TIERS), "lc_debug_interval": INTERVAL_SECONDS}
-    return {"s3 main": user | {"api_name": "default"} | lifecycle, "s3 alt": user,
-            "s3 tenant": user | {"tenant": "none"}, "iam": user, "iam root": user, "iam alt root": user}
+def firn_users(server):
+    """Creates an account for each of the suite's users."""
+
+    def account(section):
+        name = section.replace(" ", "-")
+        made = make_account(server, name, f"{name}@example.com")
+        return {"display_name": name, "user_id": made.canonical_id, "email": f"{name}@example.com",
+                "access_key": made.access_key, "secret_key": made.secret_key, "tenant": made.account}
+
+    users = {section: account(section) for section in ("s3 main", "s3 alt", "s3 tenant", "iam", "iam root", "iam alt root")}
+    users["s3 main"] |= {"api_name": "default", "storage_classes": ",".join(TIERS), "lc_debug_interval": INTERVAL_SECONDS}
+    return users
 
 
 def configuration(port, users):
@@ -99,7 +110,8 @@ def certificate(folder):
 def firn_over_tls(folder, flags=()):
     """A server that has started, with its drives in `folder`."""
     certificate(folder)
-    return FirnServer(folder / "data", scheme="https", ca_file=folder / "tls.pem",
+    keys = ",".join(f"{name}:{base64.b64encode(os.urandom(32)).decode()}" for name in MASTER_KEYS)
+    return FirnServer(folder / "data", scheme="https", ca_file=folder / "tls.pem", environment={"FIRN_MASTER_KEY": keys},
                       flags=["--tls-cert", str(folder / "tls.pem"), "--tls-key", str(folder / "tls.key"), *flags]).start()
 
 
@@ -109,7 +121,7 @@ def run_suite(suite, folder, port, users, arguments):
     (folder / "s3tests.conf").write_text(configuration(port, users))
     environment = {n: v for n, v in os.environ.items() if not n.startswith("AWS_")}
     environment |= {"S3TEST_CONF": str(folder / "s3tests.conf"), "AWS_EC2_METADATA_DISABLED": "true",
-                    "AWS_DEFAULT_REGION": "us-east-1", "PYTHONWARNINGS": "ignore"}
+                    "AWS_DEFAULT_REGION": "us-east-1", "PYTHONWARNINGS": "ignore", "PYTHONPATH": str(HERE)}
     subprocess.run([python, "-m", "pytest", "-q", "--tb=line", "-p", "no:cacheprovider", f"--junitxml={folder / 'report.xml'}",
                     *arguments], cwd=checkout, env=environment)
     return outcomes_in(folder / "report.xml")
@@ -148,27 +160,34 @@ def needs_short_day(file, name):
     return group_of(name, file) == "lifecycle" and "_header_" not in name
 
 
-def run_claimed(checkout, python, folder, arguments):
+def run_claimed(suite, groups, folder, arguments):
     """All but the tests that are left out, on firnd. Those that wait for lifecycle rules run in parallel."""
     excluded = listed("s3-tests-excluded.txt")
-    claimed = [(file, name) for file, name in tests_of(checkout) if name not in excluded]
+    claimed = [(file, name) for file, name in tests_of(suite[0]) if name not in excluded and group_of(name, file) in groups]
     for short_day, flags, options in [(False, [], []), (True, ["--lifecycle-day", f"{DAY_SECONDS}s"], [f"-n{WAITING_PROCESSES}"])]:
         tests = [f"{file}::{name}" for file, name in claimed if needs_short_day(file, name) == short_day]
+        if not tests:
+            continue
         inner = folder / ("short-day" if short_day else "real-day")
         with firn_with_tiers(inner, flags) as server:
-            yield from run_suite((checkout, python), inner, server.port, firn_users(), [*options, *tests, *arguments])
+            yield from run_suite(suite, inner, server.port, firn_users(server), [*ACLS_ON, *options, *tests, *arguments])
 
 
 def main(checkout, python, *arguments):
+    groups = WANTED
+    if arguments[:1] == ("--groups",):
+        groups, arguments = arguments[1].split(","), arguments[2:]
+    if unknown := set(groups) - set(WANTED):
+        return f"unknown groups {sorted(unknown)}; the groups are: {', '.join(WANTED)}"
     known, excluded = listed("s3-tests-failures.txt"), listed("s3-tests-excluded.txt")
     counts = collections.Counter((group_of(name, file), "excluded") for file, name in tests_of(checkout) if name in excluded)
     surprises = []
     with tempfile.TemporaryDirectory(prefix="firn-s3-tests-") as folder:
-        for name, group, outcome in run_claimed(checkout, python, pathlib.Path(folder), arguments):
+        for name, group, outcome in run_claimed((checkout, python), groups, pathlib.Path(folder), arguments):
             counts[group, outcome] += 1
-            if (outcome == "failed") != (name in known) and outcome != "skipped":
+            if (outcome == "failed") != (name in known or name.partition("[")[0] in known) and outcome != "skipped":
                 surprises.append(f"{name}: {outcome}")
-    for group in WANTED:
+    for group in groups:
         outcomes = ("passed", "failed", "skipped", "excluded")
         print(f"{group:24}" + "".join(f"{counts[group, outcome]:4} {outcome}" for outcome in outcomes))
     print(*surprises or ["as listed"], sep="\n")
