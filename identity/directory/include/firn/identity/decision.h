@@ -28,6 +28,9 @@ struct Decision {
   std::uint32_t statement = 0;
 };
 
+/// A question about a resource that ends with '/' is about every resource below it, if its context has this key.
+inline constexpr std::string_view kEveryKeyBelow = "firn:everykeybelow";
+
 /// AWS's evaluation logic. `principal` is null for an anonymous caller. Adds the principal's names and condition keys
 /// to the question. Pure.
 Decision decide(const Principal* principal, const policy::Question& question, const Target& target);
@@ -35,8 +38,8 @@ Decision decide(const Principal* principal, const policy::Question& question, co
 /// One sentence for people.
 std::string describe(const Decision& decision);
 
-/// The ARN of a resource for the service of `action`. `name` is a key for "s3:", and the catalog's name of a namespace
-/// or table for "s3tables:". Appends to `out`.
+/// The ARN of a resource for the service of `action`. `name` is a key for "s3:", and "namespace/NAMESPACE" or
+/// "table/NAMESPACE/TABLE" for "s3tables:". Other services have the bucket's ARN, or "*". Appends to `out`.
 void append_resource_arn(std::string& out, std::string_view action, std::string_view bucket, std::string_view name);
 
 }  // namespace firn::identity

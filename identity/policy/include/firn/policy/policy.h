@@ -45,6 +45,8 @@ struct Question {
   Caller caller = {};
   /// `resource` is a prefix. Allow if some resource below it may be allowed, and deny only if all are denied.
   bool any_below = false;
+  /// `resource` is a prefix. Allow only if all resources below it are allowed, and deny if some may be denied.
+  bool all_below = false;
 };
 
 enum class Effect : std::uint8_t { none, allow, deny };

@@ -1,0 +1,274 @@
+#include "firn/identity/decision.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <span>
+#include <vector>
+
+namespace firn::identity {
+namespace {
+
+using policy::Effect;
+using policy::Question;
+using Reason = Decision::Reason;
+
+constexpr std::string_view kS3Arn = "arn:aws:s3:::";
+constexpr std::string_view kTablesArn = "arn:aws:s3tables:::bucket/";
+
+// The S3 actions of vended credentials. Earlier versions are left out, as they may predate the table.
+constexpr auto kTableReads = std::to_array<std::string_view>({"s3:GetObject", "s3:GetObjectAttributes"});
+constexpr auto kTableWrites = std::to_array<std::string_view>(
+    {"s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"});
+/// A bucket policy cannot lock the owner's root out of these.
+constexpr auto kPolicyActions =
+    std::to_array<std::string_view>({"s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"});
+
+char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+
+bool same_name(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b, [](char x, char y) { return lower(x) == lower(y); });
+}
+
+bool is_among(std::string_view action, std::span<const std::string_view> actions) {
+  return std::ranges::any_of(actions, [&](std::string_view known) { return same_name(known, action); });
+}
+
+bool has_service(std::string_view action, std::string_view service) {
+  return same_name(action.substr(0, service.size()), service);
+}
+
+bool is_root(const Principal& principal) {
+  return principal.subject == Subject::server_root || principal.subject == Subject::account_root;
+}
+
+std::string_view principal_type(const Principal& principal) {
+  if (is_root(principal)) return "Account";
+  return principal.subject == Subject::user ? "User" : "AssumedRole";
+}
+
+/// Adds the keys of the principal and the resource to those of the request.
+class FullContext final : public policy::Context {
+ public:
+  FullContext(const Principal* principal, const Question& question, const Target& target)
+      : principal_(principal), question_(question), target_(target) {}
+
+  void find(std::string_view key, std::vector<std::string>& values) const override {
+    const std::size_t before = values.size();
+    if (principal_ != nullptr) {
+      for (const auto& [name, value] : principal_->context) {
+        if (same_name(name, key)) values.push_back(value);
+      }
+    }
+    if (values.size() != before) return;
+    if (const std::optional<std::string_view> value = derived(key)) {
+      if (!value->empty()) values.emplace_back(*value);
+      return;
+    }
+    question_.context.find(key, values);
+  }
+
+ private:
+  /// Nothing if the request supplies the key. An empty text if the key is absent.
+  std::optional<std::string_view> derived(std::string_view key) const {
+    if (key == "s3tables:namespace") return catalog_segment(2);
+    if (key == "s3tables:tablename") return catalog_segment(3);
+    if (key == "aws:resourceaccount" || key == "s3:resourceaccount") {
+      return target_.account.empty() && principal_ != nullptr ? principal_->account : target_.account;
+    }
+    if (principal_ == nullptr) {
+      if (key == "aws:principaltype") return "Anonymous";
+      if (key == "aws:principalaccount" || key == "aws:userid") return "anonymous";
+      return std::nullopt;
+    }
+    if (key == "aws:principalarn") return principal_->role_arn.empty() ? principal_->arn : principal_->role_arn;
+    if (key == "aws:principalaccount") return principal_->account;
+    if (key == "aws:principaltype") return principal_type(*principal_);
+    if (key == "aws:principalisawsservice") return "false";
+    if (key == "aws:federatedprovider") return principal_->federated;
+    return std::nullopt;
+  }
+
+  /// A segment of "WAREHOUSE/table/NAMESPACE/TABLE".
+  std::string_view catalog_segment(std::size_t index) const {
+    if (!question_.resource.starts_with(kTablesArn)) return {};
+    std::string_view path = question_.resource.substr(kTablesArn.size());
+    for (; index > 0; --index) {
+      const std::size_t slash = path.find('/');
+      if (slash == std::string_view::npos) return {};
+      path.remove_prefix(slash + 1);
+    }
+    return path.substr(0, path.find('/'));
+  }
+
+  const Principal* principal_;
+  const Question& question_;
+  const Target& target_;
+};
+
+/// The verdict of a set of policies, and the policy that gave it.
+struct Finding {
+  policy::Verdict verdict;
+  const policy::Policy* policy = nullptr;
+  std::string_view name;
+
+  bool allows() const { return verdict.effect == Effect::allow; }
+  bool denies() const { return verdict.effect == Effect::deny; }
+  Decision decision() const {
+    return {allows(), allows() ? Reason::statement : Reason::explicit_deny, name, policy->sid(verdict.statement),
+            verdict.statement};
+  }
+};
+
+Finding evaluate(std::span<const NamedPolicy> policies, const Question& question) {
+  Finding found;
+  for (const NamedPolicy& named : policies) {
+    if (named.policy == nullptr) continue;
+    const policy::Verdict verdict = named.policy->evaluate(question);
+    if (verdict.effect == Effect::deny) return {verdict, named.policy.get(), named.name};
+    if (verdict.effect == Effect::allow && !found.allows()) found = {verdict, named.policy.get(), named.name};
+  }
+  return found;
+}
+
+Finding evaluate(const Target& target, const Question& question) {
+  if (target.policy == nullptr) return {};
+  const policy::Verdict verdict = target.policy->evaluate(question);
+  if (verdict.effect == Effect::allow && target.policy_only_denies) return {};
+  return {verdict, target.policy, target.is_role ? "trust policy" : "bucket policy"};
+}
+
+Decision decide_anonymous(const Question& question, const Target& target) {
+  const Finding resource = evaluate(target, question);
+  if (resource.denies() || (resource.allows() && !resource.verdict.by_account)) return resource.decision();
+  return target.acl_grants_public ? Decision{true, Reason::acl} : Decision{};
+}
+
+/// Combines the two sides once no statement denies.
+Decision combine(const Principal& principal, const Finding& identity, const Finding& resource, const Target& target) {
+  if (target.is_role && !resource.allows()) return {};
+  const bool own = target.account.empty() || target.account == principal.account;
+  if (own || principal.subject == Subject::server_root) {
+    if (is_root(principal)) return {true, Reason::owner};
+    if (identity.allows()) return identity.decision();
+    if (resource.allows() && !resource.verdict.by_account) return resource.decision();
+    return target.acl_grants_public ? Decision{true, Reason::acl} : Decision{};
+  }
+  if (!is_root(principal) && !identity.allows()) return {};
+  if (resource.allows()) return resource.decision();
+  return target.acl_grants_account || target.acl_grants_public ? Decision{true, Reason::acl} : Decision{};
+}
+
+Decision decide_signed(const Principal& principal, const Question& question, const Target& target) {
+  const Finding identity = evaluate(principal.policies, question);
+  if (identity.denies()) return identity.decision();
+  const bool owns = principal.subject == Subject::server_root ||
+                    (is_root(principal) && (target.account.empty() || target.account == principal.account));
+  const Finding resource = owns && is_among(question.action, kPolicyActions) ? Finding{} : evaluate(target, question);
+  if (resource.denies()) return resource.decision();
+  const std::vector<NamedPolicy>* exceeded = nullptr;
+  for (const std::vector<NamedPolicy>& limit : principal.limits) {
+    const Finding found = evaluate(limit, question);
+    if (found.denies()) return found.decision();
+    if (!found.allows() && exceeded == nullptr) exceeded = &limit;
+  }
+  const Decision decision = combine(principal, identity, resource, target);
+  if (!decision.allowed || exceeded == nullptr) return decision;
+  return {false, Reason::outside_limit, exceeded->empty() ? std::string_view() : exceeded->front().name};
+}
+
+Decision decide_by_policies(const Principal* principal, const Question& asked, const Target& target) {
+  const FullContext context(principal, asked, target);
+  Question question{asked.action, asked.resource, context, asked.caller, asked.any_below, asked.all_below};
+  if (principal != nullptr) {
+    question.caller = {principal->account, principal->arn, principal->role_arn, principal->canonical_id,
+                       principal->federated};
+  }
+  if (has_service(asked.action, "firn:") || has_service(asked.action, "admin:")) {
+    // The owner of a bucket has no say in the administration of the server.
+    if (principal == nullptr || principal->account != kDefaultAccount) return {};
+    return decide_signed(*principal, question, Target{});
+  }
+  return principal == nullptr ? decide_anonymous(question, target) : decide_signed(*principal, question, target);
+}
+
+/// The table action that an S3 request stands for. Empty if the request lies outside the scope.
+std::string_view table_action(const TableScope& scope, const Question& question) {
+  constexpr std::string_view kRead = "s3tables:GetTableData", kWrite = "s3tables:PutTableData";
+  std::string_view path = question.resource;
+  if (!path.starts_with(kS3Arn) || !path.substr(kS3Arn.size()).starts_with(scope.bucket)) return {};
+  path.remove_prefix(kS3Arn.size() + scope.bucket.size());
+  if (path.empty()) {
+    if (same_name(question.action, "s3:GetBucketLocation")) return kRead;
+    if (!same_name(question.action, "s3:ListBucket")) return {};
+    std::vector<std::string> prefixes;
+    question.context.find("s3:prefix", prefixes);
+    return prefixes.size() == 1 && prefixes.front().starts_with(scope.prefix) ? kRead : std::string_view();
+  }
+  if (path.front() != '/') return {};
+  path.remove_prefix(1);
+  if (!path.starts_with(scope.prefix) && !(question.any_below && scope.prefix.starts_with(path))) return {};
+  if (is_among(question.action, kTableReads)) return kRead;
+  return scope.write && is_among(question.action, kTableWrites) ? kWrite : std::string_view();
+}
+
+Decision decide_in_table(const Principal& principal, const Question& question, const Target& target) {
+  const TableScope& scope = *principal.session.table;
+  const std::string_view action = table_action(scope, question);
+  if (action.empty()) return {false, Reason::outside_limit, "table credentials"};
+  const Decision as_object = decide_by_policies(&principal, question, target);
+  if (as_object.reason == Reason::explicit_deny) return as_object;
+  const Target table{
+      .account = target.account, .policy = target.policy, .policy_only_denies = target.policy_only_denies};
+  return decide_by_policies(&principal, {action, scope.table_arn, question.context}, table);
+}
+
+bool asks_for_every_key(const Question& question) {
+  if (!question.resource.ends_with('/')) return false;
+  std::vector<std::string> values;
+  question.context.find(kEveryKeyBelow, values);
+  return !values.empty();
+}
+
+std::string statement_of(const Decision& decision) {
+  std::string text = "statement " + std::to_string(decision.statement + 1);
+  if (!decision.sid.empty()) text.append(" (").append(decision.sid).append(")");
+  return text.append(" of ").append(decision.policy);
+}
+
+}  // namespace
+
+Decision decide(const Principal* principal, const Question& question, const Target& target) {
+  Question asked = question;
+  if (asks_for_every_key(question)) asked.all_below = true;
+  if (principal != nullptr && principal->session.table) return decide_in_table(*principal, asked, target);
+  return decide_by_policies(principal, asked, target);
+}
+
+std::string describe(const Decision& decision) {
+  switch (decision.reason) {
+    case Reason::owner:
+      return "Allowed: the caller is the root of the account or the server.";
+    case Reason::statement:
+      return "Allowed by " + statement_of(decision) + ".";
+    case Reason::acl:
+      return "Allowed by an ACL.";
+    case Reason::explicit_deny:
+      return "Denied by " + statement_of(decision) + ".";
+    case Reason::outside_limit:
+      return "Denied: the request is outside the limit set by " +
+             std::string(decision.policy.empty() ? "a boundary or session policy" : decision.policy) + ".";
+    case Reason::no_allow:
+      break;
+  }
+  return "Denied: no statement allows the request.";
+}
+
+void append_resource_arn(std::string& out, std::string_view action, std::string_view bucket, std::string_view name) {
+  const bool s3 = has_service(action, "s3:"), tables = !s3 && has_service(action, "s3tables:");
+  if (s3 || tables || !bucket.empty()) out.append(tables ? kTablesArn : kS3Arn);
+  out.append(bucket.empty() ? "*" : bucket);
+  if ((s3 || tables) && !bucket.empty() && !name.empty()) out.append("/").append(name);
+}
+
+}  // namespace firn::identity

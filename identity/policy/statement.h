@@ -1,0 +1,36 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "condition.h"
+#include "firn/base/result.h"
+#include "firn/policy/policy.h"
+#include "pattern.h"
+
+namespace firn::policy {
+
+/// A Principal or NotPrincipal element. Service principals match no caller, and are not kept.
+struct Principals {
+  bool negated = false;
+  bool everyone = false;
+  std::vector<std::string> accounts, canonical_ids;
+  std::vector<std::string> arns;  ///< Of users, roles and role sessions.
+  std::vector<std::string> providers;
+};
+
+struct Statement {
+  std::string sid;
+  Effect effect = Effect::none;
+  bool not_action = false, not_resource = false;
+  std::vector<Pattern> actions;    ///< In lower case.
+  std::vector<Pattern> resources;  ///< A statement without a Resource element has "*".
+  std::vector<Condition> conditions;
+  Principals principals;
+};
+
+/// Validates a document. Errc::malformed_policy.
+Result<std::vector<Statement>> parse_statements(std::string_view json, Kind kind, std::string_view bucket);
+
+}  // namespace firn::policy
