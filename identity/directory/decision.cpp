@@ -23,6 +23,10 @@ constexpr auto kTableWrites = std::to_array<std::string_view>(
 /// A bucket policy cannot lock the owner's root out of these.
 constexpr auto kPolicyActions =
     std::to_array<std::string_view>({"s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"});
+/// Without a role these return a session with the caller's own rights, so they need no Allow.
+constexpr auto kSessionActions = std::to_array<std::string_view>({"sts:GetSessionToken", "sts:AssumeRole"});
+constexpr auto kWebIdentityActions =
+    std::to_array<std::string_view>({"sts:AssumeRoleWithWebIdentity", "sts:TagSession"});
 
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
@@ -139,6 +143,10 @@ Finding evaluate(const Target& target, const Question& question) {
 }
 
 Decision decide_anonymous(const Question& question, const Target& target) {
+  // Without a role, the token that STS has verified names the policies of the session.
+  if (!target.is_role && !question.caller.federated.empty() && is_among(question.action, kWebIdentityActions)) {
+    return {true, Reason::owner};
+  }
   const Finding resource = evaluate(target, question);
   if (resource.denies() || (resource.allows() && !resource.verdict.by_account)) return resource.decision();
   return target.acl_grants_public ? Decision{true, Reason::acl} : Decision{};
@@ -172,7 +180,13 @@ Decision decide_signed(const Principal& principal, const Question& question, con
     if (found.denies()) return found.decision();
     if (!found.allows() && exceeded == nullptr) exceeded = &limit;
   }
-  const Decision decision = combine(principal, identity, resource, target);
+  if (!target.is_role && question.resource == "*" && is_among(question.action, kSessionActions)) {
+    return {true, Reason::owner};
+  }
+  // As on MinIO, users manage their own keys without an Allow.
+  const bool own_keys = principal.subject == Subject::user && has_service(question.action, "admin:") &&
+                        question.resource == principal.arn;
+  const Decision decision = own_keys ? Decision{true, Reason::owner} : combine(principal, identity, resource, target);
   if (!decision.allowed || exceeded == nullptr) return decision;
   return {false, Reason::outside_limit, exceeded->empty() ? std::string_view() : exceeded->front().name};
 }
@@ -239,6 +253,7 @@ std::string statement_of(const Decision& decision) {
 }  // namespace
 
 Decision decide(const Principal* principal, const Question& question, const Target& target) {
+  if (principal != nullptr && same_name(question.action, "sts:GetCallerIdentity")) return {true, Reason::owner};
   Question asked = question;
   if (asks_for_every_key(question)) asked.all_below = true;
   if (principal != nullptr && principal->session.table) return decide_in_table(*principal, asked, target);
@@ -248,7 +263,7 @@ Decision decide(const Principal* principal, const Question& question, const Targ
 std::string describe(const Decision& decision) {
   switch (decision.reason) {
     case Reason::owner:
-      return "Allowed: the caller is the root of the account or the server.";
+      return "Allowed: the caller is a root, or acts on its own credentials.";
     case Reason::statement:
       return "Allowed by " + statement_of(decision) + ".";
     case Reason::acl:
