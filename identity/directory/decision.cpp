@@ -16,6 +16,8 @@ using Reason = Decision::Reason;
 constexpr std::string_view kS3Arn = "arn:aws:s3:::";
 constexpr std::string_view kTablesArn = "arn:aws:s3tables:::bucket/";
 
+constexpr std::string_view kReadTable = "s3tables:GetTableData";
+constexpr std::string_view kWriteTable = "s3tables:PutTableData";
 // The S3 actions of vended credentials. Earlier versions are left out, as they may predate the table.
 constexpr auto kTableReads = std::to_array<std::string_view>({"s3:GetObject", "s3:GetObjectAttributes"});
 constexpr auto kTableWrites = std::to_array<std::string_view>(
@@ -206,42 +208,62 @@ Decision decide_by_policies(const Principal* principal, const Question& asked, c
   return principal == nullptr ? decide_anonymous(question, target) : decide_signed(*principal, question, target);
 }
 
-/// The table action that an S3 request stands for. Empty if the request lies outside the scope.
+/// The table action that stands for an S3 action on a table's file. Empty if there is none.
+std::string_view table_action(std::string_view action) {
+  if (is_among(action, kTableReads)) return kReadTable;
+  return is_among(action, kTableWrites) ? kWriteTable : std::string_view();
+}
+
+/// The same for any S3 request. Empty if it lies outside the scope.
 std::string_view table_action(const TableScope& scope, const Question& question) {
-  constexpr std::string_view kRead = "s3tables:GetTableData", kWrite = "s3tables:PutTableData";
   std::string_view path = question.resource;
   if (!path.starts_with(kS3Arn) || !path.substr(kS3Arn.size()).starts_with(scope.bucket)) return {};
   path.remove_prefix(kS3Arn.size() + scope.bucket.size());
   if (path.empty()) {
-    if (same_name(question.action, "s3:GetBucketLocation")) return kRead;
+    if (same_name(question.action, "s3:GetBucketLocation")) return kReadTable;
     if (!same_name(question.action, "s3:ListBucket")) return {};
     std::vector<std::string> prefixes;
     question.context.find("s3:prefix", prefixes);
-    return prefixes.size() == 1 && prefixes.front().starts_with(scope.prefix) ? kRead : std::string_view();
+    if (prefixes.empty()) prefixes.emplace_back();
+    return prefixes.size() == 1 && prefixes.front().starts_with(scope.prefix) ? kReadTable : std::string_view();
   }
-  if (path.front() != '/') return {};
+  if (!path.starts_with('/')) return {};
   path.remove_prefix(1);
   if (!path.starts_with(scope.prefix) && !(question.any_below && scope.prefix.starts_with(path))) return {};
-  if (is_among(question.action, kTableReads)) return kRead;
-  return scope.write && is_among(question.action, kTableWrites) ? kWrite : std::string_view();
+  const std::string_view action = table_action(question.action);
+  return action == kWriteTable && !scope.write ? std::string_view() : action;
 }
 
-Decision decide_in_table(const Principal& principal, const Question& question, const Target& target) {
+/// ACLs grant no rights to tables.
+Decision decide_on_table(const Principal& principal, const Question& question, const Target& target) {
+  const Target table{
+      .account = target.account, .policy = target.policy, .policy_only_denies = target.policy_only_denies};
+  return decide_by_policies(&principal, question, table);
+}
+
+Decision decide_vended(const Principal& principal, const Question& question, const Target& target) {
   const TableScope& scope = *principal.session.table;
   const std::string_view action = table_action(scope, question);
   if (action.empty()) return {false, Reason::outside_limit, "table credentials"};
   const Decision as_object = decide_by_policies(&principal, question, target);
   if (as_object.reason == Reason::explicit_deny) return as_object;
-  const Target table{
-      .account = target.account, .policy = target.policy, .policy_only_denies = target.policy_only_denies};
-  return decide_by_policies(&principal, {action, scope.table_arn, question.context}, table);
+  return decide_on_table(principal, {action, scope.table_arn, question.context}, target);
 }
 
-bool asks_for_every_key(const Question& question) {
-  if (!question.resource.ends_with('/')) return false;
+std::optional<std::string> value_of(const Question& question, std::string_view key) {
   std::vector<std::string> values;
-  question.context.find(kEveryKeyBelow, values);
-  return !values.empty();
+  question.context.find(key, values);
+  if (values.empty()) return std::nullopt;
+  return std::move(values.front());
+}
+
+Decision decide_resource(const Principal* principal, const Question& question, const Target& target) {
+  if (principal != nullptr && principal->session.table) return decide_vended(*principal, question, target);
+  const Decision decision = decide_by_policies(principal, question, target);
+  if (decision.allowed || decision.reason == Reason::explicit_deny || principal == nullptr) return decision;
+  const std::string_view action = table_action(question.action);
+  const std::optional<std::string> table = action.empty() ? std::nullopt : value_of(question, kTableOfKey);
+  return table ? decide_on_table(*principal, {action, *table, question.context}, target) : decision;
 }
 
 std::string statement_of(const Decision& decision) {
@@ -254,10 +276,16 @@ std::string statement_of(const Decision& decision) {
 
 Decision decide(const Principal* principal, const Question& question, const Target& target) {
   if (principal != nullptr && same_name(question.action, "sts:GetCallerIdentity")) return {true, Reason::owner};
+  const bool is_bucket = question.resource.find('/') == std::string_view::npos;
+  if (!is_bucket && !question.resource.ends_with('/')) return decide_resource(principal, question, target);
   Question asked = question;
-  if (asks_for_every_key(question)) asked.all_below = true;
-  if (principal != nullptr && principal->session.table) return decide_in_table(*principal, asked, target);
-  return decide_by_policies(principal, asked, target);
+  asked.all_below = question.all_below || value_of(question, kEveryKeyBelow);
+  std::string objects;
+  if (is_bucket && (asked.any_below || asked.all_below)) {
+    objects = std::string(question.resource) + '/';
+    asked.resource = objects;
+  }
+  return decide_resource(principal, asked, target);
 }
 
 std::string describe(const Decision& decision) {

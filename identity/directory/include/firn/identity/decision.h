@@ -28,8 +28,11 @@ struct Decision {
   std::uint32_t statement = 0;
 };
 
-/// A question about a resource that ends with '/' is about every resource below it, if its context has this key.
+// Context keys that only the catalog sets.
+/// Makes a question about a bucket, or a key that ends with '/', one about every key below it.
 inline constexpr std::string_view kEveryKeyBelow = "firn:everykeybelow";
+/// The ARN of the table whose location holds the key. Rights to the table's data then count as rights to the key.
+inline constexpr std::string_view kTableOfKey = "firn:tableofkey";
 
 /// AWS's evaluation logic. `principal` is null for an anonymous caller. Adds the principal's names and condition keys
 /// to the question. Pure.
