@@ -1,6 +1,7 @@
 # Accounts, users, roles, keys and sessions, and the decision on a request.
 firn_library(identity
   SOURCES
+    decision.cpp
     skeleton.cpp
   HEADERS
     include/firn/identity/decision.h
