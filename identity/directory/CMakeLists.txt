@@ -2,14 +2,35 @@
 firn_library(identity
   SOURCES
     decision.cpp
-    skeleton.cpp
+    directory.cpp
+    editor.cpp
+    editor.h
+    journal.cpp
+    journal.h
+    principals.cpp
+    principals.h
+    record_view.h
+    records.cpp
+    records.h
+    replication.cpp
+    revocations.cpp
+    revocations.h
+    snapshot.cpp
+    snapshot.h
+    state.h
+    token.cpp
+    token.h
+    validation.cpp
+    validation.h
   HEADERS
     include/firn/identity/decision.h
     include/firn/identity/directory.h
     include/firn/identity/external.h
     include/firn/identity/model.h
+    include/firn/identity/position.h
     include/firn/identity/principal.h
+    include/firn/identity/replication.h
     include/firn/identity/sessions.h
   DEPS base metadata_client policy
-  LINKS Boost::json OpenSSL::Crypto
+  LINKS Boost::json OpenSSL::Crypto ZLIB::ZLIB
   PCH_FROM services)

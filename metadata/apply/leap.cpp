@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "apply/entries.h"
 #include "apply/sets.h"
 #include "firn/base/try.h"
 #include "firn/metadata/groups.h"
 #include "rows/bytes.h"
 #include "rows/keys.h"
+#include "rows/scoped.h"
 #include "rows/seal.h"
 #include "sites/bindings.h"
 
@@ -36,6 +38,14 @@ Result<> leap_epochs(KeyValues& state, UnixMs now) {
   return {};
 }
 
+/// The lost time may have held revocations. The directory ends all sessions when it finds this entry.
+Result<> mark_identities_restored(Context& context) {
+  TRY_LET(const bool has_identities, kEntryRows.any(context.state, kClusterScope, entry_suffix("iam-head", {})));
+  const Entry mark{.revision = revision_of(context), .modified_ms = context.now_ms};
+  if (has_identities) kEntryRows.put(context.state, kClusterScope, entry_suffix("iam-restored", {}), mark);
+  return {};
+}
+
 }  // namespace
 
 Result<> leap(Transaction& state, Progress& progress, UnixMs now) {
@@ -58,6 +68,7 @@ Result<> leap(Transaction& state, Progress& progress, UnixMs now) {
                   .outcome = outcome,
                   .order = {progress.shard_epoch, progress.applied_index},
                   .now_ms = now};
+  TRY(mark_identities_restored(context));
   return note_restore(context);
 }
 

@@ -21,6 +21,10 @@ class RoutingClient final : public Client {
   std::uint16_t groups() const override { return static_cast<std::uint16_t>(groups_.size()); }
   Client& group(GroupId group) override { return *groups_.at(group.value); }
 
+  Task<> barrier() override { return first().barrier(); }
+  bool needs_barrier() const override { return first().needs_barrier(); }
+  std::uint64_t generation(Watched watched) const override { return first().generation(watched); }
+
   /// Both need their level in group 0, which is raised last, as well as in their own group.
   Task<TypedResponse> execute_typed(TypedRequest command) override;
   Task<TypedResponse> read_typed(TypedRequest query) override;

@@ -154,6 +154,13 @@ Task<> LocalClient::require_level(std::uint32_t level) {
   co_return check_level(parts_.replica.feature_level(), level);
 }
 
+Task<> LocalClient::barrier() {
+  if (!parts_.log.reads_need_barrier()) co_return Unit{};
+  const Gatekeeper::Pass pass(parts_.gatekeeper);
+  if (!pass) co_return stopping();
+  co_return co_await await_read_barrier(parts_.log);
+}
+
 // --- typed commands and queries ---
 
 Task<TypedResponse> LocalClient::execute_typed(TypedRequest request) {

@@ -57,6 +57,10 @@ class LocalClient final : public Client {
   /// As the state here has it, which may be behind.
   std::optional<Bucket> known_bucket(std::string_view name) const { return parts_.replica.buckets().find(name); }
 
+  Task<> barrier() override;
+  bool needs_barrier() const override { return parts_.log.reads_need_barrier(); }
+  std::uint64_t generation(Watched watched) const override { return parts_.replica.generation(watched); }
+
   Task<TypedResponse> execute_typed(TypedRequest request) override;
   Task<TypedResponse> read_typed(TypedRequest query) override;
 

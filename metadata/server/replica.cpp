@@ -4,8 +4,30 @@
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "query/query.h"
+#include "rows/scoped.h"
 
 namespace firn::metadata {
+namespace {
+
+struct Touched {
+  bool identity = false, bucket_settings = false;
+};
+
+/// Looks at the rows that a command writes, so that no command can change a watched entry unnoticed.
+Touched watched_entries_in(const Transaction& changes) {
+  static const std::string kRows = kEntryRows.prefix();
+  static const std::string kIdentity = kEntryRows.key(kClusterScope, "iam-");
+  static const std::string kSetting = entry_suffix("s3-setting", {});
+  const Transaction::Changes& rows = changes.changes()[static_cast<std::size_t>(kEntryRows.family)];
+  Touched touched;
+  for (auto row = rows.lower_bound(kRows); row != rows.end() && row->first.starts_with(kRows); ++row) {
+    touched.identity |= row->first.starts_with(kIdentity);
+    touched.bucket_settings |= ScopedRows::suffix_of(row->first).starts_with(kSetting);
+  }
+  return touched;
+}
+
+}  // namespace
 
 Replica::Replica(RocksStore& store, GroupId group, Applier applier, Events events, std::uint32_t known_level)
     : store_(store),
@@ -47,6 +69,8 @@ Result<> Replica::reload() {
   const Result<MapRecord> map = query::cluster_map(reader_);
   if (!map && map.code() != Errc::not_found) return map.error();
   buckets_.load(std::move(buckets));
+  raise(Watched::identity);
+  raise(Watched::bucket_settings);
   publish(applier_.progress());
   if (map && events_.map_changed) events_.map_changed(*map);
   return {};
@@ -55,9 +79,16 @@ Result<> Replica::reload() {
 Result<Outcome> Replica::apply(std::uint64_t index, const LogEntry& entry) {
   Transaction changes(reader_);
   TRY_LET(Outcome outcome, applier_.apply(index, entry, changes));
+  const Touched touched = watched_entries_in(changes);
   TRY(store_.commit(changes));
   crash_point("applied");
-  if (entry.kind == LogEntry::Kind::leap) {  // Buckets may be called otherwise now.
+  const bool is_leap = entry.kind == LogEntry::Kind::leap;
+  if (touched.identity || is_leap) raise(Watched::identity);
+  // The entries of a deleted or replaced bucket are out of reach at once, although their rows are erased later.
+  if (touched.bucket_settings || is_leap || outcome.removed || !outcome.changed.empty()) {
+    raise(Watched::bucket_settings);
+  }
+  if (is_leap) {  // Buckets may be called otherwise now.
     TRY_LET(std::vector<Bucket> buckets, query::all_buckets(reader_));
     buckets_.load(std::move(buckets));
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <deque>
@@ -62,10 +63,16 @@ class Replica {
   /// That of the newest entry.
   UnixMs time_ms() const { return time_ms_.load(std::memory_order_acquire); }
   bool failed() const { return failed_.load(std::memory_order_acquire); }
+  /// See `Client::generation`.
+  std::uint64_t generation(Watched watched) const {
+    return generations_[static_cast<std::size_t>(watched)].load(std::memory_order_acquire);
+  }
 
  private:
   Replica(RocksStore& store, GroupId group, Applier applier, Events events, std::uint32_t known_level);
   void publish(const Progress& progress);
+  /// Call it after the state has changed, and before `publish`.
+  void raise(Watched watched) { generations_[static_cast<std::size_t>(watched)].fetch_add(1); }
   void run();
   void apply(CommittedEntry& entry);
   Result<Outcome> apply(std::uint64_t index, const LogEntry& entry);
@@ -85,8 +92,10 @@ class Replica {
   std::atomic<std::uint64_t> next_freed_{0};
   std::atomic<UnixMs> time_ms_{0};
   std::atomic<bool> failed_{false};
+  /// Every request reads them, so they do not share a cache line with the counters that every command writes.
+  alignas(64) std::array<std::atomic<std::uint64_t>, 2> generations_{};
 
-  std::mutex mutex_;
+  alignas(64) std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<std::vector<CommittedEntry>> batches_;
   bool stopping_ = false;

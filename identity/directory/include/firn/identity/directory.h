@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,6 +12,10 @@
 #include "firn/metadata/client.h"
 
 namespace firn::identity {
+
+/// Every node keeps all records in memory.
+inline constexpr std::size_t kRecordsMax = 250'000;
+inline constexpr std::size_t kKeysPerUserMax = 5000;
 
 /// The records at one moment. Lookups return null if there is no such record; pointers last as long as the view.
 /// Names are compared without regard to case. Lists are in name order.
@@ -102,6 +107,7 @@ class Directory {
   Task<TemporaryCredentials> issue(Session session);
 
  private:
+  friend class Replication;
   struct State;
   std::unique_ptr<State> state_;
 };
