@@ -89,7 +89,8 @@ class Identity:
 
     def wire(self, timeout=60):
         """For raw requests. With temporary credentials, pass the header x-amz-security-token yourself."""
-        return Wire(self.server.endpoint, self.access_key, self.secret_key, timeout=timeout, ca_file=self.server.ca_file)
+        return Wire(self.server.endpoint, self.access_key, self.secret_key, timeout=timeout,
+                    ca_file=self.server.ca_file)
 
     def at(self, server):
         """The same credentials at another node or site."""

@@ -1,0 +1,330 @@
+// Temporary credentials.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "checks.h"
+#include "firn/identity/sessions.h"
+#include "handlers.h"
+
+namespace firn::iam_api {
+namespace {
+
+using identity::Principal;
+using identity::Session;
+using identity::SnapshotPtr;
+using identity::View;
+
+constexpr std::uint32_t kSecondsMin = 900;
+constexpr std::uint32_t kHourSeconds = 3600;
+constexpr std::uint32_t kSecondsWithoutRoleMax = 7 * 24 * kHourSeconds;
+/// Nessie rejects credentials that expire sooner than it asked for, by its own clock after the response.
+constexpr UnixMs kExpirySlackMs = 60'000;
+constexpr std::size_t kPolicyArnsMax = 10;
+
+constexpr std::string_view kPrincipalTag = "aws:principaltag/";
+constexpr std::string_view kSourceIdentity = "aws:sourceidentity";
+/// In a session's context: the keys of the tags that the next session of a chain inherits.
+constexpr std::string_view kTransitiveKeys = "firn:transitivetagkeys";
+
+Error invalid(std::string message) { return client_error(Errc::validation_error, std::move(message)); }
+
+std::string value_of(const Pairs& context, std::string_view key) {
+  const auto found = find_named(context, key);
+  return found != context.end() ? found->second : std::string();
+}
+
+/// The meaning of the parameter RoleArn.
+struct RoleChoice {
+  std::string account;
+  bool names_role = false;       ///< False for the placeholders that clients of MinIO send.
+  const Entity* role = nullptr;  ///< Null if it names a role that does not exist.
+};
+
+// A missing role of an existing account is no placeholder: a typo must not yield the caller's own rights.
+RoleChoice choose_role(const View& view, std::string_view arn, std::string_view own_account) {
+  constexpr std::string_view kPrefix = "arn:aws:iam::";
+  RoleChoice placeholder{.account = std::string(own_account)};
+  if (!arn.starts_with(kPrefix)) return placeholder;
+  arn.remove_prefix(kPrefix.size());
+  const std::string_view named_account = arn.substr(0, arn.find(':'));
+  const std::string_view account = named_account.empty() ? own_account : named_account;
+  if (account != identity::kDefaultAccount && view.account(account) == nullptr) return placeholder;
+
+  const std::size_t name_at = arn.rfind('/') + 1;
+  const Entity* role = view.entity(EntityKind::role, account, arn.substr(name_at));
+  if (role != nullptr && arn.substr(0, name_at) != fmt::format("{}:role{}", named_account, role->path)) role = nullptr;
+  if (role == nullptr && named_account.empty()) return placeholder;
+  return {.account = std::string(account), .names_role = true, .role = role};
+}
+
+Result<> set_times(const StsCall& call, Session& session, std::uint32_t seconds_max, std::uint32_t seconds_default) {
+  TRY_LET(const std::uint32_t seconds, call.form.number("DurationSeconds", kSecondsMin, seconds_max, seconds_default));
+  session.issued_ms = call.now;
+  session.expires_ms = (call.now / 1000 + seconds) * 1000 + kExpirySlackMs;
+  return Unit{};
+}
+
+/// `end_ms` is 0 for something that never ends.
+void end_by(Session& session, UnixMs end_ms) {
+  if (end_ms != 0) session.expires_ms = std::min(session.expires_ms, end_ms);
+}
+
+void end_with_parent_key(const View& view, Session& session) {
+  if (const identity::AccessKey* const key = view.key(session.parent_key)) end_by(session, key->expires_ms);
+}
+
+/// Adds the parameters Policy and PolicyArns as one more limit.
+Result<> add_session_policies(const Form& form, const View& view, Session& session) {
+  TRY_LET(const auto arns, form.list("PolicyArns", ".arn"));
+  if (arns.size() > kPolicyArnsMax) {
+    return invalid_parameter("PolicyArns", fmt::format("have at most {} members", kPolicyArnsMax));
+  }
+  Session::Limit limit{.document = form.text("Policy"), .policy_arns = {}};
+  for (const std::string& arn : arns) {
+    const ManagedPolicy* const found = find_policy(view, session.account, arn);
+    if (found == nullptr) return client_error(Errc::malformed_policy, fmt::format("Policy {} does not exist.", arn));
+    limit.policy_arns.push_back(arn_of(*found));
+  }
+  if (!limit.document.empty() || !limit.policy_arns.empty()) session.limits.push_back(std::move(limit));
+  return Unit{};
+}
+
+Result<Session> role_session(const Form& form, const Entity& role) {
+  Session session;
+  session.subject = identity::Subject::role;
+  session.account = role.account;
+  session.id = role.id;
+  session.generation = role.generation;
+  session.name = form.text("RoleSessionName");
+  TRY(check_name("RoleSessionName", session.name, 64));
+  return session;
+}
+
+/// The tags and source identity of a new role session.
+struct Attributes {
+  Pairs tags;
+  std::vector<std::string> transitive_keys;
+  std::string source_identity;
+};
+
+Result<Attributes> requested_attributes(const Form& form) {
+  Attributes attributes;
+  TRY_LET(attributes.tags, form.tags());
+  TRY_LET(attributes.transitive_keys, form.list("TransitiveTagKeys"));
+  attributes.source_identity = form.text("SourceIdentity");
+  for (const std::string& key : attributes.transitive_keys) {
+    if (find_named(attributes.tags, key) == attributes.tags.end()) {
+      return invalid(fmt::format("The transitive tag key {} is not the key of a session tag.", key));
+    }
+  }
+  return attributes;
+}
+
+/// A chained session keeps the transitive tags and the source identity of its caller.
+Result<> inherit(const Session& parent, Attributes& attributes) {
+  for (const auto& [name, key] : parent.context) {
+    if (name != kTransitiveKeys) continue;
+    if (find_named(attributes.tags, key) != attributes.tags.end()) {
+      return invalid(fmt::format("The session tag {} conflicts with a transitive tag of the calling session.", key));
+    }
+    attributes.tags.emplace_back(key, value_of(parent.context, fmt::format("{}{}", kPrincipalTag, key)));
+    attributes.transitive_keys.push_back(key);
+  }
+  const std::string source_identity = value_of(parent.context, kSourceIdentity);
+  if (source_identity.empty()) return Unit{};
+  if (!attributes.source_identity.empty() && attributes.source_identity != source_identity) {
+    return invalid("The source identity is already set for this assume role session.");
+  }
+  attributes.source_identity = source_identity;
+  return Unit{};
+}
+
+void add_attributes(Session& session, const Attributes& attributes) {
+  for (const auto& [key, value] : attributes.tags) {
+    session.context.emplace_back(fmt::format("{}{}", kPrincipalTag, key), value);
+    const auto is_key = [lower = lower_case(key)](const std::string& each) { return lower_case(each) == lower; };
+    if (std::ranges::any_of(attributes.transitive_keys, is_key)) session.context.emplace_back(kTransitiveKeys, key);
+  }
+  if (!attributes.source_identity.empty()) session.context.emplace_back(kSourceIdentity, attributes.source_identity);
+}
+
+/// Checks the action, and those that the attributes need, against the caller's policies and the role's trust policy.
+Task<> check_role(StsCall& call, const identity::Snapshot& snapshot, const Entity* role, const Attributes& attributes,
+                  Check check) {
+  const Principal* const caller = call.caller.get();
+  const policy::PolicyPtr trust = role != nullptr ? snapshot.trust_policy(*role) : nullptr;
+  if (trust == nullptr) co_return denial(caller, check.action);
+  check.arn = arn_of(*role);
+  check.context.emplace_back("sts:rolesessionname", call.form.text("RoleSessionName"));
+  add_resource_tags(check.context, role->tags);
+  add_request_tags(check.context, attributes.tags);
+  for (const std::string& key : attributes.transitive_keys) check.context.emplace_back("sts:transitivetagkeys", key);
+  if (!attributes.source_identity.empty()) check.context.emplace_back("sts:sourceidentity", attributes.source_identity);
+
+  std::vector actions{check.action};
+  if (!attributes.tags.empty()) actions.emplace_back("sts:TagSession");
+  if (!attributes.source_identity.empty()) actions.emplace_back("sts:SetSourceIdentity");
+  for (const std::string& action : actions) {
+    check.action = action;
+    CO_TRY(co_await ask(call.access, caller, check, trust.get()));
+  }
+  if (!role->enabled) co_return denial(caller, actions.front());
+  co_return Unit{};
+}
+
+std::string user_id_of(const Principal& principal) {
+  return is_root(principal) ? principal.account : value_of(principal.context, "aws:userid");
+}
+
+Task<> write_credentials(StsCall& call, const Session& session) {
+  CO_TRY_LET(const auto credentials, co_await call.directory.issue(session));
+  const auto element = call.xml.open("Credentials");
+  call.xml.text("AccessKeyId", credentials.access_key);
+  call.xml.text("SecretAccessKey", credentials.secret_key);
+  call.xml.text("SessionToken", credentials.token);
+  call.xml.time("Expiration", credentials.expires_ms);
+  co_return Unit{};
+}
+
+/// Adds the session policies, and writes the result that both forms of AssumeRole share.
+Task<> write_assumed(StsCall& call, const identity::Snapshot& snapshot, Session session) {
+  CO_TRY(add_session_policies(call.form, snapshot, session));
+  CO_TRY(co_await write_credentials(call, session));
+  CO_TRY_LET(const auto principal, snapshot.resolve(session));
+  if (const std::string source = value_of(session.context, kSourceIdentity); !source.empty()) {
+    call.xml.text("SourceIdentity", source);
+  }
+  const auto element = call.xml.open("AssumedRoleUser");
+  call.xml.text("AssumedRoleId", user_id_of(*principal));
+  call.xml.text("Arn", principal->arn);
+  co_return Unit{};
+}
+
+Result<> check_may_derive(const StsCall& call) {
+  if (call.form.has("SerialNumber")) return invalid("Firn does not support multi-factor authentication.");
+  if (call.caller->session.table) {
+    return client_error(Errc::access_denied, "Credentials that the catalog vended cannot begin another session.");
+  }
+  return Unit{};
+}
+
+/// A copy of the caller's session, which ends no later than the caller.
+Result<Session> derived_session(const StsCall& call, const View& view, std::uint32_t seconds_max,
+                                std::uint32_t seconds_default) {
+  Session session = call.caller->session;
+  TRY(set_times(call, session, seconds_max, seconds_default));
+  end_by(session, call.caller->session.expires_ms);
+  end_with_parent_key(view, session);
+  return session;
+}
+
+Task<> assume_own_rights(StsCall& call, const identity::Snapshot& snapshot, const Attributes& attributes) {
+  const Check check{"sts:AssumeRole", "*"};
+  CO_TRY(co_await ask(call.access, call.caller.get(), check));
+  // No trust policy approves these, and conditions on them could grant more than the caller has.
+  if (!attributes.tags.empty() || !attributes.source_identity.empty()) {
+    co_return invalid("Session tags and a source identity need a role.");
+  }
+  CO_TRY_LET(Session session, derived_session(call, snapshot, kSecondsWithoutRoleMax, kHourSeconds));
+  co_return co_await write_assumed(call, snapshot, std::move(session));
+}
+
+Task<Session> web_session_with_role(StsCall& call, const identity::Snapshot& snapshot, const Entity* role,
+                                    const identity::WebIdentity& web, const Check& check) {
+  const Attributes attributes{.tags = web.tags, .transitive_keys = {}, .source_identity = {}};
+  CO_TRY(co_await check_role(call, snapshot, role, attributes, check));
+  CO_TRY_LET(Session session, role_session(call.form, *role));
+  session.context = check.context;
+  add_attributes(session, attributes);
+  CO_TRY(set_times(call, session, role->max_session_seconds, kHourSeconds));
+  co_return session;
+}
+
+Task<Session> web_session_without_role(StsCall& call, const View& view, const identity::WebIdentity& web,
+                                       const Check& check) {
+  CO_TRY(co_await ask(call.access, nullptr, check));
+  CO_TRY_LET(Session session, identity::web_identity_session(view, web, call.now));
+  if (call.form.has("DurationSeconds")) CO_TRY(set_times(call, session, kSecondsWithoutRoleMax, kHourSeconds));
+  end_by(session, web.expires_ms);
+  co_return session;
+}
+
+}  // namespace
+
+Task<> assume_role(StsCall& call) {
+  const Principal& caller = *call.caller;
+  CO_TRY(check_may_derive(call));
+  CO_TRY_LET(Attributes attributes, requested_attributes(call.form));
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), caller.account);
+  if (!choice.names_role) co_return co_await assume_own_rights(call, *snapshot, attributes);
+
+  CO_TRY(inherit(caller.session, attributes));
+  Check check{"sts:AssumeRole", {}};
+  if (const std::string id = call.form.text("ExternalId"); !id.empty())
+    check.context.emplace_back("sts:externalid", id);
+  CO_TRY(co_await check_role(call, *snapshot, choice.role, attributes, check));
+
+  CO_TRY_LET(Session session, role_session(call.form, *choice.role));
+  add_attributes(session, attributes);
+  // Unlike on AWS, a role does not lift the limits of a service account or of a session policy.
+  session.parent_key = caller.session.parent_key;
+  session.limits = caller.session.limits;
+  const bool is_chained = caller.subject == identity::Subject::role;
+  CO_TRY(set_times(call, session, is_chained ? kHourSeconds : choice.role->max_session_seconds, kHourSeconds));
+  end_with_parent_key(*snapshot, session);
+  co_return co_await write_assumed(call, *snapshot, std::move(session));
+}
+
+Task<> assume_role_with_web_identity(StsCall& call) {
+  call.caller = nullptr;  // The token alone counts, even if the request is signed.
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
+  const std::string token = call.form.text("WebIdentityToken");
+  CO_TRY_LET(const identity::WebIdentity web, co_await call.tokens.verify(snapshot, choice.account, token));
+
+  Check check{"sts:AssumeRoleWithWebIdentity", "*", web.context};
+  if (value_of(check.context, "aws:federatedprovider").empty()) {
+    check.context.emplace_back("aws:federatedprovider", arn_of(web.provider));
+  }
+  Session session;
+  if (choice.names_role) {
+    CO_TRY_LET(session, co_await web_session_with_role(call, *snapshot, choice.role, web, check));
+  } else {
+    CO_TRY_LET(session, co_await web_session_without_role(call, *snapshot, web, check));
+  }
+  CO_TRY(co_await write_assumed(call, *snapshot, std::move(session)));
+  call.xml.text("SubjectFromWebIdentityToken", web.subject);
+  call.xml.text("Audience", web.audience);
+  call.xml.text("Provider", arn_of(web.provider));
+  co_return Unit{};
+}
+
+Task<> get_session_token(StsCall& call) {
+  CO_TRY(check_may_derive(call));
+  const Check check{"sts:GetSessionToken", "*"};
+  CO_TRY(co_await ask(call.access, call.caller.get(), check));
+  if (call.caller->is_temporary()) {
+    co_return client_error(Errc::access_denied, "Cannot call GetSessionToken with session credentials");
+  }
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  CO_TRY_LET(const Session session, derived_session(call, *snapshot, 36 * kHourSeconds, 12 * kHourSeconds));
+  co_return co_await write_credentials(call, session);
+}
+
+Task<> get_caller_identity(StsCall& call) {
+  const Check check{"sts:GetCallerIdentity", "*"};
+  CO_TRY(co_await ask(call.access, call.caller.get(), check));
+  call.xml.text("UserId", user_id_of(*call.caller));
+  call.xml.text("Account", call.caller->account);
+  call.xml.text("Arn", call.caller->arn);
+  co_return Unit{};
+}
+
+}  // namespace firn::iam_api
