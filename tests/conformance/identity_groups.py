@@ -27,6 +27,7 @@ def adapted(checkout, folder, provider):
         text = path.read_text()
         for old, new in replacements.items():
             text = text.replace(old, new)
+        assert "localhost:8080" not in text, f"{name} names a provider that is not ours"
         path.write_text(text)
     return copy
 

@@ -21,12 +21,16 @@ import xml.etree.ElementTree as ElementTree
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
+from identity_groups import adapted, identity_users  # noqa: E402
+
+from harness import oidc  # noqa: E402
 from harness.identities import make_account  # noqa: E402
 from harness.server import FirnServer  # noqa: E402
 from harness.tiers import CREDENTIALS, Tier  # noqa: E402
 
 FILES = ("test_s3.py", "test_headers.py", "test_iam.py", "test_sts.py")
 GROUP_OF_FILE = {"test_headers": "authentication headers", "test_iam": "IAM", "test_sts": "STS"}
+IDENTITY_GROUPS = ("IAM", "STS")
 # The suite names the last two.
 MASTER_KEYS = ("default", "testkey-1", "testkey-2")
 TIERS = ("WARM", "COLD")
@@ -165,12 +169,26 @@ def run_claimed(suite, groups, folder, arguments):
     excluded = listed("s3-tests-excluded.txt")
     claimed = [(file, name) for file, name in tests_of(suite[0]) if name not in excluded and group_of(name, file) in groups]
     for short_day, flags, options in [(False, [], []), (True, ["--lifecycle-day", f"{DAY_SECONDS}s"], [f"-n{WAITING_PROCESSES}"])]:
-        tests = [f"{file}::{name}" for file, name in claimed if needs_short_day(file, name) == short_day]
+        tests = [f"{file}::{name}" for file, name in claimed
+                 if needs_short_day(file, name) == short_day and group_of(name, file) not in IDENTITY_GROUPS]
         if not tests:
             continue
         inner = folder / ("short-day" if short_day else "real-day")
         with firn_with_tiers(inner, flags) as server:
             yield from run_suite(suite, inner, server.port, firn_users(server), [*ACLS_ON, *options, *tests, *arguments])
+    if tests := [f"{file}::{name}" for file, name in claimed if group_of(name, file) in IDENTITY_GROUPS]:
+        yield from run_identity_groups(suite, folder / "identity", [*ACLS_ON, *tests, *arguments])
+
+
+def run_identity_groups(suite, folder, arguments):
+    """Over HTTP, because these tests make clients that verify certificates."""
+    with contextlib.ExitStack() as running:
+        provider = running.enter_context(oidc.Provider())
+        server = FirnServer(folder / "data").start()
+        running.callback(server.stop)
+        users = identity_users(server, provider, firn_users(server))
+        users["DEFAULT"] = {"host": server.host, "port": server.port, "is_secure": False}
+        yield from run_suite((adapted(suite[0], folder, provider), suite[1]), folder, server.port, users, arguments)
 
 
 def main(checkout, python, *arguments):
