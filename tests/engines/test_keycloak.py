@@ -60,7 +60,8 @@ class Keycloak:
 @pytest.fixture(scope="module")
 def keycloak(server, tmp_path_factory):
     home, port = tmp_path_factory.mktemp("keycloak"), free_port()
-    subprocess.run(["tar", "--extract", "--file", *jars.fetch([KEYCLOAK]), "--strip-components=1", "-C", home], check=True)
+    [archive] = jars.fetch([KEYCLOAK])
+    subprocess.run(["tar", "--extract", "--file", archive, "--strip-components=1", "-C", home], check=True)
     (home / "data" / "import").mkdir(parents=True)
     (home / "data" / "import" / "lake-realm.json").write_text(json.dumps(REALM))
     environment = jvm.ENVIRONMENT | {"PATH": "/usr/bin:/bin", "JAVA": str(downloads.java(25)),
@@ -86,9 +87,12 @@ def lake(server, s3):
     """A warehouse, and the policies of the two groups."""
     name = unique("lake")
     s3.create_bucket(Bucket=name)
-    resources = [f"arn:aws:s3:::{name}/raw/*", f"arn:aws:s3tables:::bucket/{name}", f"arn:aws:s3tables:::bucket/{name}/*"]
-    for user, actions in [("ann", ["s3:*", "s3tables:*"]), ("bob", ["s3:GetObject", "s3tables:Get*", "s3tables:List*"])]:
-        identities.iam(server).create_policy(PolicyName=GROUPS[user], PolicyDocument=document(allow(actions, resources)))
+    warehouse = f"arn:aws:s3tables:::bucket/{name}"
+    resources = [f"arn:aws:s3:::{name}/raw/*", warehouse, f"{warehouse}/*"]
+    rights = {"ann": ["s3:*", "s3tables:*"], "bob": ["s3:GetObject", "s3tables:Get*", "s3tables:List*"]}
+    for user, actions in rights.items():
+        policy = document(allow(actions, resources))
+        identities.iam(server).create_policy(PolicyName=GROUPS[user], PolicyDocument=policy)
     return name
 
 

@@ -103,8 +103,8 @@ def test_tags_need_their_own_right_and_only_transitive_ones_survive_a_chain(serv
     assert rights(session) == "rw"
     chained = session.sts.assume_role(RoleArn=second, RoleSessionName="next")
     assert (rights(temporary(server, chained)), chained["SourceIdentity"]) == ("r", "ann")
-    for parameters in ({"Tags": [{"Key": "READ", "Value": "no"}]}, {"SourceIdentity": "bob"}, {"DurationSeconds": 7200}):
-        assert error_code(assume_role, session, second, **parameters) == "ValidationError", parameters
+    for more in ({"Tags": [{"Key": "READ", "Value": "no"}]}, {"SourceIdentity": "bob"}, {"DurationSeconds": 7200}):
+        assert error_code(assume_role, session, second, **more) == "ValidationError", more
 
 
 @pytest.mark.parametrize("arn", [PLACEHOLDER, "arn:aws:iam::123456789012:role/x", "arn:minio:iam:::role/dummy"])
@@ -179,7 +179,8 @@ def test_stand_ins_of_a_user_cannot_create_keys_that_survive_them(server):
         assert error_code(caller.iam.create_access_key, UserName=user.name) == "AccessDenied"
         assert error_code(caller.iam.update_access_key, UserName=user.name, AccessKeyId=spare,
                           Status="Active") == "AccessDenied"
-    assert error_code(assume_role(user, make_role(server, EVERYTHING)).iam.create_access_key, UserName=user.name) is None
+    administrator = assume_role(user, make_role(server, EVERYTHING))
+    assert error_code(administrator.iam.create_access_key, UserName=user.name) is None
 
 
 def test_an_invalid_policy_or_token_gets_aws_error_and_changes_nothing(server, rng):
@@ -225,7 +226,8 @@ def exchange(server):
 
 def test_a_web_identity_assumes_a_role_that_trusts_it(server, provider, exchange, rights):
     condition = {"StringEquals": {f"{provider.name}:sub": "alice"}}
-    role = make_role(server, allow("s3:*", Condition=condition), trust({"Federated": provider.arn}, WEB, Condition=condition))
+    trusted = trust({"Federated": provider.arn}, WEB, Condition=condition)
+    role = make_role(server, allow("s3:*", Condition=condition), trusted)
     response = exchange(provider.token(), role)
     assert (response["SubjectFromWebIdentityToken"], response["Audience"]) == ("alice", oidc.CLIENT_ID)
     assert rights(temporary(server, response)) == "rw"
@@ -237,7 +239,7 @@ def test_a_web_identity_assumes_a_role_that_trusts_it(server, provider, exchange
         (tagged, role, "AccessDenied"),
         (provider.token(policy="readwrite"), role + "x", "AccessDenied"),
         (provider.token(), make_role(server, EVERYTHING), "AccessDenied"),
-        (provider.token(), make_role(server, EVERYTHING, trust({"Federated": provider.arn + "x"}, WEB)), "AccessDenied"),
+        (provider.token(), make_role(server, trusted=trust({"Federated": provider.arn + "x"}, WEB)), "AccessDenied"),
         (provider.token(aud="other"), role, "InvalidIdentityToken"),
         (provider.token()[:-8] + "A" * 8, role, "InvalidIdentityToken"),
         ("not a token", role, "InvalidIdentityToken"),
