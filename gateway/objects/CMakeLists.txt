@@ -23,6 +23,7 @@ firn_library(objects
     src/copied_body.cpp
     src/copied_body.h
     src/put.cpp
+    src/settings_cache.cpp
     src/slices.cpp
     src/slices.h
     src/source.cpp

@@ -5,9 +5,11 @@
 
 #include "firn/base/assert.h"
 #include "firn/objects/store.h"
+#include "s3/access/setting_documents.h"
 #include "s3/authorization.h"
 #include "s3/bucket_tags.h"
 #include "s3/cors_rules.h"
+#include "s3/encryption/bucket_default.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/request_body.h"
@@ -29,17 +31,23 @@ struct Setting {
   /// Turns a stored value into the XML of a Get.
   Result<std::string> (*render)(std::string_view value) = nullptr;
   unsigned put_status = 200;
+  /// Checks the value against the bucket before it is stored. Optional.
+  Task<> (*check)(const Request& request, std::string_view value) = nullptr;
+  std::string_view content_type = "application/xml";
 };
 
 constexpr auto kSettings = std::to_array<Setting>({
     {kCorsSetting, "NoSuchCORSConfiguration", "The CORS configuration does not exist", parse_cors, render_cors},
     {kTagsSetting, "NoSuchTagSet", "The TagSet does not exist", parse_bucket_tags, render_bucket_tags, 204},
-
     {"encryption", "ServerSideEncryptionConfigurationNotFoundError",
      "The server side encryption configuration was not found"},
-    {"policy", "NoSuchBucketPolicy", "The bucket policy does not exist"},
-    {"publicAccessBlock", "NoSuchPublicAccessBlockConfiguration",
-     "The public access block configuration was not found"},
+    {kOwnershipSetting, "OwnershipControlsNotFoundError", "The bucket ownership controls were not found",
+     parse_ownership_controls, render_ownership_controls, 200, check_ownership_controls},
+    {kPolicySetting, "NoSuchBucketPolicy", "The bucket policy does not exist", parse_bucket_policy,
+     render_bucket_policy, 204, check_bucket_policy, "application/json"},
+    {kPublicBlockSetting, "NoSuchPublicAccessBlockConfiguration", "The public access block configuration was not found",
+     parse_public_block, render_public_block},
+
     {"website", "NoSuchWebsiteConfiguration", "The specified bucket does not have a website configuration"},
 });
 
@@ -86,7 +94,7 @@ Task<Reply> get_bucket_setting(Request& request) {
     co_return error_reply({Errc::not_found, 404, setting.absent_code, setting.absent_message}, request, elements);
   }
   Reply reply;
-  reply.add("Content-Type", "application/xml");
+  reply.add("Content-Type", std::string(setting.content_type));
   CO_TRY_LET(reply.content, setting.render(entry->value));
   co_return reply;
 }
@@ -97,6 +105,7 @@ Task<Reply> put_bucket_setting(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
   CO_TRY_LET(std::string value, setting.parse(document.text));
+  if (setting.check != nullptr) CO_TRY(co_await setting.check(request, value));
   CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));
   co_return Reply{.status = setting.put_status};
 }

@@ -1,10 +1,15 @@
 #include <algorithm>
+#include <optional>
 
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/access/access_settings.h"
+#include "s3/access/accounts.h"
+#include "s3/access/acl_documents.h"
+#include "s3/access/setting_documents.h"
 #include "s3/authorization.h"
 #include "s3/bucket_region.h"
 #include "s3/bucket_settings.h"
@@ -17,7 +22,6 @@
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
 #include "s3/tagging.h"
-#include "s3/version_ids.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -29,6 +33,7 @@ namespace {
 constexpr std::size_t kConfigurationBytesMax = 128 * 1024;
 constexpr std::size_t kLocationBytesMax = 63;
 constexpr std::string_view kObjectLockHeader = "x-amz-bucket-object-lock-enabled";
+constexpr std::string_view kOwnershipHeader = "x-amz-object-ownership";
 
 bool is_region_name(std::string_view name) {
   return !name.empty() && name.size() <= kLocationBytesMax && std::all_of(name.begin(), name.end(), [](char c) {
@@ -68,7 +73,8 @@ Task<Configuration> read_configuration(Request& request) {
   if (!xml.root().child("Tags")) co_return configuration;
   CO_TRY_LET(const auto tags, read_tags(document.text, kRoot, "Tags"));
   if (tags.empty()) co_return configuration;
-  CO_TRY(authorize(request, "s3:TagResource", {.bucket = request.bucket}));
+  const Resource bucket{.bucket = request.bucket};
+  CO_TRY(co_await check_access(request, "s3:TagResource", bucket));
   CO_TRY_LET(std::string value, encode_bucket_tags(tags));
   configuration.settings.push_back({std::string(kSettingKind), std::string(kTagsSetting), std::move(value)});
   co_return configuration;
@@ -79,102 +85,94 @@ Result<> add_object_lock(const Request& request, Configuration& configuration) {
   const std::string_view lock = request.header(kObjectLockHeader);
   if (lock.empty() || boost::beast::iequals(lock, "false")) return Unit{};
   if (!boost::beast::iequals(lock, "true")) return invalid_argument("Expected true or false.", kObjectLockHeader, lock);
-  for (const std::string_view action : {"s3:PutBucketVersioning", "s3:PutBucketObjectLockConfiguration"}) {
-    TRY(authorize(request, action, {.bucket = request.bucket}));
-  }
   const metadata::Versioning locked{.state = metadata::Versioning::State::enabled, .object_lock = true};
   configuration.settings.push_back({std::string(metadata::kVersioningKind), "", metadata::encode_value(locked)});
   return Unit{};
 }
 
-/// Headers of CreateBucket that would make another kind of bucket.
-Result<> check_create_headers(const Request& request) {
-  const std::string_view ownership = request.header("x-amz-object-ownership");
-  if (!ownership.empty() && ownership != "BucketOwnerEnforced") return unsupported_header("x-amz-object-ownership");
-  auto supported = reject_unsupported_write_headers(request);
-  // A bucket that is yet to be made has no ACL setting to be at odds with: S3 calls it another mistake.
-  if (supported.code() == Errc::access_control_list_not_supported) return Errc::invalid_bucket_acl;
-  return supported;
-}
+/// The owner, ownership controls and ACL that CreateBucket asks for.
+struct InitialAccess {
+  std::string owner = std::string(identity::kDefaultAccount);
+  std::optional<Ownership> ownership;
+  std::string acl;
 
-void write_grant(XmlWriter& xml, const Identity& owner) {
-  xml.open("Grant");
-  xml.raw("<Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"CanonicalUser\">");
-  xml.element("ID", owner.canonical_id);
-  xml.element("DisplayName", owner.display_name);
-  xml.close("Grantee");
-  xml.element("Permission", "FULL_CONTROL");
-  xml.close("Grant");
-}
+  Ownership mode() const { return ownership.value_or(Ownership::bucket_owner_enforced); }
+};
 
-/// The owner's full control: the only ACL there is.
-Reply acl_reply(const Request& request) {
-  XmlWriter xml("AccessControlPolicy");
-  write_owner(xml, request.identity);
-  xml.open("AccessControlList");
-  write_grant(xml, request.identity);
-  xml.close("AccessControlList");
-  return xml_reply(std::move(xml));
-}
-
-/// Whether an AccessControlPolicy grants the owner full control and nobody else anything.
-Result<bool> grants_owner_only(std::string_view document, const Identity& owner) {
-  auto xml = XmlDocument::parse(document);
-  if (!xml) return std::move(xml).error();
-  const auto list = xml->root().child("AccessControlList");
-  if (xml->root().name() != "AccessControlPolicy" || !list) return Errc::malformed_xml;
-  const auto grants = list->children();
-  return std::all_of(grants.begin(), grants.end(), [&](const XmlElement& grant) {
-    const auto grantee = grant.child("Grantee");
-    return grantee && grantee->child_text("ID") == owner.canonical_id &&
-           grant.child_text("Permission") == "FULL_CONTROL";
-  });
-}
-
-/// Put…Acl: accepts what says nothing new, in a header or a document; ACLs that would share anything are not supported,
-/// as on AWS buckets whose owner is enforced.
-Task<Reply> put_acl(Request& request) {
-  constexpr std::size_t kPolicyBytesMax = 64 * 1024;  // A hundred grants, S3's limit.
-  CO_TRY_LET(const Document document, co_await read_document(request, kPolicyBytesMax));
-  if (!document.text.empty()) {
-    CO_TRY_LET(const bool owner_only, grants_owner_only(document.text, request.identity));
-    if (!owner_only) co_return Errc::access_control_list_not_supported;
-  } else if (!request.has_header("x-amz-acl")) {
-    co_return missing_header("x-amz-acl");
+Task<InitialAccess> read_initial_access(const Request& request) {
+  InitialAccess access;
+  if (request.identity.principal) access.owner = request.identity.principal->account;
+  if (const std::string_view name = request.header(kOwnershipHeader); !name.empty()) {
+    access.ownership = parse_ownership(name);
+    if (!access.ownership) co_return invalid_argument("Invalid x-amz-object-ownership header", kOwnershipHeader, name);
   }
-  co_return Reply{};
+  if (!has_acl_headers(request)) co_return access;
+  CO_TRY_LET(const Accounts accounts, co_await Accounts::load(request));
+  const Result<Acl> acl = acl_of_headers(request, accounts, {access.owner, access.owner});
+  if (access.mode() == Ownership::bucket_owner_enforced) {
+    if (!acl || !acl->is_implied(access.owner)) co_return Errc::invalid_bucket_acl;
+    co_return access;
+  }
+  if (!acl) co_return acl.error();
+  access.acl = encode_acl(*acl, access.owner);
+  co_return access;
+}
+
+Task<metadata::Bucket> create_with_access(const Request& request, Configuration configuration,
+                                          const InitialAccess& access) {
+  std::vector<metadata::InitialEntry>& entries = configuration.settings;
+  const auto add = [&entries](std::string_view name, std::string value) {
+    entries.push_back({std::string(kSettingKind), std::string(name), std::move(value)});
+  };
+  if (access.owner != identity::kDefaultAccount) add(kOwnerSetting, metadata::encode_value(StoredOwner{access.owner}));
+  if (!access.acl.empty()) add(kAclSetting, access.acl);
+  const bool only_defaults = entries.empty() && access.mode() == Ownership::bucket_owner_enforced;
+  if (access.ownership) add(kOwnershipSetting, metadata::encode_value(StoredOwnership{*access.ownership}));
+  auto created = co_await request.store->create_bucket(request.bucket, configuration.location, std::move(entries));
+  if (created.code() != Errc::feature_level_required || !only_defaults) co_return created;
+  // Feature level 1 stores no settings, and BucketOwnerEnforced holds without one.
+  co_return co_await request.store->create_bucket(request.bucket, configuration.location);
+}
+
+/// Whether the bucket that exists under the request's name has the ownership controls and the ACL that it asks for.
+/// Errc::bucket_already_exists if it belongs to another account.
+Task<bool> has_same_access(const Request& request, const InitialAccess& access) {
+  const auto bucket = co_await request.store->metadata().find_bucket(request.bucket);
+  Result<objects::BucketSettingsPtr> stored = bucket ? Errc::no_such_bucket : bucket.error().code;
+  if (bucket) stored = co_await request.store->settings().read(bucket->id);
+  if (stored.code() == Errc::no_such_bucket) co_return Errc::revision_mismatch;  // It was deleted meanwhile.
+  if (!stored) co_return stored.error();
+  CO_TRY_LET(const AccessSettings settings, AccessSettings::parse(**stored, request.bucket));
+  if (settings.owner_account() != access.owner) co_return Errc::bucket_already_exists;
+  if (!access.ownership) co_return true;
+  co_return settings.ownership() == *access.ownership&& encode_acl(settings.acl(), access.owner) == access.acl;
 }
 
 }  // namespace
 
 Result<> validate_create_bucket(const Request& request) {
   if (auto name = objects::check_bucket_name(request.bucket); !name) return name;
-  return check_create_headers(request);
-}
-
-Result<> validate_put_bucket_acl(const Request& request) {
-  if (auto unconditional = reject_conditions(request); !unconditional) return unconditional;
-  if (auto bucket = bucket_id(request); !bucket) return std::move(bucket).error();
   return reject_unsupported_write_headers(request);
 }
 
 // CreateBucket. Made again by its owner: in us-east-1 AWS answers 200 and elsewhere 409, and so do we by the region the
 // gateway goes by. Scripts written for the default region rely on the first, and clients know the second.
 Task<Reply> create_bucket(Request& request) {
+  CO_TRY_LET(const InitialAccess access, co_await read_initial_access(request));
   CO_TRY_LET(const auto conditions, write_conditions(request));
   if (!conditions.if_match.empty()) co_return unsupported_header("If-Match");
   if (!conditions.if_none_match.empty() && conditions.if_none_match != "*")
     co_return unsupported_header("If-None-Match");
   CO_TRY_LET(Configuration configuration, co_await read_configuration(request));
   CO_TRY(add_object_lock(request, configuration));
-  const auto created =
-      co_await request.store->create_bucket(request.bucket, configuration.location, configuration.settings);
-  if (created.code() == Errc::bucket_already_owned_by_you && !conditions.if_none_match.empty()) {
-    co_return Errc::precondition_failed;
+  const auto created = co_await create_with_access(request, configuration, access);
+  bool again = false;
+  if (created.code() == Errc::bucket_already_owned_by_you) {
+    CO_TRY_LET(const bool same_access, co_await has_same_access(request, access));
+    if (!conditions.if_none_match.empty()) co_return Errc::precondition_failed;
+    // With tags, object lock or other access settings a repeat fails in every region, because they were not stored.
+    again = request.region == kUsEast1 && configuration.settings.empty() && same_access;
   }
-  // With tags or object lock a repeat fails in every region, because they were not stored.
-  const bool again = created.code() == Errc::bucket_already_owned_by_you && request.region == kUsEast1 &&
-                     configuration.settings.empty();
   if (!again) CO_TRY(created);
   Reply reply;
   reply.add("Location", "/" + request.bucket);
@@ -208,38 +206,6 @@ Task<Reply> get_bucket_location(Request& request) {
   const std::string_view region = bucket_region(bucket, request.region);
   if (region != kUsEast1) xml.raw(region);
   co_return xml_reply(std::move(xml));
-}
-
-// GetBucketAcl.
-Task<Reply> get_bucket_acl(Request& request) {
-  CO_TRY(bucket_id(request));
-  co_return acl_reply(request);
-}
-
-// PutBucketAcl.
-Task<Reply> put_bucket_acl(Request& request) { return put_acl(request); }
-
-// GetObjectAcl.
-Task<Reply> get_object_acl(Request& request) {
-  CO_TRY_LET(const AskedVersion version, asked_version(request));
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
-  CO_TRY(check_found_object(request, object));
-  Reply reply = acl_reply(request);
-  add_version_id(reply, object.version, version);
-  co_return reply;
-}
-
-// PutObjectAcl.
-Task<Reply> put_object_acl(Request& request) {
-  CO_TRY_LET(const AskedVersion version, asked_version(request));
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
-  CO_TRY(check_found_object(request, object));
-  CO_TRY(reject_unsupported_write_headers(request));
-  CO_TRY_LET(Reply reply, co_await put_acl(request));
-  add_version_id(reply, object.version, version);
-  co_return reply;
 }
 
 }  // namespace firn::gateway

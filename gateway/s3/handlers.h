@@ -20,6 +20,7 @@ Task<Reply> get_object_lock_configuration(Request& request);
 Task<Reply> put_object_lock_configuration(Request& request);
 Task<Reply> get_bucket_acl(Request& request);
 Task<Reply> put_bucket_acl(Request& request);
+Task<Reply> get_bucket_policy_status(Request& request);
 
 Task<Reply> list_objects(Request& request);
 Task<Reply> list_objects_v2(Request& request);
@@ -27,6 +28,7 @@ Task<Reply> list_object_versions(Request& request);
 Task<Reply> delete_objects(Request& request);
 
 Task<Reply> put_object(Request& request);
+Task<Reply> post_object(Request& request);
 Task<Reply> get_object(Request& request);
 Task<Reply> head_object(Request& request);
 Task<Reply> delete_object(Request& request);

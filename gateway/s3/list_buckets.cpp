@@ -1,4 +1,5 @@
 #include "firn/objects/store.h"
+#include "s3/access/access_settings.h"
 #include "s3/bucket_region.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
@@ -39,6 +40,19 @@ Result<BucketQuery> parse_query(const Request& request) {
   return query;
 }
 
+/// The server's root sees all buckets, and other callers those of their account.
+Task<bool> is_listed(const Request& request, const metadata::Bucket& bucket) {
+  const identity::Principal* principal = request.identity.principal.get();
+  if (principal == nullptr) co_return false;
+  if (principal->subject == identity::Subject::server_root) co_return true;
+  // The owner of a replica is not known before its first sync.
+  if (bucket.access == metadata::BucketAccess::unavailable) co_return false;
+  const auto owner = co_await read_owner(*request.store, bucket.id);
+  if (owner.code() == Errc::no_such_bucket) co_return false;
+  if (!owner) co_return owner.error();
+  co_return *owner == principal->account;
+}
+
 /// One bucket more than the page, if there are so many, to know whether the list goes on.
 Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQuery& query) {
   std::vector<metadata::Bucket> wanted;
@@ -50,7 +64,9 @@ Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQ
     if (!buckets.empty()) after = buckets.back().name;
     for (auto& bucket : buckets) {
       const bool in_region = query.region.empty() || query.region == bucket_region(bucket, request.region);
-      if (in_region && wanted.size() < count) wanted.push_back(std::move(bucket));
+      if (!in_region || wanted.size() == count) continue;
+      CO_TRY_LET(const bool listed, co_await is_listed(request, bucket));
+      if (listed) wanted.push_back(std::move(bucket));
     }
     if (last_page) break;
   }
@@ -67,7 +83,10 @@ Task<Reply> list_buckets(Request& request) {
   if (truncated) buckets.pop_back();
 
   XmlWriter xml("ListAllMyBucketsResult");
-  write_owner(xml, request.identity);
+  xml.open("Owner");
+  xml.element("ID", request.identity.canonical_id);
+  xml.element("DisplayName", request.identity.display_name);
+  xml.close("Owner");
   xml.open("Buckets");
   for (const auto& bucket : buckets) {
     xml.open("Bucket");

@@ -2,6 +2,7 @@
 
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
+#include "s3/access/accounts.h"
 #include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
 #include "s3/error_elements.h"
@@ -63,7 +64,7 @@ void write_restore_status(XmlWriter& xml, const metadata::ListEntry& entry) {
 
 /// What an object's entry holds after its key, alike in all three listings.
 void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListParameters& parameters,
-                 const Identity* owner) {
+                 const ListedOwners* owners) {
   xml.plain("LastModified", iso8601(entry.modified_ms));
   xml.etag(entry.etag);
   if (entry.checksum_algorithm != ChecksumAlgorithm::none) {
@@ -71,7 +72,7 @@ void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListPar
     xml.plain("ChecksumType", name_of(entry.checksum_type));
   }
   xml.number("Size", entry.size_bytes);
-  if (owner) write_owner(xml, *owner);
+  if (owners != nullptr) owners->write(xml, entry.owner);
   if (entry.tier.empty()) {
     xml.plain("StorageClass", shown_storage_class(entry.storage_class));
     return;
@@ -81,7 +82,7 @@ void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListPar
 }
 
 void write_version(XmlWriter& xml, const metadata::VersionEntry& entry, const ListParameters& parameters,
-                   const Identity& owner) {
+                   const ListedOwners& owners) {
   const std::string_view tag = entry.delete_marker ? "DeleteMarker" : "Version";
   xml.open(tag);
   xml.element("Key", parameters.shown(entry.object.key));
@@ -89,15 +90,15 @@ void write_version(XmlWriter& xml, const metadata::VersionEntry& entry, const Li
   xml.boolean("IsLatest", entry.latest);
   if (entry.delete_marker) {
     xml.plain("LastModified", iso8601(entry.object.modified_ms));
-    write_owner(xml, owner);
+    owners.write(xml, entry.object.owner);
   } else {
-    write_entry(xml, entry.object, parameters, &owner);
+    write_entry(xml, entry.object, parameters, &owners);
   }
   xml.close(tag);
 }
 
 void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListParameters& parameters,
-                    const Identity* owner) {
+                    const ListedOwners* owners) {
   for (const auto& entry : page.entries) {
     xml.open("Contents");
     if (parameters.url_encoded) {
@@ -105,7 +106,7 @@ void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListPa
     } else {
       xml.element("Key", entry.key);
     }
-    write_entry(xml, entry, parameters, owner);
+    write_entry(xml, entry, parameters, owners);
     xml.close("Contents");
   }
 }
@@ -153,6 +154,7 @@ Task<Reply> list_objects(Request& request) {
   const std::string marker = parameter(request, "marker");
   CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
   const metadata::ListPage& page = listing.page;
+  CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListBucketResult");
   reserve_for(xml, page);
@@ -164,7 +166,7 @@ Task<Reply> list_objects(Request& request) {
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  write_contents(xml, page, parameters, &request.identity);
+  write_contents(xml, page, parameters, &owners);
   write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), listing.region);
 }
@@ -180,6 +182,7 @@ Task<Reply> list_objects_v2(Request& request) {
   }
   CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, std::move(from)));
   const metadata::ListPage& page = listing.page;
+  CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListBucketResult");
   reserve_for(xml, page);
@@ -194,7 +197,7 @@ Task<Reply> list_objects_v2(Request& request) {
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   const bool with_owner = boost::beast::iequals(parameter(request, "fetch-owner"), "true");
-  write_contents(xml, page, parameters, with_owner ? &request.identity : nullptr);
+  write_contents(xml, page, parameters, with_owner ? &owners : nullptr);
   write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), listing.region);
 }
@@ -214,6 +217,7 @@ Task<Reply> list_object_versions(Request& request) {
   if (parameters.max_keys > 0) {
     CO_TRY_LET(page, co_await request.store->metadata().read(query));
   }
+  CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListVersionsResult");
   xml.reserve(1024 + page.entries.size() * (kEntryBytes + parameters.prefix.size()));
@@ -229,7 +233,7 @@ Task<Reply> list_object_versions(Request& request) {
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  for (const auto& entry : page.entries) write_version(xml, entry, parameters, request.identity);
+  for (const auto& entry : page.entries) write_version(xml, entry, parameters, owners);
   write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), std::string(bucket_region(bucket, request.region)));
 }

@@ -1,4 +1,5 @@
 #include "firn/objects/store.h"
+#include "s3/access/accounts.h"
 #include "s3/authorization.h"
 #include "s3/bucket_region.h"
 #include "s3/checksum_headers.h"
@@ -26,13 +27,13 @@ void write_asked_checksum(XmlWriter& xml, const metadata::Upload& upload) {
   xml.plain("ChecksumType", name_of(upload.checksum_type));
 }
 
-void write_upload(XmlWriter& xml, const metadata::Upload& upload, const Request& request,
+void write_upload(XmlWriter& xml, const metadata::Upload& upload, const ListedOwners& owners,
                   const ListParameters& parameters) {
   xml.open("Upload");
   xml.element("Key", parameters.shown(upload.key));
   xml.plain("UploadId", to_string(upload.id));
-  write_owner(xml, request.identity, "Initiator");
-  write_owner(xml, request.identity);
+  owners.write(xml, upload.attributes.owner, "Initiator");
+  owners.write(xml, upload.attributes.owner);
   xml.plain("StorageClass", shown_storage_class(upload.attributes.storage_class));
   xml.plain("Initiated", iso8601(upload.initiated_ms));
   write_asked_checksum(xml, upload);
@@ -79,6 +80,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
   if (parameters.max_keys > 0) {
     CO_TRY_LET(page, co_await request.store->list_uploads(std::move(query)));
   }
+  CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListMultipartUploadsResult");
   xml.element("Bucket", request.bucket);
@@ -90,7 +92,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   xml.number("MaxUploads", parameters.max_keys);
   xml.boolean("IsTruncated", page.truncated);
-  for (const auto& upload : page.uploads) write_upload(xml, upload, request, parameters);
+  for (const auto& upload : page.uploads) write_upload(xml, upload, owners, parameters);
   for (const auto& prefix : page.common_prefixes) {
     xml.open("CommonPrefixes");
     xml.element("Prefix", parameters.shown(prefix));
@@ -115,13 +117,14 @@ Task<Reply> list_parts(Request& request) {
   }
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const auto page, co_await request.store->list_parts(bucket, request.key, id, marker, max_parts));
+  CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListPartsResult");
   xml.element("Bucket", request.bucket);
   xml.element("Key", parameters.shown(request.key));
   xml.plain("UploadId", to_string(id));
-  write_owner(xml, request.identity, "Initiator");
-  write_owner(xml, request.identity);
+  owners.write(xml, page.upload.attributes.owner, "Initiator");
+  owners.write(xml, page.upload.attributes.owner);
   xml.plain("StorageClass", shown_storage_class(page.upload.attributes.storage_class));
   xml.number("PartNumberMarker", marker);
   const std::uint32_t last_listed = page.parts.empty() ? 0 : page.parts.back().number;

@@ -68,6 +68,8 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"ListMultipartUploads", kGet, kBucket, "uploads", "", "s3:ListBucketMultipartUploads", Body::none,
      list_multipart_uploads},
     {"DeleteObjects", kPost, kBucket, "delete", "", "s3:DeleteObject", Body::document, delete_objects},
+    // Its signature and its key are in the body, so the handler authenticates and authorises it.
+    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::stream, kAbsent, nullptr, true},
 
     {"PutObject", kPut, kObject, "", "", "s3:PutObject", Body::stream, put_object, validate_put_object},
     {"GetObject", kGet, kObject, "", "", "s3:GetObject", Body::none, get_object, validate_read},
@@ -104,7 +106,6 @@ constexpr auto kOperations = std::to_array<Operation>({
 
     // Bucket settings, of which bucket_settings.cpp implements some, and operations that are not implemented.
     {"CreateSession", kGet, kBucket, "session", "", "s3express:CreateSession", Body::none, kAbsent},
-    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::none, kAbsent, nullptr, true},  // Signed in its body.
     {"GetBucketAbac", kGet, kBucket, "abac", "", "s3:GetBucketAbac", Body::none, kAbsent},
     {"PutBucketAbac", kPut, kBucket, "abac", "", "s3:PutBucketAbac", Body::none, kAbsent},
     {"GetBucketAccelerateConfiguration", kGet, kBucket, "accelerate", "", "s3:GetAccelerateConfiguration", Body::none,
@@ -172,16 +173,17 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketMetricsConfiguration", kDelete, kBucket, "metrics", "", "s3:PutMetricsConfiguration", Body::none,
      kAbsent},
     {"GetBucketOwnershipControls", kGet, kBucket, "ownershipControls", "", "s3:GetBucketOwnershipControls", Body::none,
-     kAbsent},
-    {"PutBucketOwnershipControls", kPut, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls", Body::none,
-     kAbsent},
+     kGetSetting},
+    {"PutBucketOwnershipControls", kPut, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls",
+     Body::document, kPutSetting, reject_conditions},
     {"DeleteBucketOwnershipControls", kDelete, kBucket, "ownershipControls", "", "s3:PutBucketOwnershipControls",
-     Body::none, kAbsent},
+     Body::none, kDeleteSetting, reject_conditions},
     {"PutBucketPolicy", kPut, kBucket, "policy", "", "s3:PutBucketPolicy", Body::document, kPutSetting,
      reject_conditions},
     {"DeleteBucketPolicy", kDelete, kBucket, "policy", "", "s3:DeleteBucketPolicy", Body::none, kDeleteSetting,
      reject_conditions},
-    {"GetBucketPolicyStatus", kGet, kBucket, "policyStatus", "", "s3:GetBucketPolicyStatus", Body::none, kAbsent},
+    {"GetBucketPolicyStatus", kGet, kBucket, "policyStatus", "", "s3:GetBucketPolicyStatus", Body::none,
+     get_bucket_policy_status},
     {"GetPublicAccessBlock", kGet, kBucket, "publicAccessBlock", "", "s3:GetBucketPublicAccessBlock", Body::none,
      kGetSetting},
     {"PutPublicAccessBlock", kPut, kBucket, "publicAccessBlock", "", "s3:PutBucketPublicAccessBlock", Body::document,

@@ -9,14 +9,6 @@
 
 namespace firn::gateway {
 
-/// <Owner>, or the same under another tag (<Initiator>).
-inline void write_owner(XmlWriter& xml, const Identity& identity, std::string_view tag = "Owner") {
-  xml.open(tag);
-  xml.element("ID", identity.canonical_id);
-  xml.element("DisplayName", identity.display_name);
-  xml.close(tag);
-}
-
 /// 200 with a document.
 inline Reply xml_reply(std::string document) {
   Reply reply;

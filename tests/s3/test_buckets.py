@@ -117,7 +117,7 @@ def test_the_acl_of_a_missing_object_is_missing(wire, bucket):
     assert wire.get(f"/{bucket}/none", query=[("acl", None)]).code == "NoSuchKey"
 
 
-def test_no_bucket_has_a_policy(wire, bucket):
+def test_a_new_bucket_has_no_policy(wire, bucket):
     answer = wire.get(f"/{bucket}", query=[("policy", None)])
     assert (answer.status, answer.code, answer.text("BucketName")) == (404, "NoSuchBucketPolicy", bucket)
 

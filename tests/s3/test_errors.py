@@ -3,9 +3,8 @@
 import pytest
 
 # AWS's sub-resources that Firn does not have. Asked by any method, the plain verb must not run.
-BUCKET_SUBRESOURCES = ["accelerate", "analytics", "encryption", "intelligent-tiering", "inventory", "logging",
-                       "metrics", "ownershipControls", "publicAccessBlock", "requestPayment",
-                       "website", "policyStatus", "metadataTable", "session"]
+BUCKET_SUBRESOURCES = ["accelerate", "analytics", "intelligent-tiering", "inventory", "logging",
+                       "metrics", "requestPayment", "website", "metadataTable", "session"]
 OBJECT_SUBRESOURCES = ["torrent", "select", "encryption", "annotation"]
 
 
@@ -47,10 +46,10 @@ def test_methods_s3_does_not_have(wire, bucket, method):
     assert answer.status in (400, 403, 405, 501)
 
 
-def test_a_form_is_told_that_there_are_none(wire, bucket):
+def test_a_form_without_a_file_is_rejected(wire, bucket):
     form = b'--x\r\nContent-Disposition: form-data; name="key"\r\n\r\nk\r\n--x--\r\n'
     answer = wire.post(f"/{bucket}", body=form, sign=False, headers={"content-type": "multipart/form-data; boundary=x"})
-    assert (answer.status, answer.code) == (501, "NotImplemented")
+    assert (answer.status, answer.code) == (400, "InvalidArgument")
 
 
 @pytest.mark.parametrize("query", [(), {"X-Amz-Signature": "of the request asked about"}], ids=["plain", "presigned"])

@@ -3,6 +3,7 @@
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/versions.h"
+#include "firn/objects/settings_cache.h"
 #include "src/body_cache.h"
 #include "src/body_writer.h"
 #include "src/extent_ids.h"
@@ -15,6 +16,7 @@ Store::Store(metadata::Client& metadata, volume::Client& volumes, Options option
     : metadata_(metadata),
       volumes_(volumes),
       options_(options),
+      settings_(std::make_shared<SettingsCache>(metadata)),
       body_cache_(std::make_shared<BodyCache>(options.body_cache_bytes)),
       open_reads_(std::make_shared<OpenReads>()) {
   for (metadata::GroupId group; group.value < metadata.groups(); ++group.value) {

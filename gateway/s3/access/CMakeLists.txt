@@ -1,3 +1,19 @@
 target_sources(firn_gateway PRIVATE
+  access_settings.cpp
+  access_settings.h
+  accounts.cpp
+  accounts.h
+  acl_documents.cpp
+  acl_documents.h
+  acl_handlers.cpp
+  form.cpp
+  form.h
+  form_policy.cpp
+  form_policy.h
+  form_reader.cpp
+  form_reader.h
+  grants.h
+  new_object.cpp
   new_object.h
-  skeleton.cpp)
+  setting_documents.cpp
+  setting_documents.h)

@@ -46,7 +46,7 @@ TEST_F(Buckets, RefuseBadNamesLocationsAndDocuments) {
             "InvalidLocationConstraint");
   EXPECT_EQ(send("PUT /other", {}, "<CreateBucketConfiguration><Bucket/></CreateBucketConfiguration>").status, 501U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-bucket-object-lock-enabled", "yes"}}).status, 400U);
-  EXPECT_EQ(send("PUT /other", {{"x-amz-object-ownership", "ObjectWriter"}}).status, 501U);
+  EXPECT_EQ(send("PUT /other", {{"x-amz-object-ownership", "Nobody"}}).status, 400U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-acl", "public-read"}}).code(), "InvalidBucketAclWithObjectOwnership");
   EXPECT_EQ(send("HEAD /other").status, 404U);
   EXPECT_EQ(send("PUT /other", {{"x-amz-acl", "private"}}).status, 200U);
@@ -112,7 +112,7 @@ TEST_F(Buckets, TakeTheAclTheyHaveAndNoOther) {
   EXPECT_EQ(send("PUT /bucket?acl", {}, own).status, 200U);
   EXPECT_EQ(send("PUT /bucket?acl", {{"x-amz-acl", "private"}}).status, 200U);
   EXPECT_EQ(send("PUT /bucket?acl", {{"x-amz-acl", "public-read"}}).code(), "AccessControlListNotSupported");
-  EXPECT_EQ(send("PUT /bucket?acl", {{"x-amz-grant-read", "id=x"}}).code(), "NotImplemented");
+  EXPECT_EQ(send("PUT /bucket?acl", {{"x-amz-grant-read", "id=x"}}).code(), "AccessControlListNotSupported");
   EXPECT_EQ(send("PUT /bucket?acl").code(), "MissingSecurityHeader");
   std::string shared = own;
   shared.replace(shared.find("FULL_CONTROL"), 12, "READ");
@@ -126,9 +126,8 @@ TEST_F(Buckets, TakeTheAclTheyHaveAndNoOther) {
 
 TEST_F(Buckets, SayWhatFirnDoesNotOffer) {
   for (const char* line :
-       {"GET /bucket?logging", "PUT /bucket?policy", "PUT /bucket?encryption", "POST /bucket", "PUT /bucket?unknown",
-        "DELETE /bucket?unknown", "GET /bucket?ping=10&events=s3%3AObjectCreated%3A%2A",
-        "GET /?events=s3%3AObjectCreated%3A%2A"}) {
+       {"GET /bucket?logging", "PUT /bucket?website", "PUT /bucket?unknown", "DELETE /bucket?unknown",
+        "GET /bucket?ping=10&events=s3%3AObjectCreated%3A%2A", "GET /?events=s3%3AObjectCreated%3A%2A"}) {
     const auto answer = send(line, {}, "<x/>");
     EXPECT_EQ(answer.status, 501U) << line;
     EXPECT_EQ(answer.code(), "NotImplemented") << line;

@@ -1,0 +1,103 @@
+#include "firn/objects/settings_cache.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <unordered_map>
+#include <utility>
+
+#include "firn/base/metrics.h"
+#include "firn/metadata/entries.h"
+
+namespace firn::objects {
+namespace {
+
+constexpr std::string_view kSettingKind = "s3-setting";
+/// Per thread, in stored bytes. A shard that exceeds it starts empty again.
+constexpr std::size_t kShardBytesMax = 4 << 20;
+constexpr std::size_t kBytesPerBucket = 256;
+
+struct Cached {
+  BucketSettingsPtr settings;
+  std::uint64_t generation = 0;  ///< Of the bucket's group, before the settings were read.
+  std::size_t bytes = 0;
+};
+
+/// Each thread has its own shard, so the mutex is contended only with more threads than shards.
+class alignas(kMetricCellAlignment) Shard {
+ public:
+  BucketSettingsPtr find(BucketId bucket, std::uint64_t generation) {
+    const std::lock_guard lock(mutex_);
+    const auto found = buckets_.find(bucket.value);
+    return found != buckets_.end() && found->second.generation == generation ? found->second.settings : nullptr;
+  }
+
+  /// Keeps the earlier object, and so its parsed form, if the values are the same.
+  BucketSettingsPtr put(BucketId bucket, std::uint64_t generation, metadata::NameValues values) {
+    const std::lock_guard lock(mutex_);
+    if (bytes_ > kShardBytesMax) {
+      buckets_.clear();
+      bytes_ = 0;
+    }
+    Cached& slot = buckets_[bucket.value];
+    slot.generation = generation;
+    if (slot.settings && slot.settings->values == values) return slot.settings;
+    bytes_ -= slot.bytes;
+    slot.bytes = kBytesPerBucket;
+    for (const auto& [name, value] : values) slot.bytes += name.size() + value.size();
+    bytes_ += slot.bytes;
+    auto settings = std::make_shared<BucketSettings>();
+    settings->values = std::move(values);
+    slot.settings = std::move(settings);
+    return slot.settings;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::unordered_map<std::uint64_t, Cached> buckets_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace
+
+const std::string* BucketSettings::find(std::string_view subresource) const {
+  const auto found = std::ranges::find_if(values, [&](const auto& value) { return value.first == subresource; });
+  return found == values.end() ? nullptr : &found->second;
+}
+
+struct SettingsCache::State {
+  explicit State(metadata::Client& client) : metadata(client) {}
+
+  Shard& shard() { return shards[metric_cell()]; }
+  metadata::Client& group(BucketId bucket) { return metadata.group(metadata::group_of(bucket)); }
+  std::uint64_t generation(BucketId bucket) { return group(bucket).generation(metadata::Watched::bucket_settings); }
+  /// The caller's `find_bucket` has passed a barrier of group 0 only.
+  bool needs_barrier(BucketId bucket) { return metadata::group_of(bucket).value != 0 && group(bucket).needs_barrier(); }
+
+  std::array<Shard, kMetricCells> shards;
+  metadata::Client& metadata;
+};
+
+SettingsCache::SettingsCache(metadata::Client& metadata) : state_(std::make_unique<State>(metadata)) {}
+
+SettingsCache::~SettingsCache() = default;
+
+BucketSettingsPtr SettingsCache::cached(BucketId bucket) const {
+  if (state_->needs_barrier(bucket)) return nullptr;
+  return state_->shard().find(bucket, state_->generation(bucket));
+}
+
+Task<BucketSettingsPtr> SettingsCache::read(BucketId bucket) {
+  if (state_->needs_barrier(bucket)) CO_TRY(co_await state_->group(bucket).barrier());
+  const std::uint64_t generation = state_->generation(bucket);
+  if (BucketSettingsPtr settings = state_->shard().find(bucket, generation)) co_return settings;
+
+  const metadata::ListEntries query{.scope = bucket, .kind = std::string(kSettingKind)};
+  CO_TRY_LET(auto page, co_await state_->metadata.read(query));
+  if (page.truncated) co_return error(Errc::corrupt, "a bucket has more settings than fit into one page");
+  metadata::NameValues values;
+  for (metadata::Entry& entry : page.rows) values.emplace_back(std::move(entry.key), std::move(entry.value));
+  co_return state_->shard().put(bucket, generation, std::move(values));
+}
+
+}  // namespace firn::objects

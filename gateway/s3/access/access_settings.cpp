@@ -1,0 +1,148 @@
+#include "s3/access/access_settings.h"
+
+#include <algorithm>
+#include <any>
+#include <array>
+#include <mutex>
+#include <span>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/objects/store.h"
+#include "s3/authorization.h"
+#include "s3/bucket_settings.h"
+
+namespace firn::gateway {
+namespace {
+
+struct ActionPermission {
+  std::string_view action;
+  Permission permission;
+};
+
+constexpr auto kBucketActions = std::to_array<ActionPermission>({
+    {"s3:ListBucket", Permission::read},
+    {"s3:ListBucketVersions", Permission::read},
+    {"s3:ListBucketMultipartUploads", Permission::read},
+    {"s3:PutObject", Permission::write},
+    {"s3:DeleteObject", Permission::write},
+    {"s3:AbortMultipartUpload", Permission::write},
+    {"s3:ListMultipartUploadParts", Permission::write},
+    {"s3:GetBucketAcl", Permission::read_acp},
+    {"s3:PutBucketAcl", Permission::write_acp},
+});
+
+constexpr auto kObjectActions = std::to_array<ActionPermission>({
+    {"s3:GetObject", Permission::read},
+    {"s3:GetObjectVersion", Permission::read},
+    {"s3:GetObjectAttributes", Permission::read},
+    {"s3:GetObjectVersionAttributes", Permission::read},
+    {"s3:GetObjectAcl", Permission::read_acp},
+    {"s3:GetObjectVersionAcl", Permission::read_acp},
+    {"s3:PutObjectAcl", Permission::write_acp},
+    {"s3:PutObjectVersionAcl", Permission::write_acp},
+});
+
+const Permission* needed_permission(std::span<const ActionPermission> table, std::string_view action) {
+  const auto row = std::ranges::find(table, action, &ActionPermission::action);
+  return row == table.end() ? nullptr : &row->permission;
+}
+
+BucketAccess::Grants grants_of(const Acl& acl, const identity::Principal* principal, Permission needed) {
+  BucketAccess::Grants granted;
+  for (const Grant& grant : acl.grants) {
+    if (grant.permission != needed && grant.permission != Permission::full_control) continue;
+    if (grant.grantee == Grantee::all_users) granted.to_public = true;
+    if (principal == nullptr) continue;
+    if (grant.grantee == Grantee::authenticated_users) granted.to_public = true;
+    if (grant.grantee == Grantee::account && grant.account == principal->account) granted.account = true;
+  }
+  return granted;
+}
+
+/// The default value if the bucket has no such setting.
+template <class Stored>
+Result<Stored> decode_setting(const objects::BucketSettings& settings, std::string_view name) {
+  const std::string* value = settings.find(name);
+  if (value == nullptr) return Stored{};
+  return metadata::decode_value<Stored>(*value);
+}
+
+}  // namespace
+
+Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& settings, std::string_view bucket) {
+  AccessSettings parsed;
+  TRY_LET(parsed.owner_, decode_setting<StoredOwner>(settings, kOwnerSetting));
+  TRY_LET(parsed.ownership_, decode_setting<StoredOwnership>(settings, kOwnershipSetting));
+  TRY_LET(parsed.quota_, decode_setting<StoredQuota>(settings, kQuotaSetting));
+  TRY_LET(parsed.block_, decode_setting<PublicAccessBlock>(settings, kPublicBlockSetting));
+  const std::string* acl = settings.find(kAclSetting);
+  TRY_LET(parsed.acl_, decode_acl(acl != nullptr ? std::string_view(*acl) : "", parsed.owner_.account));
+  TRY_LET(const StoredPolicy stored, decode_setting<StoredPolicy>(settings, kPolicySetting));
+  if (stored.document.empty()) return parsed;
+  TRY_LET(parsed.policy_, policy::Policy::parse(stored.document, policy::Kind::bucket, bucket));
+  parsed.has_public_policy_ = parsed.policy_->is_public();
+  return parsed;
+}
+
+BucketAccess::Grants AccessSettings::acl_grants(const identity::Principal* principal, std::string_view action,
+                                                const metadata::Object* object) const {
+  Grants granted;
+  if (!uses_acls()) return granted;
+  if (const Permission* on_bucket = needed_permission(kBucketActions, action)) {
+    granted = grants_of(acl_, principal, *on_bucket);
+  } else if (const Permission* on_object = needed_permission(kObjectActions, action); on_object && object) {
+    // An ACL that cannot be read grants nothing.
+    const auto acl = decode_acl(object->attributes.acl, owner_account(*object));
+    if (acl) granted = grants_of(*acl, principal, *on_object);
+  }
+  if (block_.ignore_acls) granted.to_public = false;
+  return granted;
+}
+
+bool AccessSettings::is_public() const {
+  return has_public_policy_ || (uses_acls() && !block_.ignore_acls && acl_.is_public());
+}
+
+Result<const BucketAccess*> bucket_access(const objects::BucketSettings& settings, std::string_view bucket) {
+  std::call_once(settings.parsed_once, [&] { settings.parsed = AccessSettings::parse(settings, bucket); });
+  const auto& parsed = std::any_cast<const Result<AccessSettings>&>(settings.parsed);
+  if (parsed) return &*parsed;
+  return error(Errc::corrupt,
+               "invalid access settings of bucket " + std::string(bucket) + ": " + parsed.error().detail);
+}
+
+Result<const AccessSettings*> access_settings(const Request& request) {
+  TRY(bucket_id(request));
+  const BucketAccess* access = bucket_access_of(request);
+  if (access == nullptr) return Errc::no_such_bucket;
+  return static_cast<const AccessSettings*>(access);  // NOLINT(cppcoreguidelines-pro-type-static-cast-downcast)
+}
+
+Task<std::string> read_owner(objects::Store& store, BucketId bucket) {
+  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket));
+  CO_TRY_LET(StoredOwner owner, decode_setting<StoredOwner>(*settings, kOwnerSetting));
+  co_return std::move(owner.account);
+}
+
+Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket) {
+  CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kQuotaSetting));
+  if (!entry) co_return std::uint64_t{0};
+  CO_TRY_LET(const StoredQuota quota, metadata::decode_value<StoredQuota>(entry->value));
+  co_return quota.bytes;
+}
+
+// Removing an absent quota writes nothing, so it also succeeds at feature level 1.
+Task<> write_quota(objects::Store& store, BucketId bucket, std::uint64_t bytes) {
+  std::string value;
+  if (bytes != 0) {
+    value = metadata::encode_value(StoredQuota{bytes});
+  } else {
+    CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kQuotaSetting));
+    if (!entry) co_return Unit{};
+  }
+  co_return co_await write_setting(store, bucket, kQuotaSetting, std::move(value));
+}
+
+}  // namespace firn::gateway

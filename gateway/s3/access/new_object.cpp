@@ -1,0 +1,55 @@
+#include "s3/access/new_object.h"
+
+#include <string>
+
+#include "firn/objects/store.h"
+#include "s3/access/access_settings.h"
+#include "s3/access/accounts.h"
+#include "s3/access/acl_documents.h"
+#include "s3/authorization.h"
+
+namespace firn::gateway {
+
+Task<> set_owner_and_acl(const Request& request, metadata::Attributes& attributes) {
+  CO_TRY_LET(const AccessSettings* settings, access_settings(request));
+  const bool has_headers = has_acl_headers(request);
+  if (!has_headers && !settings->uses_acls()) co_return Unit{};
+
+  AclOwners owners{.owner = writer_account(request, *settings), .bucket_owner = settings->owner_account()};
+  if (request.header(kCannedAclHeader) == kBucketOwnerFullControl &&
+      settings->ownership() != Ownership::object_writer) {
+    owners.owner = owners.bucket_owner;
+  }
+  if (has_headers) {
+    CO_TRY_LET(const Accounts accounts, co_await Accounts::load_for(request, *settings));
+    const Result<Acl> acl = acl_of_headers(request, accounts, owners);
+    if (!settings->uses_acls()) {
+      if (acl && acl->is_implied(owners.bucket_owner)) co_return Unit{};
+      co_return Errc::access_control_list_not_supported;
+    }
+    if (!acl) co_return acl.error();
+    if (settings->public_block().block_acls && acl->is_public()) co_return public_acl_blocked();
+    attributes.acl = encode_acl(*acl, owners.owner);
+  }
+  if (owners.owner != owners.bucket_owner) attributes.owner = owners.owner;
+  co_return Unit{};
+}
+
+bool has_quota(const Request& request) {
+  const auto settings = access_settings(request);
+  return settings && (*settings)->quota_bytes() != 0;
+}
+
+Task<> check_quota(const Request& request, std::uint64_t further_bytes) {
+  CO_TRY_LET(const AccessSettings* settings, access_settings(request));
+  const std::uint64_t quota = settings->quota_bytes();
+  if (quota == 0) co_return Unit{};
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const metadata::BucketUsage usage, co_await request.store->metadata().usage(bucket));
+  const std::uint64_t used = usage.bytes + usage.noncurrent_bytes;
+  if (used <= quota && further_bytes <= quota - used) co_return Unit{};
+  co_return client_error(Errc::quota_exceeded,
+                         "The bucket's quota of " + std::to_string(quota) + " bytes is exceeded.");
+}
+
+}  // namespace firn::gateway

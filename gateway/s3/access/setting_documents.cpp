@@ -1,0 +1,119 @@
+#include "s3/access/setting_documents.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/beast/core/string.hpp>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "s3/handlers.h"
+#include "s3/owner.h"
+#include "s3/xml_reader.h"
+#include "s3/xml_writer.h"
+
+namespace firn::gateway {
+namespace {
+
+/// In the order of Ownership.
+constexpr auto kOwnershipNames =
+    std::to_array<std::string_view>({"BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"});
+
+constexpr std::string_view kBlockRoot = "PublicAccessBlockConfiguration";
+struct BlockFlag {
+  std::string_view element;
+  bool PublicAccessBlock::* member;
+};
+constexpr auto kBlockFlags = std::to_array<BlockFlag>({
+    {"BlockPublicAcls", &PublicAccessBlock::block_acls},
+    {"IgnorePublicAcls", &PublicAccessBlock::ignore_acls},
+    {"BlockPublicPolicy", &PublicAccessBlock::block_policy},
+    {"RestrictPublicBuckets", &PublicAccessBlock::restrict_buckets},
+});
+
+}  // namespace
+
+Result<std::string> parse_bucket_policy(std::string_view document) {
+  return metadata::encode_value(StoredPolicy{std::string(document)});
+}
+
+Result<std::string> render_bucket_policy(std::string_view value) {
+  TRY_LET(StoredPolicy stored, metadata::decode_value<StoredPolicy>(value));
+  return std::move(stored.document);
+}
+
+Task<> check_bucket_policy(const Request& request, std::string_view value) {
+  CO_TRY_LET(const AccessSettings* settings, access_settings(request));
+  CO_TRY_LET(const std::string document, render_bucket_policy(value));
+  CO_TRY_LET(const auto parsed, policy::Policy::parse(document, policy::Kind::bucket, request.bucket));
+  if (settings->public_block().block_policy && parsed->is_public()) {
+    co_return client_error(Errc::access_denied, "Public policies are blocked by the BlockPublicPolicy setting.");
+  }
+  co_return Unit{};
+}
+
+Result<std::string> parse_public_block(std::string_view document) {
+  TRY_LET(const XmlDocument xml, XmlDocument::parse(document));
+  if (xml.root().name() != kBlockRoot) return Errc::malformed_xml;
+  PublicAccessBlock block;
+  for (const XmlElement& child : xml.root().children()) {
+    const auto* const flag = std::ranges::find(kBlockFlags, child.name(), &BlockFlag::element);
+    const bool on = boost::beast::iequals(child.text(), "true");
+    if (flag == kBlockFlags.end() || (!on && !boost::beast::iequals(child.text(), "false"))) return Errc::malformed_xml;
+    block.*flag->member = on;
+  }
+  return metadata::encode_value(block);
+}
+
+Result<std::string> render_public_block(std::string_view value) {
+  TRY_LET(const PublicAccessBlock block, metadata::decode_value<PublicAccessBlock>(value));
+  XmlWriter xml(kBlockRoot);
+  for (const BlockFlag& flag : kBlockFlags) xml.boolean(flag.element, block.*flag.member);
+  return std::move(xml).finish();
+}
+
+std::optional<Ownership> parse_ownership(std::string_view name) {
+  const auto* const found = std::ranges::find(kOwnershipNames, name);
+  if (found == kOwnershipNames.end()) return std::nullopt;
+  return static_cast<Ownership>(found - kOwnershipNames.begin());
+}
+
+Result<std::string> parse_ownership_controls(std::string_view document) {
+  TRY_LET(const XmlDocument xml, XmlDocument::parse(document));
+  const auto rules = xml.root().children();
+  if (xml.root().name() != "OwnershipControls" || rules.size() != 1 || rules.front().name() != "Rule") {
+    return Errc::malformed_xml;
+  }
+  const auto mode = parse_ownership(rules.front().child_text("ObjectOwnership"));
+  if (!mode) return Errc::malformed_xml;
+  return metadata::encode_value(StoredOwnership{*mode});
+}
+
+Result<std::string> render_ownership_controls(std::string_view value) {
+  TRY_LET(const StoredOwnership stored, metadata::decode_value<StoredOwnership>(value));
+  const auto index = static_cast<std::size_t>(stored.mode);
+  if (index >= kOwnershipNames.size()) return error(Errc::corrupt, "unknown object ownership");
+  XmlWriter xml("OwnershipControls");
+  xml.open("Rule");
+  xml.plain("ObjectOwnership", kOwnershipNames[index]);
+  xml.close("Rule");
+  return std::move(xml).finish();
+}
+
+Task<> check_ownership_controls(const Request& request, std::string_view value) {
+  CO_TRY_LET(const AccessSettings* settings, access_settings(request));
+  CO_TRY_LET(const StoredOwnership stored, metadata::decode_value<StoredOwnership>(value));
+  const bool turns_acls_off = settings->uses_acls() && stored.mode == Ownership::bucket_owner_enforced;
+  if (turns_acls_off && !settings->acl().names_only(settings->owner_account())) co_return Errc::invalid_bucket_acl;
+  co_return Unit{};
+}
+
+// GetBucketPolicyStatus.
+Task<Reply> get_bucket_policy_status(Request& request) {
+  CO_TRY_LET(const AccessSettings* settings, access_settings(request));
+  XmlWriter xml("PolicyStatus");
+  xml.boolean("IsPublic", settings->is_public());
+  co_return xml_reply(std::move(xml));
+}
+
+}  // namespace firn::gateway
