@@ -7,8 +7,12 @@ firn_library(objects
     src/body_writer.cpp
     src/body_writer.h
     src/checksum.cpp
+    src/cipher.cpp
+    src/cipher.h
     src/compose.cpp
     src/copy.cpp
+    src/decrypting_reader.cpp
+    src/decrypting_reader.h
     src/extent_ids.cpp
     src/extent_ids.h
     src/guarded_write.cpp
@@ -22,6 +26,8 @@ firn_library(objects
     src/parts.cpp
     src/copied_body.cpp
     src/copied_body.h
+    src/protection.cpp
+    src/protection.h
     src/put.cpp
     src/settings_cache.cpp
     src/slices.cpp
@@ -34,14 +40,17 @@ firn_library(objects
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
     include/firn/objects/compose.h
+    include/firn/objects/encryption.h
     include/firn/objects/key_source.h
     include/firn/objects/names.h
+    include/firn/objects/open_ended_source.h
     include/firn/objects/settings_cache.h
     include/firn/objects/pin_releaser.h
     include/firn/objects/store.h
     include/firn/objects/text_body.h
     include/firn/objects/tier_source.h
   DEPS base hash metadata_client volume_client
+  LINKS OpenSSL::Crypto
   PCH
     <algorithm> <array> <chrono> <cstdint> <functional> <memory> <mutex> <optional> <span> <string> <string_view>
     <utility> <variant> <vector> <boost/asio/awaitable.hpp> <boost/asio/steady_timer.hpp>

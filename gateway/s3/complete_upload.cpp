@@ -1,13 +1,17 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "firn/base/try.h"
 #include "firn/metadata/upload_id.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
+#include "s3/access/new_object.h"
 #include "s3/authorization.h"
 #include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
@@ -111,6 +115,31 @@ Result<> check_upload(const Request& request, const metadata::Upload& upload,
   return Unit{};
 }
 
+/// As on AWS, the completion of an SSE-C upload needs the key only if the upload named a checksum algorithm.
+Result<> check_key_of_completion(const Request& request, const metadata::Upload& upload) {
+  TRY_LET(const std::string key, customer_key_of(request));
+  if (key.empty() && !upload.checksum_asked) return Unit{};
+  return objects::check_customer_key_of_upload(upload.attributes.encryption, key);
+}
+
+Task<> check_quota_of_parts(const Request& request, const metadata::CompleteUpload& complete) {
+  constexpr std::uint32_t kPageParts = 1000;
+  std::uint64_t size_bytes = 0;
+  for (std::uint32_t marker = 0;;) {
+    const auto page =
+        co_await request.store->list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts);
+    if (page.code() == Errc::no_such_upload) co_return Unit{};  // Completed or aborted meanwhile: apply knows which.
+    if (!page) co_return page.error();
+    for (const metadata::Part& part : page->parts) {
+      if (std::ranges::binary_search(complete.parts, part.number, {}, &metadata::CompletedPart::number)) {
+        size_bytes += part.size_bytes;
+      }
+    }
+    if (!page->truncated) co_return co_await check_quota(request, size_bytes);
+    marker = page->next_part_number_marker;
+  }
+}
+
 /// Adds the part that an InvalidPart or EntityTooSmall is about. Apply names it in the detail, as "part N".
 Task<Reply> part_failure(const Request& request, const metadata::CompleteUpload& complete, Error failure) {
   constexpr std::string_view kPrefix = "part ";
@@ -171,7 +200,9 @@ Task<Reply> complete_multipart_upload(Request& request) {
   const auto upload = co_await request.store->find_upload(bucket, request.key, complete.upload);
   if (!upload && upload.code() != Errc::no_such_upload) co_return upload.error();
   if (upload) {
+    CO_TRY(check_key_of_completion(request, *upload));
     CO_TRY(check_upload(request, *upload, complete));
+    if (has_quota(request)) CO_TRY(co_await check_quota_of_parts(request, complete));
     CO_TRY(co_await check_object_checksum(request, *upload, std::move(whole), complete));
   }
   const auto completed = co_await request.store->complete_upload(complete);
@@ -188,6 +219,7 @@ Task<Reply> complete_multipart_upload(Request& request) {
   write_checksum(xml, completed->checksum, complete.parts.size(), true);
   Reply reply = xml_reply(std::move(xml));
   add_version_id(reply, completed->committed.version);
+  add_encryption_headers(reply, request, completed->encryption);
   if (may_have_rules(request, bucket)) {
     ExpiringObject object{.size_bytes = completed->size_bytes, .modified_ms = completed->committed.modified_ms};
     if (upload) object.tags = &upload->attributes.tags;

@@ -1,9 +1,12 @@
+#include "firn/base/try.h"
 #include "firn/objects/store.h"
+#include "s3/access/new_object.h"
 #include "s3/authorization.h"
 #include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
@@ -36,7 +39,8 @@ Result<> check_self_copy(const Request& request, const SourceName& source, const
   const bool onto_itself = source.bucket == request.bucket && source.key == request.key && !source.version;
   const bool changes = !copy.keep_attributes || request.has_header("x-amz-storage-class") ||
                        request.has_header("x-amz-website-redirect-location") ||
-                       copy.algorithm != ChecksumAlgorithm::none;
+                       copy.algorithm != ChecksumAlgorithm::none || copy.attributes.encryption.is_on() ||
+                       !copy.source.customer_key.empty();
   if (!onto_itself || changes) return Unit{};
   return client_error(
       Errc::invalid_request,
@@ -62,8 +66,18 @@ Result<objects::CopyRequest> parse_copy(const Request& request, const SourceName
   auto attributes = request_attributes(request);
   if (!attributes) return std::move(attributes).error();
   copy.attributes = *std::move(attributes);
+  TRY(read_encryption(request, copy.attributes.encryption, copy.customer_key));
+  TRY_LET(copy.source.customer_key, source_customer_key_of(request));
   if (auto allowed = check_self_copy(request, source, copy); !allowed) return std::move(allowed).error();
   return copy;
+}
+
+/// A source that does not exist is left for the copy to report.
+Task<> check_quota_of_copy(const Request& request, const objects::CopySource& source) {
+  const auto found = co_await request.store->find_version(source.bucket, source.key, source.version, false);
+  if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return Unit{};
+  if (!found) co_return found.error();
+  co_return co_await check_quota(request, found->object.size_bytes);
 }
 
 }  // namespace
@@ -74,11 +88,15 @@ Task<Reply> copy_object(Request& request) {
   CO_TRY_LET(auto copy, parse_copy(request, source));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   if (has_lock(copy.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
+  CO_TRY(co_await set_owner_and_acl(request, copy.attributes));
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
   copy.bucket = bucket;
   CopiedVersion from;
+  std::string source_key = std::move(copy.source.customer_key);
   copy.source = checked_source(request, source_bucket->id, source, from);
+  copy.source.customer_key = std::move(source_key);
+  if (has_quota(request)) CO_TRY(co_await check_quota_of_copy(request, copy.source));
   request.may_take_long = true;  // Where bytes are moved or read.
   const auto copied = co_await request.store->copy(std::move(copy));
   if (!copied) co_return co_await copy_failure(request, copied.error(), std::move(source));
@@ -89,6 +107,7 @@ Task<Reply> copy_object(Request& request) {
   write_checksum(xml, copied->checksum, copied->part_count, true);
   Reply reply = xml_reply(std::move(xml));
   add_version_id(reply, copied->committed.version);
+  add_encryption_headers(reply, request, copied->encryption);
   add_source_version(reply, source, from);
   if (may_have_rules(request, bucket)) {
     const ExpiringObject object{.size_bytes = from.size_bytes, .modified_ms = copied->committed.modified_ms};

@@ -1,7 +1,10 @@
+#include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
+#include "s3/access/new_object.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
@@ -55,9 +58,13 @@ Result<> choose_checksum(const Request& request, metadata::Upload& upload) {
 Task<Reply> create_multipart_upload(Request& request) {
   metadata::Upload upload{.key = request.key};
   CO_TRY_LET(upload.attributes, request_attributes(request));
+  std::string customer_key;
+  CO_TRY(read_encryption(request, upload.attributes.encryption, customer_key));
+  if (!customer_key.empty()) upload.attributes.encryption = objects::customer_encryption(customer_key);
   CO_TRY(choose_checksum(request, upload));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   if (has_lock(upload.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
+  CO_TRY(co_await set_owner_and_acl(request, upload.attributes));
   CO_TRY(co_await check_current_object(request, bucket));  // minio-go sends the conditions of a PUT here.
   CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket, std::move(upload)));
 
@@ -70,6 +77,7 @@ Task<Reply> create_multipart_upload(Request& request) {
     reply.add("x-amz-checksum-algorithm", std::string(name_of(created.checksum_algorithm)));
     reply.add("x-amz-checksum-type", std::string(name_of(created.checksum_type)));
   }
+  add_encryption_headers(reply, request, created.attributes.encryption);
   if (may_have_rules(request, bucket)) co_await add_abort_date(request, bucket, created.initiated_ms, reply);
   co_return reply;
 }

@@ -1,8 +1,11 @@
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
@@ -68,6 +71,21 @@ void add_asked_checksum(Reply& reply, const Request& request, const metadata::Ob
   }
 }
 
+void add_tag_count(Reply& reply, const Request& request, const metadata::Object& object, const AskedVersion& version) {
+  const metadata::NameValues& tags = object.attributes.tags;
+  if (tags.empty()) return;
+  const std::string_view action = version ? "s3:GetObjectVersionTagging" : "s3:GetObjectTagging";
+  if (!authorize(request, action, {.bucket = request.bucket, .name = request.key, .object = &object})) return;
+  reply.add("x-amz-tagging-count", std::to_string(tags.size()));
+}
+
+/// Whether the client may learn anything about this version.
+Result<> admit(const Request& request, const metadata::Object& object, std::string_view customer_key) {
+  TRY(authorize_object(request, object));
+  if (object.delete_marker) return Unit{};
+  return objects::check_customer_key(object.attributes.encryption, customer_key);
+}
+
 Answer answer_for(const Request& request, const metadata::Object& object, const AskedVersion& version) {
   if (object.delete_marker) {
     Answer answer = failed(marker_not_allowed(request), request, object);
@@ -88,6 +106,8 @@ Answer answer_for(const Request& request, const metadata::Object& object, const 
   add_object_headers(reply, object);
   add_version_id(reply, object.version, version);
   add_lock_headers(reply, request, object.attributes);
+  add_tag_count(reply, request, object, version);
+  add_encryption_headers(reply, request, object.attributes.encryption);
   if (*range && answer.range->length > 0) {  // Part 1 of an empty object is all of it: there is no such Content-Range.
     reply.status = 206;
     reply.add("Content-Range", content_range(*answer.range, object.size_bytes));
@@ -123,12 +143,14 @@ ExpiringObject expiring(const metadata::Object& object) {
 // version id.
 Task<Reply> get_object(Request& request) {
   CO_TRY_LET(const AskedVersion version, check_read_request(request));
+  CO_TRY_LET(const std::string customer_key, customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   for (int attempt = 1;; ++attempt) {
     CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, true));
+    CO_TRY(admit(request, found.object, customer_key));
     Answer answer = answer_for(request, found.object, version);
     if (!answer.range) co_return std::move(answer.reply);
-    CO_TRY_LET(auto reader, request.store->read(found, *answer.range));
+    CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));
     const auto prepared = co_await reader->prepare();
     if (prepared.code() == Errc::not_found && attempt < kAttemptsMax) continue;
     CO_TRY(prepared);
@@ -140,11 +162,13 @@ Task<Reply> get_object(Request& request) {
   }
 }
 
-// HeadObject: GetObject without the bytes. It never reads from a tier.
+// HeadObject: GetObject without the bytes. It never reads from a tier, and needs no master key.
 Task<Reply> head_object(Request& request) {
   CO_TRY_LET(const AskedVersion version, check_read_request(request));
+  CO_TRY_LET(const std::string customer_key, customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, false));
+  CO_TRY(admit(request, found.object, customer_key));
   Answer answer = answer_for(request, found.object, version);
   if (!answer.range) co_return std::move(answer.reply);
   answer.reply.head_length = answer.range->length;

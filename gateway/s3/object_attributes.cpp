@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <array>
 
+#include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
@@ -115,8 +117,10 @@ Task<Reply> get_object_attributes(Request& request) {
   CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const auto wanted, parse_wanted(request));
   CO_TRY_LET(const auto page, parse_page(request));
+  CO_TRY_LET(const std::string customer_key, customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, bucket, version));
+  CO_TRY(objects::check_customer_key(object.attributes.encryption, customer_key));
   const auto held = check_conditions(read_conditions(request), object);
   if (held.code() == Errc::not_modified) co_return not_modified_reply(object, request);
   CO_TRY(held);

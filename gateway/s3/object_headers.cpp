@@ -5,6 +5,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/beast/core/string.hpp>
 
+#include "s3/encryption/sse_headers.h"
 #include "s3/error_reply.h"
 #include "s3/header_value.h"
 #include "s3/lock_headers.h"
@@ -95,18 +96,10 @@ void replace_header(Reply& reply, std::string_view name, const std::string& valu
 
 /// Header families whose neglect would change what the client was promised.
 constexpr auto kUnsupportedPrefixes = std::to_array<std::string_view>({
-    "x-amz-server-side-encryption",
-    "x-amz-copy-source-server-side-encryption",
     "x-amz-object-lock-",
-    "x-amz-grant-",
     "x-amz-write-offset-bytes",
     "x-amz-if-match-",
 });
-
-/// The ACLs that say what holds anyway: the owner has full control, nobody else anything.
-bool says_nothing_new(std::string_view acl) {
-  return acl.empty() || acl == "private" || acl == "bucket-owner-full-control";
-}
 
 }  // namespace
 
@@ -175,7 +168,6 @@ void add_object_headers(Reply& reply, const metadata::Object& object) {
   if (storage_class != kStandard) reply.add("x-amz-storage-class", std::string(storage_class));
   for (const auto& [name, value] : attributes.user_metadata)
     reply.add(std::string(kMetadataPrefix).append(name), value);
-  if (!attributes.tags.empty()) reply.add("x-amz-tagging-count", std::to_string(attributes.tags.size()));
   add_tier_headers(reply, object);
 }
 
@@ -239,14 +231,9 @@ Result<> reject_unsupported_write_headers(const Request& request, std::span<cons
       if (std::ranges::none_of(supported, is_it)) return unsupported_header(name);
     }
   }
-  if (!says_nothing_new(request.header("x-amz-acl"))) return Errc::access_control_list_not_supported;
   return Unit{};
 }
 
-Result<> reject_unsupported_read_headers(const Request& request) {
-  constexpr std::string_view kCustomerAlgorithm = "x-amz-server-side-encryption-customer-algorithm";
-  if (request.has_header(kCustomerAlgorithm)) return unsupported_header(kCustomerAlgorithm);
-  return Unit{};
-}
+Result<> reject_unsupported_read_headers(const Request& request) { return reject_encryption_of_read(request); }
 
 }  // namespace firn::gateway

@@ -27,7 +27,7 @@ std::string_view shown_storage_class(const metadata::Object& object);
 /// Errc::invalid_storage_class unless S3 knows it and can read from it at once; STANDARD becomes empty.
 Result<std::string> parse_storage_class(std::string_view name);
 
-/// ETag, Last-Modified, Content-* and all else HEAD and GET say of an object, its checksum apart.
+/// ETag, Last-Modified, Content-* and all else HEAD and GET say of an object, except its checksum, tags and encryption.
 void add_object_headers(Reply& reply, const metadata::Object& object);
 /// x-firn-tier and x-amz-restore, if the version is in a tier.
 void add_tier_headers(Reply& reply, const metadata::Object& object);
@@ -40,11 +40,10 @@ std::string quoted(std::string_view etag);
 /// add_object_headers has set.
 Result<> apply_response_overrides(Reply& reply, const Request& request);
 
-/// Errc::not_implemented for headers that would change what a write means and that Firn does not offer (server-side
-/// encryption, grants, appends) or that the operation does not take (object lock), unless they are `supported`.
-/// Errc::access_control_list_not_supported for ACLs but `private`.
+/// Errc::not_implemented for headers that would change what a write means and that Firn does not offer (appends) or
+/// that the operation does not take (object lock), unless they are `supported`.
 Result<> reject_unsupported_write_headers(const Request& request, std::span<const std::string_view> supported = {});
-/// The same for reads: SSE-C keys.
+/// Errc::invalid_argument for a read with a header that only a write may have.
 Result<> reject_unsupported_read_headers(const Request& request);
 
 }  // namespace firn::gateway

@@ -1,8 +1,10 @@
 #include "firn/objects/store.h"
+#include "s3/access/new_object.h"
 #include "s3/authorization.h"
 #include "s3/cause.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
@@ -18,10 +20,13 @@ Task<Reply> put_object(Request& request) {
   objects::PutRequest put{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(put.conditions, write_conditions(request));
   CO_TRY_LET(put.attributes, request_attributes(request));
+  CO_TRY(read_encryption(request, put.attributes.encryption, put.customer_key));
   CO_TRY_LET(put.integrity, stated_integrity(request, ChecksumAlgorithm::crc64nvme));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   put.bucket = bucket;
   if (has_lock(put.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
+  CO_TRY(co_await set_owner_and_acl(request, put.attributes));
+  CO_TRY(co_await check_quota(request, length));
   const metadata::NameValues tags = put.attributes.tags;
 
   HttpBodySource source(*request.body, length, put.integrity.stated);
@@ -32,6 +37,7 @@ Task<Reply> put_object(Request& request) {
   reply.add("ETag", gateway::quoted(stored.committed.etag));
   add_checksum_headers(reply, stored.checksum, 0);
   add_version_id(reply, stored.committed.version);
+  add_encryption_headers(reply, request, stored.encryption);
   if (may_have_rules(request, bucket)) {
     const ExpiringObject object{.size_bytes = length, .modified_ms = stored.committed.modified_ms, .tags = &tags};
     co_await add_expiration(request, bucket, object, reply);

@@ -2,10 +2,12 @@
 
 #include "firn/base/digest.h"
 #include "firn/objects/store.h"
+#include "s3/access/new_object.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
 #include "s3/copy_source.h"
+#include "s3/encryption/sse_headers.h"
 #include "s3/handlers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -37,26 +39,41 @@ void write_part_checksum(XmlWriter& xml, const metadata::Part& part) {
   write_checksum(xml, {.algorithm = part.checksum.algorithm, .value = part.checksum.value}, 0, false);
 }
 
+/// A source or a range that does not exist is left for the copy to report.
+Task<> check_quota_of_part(const Request& request, const objects::PartCopyRequest& copy) {
+  const objects::CopySource& source = copy.source;
+  const auto found = co_await request.store->find_version(source.bucket, source.key, source.version, false);
+  if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return Unit{};
+  if (!found) co_return found.error();
+  const ByteRange whole{0, found->object.size_bytes};
+  const ByteRange range = copy.range ? copy.range(found->object).value_or({}) : whole;
+  co_return co_await check_quota(request, range.length);
+}
+
 }  // namespace
 
-// UploadPart.
+// UploadPart. The encryption is the upload's: only a customer key is read from the request.
 Task<Reply> upload_part(Request& request) {
   CO_TRY_LET(const std::uint32_t number, part_number(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY_LET(const std::uint64_t length, checked_length(request));
+  CO_TRY_LET(std::string customer_key, customer_key_of(request));
   CO_TRY_LET(auto integrity, stated_integrity(request, ChecksumAlgorithm::none));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
   CO_TRY(check_algorithm(upload, integrity));
   CO_TRY(co_await check_current_object(request, bucket));
+  CO_TRY(co_await check_quota(request, length));
+  Reply reply;
+  add_encryption_headers(reply, request, upload.attributes.encryption);
   integrity.kept = upload.checksum_algorithm;
   const bool upload_has_algorithm = upload.checksum_asked;
 
   HttpBodySource source(*request.body, length, integrity.stated);
   objects::PartRequest put{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};
   put.integrity = integrity;
+  put.customer_key = std::move(customer_key);
   CO_TRY_LET(const auto part, co_await request.store->put_part(std::move(put), source));
-  Reply reply;
   reply.add("ETag", gateway::quoted(part.etag));
   if (upload_has_algorithm) {
     reply.add(checksum_header_name(part.checksum.algorithm), to_base64(part.checksum.value));
@@ -73,21 +90,27 @@ Task<Reply> upload_part_copy(Request& request) {
   CO_TRY_LET(const std::uint32_t number, part_number(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY_LET(auto source, authorized_copy_source(request));
+  CO_TRY_LET(std::string customer_key, customer_key_of(request));
+  CO_TRY_LET(std::string source_key, source_customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
   CO_TRY(co_await check_current_object(request, bucket));
   const bool upload_has_algorithm = upload.checksum_asked;
+  const metadata::Encryption encryption = upload.attributes.encryption;
   const auto source_bucket = co_await request.store->find_bucket(source.bucket);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
 
   objects::PartCopyRequest copy{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};
   CopiedVersion from;
   copy.source = checked_source(request, source_bucket->id, source, from);
+  copy.source.customer_key = std::move(source_key);
+  copy.customer_key = std::move(customer_key);
   if (request.has_header("x-amz-copy-source-range")) {
     copy.range = [range = request.header("x-amz-copy-source-range")](const metadata::Object& object) {
       return resolve_copy_range(range, object.size_bytes);
     };
   }
+  if (has_quota(request)) CO_TRY(co_await check_quota_of_part(request, copy));
   request.may_take_long = true;  // Where bytes are moved or read.
   const auto part = co_await request.store->copy_part(std::move(copy));
   if (!part) co_return co_await copy_failure(request, part.error(), std::move(source));
@@ -97,6 +120,7 @@ Task<Reply> upload_part_copy(Request& request) {
   xml.etag(part->etag);
   if (upload_has_algorithm) write_part_checksum(xml, *part);
   Reply reply = xml_reply(std::move(xml));
+  add_encryption_headers(reply, request, encryption);
   add_source_version(reply, source, from);
   co_return reply;
 }

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "firn/base/digest.h"
 #include "firn/objects/checksum_names.h"
+#include "firn/objects/open_ended_source.h"
 #include "src/hash_lanes.h"
 
 namespace firn::objects {
@@ -75,6 +77,8 @@ Result<> conclude(const Integrity& integrity, BodySource& source, Digests& diges
   return Unit{};
 }
 
+bool is_open_ended(const BodySource& source) { return dynamic_cast<const OpenEndedSource*>(&source) != nullptr; }
+
 Task<> fill_inline(BodySource& source, std::string& bytes) {
   std::size_t filled = 0;
   while (true) {
@@ -87,67 +91,132 @@ Task<> fill_inline(BodySource& source, std::string& bytes) {
     if (filled == bytes.size()) co_return error(Errc::incomplete_body, "body is longer than declared");
     filled += count;
   }
-  if (filled != bytes.size()) co_return error(Errc::incomplete_body, "body ended early");
+  if (filled != bytes.size() && !is_open_ended(source)) co_return error(Errc::incomplete_body, "body ended early");
+  bytes.resize(filled);
   co_return Unit{};
 }
 
-/// Hands a body's blocks to its extent.
+/// Hands the hashed blocks of a window to its extent. With an encryptor they are first encrypted in place.
 class ExtentSink final : public BlockSink {
  public:
-  ExtentSink(Digests& digests, volume::ExtentWriter& writer) : digests_(digests), writer_(writer) {}
+  ExtentSink(Digests& digests, BodyEncryptor* encryptor, volume::ExtentWriter& writer, MutableBytes window)
+      : digests_(digests), encryptor_(encryptor), writer_(writer), rest_(window) {}
   Alongside alongside() override { return writer_.alongside(); }
   void take(ByteView block) override {
     digests_.update_stated(block);
+    if (encryptor_ != nullptr) encryptor_->encrypt(rest_.first(block.size()));
+    rest_ = rest_.subspan(block.size());
     writer_.advance(block.size());
   }
 
  private:
   Digests& digests_;
+  BodyEncryptor* encryptor_;
   volume::ExtentWriter& writer_;
+  MutableBytes rest_;
 };
 
-/// `digests` may be null.
-Task<> fill_extent(BodySource& source, Digests* digests, volume::ExtentWriter& writer) {
-  std::uint64_t left = source.length_bytes();
+Task<> append_tag(BodyEncryptor& encryptor, volume::ExtentWriter& writer) {
+  const CipherTag tag = encryptor.end_block();
+  for (ByteView rest = tag; !rest.empty();) {
+    CO_TRY_LET(const MutableBytes window, co_await writer.window());
+    const std::size_t count = std::min(window.size(), rest.size());
+    std::ranges::copy(rest.first(count), window.begin());
+    writer.advance(count);
+    rest = rest.subspan(count);
+  }
+  co_return Unit{};
+}
+
+Task<> append_zeros(std::uint64_t length_bytes, volume::ExtentWriter& writer) {
+  while (length_bytes > 0) {
+    CO_TRY_LET(const MutableBytes window, co_await writer.window());
+    const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(window.size(), length_bytes));
+    std::ranges::fill(window.first(count), std::byte{0});
+    writer.advance(count);
+    length_bytes -= count;
+  }
+  co_return Unit{};
+}
+
+/// Returns the length of the plaintext. `encryptor` may be null, and without it also `digests`.
+Task<std::uint64_t> fill_extent(BodySource& source, Digests* digests, BodyEncryptor* encryptor,
+                                volume::ExtentWriter& writer) {
+  const std::uint64_t promised = source.length_bytes();
+  std::uint64_t left = promised;
   CO_TRY(co_await source.await_first_bytes());
   while (left > 0) {
     CO_TRY_LET(MutableBytes window, co_await writer.window());
     window = window.first(static_cast<std::size_t>(std::min<std::uint64_t>(window.size(), left)));
+    if (encryptor != nullptr) window = window.first(std::min(window.size(), encryptor->room()));
     CO_TRY_LET(const std::size_t count, co_await source.read(window));
+    if (count == 0 && left < promised && is_open_ended(source)) break;
     if (count == 0) co_return error(Errc::incomplete_body, "body ended early");
     if (digests != nullptr) {
-      ExtentSink sink(*digests, writer);
+      ExtentSink sink(*digests, encryptor, writer, window);
       co_await digests->update_beside_others(window.first(count), sink);
     } else {
       writer.advance(count);
     }
     left -= count;
+    if (encryptor != nullptr && encryptor->room() == 0) CO_TRY(co_await append_tag(*encryptor, writer));
   }
+  if (encryptor != nullptr && encryptor->in_block()) CO_TRY(co_await append_tag(*encryptor, writer));
+  if (left > 0) co_return promised - left;
   std::byte past_the_end{};
   CO_TRY_LET(const std::size_t count, co_await source.read(MutableBytes(&past_the_end, 1)));
   if (count != 0) co_return error(Errc::incomplete_body, "body is longer than declared");
-  co_return Unit{};
+  co_return promised;
 }
 
-/// Without `integrity` nothing is hashed.
+/// Null for a body that is stored as it is.
+const WrappingKey* key_of(const BodyPlace& place) {
+  return place.protection != nullptr && place.protection->key ? &*place.protection->key : nullptr;
+}
+
+std::uint64_t stored_length(const BodyPlace& place, std::uint64_t size_bytes) {
+  return key_of(place) != nullptr ? encrypted_bytes(size_bytes) : size_bytes;
+}
+
+/// Listings show entity tags without a customer key, and an MD5 would let their readers confirm a guess of the body.
+void hide_md5(const BodyPlace& place, StoredBody& stored) {
+  const WrappingKey* const key = key_of(place);
+  if (key == nullptr || place.protection->encryption.mode != metadata::EncryptionMode::sse_c) return;
+  stored.etag = customer_etag(key->secret, place.protection->encryption.customer_check, stored.etag);
+}
+
+/// Without `integrity` nothing is hashed or encrypted.
 Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, BodySource& source) {
-  StoredBody stored{.size_bytes = source.length_bytes()};
+  const WrappingKey* const key = key_of(place);
+  FIRN_ASSERT(key == nullptr || integrity != nullptr);
+  const std::uint64_t extent_bytes = stored_length(place, source.length_bytes());
+  StoredBody stored;
   std::optional<Digests> digests;
   if (integrity != nullptr) digests.emplace(*integrity, source);
-  if (stored.size_bytes <= place.inline_bytes_max) {
-    stored.ref.inline_bytes.resize(static_cast<std::size_t>(stored.size_bytes));
-    CO_TRY(co_await fill_inline(source, stored.ref.inline_bytes));
+  if (extent_bytes <= place.inline_bytes_max) {
+    std::string& bytes = stored.ref.inline_bytes;
+    bytes.resize(static_cast<std::size_t>(source.length_bytes()));
+    CO_TRY(co_await fill_inline(source, bytes));
+    stored.size_bytes = bytes.size();
     if (!digests) co_return stored;
-    digests->update(std::as_bytes(std::span(stored.ref.inline_bytes)));
+    digests->update(as_bytes(bytes));
     CO_TRY(conclude(*integrity, source, *digests, stored));
+    if (key != nullptr) bytes = encrypt_body(bytes, *key, stored.cipher);
+    hide_md5(place, stored);
     co_return stored;
   }
   CO_TRY_LET(auto ticket, co_await place.ids.take());
-  CO_TRY_LET(const auto writer, place.volumes.write(ticket.extent(), stored.size_bytes, place.bucket));
+  CO_TRY_LET(const auto writer, place.volumes.write(ticket.extent(), extent_bytes, place.bucket));
   Digests* const hashing = digests ? &*digests : nullptr;
-  CO_TRY(co_await fill_extent(source, hashing, *writer));
+  std::optional<BodyEncryptor> encryptor;
+  BodyEncryptor* const encrypting = key != nullptr ? &encryptor.emplace() : nullptr;
+  CO_TRY_LET(stored.size_bytes, co_await fill_extent(source, hashing, encrypting, *writer));
   // Before the last sync: bytes that are not what was promised need not be made durable.
   if (digests) CO_TRY(conclude(*integrity, source, *digests, stored));
+  if (encrypting != nullptr) stored.cipher.push_back(encrypting->finish(*key));
+  hide_md5(place, stored);
+  const std::uint64_t used_bytes = stored_length(place, stored.size_bytes);
+  if (used_bytes < extent_bytes) CO_TRY(co_await append_zeros(extent_bytes - used_bytes, *writer));
   CO_TRY_LET(const volume::WrittenExtent written, co_await writer->finish());
   stored.ref.extents.push_back({.extent = written.id,
                                 .set = written.set,
@@ -158,7 +227,7 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
                                .set = written.set,
                                .extent_bytes = written.length_bytes,
                                .offset = 0,
-                               .length = written.length_bytes});
+                               .length = used_bytes});
   stored.ticket.emplace(std::move(ticket));
   co_return stored;
 }

@@ -2,12 +2,14 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "firn/metadata/client.h"
 #include "firn/objects/body.h"
 #include "firn/objects/store.h"
 #include "firn/volume/client.h"
 #include "src/extent_ids.h"
+#include "src/protection.h"
 
 namespace firn::objects {
 
@@ -18,6 +20,7 @@ struct StoredBody {
   std::string etag;
   metadata::Checksum checksum;
   std::optional<ExtentIds::Ticket> ticket;  ///< Kept until the commit has returned: the lease must stay open.
+  std::vector<metadata::CipherRun> cipher = {};
 };
 
 /// Where bodies go.
@@ -26,10 +29,12 @@ struct BodyPlace {
   ExtentIds& ids;
   BucketId bucket;
   std::uint64_t inline_bytes_max = 0;
+  const Protection* protection = nullptr;  ///< Null: the bytes are stored as they are.
 };
 
 /// Takes a body from its source: small ones into memory, others through an extent writer's own windows, hashed once on
 /// the way. Errc::bad_digest when it is not what `integrity` says; what was written by then is an orphan.
+/// The size and the checksum are those of the plaintext.
 Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, BodySource& source);
 
 /// The same without an ETag or a checksum, for a source that verifies its own bytes.

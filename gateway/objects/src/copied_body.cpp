@@ -40,7 +40,7 @@ class ReaderSource final : public BodySource {
 
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept) {
   CO_TRY_LET(const auto found, co_await find_source_again(store, from.source, from.found));
-  CO_TRY_LET(const auto reader, store.read(found, from.range));
+  CO_TRY_LET(const auto reader, store.read(found, from.range, from.source.customer_key));
   ReaderSource body(store, *reader);
   const Integrity integrity{.kept = kept, .stated = kept, .md5 = {}, .checksum = {}};
   auto stored = co_await store_body(place, integrity, body);

@@ -1,11 +1,15 @@
 #include <algorithm>
 #include <optional>
 
+#include "firn/base/try.h"
 #include "firn/metadata/tiers.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "firn/objects/tier_source.h"
 #include "src/body_cache.h"
+#include "src/decrypting_reader.h"
 #include "src/open_reads.h"
+#include "src/protection.h"
 
 namespace firn::objects {
 
@@ -140,12 +144,20 @@ void add_extent_part(const volume::ExtentPart& part, BodyCache& cache, std::vect
 }  // namespace
 
 Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& found, ByteRange range,
-                                                  std::string_view) {
-  return read_stored(found, range);  // SKELETON
+                                                  std::string_view customer_key) {
+  const metadata::Object& object = found.object;
+  FIRN_ASSERT(range.end() <= object.size_bytes);
+  TRY(check_customer_key(object.attributes.encryption, customer_key));
+  TRY_LET(CipherRange blocks, locate(object, range));
+  TRY_LET(std::unique_ptr<ObjectReader> stored, read_stored(found, blocks.stored));
+  if (!object.attributes.encryption.is_on()) return stored;
+  const DataKeys keys = customer_key.empty() ? DataKeys(key_source()) : DataKeys(SecretKey(customer_key));
+  return decrypting_reader(std::move(stored), std::move(blocks.pieces), keys);
 }
 
 Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundObject& found, ByteRange range) {
-  FIRN_ASSERT(range.end() <= found.object.size_bytes);
+  const std::uint64_t stored_bytes = found.object.stored_bytes();
+  FIRN_ASSERT(range.end() <= stored_bytes);
   if (found.object.is_remote()) return read_remote(tier_source_, open_reads_, found, range);
   std::vector<Run> runs;
   std::uint64_t slice_begin = 0;
@@ -171,7 +183,7 @@ Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundOb
                      .range = {.offset = slice.offset + skipped, .length = end - begin}},
                     *body_cache_, runs);
   }
-  if (slice_begin != found.object.size_bytes) return error(Errc::corrupt, "slices do not add up to the object's size");
+  if (slice_begin != stored_bytes) return error(Errc::corrupt, "slices do not add up to the object's size");
   auto reader = std::make_unique<SliceReader>(volumes_, body_cache_, std::move(runs), range.length);
   reader->count_among(open_reads_, found.next_freed);
   return std::unique_ptr<ObjectReader>(std::move(reader));

@@ -1,6 +1,7 @@
 #include "firn/objects/store.h"
 #include "src/body_writer.h"
 #include "src/copied_body.h"
+#include "src/protection.h"
 #include "src/slices.h"
 #include "src/source.h"
 
@@ -41,6 +42,7 @@ Task<metadata::Part> put_stored(metadata::Client& metadata, metadata::PutPart pu
   put.part.size_bytes = stored.size_bytes;
   put.part.etag = std::move(stored.etag);
   put.part.checksum = std::move(stored.checksum);
+  put.part.cipher = std::move(stored.cipher);
   put.body = std::move(stored.ref);
   // Awaited here, not passed on: the ticket in `stored` must live until the commit has returned.
   auto part = co_await metadata.put_part(std::move(put));
@@ -57,9 +59,12 @@ Task<metadata::Part> copy_part_once(Store& store, metadata::Client& metadata, co
   }
   metadata::PutPart put{.bucket = request.bucket, .key = request.key, .upload = request.upload.id};
   put.part.number = request.number;
-  put.body.slices = cut(source.slices, range);
+  CO_TRY_LET(CipherRange blocks, locate(source, range));
+  put.body.slices = cut(source.slices, blocks.stored);
   if (source.is_remote() || !may_refer(request.bucket, request.source.bucket) ||
-      put.body.slices.size() > kPartSlicesMax || keeps_too_much(put.body.slices, range.length)) {
+      !may_share_bytes(source.attributes.encryption, place.protection->encryption) ||
+      blocks.pieces.size() > kPartRunsMax || put.body.slices.size() > kPartSlicesMax ||
+      keeps_too_much(put.body.slices, range.length)) {
     // Its bytes are read, so its checksum and entity tag are those of any part.
     const ChecksumAlgorithm kept = request.upload.checksum_algorithm;
     const SourceRange from{request.source, source, range};
@@ -67,8 +72,9 @@ Task<metadata::Part> copy_part_once(Store& store, metadata::Client& metadata, co
     co_return co_await put_stored(metadata, std::move(put), std::move(stored));
   }
   put.part.size_bytes = range.length;
+  CO_TRY_LET(put.part.cipher, co_await rewrap(store.key_source(), std::move(blocks.pieces), *place.protection));
   const bool has_md5 = range.length == source.size_bytes && source.etag.size() == kMd5HexDigits;
-  put.part.etag = has_md5 ? source.etag : reference_etag(put.body.slices);
+  put.part.etag = has_md5 ? source.etag : reference_etag(put.body.slices, put.part.cipher);
   CO_TRY_LET(put.part.checksum, co_await checksum_of_part(store, request, source, range));
   co_return co_await metadata.put_part(std::move(put));
 }
@@ -76,7 +82,12 @@ Task<metadata::Part> copy_part_once(Store& store, metadata::Client& metadata, co
 }  // namespace
 
 Task<metadata::Part> Store::put_part(PartRequest request, BodySource& body) {
-  const BodyPlace to = place(request.bucket);
+  const Wiper wiper(request.customer_key);
+  const metadata::Encryption& encryption = request.upload.attributes.encryption;
+  CO_TRY_LET(const Protection protection,
+             co_await protect_part(*this, request.bucket, encryption, request.customer_key));
+  BodyPlace to = place(request.bucket);
+  to.protection = &protection;
   CO_TRY_LET(StoredBody stored, co_await store_body(to, request.integrity, body));
   metadata::PutPart put{.bucket = request.bucket, .key = std::move(request.key), .upload = request.upload.id};
   put.part.number = request.number;
@@ -84,7 +95,12 @@ Task<metadata::Part> Store::put_part(PartRequest request, BodySource& body) {
 }
 
 Task<metadata::Part> Store::copy_part(PartCopyRequest request) {
-  const BodyPlace to = place(request.bucket);
+  const Wiper wiper(request.customer_key), source_wiper(request.source.customer_key);
+  const metadata::Encryption& encryption = request.upload.attributes.encryption;
+  CO_TRY_LET(const Protection protection,
+             co_await protect_part(*this, request.bucket, encryption, request.customer_key));
+  BodyPlace to = place(request.bucket);
+  to.protection = &protection;
   for (int attempt = 1;; ++attempt) {
     auto copied = co_await copy_part_once(*this, metadata_, to, request);
     if (copied.code() != Errc::source_changed || attempt == kSourceAttemptsMax) co_return copied;

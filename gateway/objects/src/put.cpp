@@ -4,13 +4,20 @@
 #include "firn/objects/store.h"
 #include "src/body_writer.h"
 #include "src/guarded_write.h"
+#include "src/protection.h"
 
 namespace firn::objects {
 
 Task<PutResult> Store::put(PutRequest request, BodySource& body) {
-  const BodyPlace to = place(request.bucket);
+  const Wiper wiper(request.customer_key);
+  metadata::Encryption& encryption = request.attributes.encryption;
+  CO_TRY_LET(const Protection protection,
+             co_await protect_new(*this, request.bucket, encryption, request.customer_key));
+  encryption = protection.encryption;
+  BodyPlace to = place(request.bucket);
+  to.protection = &protection;
   CO_TRY_LET(StoredBody stored, co_await store_body(to, request.integrity, body));
-  PutResult result{.checksum = stored.checksum, .size_bytes = stored.size_bytes};
+  PutResult result{.checksum = stored.checksum, .size_bytes = stored.size_bytes, .encryption = encryption};
   metadata::PutObject put{.bucket = request.bucket,
                           .key = std::move(request.key),
                           .conditions = std::move(request.conditions),
@@ -19,7 +26,8 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
                           .checksum = std::move(stored.checksum),
                           .attributes = std::move(request.attributes),
                           .body = std::move(stored.ref),
-                          .cause = std::move(request.cause)};
+                          .cause = std::move(request.cause),
+                          .cipher = std::move(stored.cipher)};
   const GuardedWrite write{metadata_, pin_releaser_};
   CO_TRY_LET(result.committed, co_await write.put(std::move(put)));
   if (stored.ticket) stored.ticket->committed();

@@ -23,10 +23,14 @@ std::vector<metadata::Slice> cut(const std::vector<metadata::Slice>& slices, Byt
   return wanted;
 }
 
-std::string reference_etag(const std::vector<metadata::Slice>& slices) {
+std::string reference_etag(const std::vector<metadata::Slice>& slices, const std::vector<metadata::CipherRun>& runs) {
   std::string identity;
   for (const metadata::Slice& slice : slices) {
     identity += to_string(slice.extent) + ':' + std::to_string(slice.offset) + '+' + std::to_string(slice.length) + ' ';
+  }
+  // Different ranges of plaintext can lie in the same blocks.
+  for (const metadata::CipherRun& run : runs) {
+    identity += std::to_string(run.skip_bytes) + '+' + std::to_string(run.plain_bytes) + ' ';
   }
   return to_hex(md5(as_bytes(identity)));
 }

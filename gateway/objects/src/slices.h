@@ -13,6 +13,6 @@ std::vector<metadata::Slice> cut(const std::vector<metadata::Slice>& slices, Byt
 /// An entity tag for bytes that are only referred to: 32 hexadecimal digits that name the very extents and offsets, so
 /// the same source range gives the same tag and another one another. (The MD5 would cost reading the bytes; S3 promises
 /// an MD5 only for objects made by one PUT.)
-std::string reference_etag(const std::vector<metadata::Slice>& slices);
+std::string reference_etag(const std::vector<metadata::Slice>& slices, const std::vector<metadata::CipherRun>& runs);
 
 }  // namespace firn::objects

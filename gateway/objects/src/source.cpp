@@ -1,5 +1,7 @@
 #include "src/source.h"
 
+#include "firn/objects/encryption.h"
+
 namespace firn::objects {
 
 Task<metadata::Object> find_source(Store& store, const CopySource& source) {
@@ -9,6 +11,7 @@ Task<metadata::Object> find_source(Store& store, const CopySource& source) {
                            "The source of a copy request may not specifically refer to a delete marker by version id.");
   }
   if (source.check) CO_TRY(source.check(found.object));
+  CO_TRY(check_customer_key(found.object.attributes.encryption, source.customer_key));
   co_return std::move(found.object);
 }
 
@@ -24,7 +27,7 @@ Task<metadata::FoundObject> find_source_again(Store& store, const CopySource& so
 Task<metadata::Checksum> checksum_of_range(Store& store, const CopySource& source, const metadata::Object& expected,
                                            ByteRange range, ChecksumAlgorithm algorithm) {
   CO_TRY_LET(const auto found, co_await find_source_again(store, source, expected));
-  CO_TRY_LET(const auto reader, store.read(found, range));
+  CO_TRY_LET(const auto reader, store.read(found, range, source.customer_key));
   RunningChecksum checksum(algorithm);
   while (true) {
     if (store.copies_cancelled()) co_return error(Errc::cancelled, "the server is stopping");

@@ -8,7 +8,8 @@ namespace firn::objects {
 /// milliseconds of the one before.
 inline constexpr int kSourceAttemptsMax = 5;
 
-/// The source as it is now, if its check allows the copy. Errc::invalid_request for a delete marker.
+/// The source as it is now, if its check and its customer key allow the copy. Errc::invalid_request for a delete
+/// marker.
 Task<metadata::Object> find_source(Store& store, const CopySource& source);
 
 /// The source with its inline bodies. Errc::source_changed when it is no longer `expected`.

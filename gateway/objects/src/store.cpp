@@ -9,6 +9,7 @@
 #include "src/extent_ids.h"
 #include "src/guarded_write.h"
 #include "src/open_reads.h"
+#include "src/protection.h"
 
 namespace firn::objects {
 
@@ -117,7 +118,12 @@ Task<> Store::put_tags(BucketId bucket, std::string key, metadata::NameValues ta
 Task<metadata::ListPage> Store::list(metadata::ListQuery query) { return metadata_.list_objects(std::move(query)); }
 
 Task<metadata::Upload> Store::create_upload(BucketId bucket, metadata::Upload upload) {
-  return metadata_.create_upload(bucket, std::move(upload));
+  // An SSE-C upload comes with the check of its key (`customer_encryption`). Only its parts need the key.
+  if (upload.attributes.encryption.mode != metadata::EncryptionMode::sse_c) {
+    CO_TRY_LET(const Protection protection, co_await protect_new(*this, bucket, upload.attributes.encryption, {}));
+    upload.attributes.encryption = protection.encryption;
+  }
+  co_return co_await metadata_.create_upload(bucket, std::move(upload));
 }
 
 Task<metadata::Upload> Store::find_upload(BucketId bucket, std::string_view key, const Uuid& upload) {

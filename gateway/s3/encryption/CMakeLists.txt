@@ -1,4 +1,5 @@
 target_sources(firn_gateway PRIVATE
+  bucket_default.cpp
   bucket_default.h
-  skeleton.cpp
+  sse_headers.cpp
   sse_headers.h)

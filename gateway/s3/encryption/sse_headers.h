@@ -1,7 +1,5 @@
 #pragma once
 
-#include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -9,31 +7,25 @@
 #include "firn/metadata/encryption.h"
 #include "s3/request.h"
 
-/// The x-amz-server-side-encryption headers of requests and responses.
+/// The x-amz-server-side-encryption headers of requests and responses. A customer key needs `request.may_send_keys`.
+/// Errors: invalid_argument, invalid_request, invalid_encryption_algorithm, not_implemented.
 namespace firn::gateway {
 
-/// The encryption that a write asks for: for `Attributes::encryption` and the request's `customer_key`.
-struct AskedEncryption {
-  metadata::Encryption encryption;
-  std::string customer_key;  ///< SSE-C: the 32 bytes.
-};
+/// Whether the text can name a KMS key, and be repeated in a header. An empty one names the default key.
+bool is_kms_key_name(std::string_view name);
 
-/// Returns the value of a form field, given its name in lower case.
-using FieldLookup = std::function<std::optional<std::string_view>(std::string_view name)>;
+/// Reads the encryption that a new object or upload asks for. `key` receives the 32 bytes of SSE-C.
+Result<> read_encryption(const Request& request, metadata::Encryption& encryption, std::string& key);
 
-/// From the headers of a write. A customer key needs `request.may_send_keys`.
-/// Errc::invalid_argument, invalid_request, invalid_encryption_algorithm.
-Result<AskedEncryption> asked_encryption(const Request& request);
-/// The same from the fields of a browser upload.
-Result<AskedEncryption> asked_encryption(const Request& request, const FieldLookup& field);
-
-/// The customer key of a read, a part or a completion; empty if the request has none. These requests must not name
-/// another kind of encryption.
-Result<std::string> customer_key(const Request& request);
+/// The customer key of a read, a part or a completion; empty if the request has none.
+Result<std::string> customer_key_of(const Request& request);
 /// The customer key of a copy's source; empty if the request has none.
-Result<std::string> source_customer_key(const Request& request);
+Result<std::string> source_customer_key_of(const Request& request);
+
+/// Rejects the headers that only a write may have.
+Result<> reject_encryption_of_read(const Request& request);
 
 /// Adds the response headers. `encryption` is that of the stored object, such as `PutResult::encryption`.
-void add_encryption_headers(Reply& reply, const metadata::Encryption& encryption, std::string_view customer_key);
+void add_encryption_headers(Reply& reply, const Request& request, const metadata::Encryption& encryption);
 
 }  // namespace firn::gateway

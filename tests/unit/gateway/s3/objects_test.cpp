@@ -97,15 +97,15 @@ TEST_F(Objects, RefuseHeadersThatPromiseMoreThanFirnKeeps) {
   EXPECT_EQ(send("PUT /bucket/k", {{"x-amz-meta-a", std::string(2'047, 'v')}}, "x").status, 200U);
   EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-storage-class", "TAPE"}}).code(), "InvalidStorageClass");
   EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-tagging", "aws:a=1"}}).code(), "InvalidTag");
-  for (const char* name : {"x-amz-server-side-encryption", "x-amz-server-side-encryption-customer-algorithm",
-                           "x-amz-object-lock-unknown", "x-amz-grant-read", "x-amz-write-offset-bytes"}) {
+  for (const char* name : {"x-amz-object-lock-unknown", "x-amz-write-offset-bytes"}) {
     const auto refused = send("PUT /bucket/k2", {{name, "AES256"}}, "x");
     EXPECT_EQ(refused.status, 501U) << name;
     EXPECT_NE(refused.element("Message").find(name), std::string::npos) << refused.body;
   }
   EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-acl", "public-read"}}).code(), "AccessControlListNotSupported");
+  EXPECT_EQ(send("PUT /bucket/k2", {{"x-amz-server-side-encryption", "AES256"}}, "x").status, 501U);  // No master key.
   EXPECT_EQ(send("HEAD /bucket/k2").status, 404U);
-  EXPECT_EQ(send("GET /bucket/k", {{"x-amz-server-side-encryption-customer-algorithm", "AES256"}}).status, 501U);
+  EXPECT_EQ(send("GET /bucket/k", {{"x-amz-server-side-encryption-customer-algorithm", "AES256"}}).status, 400U);
 }
 
 TEST_F(Objects, NeedALengthWithinTheLimit) {

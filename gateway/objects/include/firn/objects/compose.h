@@ -18,7 +18,8 @@ struct ComposeSource {
   ByteRange range;
 };
 
-/// The new object is the ranges in order, followed by `tail`.
+/// The new object is the ranges in order, followed by `tail`. The sources and the new object must all be plain, or all
+/// use SSE-S3 or SSE-KMS; otherwise the result is Errc::invalid_object_state.
 struct ComposeRequest {
   BucketId bucket;
   std::string key;
@@ -27,7 +28,7 @@ struct ComposeRequest {
   metadata::Attributes attributes = {};
 };
 
-/// The number of slices that the range adds to a composed object.
+/// The number of slices that the range adds to a composed object, or of encrypted runs if these are more.
 std::size_t count_slices(const ComposeSource& source);
 
 }  // namespace firn::objects
