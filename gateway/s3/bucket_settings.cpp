@@ -36,11 +36,17 @@ struct Setting {
   std::string_view content_type = "application/xml";
 };
 
+Task<> check_encryption(const Request& request, std::string_view value) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  co_return co_await check_bucket_encryption(*request.store, bucket, value);
+}
+
 constexpr auto kSettings = std::to_array<Setting>({
     {kCorsSetting, "NoSuchCORSConfiguration", "The CORS configuration does not exist", parse_cors, render_cors},
     {kTagsSetting, "NoSuchTagSet", "The TagSet does not exist", parse_bucket_tags, render_bucket_tags, 204},
     {"encryption", "ServerSideEncryptionConfigurationNotFoundError",
-     "The server side encryption configuration was not found"},
+     "The server side encryption configuration was not found", parse_bucket_encryption, render_bucket_encryption, 200,
+     check_encryption},
     {kOwnershipSetting, "OwnershipControlsNotFoundError", "The bucket ownership controls were not found",
      parse_ownership_controls, render_ownership_controls, 200, check_ownership_controls},
     {kPolicySetting, "NoSuchBucketPolicy", "The bucket policy does not exist", parse_bucket_policy,

@@ -69,7 +69,7 @@ constexpr auto kOperations = std::to_array<Operation>({
      list_multipart_uploads},
     {"DeleteObjects", kPost, kBucket, "delete", "", "s3:DeleteObject", Body::document, delete_objects},
     // Its signature and its key are in the body, so the handler authenticates and authorises it.
-    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::stream, kAbsent, nullptr, true},
+    {"PostObject", kPost, kBucket, "", "", "s3:PutObject", Body::stream, post_object, nullptr, true},
 
     {"PutObject", kPut, kObject, "", "", "s3:PutObject", Body::stream, put_object, validate_put_object},
     {"GetObject", kGet, kObject, "", "", "s3:GetObject", Body::none, get_object, validate_read},

@@ -15,5 +15,6 @@ target_sources(firn_gateway PRIVATE
   grants.h
   new_object.cpp
   new_object.h
+  post_object.cpp
   setting_documents.cpp
   setting_documents.h)
