@@ -5,6 +5,7 @@ firn_library(identity
     directory.cpp
     editor.cpp
     editor.h
+    edits.cpp
     journal.cpp
     journal.h
     principals.cpp
@@ -25,6 +26,7 @@ firn_library(identity
   HEADERS
     include/firn/identity/decision.h
     include/firn/identity/directory.h
+    include/firn/identity/edits.h
     include/firn/identity/external.h
     include/firn/identity/model.h
     include/firn/identity/position.h

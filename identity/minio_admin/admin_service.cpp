@@ -1,0 +1,188 @@
+#include "firn/minio_admin/admin_service.h"
+
+#include <algorithm>
+#include <atomic>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/strand.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/minio_admin/iam_import.h"
+#include "route_table.h"
+#include "sealed_body.h"
+
+namespace firn::minio_admin {
+namespace {
+
+using gateway::ServiceRequest;
+using gateway::ServiceResponse;
+using gateway::ServiceRoute;
+
+constexpr std::size_t kBodyBytesMax = 256 << 10;
+/// Any user may send a sealed body. At about 100 ms each, the last in the queue waits for three seconds.
+constexpr int kUnsealingMax = 32;
+
+ServiceResponse error_response(unsigned status, std::string_view code, std::string_view message,
+                               std::string_view request_id) {
+  const json::object body{{"Code", code}, {"Message", message}, {"RequestId", request_id}};
+  return {.status = status,
+          .headers = {{"Content-Type", "application/json"}},
+          .body = json::serialize(body),
+          .error_code = code};
+}
+
+ServiceResponse format_error(const gateway::ServiceError& error) {
+  const auto as = [&error](unsigned status, std::string_view code) {
+    return error_response(status, code, error.message, error.request_id);
+  };
+  switch (error.code) {
+    case Errc::access_denied:  // mc compares this text, to fall back to the caller's own keys.
+      return error_response(error.status, error.s3_code, "Access Denied.", error.request_id);
+    case Errc::malformed_policy:
+      return as(400, "XMinioMalformedIAMPolicy");
+    case Errc::invalid_argument:
+    case Errc::validation_error:
+    case Errc::entity_already_exists:
+      return as(400, "XMinioAdminInvalidArgument");
+    default:
+      return as(error.status, error.s3_code);
+  }
+}
+
+Task<std::string> unseal_now(std::string password, std::string sealed) {
+  CO_TRY_LET(const BodyKey key, derive_body_key(password, sealed));
+  co_return open_body(key, sealed);
+}
+
+bool is_own(const Route& route, const Call& call, const identity::View& view) {
+  return route.is_own != nullptr && call.caller().subject == identity::Subject::user && route.is_own(call, view);
+}
+
+/// MinIO's condition key for the lifetime of a service account.
+gateway::TextPairs conditions_of(const Call& call) {
+  for (const std::string_view name : {"expiration", "newExpiration"}) {
+    if (const UnixMs expiry = expiry_at(call.body, name).value_or(std::nullopt).value_or(0); expiry != 0) {
+      return {{"svc:durationseconds", std::to_string((expiry - call.http.received_ms) / 1000)}};
+    }
+  }
+  return {};
+}
+
+/// With the user's own ARN as the resource, only an explicit Deny or a limit stops the action.
+Task<> authorize(const Route& route, const Call& call, bool own) {
+  const gateway::TextPairs conditions = conditions_of(call);
+  gateway::Resource resource{.context = &conditions};
+  if (own) resource.arn = call.caller().arn;
+  std::string_view action = route.action;
+  if (!route.other_action.empty() && !call.http.authorize(action, resource)) action = route.other_action;
+  co_return co_await call.http.access->check(action, resource);
+}
+
+/// Keeps the reason of a denial that no policy caused.
+Error explained(Error failure) {
+  return failure.code == Errc::access_denied ? fail(kNotAllowed, std::move(failure.message)) : failure;
+}
+
+class AdminService final : public gateway::Service {
+ public:
+  explicit AdminService(const Backend& backend)
+      : backend_(backend), unsealer_(boost::asio::make_strand(backend.runtime.blocking())) {}
+
+  Result<ServiceRoute> route(const ServiceRequest& request) const override {
+    // Version 4 has the same formats on the routes that are served.
+    const std::string_view path = request.path;
+    const bool versioned = path.starts_with("/v3/") || path.starts_with("/v4/");
+    TRY_LET(const std::size_t index, find_route(request.method, versioned ? path.substr(4) : ""));
+    const Route& row = route_at(index);
+    ServiceRoute found{.operation = row.operation, .action = row.action, .index = index, .handler_authorizes = true};
+    if (row.body != Route::Body::none) {
+      found.body_bytes_max = row.path.starts_with("import-iam") ? kExportBytesMax : kBodyBytesMax;
+    }
+    return found;
+  }
+
+  Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& found) override {
+    if (request.identity.principal == nullptr) co_return Errc::access_denied;
+    const Route& route = route_at(found.index);
+    Reply reply = co_await execute(route, request);
+    if (reply) co_return co_await respond(route, request, *reply);
+    const Failure* failure = failure_of(reply.error());
+    if (failure == nullptr) co_return std::move(reply).error();
+    co_return error_response(failure->status, failure->code, reply.error().message, request.request_id);
+  }
+
+ private:
+  Task<json::value> execute(const Route& route, const ServiceRequest& request) {
+    Call call{request};
+    CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await backend_.directory.current());
+    bool own = is_own(route, call, *snapshot);
+    CO_TRY(co_await authorize(route, call, own));
+    if (route.edit != nullptr) {
+      if (auto allowed = identity::check_may_edit(call.caller()); !allowed) co_return explained(allowed.error());
+    }
+    if (route.body == Route::Body::json) {
+      CO_TRY_LET(call.body, parse_object(request.body));
+    } else if (route.body == Route::Body::sealed_json) {
+      CO_TRY_LET(const std::string plain, co_await unseal(request));
+      CO_TRY_LET(call.body, parse_object(plain));
+      // The body may name another user, or a lifetime.
+      own = is_own(route, call, *snapshot);
+      CO_TRY(co_await authorize(route, call, own));
+    }
+    if (route.read != nullptr) co_return route.read(call, *snapshot);
+    if (route.run != nullptr) co_return co_await route.run(call, backend_);
+    co_return co_await edit(route, call, own);
+  }
+
+  Task<json::value> edit(const Route& route, const Call& call, bool own) {
+    json::value reply;
+    identity::Edit change = [&](identity::Transaction& transaction) -> Result<> {
+      if (own && !is_own(route, call, transaction)) return client_error(Errc::access_denied, "Access Denied.");
+      TRY_LET(reply, route.edit(call, transaction));
+      return Unit{};
+    };
+    auto changed = co_await identity::change_as(backend_.directory, call.http.identity.principal, std::move(change));
+    if (!changed) co_return explained(std::move(changed).error());
+    co_return reply;
+  }
+
+  /// One at a time, which bounds Argon2's memory and leaves the other blocking threads free.
+  Task<std::string> unseal(const ServiceRequest& request) {
+    const auto leave = [](std::atomic<int>* count) { --*count; };
+    const std::unique_ptr<std::atomic<int>, decltype(leave)> queued(&unsealing_, leave);
+    if (++unsealing_ > kUnsealingMax) co_return Errc::slow_down;
+    co_return co_await boost::asio::co_spawn(unsealer_, unseal_now(std::string(request.secret_key), request.body),
+                                             boost::asio::use_awaitable);
+  }
+
+  Task<ServiceResponse> respond(const Route& route, const ServiceRequest& request, const json::value& reply) const {
+    ServiceResponse response{.status = route.status};
+    if (reply.is_null()) co_return response;
+    response.body = json::serialize(reply);
+    response.headers = {{"Content-Type", route.seals_response ? "application/octet-stream" : "application/json"}};
+    if (route.seals_response) {
+      std::function<Result<std::string>()> seal = [&] { return seal_body(request.secret_key, response.body); };
+      CO_TRY_LET(response.body, co_await run_blocking<std::string>(backend_.runtime, std::move(seal)));
+    }
+    co_return response;
+  }
+
+  const Backend backend_;
+  boost::asio::strand<boost::asio::thread_pool::executor_type> unsealer_;
+  std::atomic<int> unsealing_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store,
+                                               Runtime& runtime) {
+  return std::make_unique<AdminService>(Backend{directory, store, runtime});
+}
+
+gateway::Mount mount_of(gateway::Service& service) {
+  return {.prefix = "/minio/admin", .service = &service, .error_format = format_error};
+}
+
+}  // namespace firn::minio_admin

@@ -1,0 +1,265 @@
+#include "firn/minio_admin/iam_import.h"
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "call.h"
+#include "firn/base/try.h"
+#include "iam_export.h"
+#include "users.h"
+
+namespace firn::minio_admin {
+namespace {
+
+using identity::Entity;
+using identity::EntityKind;
+using identity::Transaction;
+using Kind = ImportReport::Kind;
+using Names = IamExport::Names;
+
+/// Bounds the report, which a few bytes of archive can make long.
+constexpr std::size_t kSkippedMax = 10'000;
+
+/// Each "effect action resource" of a policy's statements for MinIO's own services. Nothing if it has other elements.
+std::optional<std::set<std::string>> grants_of(std::string_view document) {
+  const auto as_list = [](const json::value& value) {
+    return value.is_array() ? value.get_array() : json::array(1, value);
+  };
+  std::set<std::string> grants;
+  for (json::value& each : as_list(parse_object(document).value_or({})["Statement"])) {
+    if (!each.is_object()) return std::nullopt;
+    json::object& statement = each.get_object();
+    statement.erase("Sid");
+    const json::array actions = as_list(statement["Action"]), resources = as_list(statement["Resource"]);
+    const std::string effect = json::serialize(statement["Effect"]);
+    if (statement.size() != 3) return std::nullopt;
+    for (const json::value& action : actions) {
+      const std::string name = json::serialize(action);
+      if (name.starts_with("\"admin:") || name.starts_with("\"kms:")) grants.insert(effect + name);
+      if (!name.starts_with("\"s3:")) continue;
+      for (const json::value& resource : resources) grants.insert(effect + name + json::serialize(resource));
+    }
+  }
+  return grants;
+}
+
+/// An export includes MinIO's built-in policies, which need no copy unless they were changed.
+bool matches_built_in(const identity::View& view, const std::string& name, std::string_view document) {
+  const identity::ManagedPolicy* policy = find_policy(view, name);
+  if (policy == nullptr || !is_built_in(*policy) || document.size() > 2'048) return false;
+  const auto grants = grants_of(document);
+  return grants && !grants->empty() && grants == grants_of(document_of(*policy));
+}
+
+Result<> import_policy(Transaction& transaction, const std::string& name, const std::string& document) {
+  if (const auto* other = transaction.policy_by_name(the_account(), name); other != nullptr && other->name != name) {
+    return invalid("The name differs only in case from that of the policy " + other->name + ".");
+  }
+  TRY(put_policy(transaction, the_account(), name, document));
+  return Unit{};
+}
+
+Result<> put_with_policies(Transaction& transaction, Entity entity, const Names& policies) {
+  entity.attached.clear();
+  for (const std::string& name : policies) {
+    TRY_LET(const identity::ManagedPolicy policy, policy_named(transaction, name));
+    identity::set_listed(entity.attached, arn_of(policy), true);
+  }
+  TRY(transaction.put(std::move(entity)));
+  return Unit{};
+}
+
+/// The changes for an export, in an order in which every record finds those that it refers to.
+class Plan {
+ public:
+  Plan(IamExport contents, const identity::View& view, const ImportRequest& request, UnixMs now)
+      : contents_(std::move(contents)), caller_(*request.caller.principal), root_user_(request.root_user) {
+    if (root_user_.empty() && caller_.subject == identity::Subject::server_root && !is_derived(caller_)) {
+      root_user_ = request.caller.access_key;
+    }
+    for (const std::string& path : contents_.other_files) skip(Kind::file, path, "unknown file");
+    plan_policies(view);
+    check_mappings(view, Kind::user_mapping, contents_.user_policies);
+    check_mappings(view, Kind::group_mapping, contents_.group_policies);
+    for (const auto& [name, policies] : contents_.sts_policies) {
+      skip(Kind::sts_mapping, name, "policies of LDAP and STS users are not imported");
+    }
+    plan_groups();
+    plan_users();
+    plan_service_accounts(now);
+  }
+  Plan(const Plan&) = delete;
+  Plan& operator=(const Plan&) = delete;
+
+  const ImportReport& report() const { return report_; }
+
+  Result<> apply(Transaction& transaction) const {
+    for (const Step& step : steps_) {
+      if (auto applied = step.edit(transaction); !applied) {
+        const Error& failure = applied.error();
+        if (failure.message.empty()) return failure;
+        return client_error(failure.code, "Cannot import the " + step.subject + ": " + failure.message);
+      }
+    }
+    return Unit{};
+  }
+
+ private:
+  struct Step {
+    std::string subject;
+    identity::Edit edit;
+  };
+
+  void skip(Kind kind, const std::string& name, std::string reason) {
+    if (report_.skipped.size() == kSkippedMax) report_.skipped.push_back({Kind::file, "...", "the list ends here"});
+    if (report_.skipped.size() < kSkippedMax) report_.skipped.push_back({kind, name.substr(0, 512), std::move(reason)});
+  }
+
+  void plan_policies(const identity::View& view) {
+    for (const auto& policy : contents_.policies) {
+      const auto& [name, document] = policy;
+      if (document.empty()) {
+        skip(Kind::policy, name, "it has no statements");
+      } else if (!matches_built_in(view, name, document)) {
+        report_.policies.push_back(name);
+        steps_.push_back({"policy " + name,
+                          [&policy](Transaction& into) { return import_policy(into, policy.first, policy.second); }});
+      }
+    }
+  }
+
+  /// Drops the policies that do not exist, which MinIO ignores too.
+  void check_mappings(const identity::View& view, Kind kind, IamExport::ByName<Names>& mappings) {
+    for (auto& [name, policies] : mappings) {
+      if (kind == Kind::user_mapping ? !contents_.users.contains(name) : !contents_.groups.contains(name)) {
+        skip(kind, name, "not in the export; LDAP is not supported");
+        continue;
+      }
+      Names known;
+      for (const std::string& policy : policies) {
+        const auto exported = contents_.policies.find(policy);
+        if (exported == contents_.policies.end() ? find_policy(view, policy) != nullptr : !exported->second.empty()) {
+          known.push_back(policy);
+        } else {
+          skip(kind, name, "the policy " + policy.substr(0, 128) + " does not exist or is empty");
+        }
+      }
+      policies = std::move(known);
+    }
+  }
+
+  void plan_groups() {
+    for (const auto& group : contents_.groups) {
+      for (const std::string& member : group.second.members) {
+        if (contents_.users.contains(member)) {
+          groups_of_[member].push_back(&group.first);
+        } else {
+          skip(Kind::member, member, "a group lists it, but it is not a user of the export");
+        }
+      }
+      report_.groups.push_back(group.first);
+      const Names& policies = contents_.group_policies[group.first];
+      steps_.push_back({"group " + group.first, [&group, &policies](Transaction& into) -> Result<> {
+                          TRY_LET(Entity entity, ensure_group(into, group.first));
+                          entity.enabled = group.second.enabled;
+                          return put_with_policies(into, std::move(entity), policies);
+                        }});
+    }
+  }
+
+  void plan_users() {
+    for (const auto& user : contents_.users) {
+      report_.users.push_back(user.first);
+      contents_.user_policies.try_emplace(user.first);
+      groups_of_.try_emplace(user.first);
+      steps_.push_back(
+          {"user " + user.first, [this, &user](Transaction& into) { return import_user(into, user.first); }});
+    }
+  }
+
+  /// The user stays in the groups that the export does not have.
+  Result<> import_user(Transaction& transaction, const std::string& name) const {
+    const IamExport::User& exported = contents_.users.at(name);
+    TRY_LET(Entity user, put_user(transaction, name, exported.secret, exported.enabled));
+    std::erase_if(user.groups, [&](const std::string& id) {
+      const Entity* group = transaction.entity_by_id(id);
+      return group == nullptr || contents_.groups.contains(group->name);
+    });
+    for (const std::string* group_name : groups_of_.at(name)) {
+      TRY_LET(const Entity group, entity_named(transaction, EntityKind::group, *group_name));
+      identity::set_listed(user.groups, group.id, true);
+    }
+    return put_with_policies(transaction, std::move(user), contents_.user_policies.at(name));
+  }
+
+  void plan_service_accounts(UnixMs now) {
+    for (const auto& each : contents_.service_accounts) {
+      const auto& [name, account] = each;
+      if (account.is_external) {
+        skip(Kind::service_account, name, "its parent is an LDAP or OpenID user");
+      } else if (!contents_.users.contains(account.parent) && (root_user_.empty() || account.parent != root_user_)) {
+        skip(Kind::service_account, name,
+             "its parent " + account.parent.substr(0, 128) +
+                 " is not a user of the export; see --root-user of firn iam import");
+      } else if (account.key.expires_ms != 0 && account.key.expires_ms <= now) {
+        skip(Kind::service_account, name, "it has expired");
+      } else {
+        report_.service_accounts.push_back(name);
+        steps_.push_back({"service account " + name,
+                          [this, &each](Transaction& into) { return import_service_account(into, each.second); }});
+      }
+    }
+  }
+
+  Result<> import_service_account(Transaction& transaction, const IamExport::ServiceAccount& account) const {
+    identity::AccessKey key = account.key;
+    key.account = the_account();
+    if (contents_.users.contains(account.parent)) {
+      TRY_LET(const Entity parent, entity_named(transaction, EntityKind::user, account.parent));
+      key.user = parent.id;
+    }
+    TRY(check_key_owner(caller_, key));
+    if (const identity::AccessKey* existing = transaction.key(key.id)) {
+      if (!existing->is_service_account || existing->account != key.account || existing->user != key.user) {
+        return invalid("The access key is already in use.");
+      }
+      key.created_ms = existing->created_ms;
+    }
+    TRY(transaction.put(std::move(key)));
+    return Unit{};
+  }
+
+  IamExport contents_;
+  const identity::Principal& caller_;
+  std::string root_user_;
+  IamExport::ByName<std::vector<const std::string*>> groups_of_;
+  std::vector<Step> steps_;
+  ImportReport report_;
+};
+
+}  // namespace
+
+std::string_view to_string(ImportReport::Kind kind) {
+  constexpr std::string_view kNames[]{"file",         "policy",        "group member", "service account",
+                                      "user mapping", "group mapping", "STS mapping"};
+  return kNames[static_cast<std::size_t>(kind)];
+}
+
+Task<ImportReport> import_iam(identity::Directory& directory, Runtime& runtime, const ImportRequest& request) {
+  const identity::PrincipalPtr caller = request.caller.principal;
+  CO_TRY(identity::check_may_edit(*caller));
+  std::function<Result<IamExport>()> read = [&request] { return read_export(request.zip); };
+  CO_TRY_LET(IamExport contents, co_await run_blocking<IamExport>(runtime, std::move(read)));
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  const Plan plan(std::move(contents), *snapshot, request, system_clock_source().now_unix_ms());
+
+  identity::Edit edit = [&plan](Transaction& transaction) { return plan.apply(transaction); };
+  const auto change = request.dry_run ? identity::rehearse_as : identity::change_as;
+  CO_TRY(co_await change(directory, caller, std::move(edit)));
+  co_return plan.report();
+}
+
+}  // namespace firn::minio_admin

@@ -1,0 +1,200 @@
+#include "route_table.h"
+
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/gateway/bucket_access.h"
+#include "firn/minio_admin/iam_import.h"
+#include "firn/objects/store.h"
+
+namespace firn::minio_admin {
+
+using Read = Reply(const Call&, const identity::View&);
+using Edit = Reply(const Call&, identity::Transaction&);
+using Own = bool(const Call&, const identity::View&);
+
+// users.cpp
+Read list_users, user_info, list_groups, group_info;
+Edit add_user, remove_user, set_user_status, revoke_tokens, update_group_members, set_group_status;
+Own names_own_login;
+// policies.cpp
+Read list_policies, policy_info, policy_entities;
+Edit add_policy, remove_policy, attach_policies, detach_policies, set_policies;
+// service_accounts.cpp
+Read list_service_accounts, list_access_keys, service_account_info, access_key_info;
+Edit add_service_account, update_service_account, remove_service_account;
+Own targets_own_user, lists_own_keys, names_own_key;
+
+namespace {
+
+Task<json::value> get_quota(const Call& call, const Backend& backend) {
+  const std::string name = call.parameter("bucket");
+  CO_TRY_LET(const auto bucket, co_await backend.store.metadata().find_bucket(name));
+  CO_TRY_LET(const std::uint64_t bytes, co_await gateway::read_quota(backend.store, bucket.id));
+  json::object quota{{"quota", bytes}, {"size", bytes}, {"rate", 0}, {"requests", 0}};
+  if (bytes != 0) quota["quotatype"] = "hard";
+  co_return json::value(std::move(quota));
+}
+
+Result<std::uint64_t> quota_of(const json::object& body) {
+  TRY_LET(const std::uint64_t rate, number_at(body, "rate"));
+  TRY_LET(const std::uint64_t requests, number_at(body, "requests"));
+  TRY_LET(const std::string type, text_at(body, "quotatype"));
+  if (rate != 0 || requests != 0 || (!type.empty() && type != "hard")) return invalid("Only hard size quotas exist.");
+  TRY_LET(const std::uint64_t size, number_at(body, "size"));
+  return size != 0 ? size : number_at(body, "quota");
+}
+
+Task<json::value> set_quota(const Call& call, const Backend& backend) {
+  const std::string name = call.parameter("bucket");
+  CO_TRY_LET(const std::uint64_t bytes, quota_of(call.body));
+  CO_TRY_LET(const auto bucket, co_await backend.store.metadata().find_bucket(name));
+  CO_TRY(co_await gateway::write_quota(backend.store, bucket.id, bytes));
+  co_return json::value();
+}
+
+json::value import_result(const ImportReport& report) {
+  json::object skipped;
+  for (const ImportReport::Skipped& each : report.skipped) {
+    using enum ImportReport::Kind;
+    const std::string text = each.name + " (" + each.reason + ")";
+    const auto add = [&skipped](std::string_view list, json::value item) {
+      skipped.emplace(list, json::array()).first->value().as_array().push_back(std::move(item));
+    };
+    json::object mapping;
+    mapping[text] = json::array();
+    if (each.kind == policy || each.kind == file) add("policies", json::string(text));
+    if (each.kind == member) add("users", json::string(text));
+    if (each.kind == service_account) add("serviceAccounts", json::string(text));
+    if (each.kind == user_mapping) add("userPolicies", mapping);
+    if (each.kind == group_mapping) add("groupPolicies", mapping);
+    if (each.kind == sts_mapping) add("stsPolicies", mapping);
+  }
+  json::object added{{"policies", to_array(report.policies)},
+                     {"users", to_array(report.users)},
+                     {"groups", to_array(report.groups)},
+                     {"serviceAccounts", to_array(report.service_accounts)}};
+  return json::object{{"added", std::move(added)}, {"skipped", std::move(skipped)}};
+}
+
+Task<json::value> import_archive(const Call& call, const Backend& backend) {
+  const ImportRequest request{.caller = call.http.identity, .zip = call.http.body};
+  CO_TRY_LET(const ImportReport report, co_await import_iam(backend.directory, backend.runtime, request));
+  co_return import_result(report);
+}
+
+constexpr auto kJson = Route::Body::json, kSealed = Route::Body::sealed_json, kRaw = Route::Body::raw;
+
+// clang-format off
+constexpr Route kRoutes[]{
+    {.operation = "MinioAddUser", .method = "PUT", .path = "add-user", .action = "admin:CreateUser",
+     .edit = add_user, .body = kSealed, .is_own = names_own_login},
+    {.operation = "MinioRemoveUser", .method = "DELETE", .path = "remove-user", .action = "admin:DeleteUser",
+     .edit = remove_user},
+    {.operation = "MinioListUsers", .method = "GET", .path = "list-users", .action = "admin:ListUsers",
+     .read = list_users, .seals_response = true},
+    {.operation = "MinioGetUser", .method = "GET", .path = "user-info", .action = "admin:GetUser",
+     .read = user_info, .is_own = names_own_login},
+    {.operation = "MinioSetUserStatus", .method = "PUT", .path = "set-user-status", .action = "admin:EnableUser",
+     .edit = set_user_status},
+    {.operation = "MinioRevokeTokens", .method = "POST", .path = "revoke-tokens/builtin",
+     .action = "admin:RemoveServiceAccount", .edit = revoke_tokens, .status = 204},
+
+    {.operation = "MinioUpdateGroup", .method = "PUT", .path = "update-group-members",
+     .action = "admin:AddUserToGroup", .edit = update_group_members, .body = kJson},
+    {.operation = "MinioGetGroup", .method = "GET", .path = "group", .action = "admin:GetGroup", .read = group_info},
+    {.operation = "MinioListGroups", .method = "GET", .path = "groups", .action = "admin:ListGroups",
+     .read = list_groups},
+    {.operation = "MinioSetGroupStatus", .method = "PUT", .path = "set-group-status", .action = "admin:EnableGroup",
+     .edit = set_group_status},
+
+    {.operation = "MinioAddPolicy", .method = "PUT", .path = "add-canned-policy", .action = "admin:CreatePolicy",
+     .edit = add_policy, .body = kRaw},
+    {.operation = "MinioRemovePolicy", .method = "DELETE", .path = "remove-canned-policy",
+     .action = "admin:DeletePolicy", .edit = remove_policy},
+    {.operation = "MinioGetPolicy", .method = "GET", .path = "info-canned-policy", .action = "admin:GetPolicy",
+     .read = policy_info},
+    {.operation = "MinioListPolicies", .method = "GET", .path = "list-canned-policies",
+     .action = "admin:ListUserPolicies", .read = list_policies},
+    {.operation = "MinioAttachPolicy", .method = "POST", .path = "idp/builtin/policy/attach",
+     .action = "admin:UpdatePolicyAssociation", .edit = attach_policies, .body = kSealed, .seals_response = true,
+     .other_action = "admin:AttachUserOrGroupPolicy"},
+    {.operation = "MinioDetachPolicy", .method = "POST", .path = "idp/builtin/policy/detach",
+     .action = "admin:UpdatePolicyAssociation", .edit = detach_policies, .body = kSealed, .seals_response = true,
+     .other_action = "admin:AttachUserOrGroupPolicy"},
+    {.operation = "MinioSetPolicies", .method = "PUT", .path = "set-user-or-group-policy",
+     .action = "admin:AttachUserOrGroupPolicy", .edit = set_policies},
+    {.operation = "MinioListPolicyEntities", .method = "GET", .path = "idp/builtin/policy-entities",
+     .action = "admin:ListUserPolicies", .read = policy_entities, .seals_response = true,
+     .other_action = "admin:ListUsers"},
+
+    {.operation = "MinioAddServiceAccount", .method = "PUT", .path = "add-service-account",
+     .action = "admin:CreateServiceAccount", .edit = add_service_account, .body = kSealed, .seals_response = true,
+     .is_own = targets_own_user},
+    {.operation = "MinioUpdateServiceAccount", .method = "POST", .path = "update-service-account",
+     .action = "admin:UpdateServiceAccount", .edit = update_service_account, .body = kSealed, .status = 204},
+    {.operation = "MinioRemoveServiceAccount", .method = "DELETE", .path = "delete-service-account",
+     .action = "admin:RemoveServiceAccount", .edit = remove_service_account, .status = 204, .is_own = names_own_key},
+    {.operation = "MinioGetServiceAccount", .method = "GET", .path = "info-service-account",
+     .action = "admin:ListServiceAccounts", .read = service_account_info, .seals_response = true,
+     .is_own = names_own_key},
+    {.operation = "MinioGetAccessKey", .method = "GET", .path = "info-access-key",
+     .action = "admin:ListServiceAccounts", .read = access_key_info, .seals_response = true, .is_own = names_own_key},
+    {.operation = "MinioListServiceAccounts", .method = "GET", .path = "list-service-accounts",
+     .action = "admin:ListServiceAccounts", .read = list_service_accounts, .seals_response = true,
+     .is_own = lists_own_keys},
+    {.operation = "MinioListAccessKeys", .method = "GET", .path = "list-access-keys-bulk",
+     .action = "admin:ListServiceAccounts", .read = list_access_keys, .seals_response = true, .is_own = lists_own_keys},
+
+    {.operation = "MinioGetQuota", .method = "GET", .path = "get-bucket-quota", .action = "admin:GetBucketQuota",
+     .run = get_quota},
+    {.operation = "MinioSetQuota", .method = "PUT", .path = "set-bucket-quota", .action = "admin:SetBucketQuota",
+     .run = set_quota, .body = kJson},
+    {.operation = "MinioImportIam", .method = "PUT", .path = "import-iam", .action = "admin:ImportIAM",
+     .run = import_archive, .body = kRaw},
+    {.operation = "MinioImportIam", .method = "PUT", .path = "import-iam-v2", .action = "admin:ImportIAM",
+     .run = import_archive, .body = kRaw},
+};
+// clang-format on
+
+/// The start of a path that is not served, and the command that does the same.
+constexpr std::pair<std::string_view, std::string_view> kAlternatives[]{
+    {"info", "firn status"},
+    {"storageinfo", "firn status"},
+    {"datausageinfo", "firn usage"},
+    {"accountinfo", "firn usage"},
+    {"tier", "firn tier"},
+    {"site-replication", "firn site"},
+    {"set-remote-target", "firn replication-target"},
+    {"list-remote-targets", "firn replication-target"},
+    {"remove-remote-target", "firn replication-target"},
+    {"heal", "firn scrub"},
+    {"background-heal", "firn status"},
+    {"pools", "firn drain-node"},
+    {"rebalance", "firn status"},
+    {"kms", "firn kms"},
+    {"idp-config/openid", "firn oidc"},
+    {"idp/openid", "firn oidc"},
+    {"export-iam", "firn metadata backup"},
+};
+
+}  // namespace
+
+const Route& route_at(std::size_t index) { return kRoutes[index]; }
+
+Result<std::size_t> find_route(std::string_view method, std::string_view path) {
+  for (std::size_t index = 0; index < std::size(kRoutes); ++index) {
+    if (kRoutes[index].method == method && kRoutes[index].path == path) return index;
+  }
+  const std::string message = "Firn does not serve this part of MinIO's admin API. ";
+  for (const auto& [start, command] : kAlternatives) {
+    if (path.starts_with(start)) {
+      return client_error(Errc::not_implemented, message + "Use '" + std::string(command) + "'.");
+    }
+  }
+  return client_error(Errc::not_implemented, message + "Run 'firn --help' for its own commands.");
+}
+
+}  // namespace firn::minio_admin

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "call.h"
+#include "firn/base/runtime.h"
+
+namespace firn::objects {
+class Store;
+}
+
+namespace firn::minio_admin {
+
+struct Backend {
+  identity::Directory& directory;
+  objects::Store& store;
+  Runtime& runtime;
+};
+
+/// A response. Null stands for an empty body.
+using Reply = Result<json::value>;
+
+/// One request of MinIO's admin API. Exactly one of `read`, `edit` and `run` is set.
+struct Route {
+  enum class Body : std::uint8_t { none, json, sealed_json, raw };
+
+  std::string_view operation;
+  std::string_view method;
+  std::string_view path;  ///< Below the version.
+  std::string_view action;
+  Reply (*read)(const Call&, const identity::View&) = nullptr;
+  Reply (*edit)(const Call&, identity::Transaction&) = nullptr;
+  Task<json::value> (*run)(const Call&, const Backend&) = nullptr;
+  Body body = Body::none;
+  bool seals_response = false;
+  unsigned status = 200;
+  /// Whether the request concerns only the calling user, who then needs no statement that allows the action.
+  bool (*is_own)(const Call&, const identity::View&) = nullptr;
+  std::string_view other_action = {};  ///< Is accepted in place of `action`.
+};
+
+const Route& route_at(std::size_t index);
+/// Errc::not_implemented, with the `firn` command to use if there is one.
+Result<std::size_t> find_route(std::string_view method, std::string_view path);
+
+}  // namespace firn::minio_admin
