@@ -3,22 +3,32 @@ firn_library(admin
   SOURCES
     admin_api.cpp
     cluster_probe.cpp
+    identity_request.cpp
+    identity_request.h
     on_demand_jobs.cpp
     on_demand_jobs.h
     route.cpp
     route.h
     route_table.cpp
     route_table.h
+    routes/access_keys.cpp
+    routes/accounts.cpp
     routes/background_jobs.cpp
     routes/backup.cpp
     routes/decommission.cpp
     routes/drives.cpp
+    routes/entities.cpp
     routes/event_targets.cpp
+    routes/explain.cpp
     routes/feature_level.cpp
     routes/feature_level.h
+    routes/iam_import.cpp
     routes/imports.cpp
     routes/job_runs.cpp
+    routes/kms.cpp
     routes/lifecycle.cpp
+    routes/policies.cpp
+    routes/quotas.cpp
     routes/remote_catalogs.cpp
     routes/replication_targets.cpp
     routes/scrub.cpp

@@ -5,6 +5,7 @@
 
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
+#include "identity_request.h"
 #include "status/status.h"
 
 namespace firn::server {
@@ -60,6 +61,17 @@ JsonTask resync_replication_target(const RouteRequest&, push::Pusher&);
 JsonTask get_import(const RouteRequest&, importing::Importer&);
 JsonTask start_import(const RouteRequest&, importing::Importer&);
 JsonTask cancel_import(const RouteRequest&, importing::Importer&);
+JsonTask remove_account(const RouteRequest&, identity::Directory&, objects::Store&);
+JsonTask explain_policy(const RouteRequest&, identity::Directory&, objects::Store&);
+JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&);
+JsonTask get_quota(const RouteRequest&, objects::Store&);
+JsonTask change_quota(const RouteRequest&, objects::Store&);
+JsonTask get_kms_status(kms::Keys*);
+JsonTask rotate_kms_keys(const RouteRequest&, kms::Keys*);
+IdentityRead list_accounts, show_account, list_providers, show_provider, list_entities, show_entity;
+IdentityRead list_policies, show_policy, list_keys, show_key;
+IdentityEdit add_account, add_provider, remove_provider, add_entity, change_entity, end_sessions, remove_entity;
+IdentityEdit add_policy, remove_policy, add_key, change_key, remove_key;
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -80,11 +92,11 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
                    iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
-                   importing::Importer&>
+                   importing::Importer&, identity::Directory&, kms::Keys*, Runtime&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
             mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
-            mounted.sites, mounted.pusher, mounted.importer);
+            mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys, node.runtime());
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -99,6 +111,16 @@ template <auto handler>
 JsonTask then_status(const RouteContext& context) {
   CO_TRY(co_await call(handler, context));
   co_return co_await node_status(context.node);
+}
+
+template <IdentityRead* handler>
+JsonTask reads(const RouteContext& context) {
+  return read_identities(context.request, *context.mounted.directory, handler);
+}
+
+template <IdentityEdit* handler>
+JsonTask edits(const RouteContext& context) {
+  return edit_identities(context.request, *context.mounted.directory, handler);
 }
 
 constexpr unsigned kAccepted = 202;
@@ -165,6 +187,47 @@ constexpr Route kRoutes[]{
     {"GET", "imports", "firn:GetImport", respond<get_import>},
     {"POST", "imports", "firn:StartImport", respond<start_import>},
     {"DELETE", "imports", "firn:CancelImport", respond<cancel_import>},
+    {"GET", "accounts", "firn:ListAccounts", reads<list_accounts>},
+    {"GET", "accounts/{name}", "firn:GetAccount", reads<show_account>},
+    {"PUT", "accounts/{name}", "firn:AddAccount", edits<add_account>},
+    {"DELETE", "accounts/{name}", "firn:RemoveAccount", respond<remove_account>},
+    {"GET", "users", "firn:ListUsers", reads<list_entities>},
+    {"GET", "users/{name}", "firn:GetUser", reads<show_entity>},
+    {"PUT", "users/{name}", "firn:AddUser", edits<add_entity>},
+    {"POST", "users/{name}", "firn:ChangeUser", edits<change_entity>},
+    {"DELETE", "users/{name}", "firn:RemoveUser", edits<remove_entity>},
+    {"DELETE", "users/{name}/sessions", "firn:EndUserSessions", edits<end_sessions>},
+    {"GET", "groups", "firn:ListGroups", reads<list_entities>},
+    {"GET", "groups/{name}", "firn:GetGroup", reads<show_entity>},
+    {"PUT", "groups/{name}", "firn:AddGroup", edits<add_entity>},
+    {"POST", "groups/{name}", "firn:ChangeGroup", edits<change_entity>},
+    {"DELETE", "groups/{name}", "firn:RemoveGroup", edits<remove_entity>},
+    {"GET", "roles", "firn:ListRoles", reads<list_entities>},
+    {"GET", "roles/{name}", "firn:GetRole", reads<show_entity>},
+    {"PUT", "roles/{name}", "firn:AddRole", edits<add_entity>},
+    {"POST", "roles/{name}", "firn:ChangeRole", edits<change_entity>},
+    {"DELETE", "roles/{name}", "firn:RemoveRole", edits<remove_entity>},
+    {"DELETE", "roles/{name}/sessions", "firn:EndRoleSessions", edits<end_sessions>},
+    {"GET", "policies", "firn:ListPolicies", reads<list_policies>},
+    {"GET", "policies/{name}", "firn:GetPolicy", reads<show_policy>},
+    {"PUT", "policies/{name}", "firn:AddPolicy", edits<add_policy>},
+    {"DELETE", "policies/{name}", "firn:RemovePolicy", edits<remove_policy>},
+    {"POST", "policy/explain", "firn:ExplainPolicy", respond<explain_policy>},
+    {"GET", "keys", "firn:ListKeys", reads<list_keys>},
+    {"GET", "keys/{name}", "firn:GetKey", reads<show_key>},
+    {"POST", "keys", "firn:AddKey", edits<add_key>},
+    {"POST", "keys/{name}", "firn:ChangeKey", edits<change_key>},
+    {"DELETE", "keys/{name}", "firn:RemoveKey", edits<remove_key>},
+    {"GET", "oidc", "firn:ListOidcProviders", reads<list_providers>},
+    {"GET", "oidc/show", "firn:GetOidcProvider", reads<show_provider>},
+    {"PUT", "oidc", "firn:AddOidcProvider", edits<add_provider>},
+    {"DELETE", "oidc", "firn:RemoveOidcProvider", edits<remove_provider>},
+    {"POST", "iam/import", "firn:ImportIam", respond<import_identities>},
+    {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>},
+    {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>},
+    {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>},
+    {"GET", "kms", "firn:GetKmsStatus", respond<get_kms_status>},
+    {"POST", "kms/rotate", "firn:RotateKmsKeys", respond<rotate_kms_keys>},
 };
 
 }  // namespace

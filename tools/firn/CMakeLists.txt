@@ -11,18 +11,24 @@ firn_library(cli
     command_line.h
     command_table.cpp
     command_table.h
+    commands/accounts.cpp
     commands/backup.cpp
     commands/become_cluster.cpp
     commands/catalog.cpp
     commands/completion.cpp
+    commands/credentials.cpp
     commands/decommission.cpp
     commands/drives.cpp
+    commands/entities.cpp
     commands/event_target.cpp
     commands/force_membership.cpp
     commands/import.cpp
     commands/jobs.cpp
+    commands/kms.cpp
     commands/lifecycle.cpp
     commands/manual.cpp
+    commands/policies.cpp
+    commands/quota.cpp
     commands/raise_level.cpp
     commands/replication_target.cpp
     commands/scrub.cpp
@@ -46,6 +52,8 @@ firn_library(cli
     help.h
     http_client.cpp
     http_client.h
+    identity_commands.cpp
+    identity_commands.h
     json_fields.cpp
     json_fields.h
     remote_credentials.cpp

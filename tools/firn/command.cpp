@@ -20,6 +20,8 @@ std::string_view Command::parent() const {
 
 std::string_view Command::last_word() const { return parent().empty() ? name : name.substr(parent().size() + 1); }
 
+Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
 Result<Outcome> run(const Command& command, const Arguments& arguments, const Environment& environment) {
   // Boost.JSON throws if a value has the wrong type.
   try {

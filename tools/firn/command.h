@@ -96,6 +96,9 @@ struct Command {
   std::string_view last_word() const;
 };
 
+/// A mistake on the command line.
+Error usage(std::string message);
+
 struct Outcome {
   boost::json::object result;
   Report report;

@@ -22,6 +22,9 @@ extern const Command kSiteResync, kSiteSkip;
 extern const Command kReplicationTargetAdd, kReplicationTargetList, kReplicationTargetResync, kReplicationTargetRemove;
 extern const Command kImport;
 extern const Command kCompletion, kManual;
+// Each returns whole groups.
+using Commands = std::span<const Command>();
+Commands account_commands, entity_commands, policy_commands, credential_commands, quota_commands, kms_commands;
 
 namespace {
 
@@ -101,8 +104,6 @@ constexpr std::array kCommands{
     &kReplicationTargetResync,
     &kReplicationTargetRemove,
     &kImport,
-    &kCompletion,
-    &kManual,
 };
 // clang-format on
 
@@ -117,13 +118,26 @@ constexpr Option kGlobalOptions[]{
     {"--json", flag, "", "Print the result, or the error, as JSON on standard output."},
 };
 
+std::vector<const Command*> collect_commands() {
+  std::vector<const Command*> all(kCommands.begin(), kCommands.end());
+  for (Commands* groups :
+       {account_commands, entity_commands, policy_commands, credential_commands, quota_commands, kms_commands}) {
+    for (const Command& command : groups()) all.push_back(&command);
+  }
+  all.insert(all.end(), {&kCompletion, &kManual});
+  return all;
+}
+
 }  // namespace
 
-std::span<const Command* const> all_commands() { return kCommands; }
+std::span<const Command* const> all_commands() {
+  static const std::vector<const Command*> all = collect_commands();
+  return all;
+}
 
 std::vector<const Command*> commands_in(std::string_view group) {
   std::vector<const Command*> members;
-  for (const Command* command : kCommands) {
+  for (const Command* command : all_commands()) {
     if (command->parent() == group) members.push_back(command);
   }
   return members;

@@ -46,8 +46,6 @@ constexpr Option kOptions[]{
     {"--cancel", Kind::flag, "", "Stop the running import."},
 };
 
-Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
-
 Result<object> start_body(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const Credential given,
           require_remote_keys(arguments.text("--credentials-file"), environment, "the source's credentials"));

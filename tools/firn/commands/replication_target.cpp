@@ -38,8 +38,6 @@ constexpr Option kAddOptions[]{
 constexpr Option kResyncOptions[]{kName, {"--bucket", Kind::text, "BUCKET", "Only this source bucket."}};
 constexpr Option kNameOptions[]{kName};
 
-Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
-
 Result<std::string> path_of(const Arguments& arguments) {
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
   const std::string& name = arguments.text("NAME");

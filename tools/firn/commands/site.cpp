@@ -53,8 +53,6 @@ constexpr Option kRemoveOptions[]{
     {"--force", Kind::flag, "", "With this site's own name: detach although the other sites are unreachable."},
 };
 
-Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
-
 Result<std::string> path_of(const Arguments& arguments) {
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {

@@ -1,0 +1,197 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
+#include <cctype>
+#include <ctime>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/gateway/bucket_access.h"
+#include "firn/identity/decision.h"
+#include "firn/objects/store.h"
+#include "identity_request.h"
+
+namespace firn::server {
+namespace {
+
+namespace json = boost::json;
+using iceberg::kOptional;
+using iceberg::Shape;
+using identity::EntityKind;
+using identity::PrincipalPtr;
+
+/// The condition keys that the request gives, and then those that the server knows by itself.
+class GivenContext final : public policy::Context {
+ public:
+  static Result<GivenContext> of(const IdentityRequest& request) {
+    GivenContext context;
+    for (const std::string& pair : request.texts("context")) {
+      const std::size_t equals = pair.find('=');
+      if (equals == std::string::npos) return iceberg::invalid("A condition key must have the form KEY=VALUE.");
+      std::string key = pair.substr(0, equals);
+      std::transform(key.begin(), std::ranges::find(key, '/'), key.begin(),
+                     [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+      context.given_.emplace_back(std::move(key), pair.substr(equals + 1));
+    }
+    const std::time_t seconds = request.now / 1000;
+    std::tm fields{};
+    std::string time(32, '\0');
+    time.resize(std::strftime(time.data(), time.size(), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &fields)));
+    context.known_ = {{"aws:currenttime", time}, {"aws:epochtime", std::to_string(seconds)}};
+    return context;
+  }
+
+  void add_tags(const metadata::Object& object) {
+    for (const auto& [name, value] : object.attributes.tags) known_.emplace_back("s3:existingobjecttag/" + name, value);
+  }
+
+  void find(std::string_view key, std::vector<std::string>& values) const override {
+    const std::size_t before = values.size();
+    for (const identity::NameValues* pairs : {&given_, &known_}) {
+      for (const auto& [name, value] : *pairs) {
+        if (name == key) values.push_back(value);
+      }
+      if (values.size() != before) return;
+    }
+    if (std::ranges::count(missing_, key) == 0) missing_.emplace_back(key);
+  }
+
+  /// The keys that a statement asked for, and that had no value.
+  const std::vector<std::string>& missing() const { return missing_; }
+
+ private:
+  identity::NameValues given_, known_;
+  mutable std::vector<std::string> missing_;
+};
+
+Result<> check_body(const IdentityRequest& request) {
+  return request.expect({{"action", Shape::string},
+                         {"user", Shape::string, kOptional},
+                         {"role", Shape::string, kOptional},
+                         {"access_key", Shape::string, kOptional},
+                         {"anonymous", Shape::boolean, kOptional},
+                         {"bucket", Shape::string, kOptional},
+                         {"key", Shape::string, kOptional},
+                         {"namespace", Shape::string, kOptional},
+                         {"table", Shape::string, kOptional},
+                         {"context", Shape::string_list, kOptional}});
+}
+
+/// Null for an anonymous caller.
+Result<PrincipalPtr> principal_of(const IdentityRequest& request, const identity::Snapshot& snapshot) {
+  const std::initializer_list<bool> given{request.has("user"), request.has("role"), request.has("access_key"),
+                                          request.flag("anonymous")};
+  if (std::ranges::count(given, true) != 1)
+    return iceberg::invalid("Name one of user, role, access key and anonymous.");
+  if (request.flag("anonymous")) return PrincipalPtr();
+  if (request.has("access_key")) {
+    const std::string id = request.text("access_key");
+    if (id == request.route.http.identity.access_key) return request.route.http.identity.principal;
+    if (const identity::SignerPtr signer = snapshot.signer(id, request.now)) return signer->principal;
+    return client_error(Errc::no_such_entity, "The access key " + id + " is unknown, disabled or expired.");
+  }
+  const EntityKind kind = request.has("user") ? EntityKind::user : EntityKind::role;
+  TRY_LET(const identity::Entity entity, require_entity(snapshot, kind, request.account, request.text(name_of(kind))));
+  if (!entity.enabled) return iceberg::invalid("The {} {} is disabled and has no rights.", name_of(kind), entity.name);
+  return snapshot.principal_of(entity);
+}
+
+/// Percent-encodes as the catalog does in its ARNs.
+std::string encode_name(std::string_view name, std::string_view kept) {
+  std::string encoded;
+  for (const char letter : name) {
+    const auto byte = static_cast<unsigned char>(letter);
+    const bool plain = std::isalnum(byte) != 0 || kept.find(letter) != std::string_view::npos;
+    encoded += plain ? std::string(1, letter) : fmt::format("%{:02X}", byte);
+  }
+  return encoded;
+}
+
+/// The name of the resource within the bucket, as the gateway and the catalog pass it.
+Result<std::string> resource_name(const IdentityRequest& request) {
+  const std::string table = request.text("table"), name_space = request.text("namespace");
+  const bool in_catalog = boost::istarts_with(request.text("action"), "s3tables:");
+  if (in_catalog ? request.has("key") : request.has("table") || request.has("namespace")) {
+    return iceberg::invalid("Actions of s3tables: take a namespace or a table, and those of s3: take a key.");
+  }
+  if (!request.has("bucket") && (request.has("key") || request.has("namespace"))) {
+    return iceberg::invalid("A key or namespace needs a bucket.");
+  }
+  if (!table.empty() && name_space.empty()) return iceberg::invalid("A table needs a namespace.");
+  if (!in_catalog || name_space.empty()) return request.text("key");
+  const std::string levels = encode_name(name_space, "-_.");
+  return table.empty() ? "namespace/" + levels : "table/" + levels + "/" + encode_name(table, "-_");
+}
+
+/// The stored state that a decision depends on. A bucket or object that does not exist is left out.
+struct Stored {
+  objects::BucketSettingsPtr settings;
+  const gateway::BucketAccess* access = nullptr;
+  std::optional<metadata::Object> object;
+};
+
+Task<Stored> read_stored(objects::Store& store, std::string bucket_name, std::string key) {
+  Stored stored;
+  if (bucket_name.empty()) co_return stored;
+  const auto bucket = co_await store.metadata().find_bucket(bucket_name);
+  if (bucket.code() == Errc::no_such_bucket) co_return stored;
+  if (!bucket) co_return bucket.error();
+  CO_TRY_LET(stored.settings, co_await store.settings().read(bucket->id));
+  CO_TRY_LET(stored.access, gateway::bucket_access(*stored.settings, bucket_name));
+  if (key.empty()) co_return stored;
+  auto found = co_await store.metadata().find_object(bucket->id, key, false);
+  if (found) stored.object = std::move(found->object);
+  if (!found && found.code() != Errc::no_such_key) co_return found.error();
+  co_return stored;
+}
+
+JsonResult explain(const IdentityRequest& request, const identity::Snapshot& snapshot, const Stored& stored) {
+  constexpr std::string_view kReasons[]{"owner", "statement", "acl", "explicit_deny", "no_allow", "outside_limit"};
+  TRY_LET(const PrincipalPtr principal, principal_of(request, snapshot));
+  TRY_LET(const std::string name, resource_name(request));
+  TRY_LET(GivenContext context, GivenContext::of(request));
+  const std::string action = request.text("action");
+  std::string arn;
+  identity::append_resource_arn(arn, action, request.text("bucket"), name);
+  if (stored.object) context.add_tags(*stored.object);
+  identity::Target target;
+  if (stored.access != nullptr) {
+    const gateway::BucketAccess& bucket = *stored.access;
+    const auto grants = bucket.acl_grants(principal.get(), action, stored.object ? &*stored.object : nullptr);
+    target = {.account = bucket.owner_account(),
+              .policy = bucket.policy(),
+              .acl_grants_account = grants.account,
+              .acl_grants_public = grants.to_public};
+    target.policy_only_denies = bucket.restricts_policy() && (!principal || principal->account != target.account);
+  }
+  const identity::Decision decision = identity::decide(principal.get(), {action, arn, context}, target);
+  json::object result{{"allowed", decision.allowed},
+                      {"reason", kReasons[static_cast<std::size_t>(decision.reason)]},
+                      {"explanation", describe(decision)},
+                      {"principal", principal == nullptr ? "anonymous" : principal->arn},
+                      {"action", action},
+                      {"resource", arn},
+                      {"policy", decision.policy},
+                      {"missing_keys", to_array(context.missing())}};
+  using Reason = identity::Decision::Reason;
+  if (decision.reason == Reason::statement || decision.reason == Reason::explicit_deny) {
+    result["statement"] = decision.statement + 1;
+    result["sid"] = decision.sid;
+  }
+  return result;
+}
+
+}  // namespace
+
+Task<json::object> explain_policy(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
+  CO_TRY(check_body(request));
+  CO_TRY_LET(const Stored stored, co_await read_stored(store, request.text("bucket"), request.text("key")));
+  co_return explain(request, *snapshot, stored);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,137 @@
+#include <fmt/format.h>
+
+#include <string>
+
+#include "firn/base/try.h"
+#include "identity_commands.h"
+#include "json_fields.h"
+
+namespace firn::cli {
+namespace {
+
+using boost::json::object;
+using enum Option::Kind;
+
+constexpr Option kName{"NAME", text, "", "The policy's name.", true};
+
+constexpr Option kListOptions[]{kAccountOption};
+constexpr Option kNameOptions[]{kName, kAccountOption};
+constexpr Option kAddOptions[]{kName,
+                               {"FILE", existing_file, "", "The policy document.", true},
+                               {"--replace", flag, "", "Change the document of an existing policy."},
+                               kAccountOption};
+constexpr Option kAttachOptions[]{{"POLICY", texts, "", "The policies.", true},
+                                  {"--user", text, "NAME", "The user."},
+                                  {"--group", text, "NAME", "The group."},
+                                  {"--role", text, "NAME", "The role."},
+                                  kAccountOption};
+constexpr Option kExplainOptions[]{
+    {"ACTION", text, "", "An action such as s3:GetObject or s3tables:GetTableData.", true},
+    {"RESOURCE", text, "", "BUCKET or BUCKET/KEY. For s3tables: actions, WAREHOUSE or WAREHOUSE/NAMESPACE."},
+    {"--table", text, "NAME", "A table in the namespace that RESOURCE names."},
+    {"--user", text, "NAME", "The caller is this user."},
+    {"--role", text, "NAME", "The caller is a session of this role."},
+    {"--access-key", text, "ID", "The caller uses this key or service account."},
+    {"--anonymous", flag, "", "The request is not signed."},
+    {"--context", texts, "KEY=VALUE", "Condition keys, such as aws:SourceIp=10.0.0.7. A key may repeat."},
+    kAccountOption};
+
+Result<std::string> path_of(const Arguments& arguments) { return path_of_name("policies", arguments.text("NAME")); }
+
+Result<object> request_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string document, read_request_file(arguments.text("FILE")));
+  return call_in_account(arguments, environment, "PUT", path_of(arguments),
+                         {{"document", document}, {"replace", arguments.flag("--replace")}});
+}
+
+Report render_add(const object& result, const Arguments&) { return {"Stored " + text_at(result, "arn") + ".\n"}; }
+
+Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+  return call_in_account(arguments, environment, "GET", std::string("policies"));
+}
+
+Report render_list(const object& result, const Arguments&) {
+  constexpr Field kColumns[]{{"NAME", "name"}, {"BUILT IN", "built_in"}, {"ARN", "arn"}};
+  return {format_rows(result, "policies", kColumns)};
+}
+
+Result<object> request_show(const Arguments& arguments, const Environment& environment) {
+  return call_in_account(arguments, environment, "GET", path_of(arguments));
+}
+
+Report render_show(const object& result, const Arguments&) {
+  constexpr Field kLines[]{{"name", "name"}, {"ARN", "arn"}, {"attached to", "attached_to"}};
+  return {format_record(result, kLines) + format_document(result, "document")};
+}
+
+Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
+  return call_in_account(arguments, environment, "DELETE", path_of(arguments));
+}
+
+Report render_remove(const object& result, const Arguments&) {
+  return {"Removed policy " + text_at(result, "name") + ".\n"};
+}
+
+template <bool attach>
+Result<object> request_attach(const Arguments& arguments, const Environment& environment) {
+  std::vector<Result<std::string>> paths;
+  for (const std::string noun : {"user", "group", "role"}) {
+    const std::string& name = arguments.text("--" + noun);
+    if (!name.empty()) paths.push_back(path_of_name(noun + "s", name));
+  }
+  if (paths.size() != 1) return usage("give one of --user, --group and --role");
+  return call_in_account(arguments, environment, "POST", paths.front(),
+                         {{attach ? "attach" : "detach", to_array(arguments.list("POLICY"))}});
+}
+
+Report render_attach(const object& result, const Arguments&) {
+  constexpr Field kLines[]{{"name", "name"}, {"policies", "policies"}};
+  return {format_record(result, kLines)};
+}
+
+Result<object> request_explain(const Arguments& arguments, const Environment& environment) {
+  const std::string &action = arguments.text("ACTION"), &resource = arguments.text("RESOURCE");
+  object body{{"action", action},
+              {"anonymous", arguments.flag("--anonymous")},
+              {"context", to_array(arguments.list("--context"))}};
+  const auto set = [&body](std::string_view member, const std::string& value) {
+    if (!value.empty()) body[member] = value;
+  };
+  const std::size_t slash = resource.find('/');
+  set("bucket", resource.substr(0, slash));
+  if (slash != std::string::npos)
+    set(action.starts_with("s3tables:") ? "namespace" : "key", resource.substr(slash + 1));
+  set("table", arguments.text("--table"));
+  set("user", arguments.text("--user"));
+  set("role", arguments.text("--role"));
+  set("access_key", arguments.text("--access-key"));
+  return call_in_account(arguments, environment, "POST", std::string("policy/explain"), body);
+}
+
+Report render_explain(const object& result, const Arguments&) {
+  constexpr Field kLines[]{{"principal", "principal"}, {"action", "action"}, {"resource", "resource"}};
+  constexpr Field kMissing[]{{"keys not given", "missing_keys"}};
+  const std::string missing = array_at(result, "missing_keys").empty() ? "" : format_record(result, kMissing);
+  return {text_at(result, "explanation") + "\n\n" + format_record(result, kLines) + missing};
+}
+
+constexpr Command kCommands[]{
+    {"policy", "Manage the policies of users, groups and roles."},
+    {"policy add", "Add a policy from a JSON file.", kAddOptions, request_add, render_add},
+    {"policy list", "List the policies, including the built-in ones.", kListOptions, request_list, render_list},
+    {"policy show", "Show a policy and where it is attached.", kNameOptions, request_show, render_show},
+    {"policy attach", "Attach policies to a user, group or role.", kAttachOptions, request_attach<true>, render_attach},
+    {"policy detach", "Detach policies from a user, group or role.", kAttachOptions, request_attach<false>,
+     render_attach},
+    {"policy explain", "Show which statement allows or denies a request.", kExplainOptions, request_explain,
+     render_explain,
+     "Give one of --user, --role, --access-key and --anonymous. The request is not executed, and an external "
+     "authoriser is not asked. The exit code is 0 for a denial too."},
+    {"policy remove", "Remove a policy that is not attached.", kNameOptions, request_remove, render_remove},
+};
+
+}  // namespace
+
+std::span<const Command> policy_commands() { return kCommands; }
+
+}  // namespace firn::cli

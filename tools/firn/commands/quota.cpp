@@ -1,0 +1,52 @@
+#include <fmt/format.h>
+
+#include <string>
+
+#include "firn/base/try.h"
+#include "firn/config/quantities.h"
+#include "identity_commands.h"
+#include "json_fields.h"
+#include "request.h"
+#include "text.h"
+
+namespace firn::cli {
+namespace {
+
+using boost::json::object;
+
+constexpr Option kBucket{"BUCKET", Option::Kind::text, "", "The bucket.", true};
+constexpr Option kBucketOptions[]{kBucket};
+constexpr Option kSetOptions[]{kBucket, {"SIZE", Option::Kind::text, "", "The limit, such as 500GiB or 2TB.", true}};
+
+Result<object> request_set(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of_name("quotas", arguments.text("BUCKET")));
+  const auto bytes = config::parse_size(arguments.text("SIZE"));
+  if (!bytes || *bytes == 0) return usage("SIZE must be a size above 0, such as 500GiB");
+  return call(arguments, environment, "PUT", path, {{"bytes", std::to_string(*bytes)}});
+}
+
+template <bool clears>
+Result<object> request_quota(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of_name("quotas", arguments.text("BUCKET")));
+  return call(arguments, environment, clears ? "DELETE" : "GET", path);
+}
+
+Report render(const object& result, const Arguments&) {
+  const std::uint64_t quota = number_at(result, "quota_bytes");
+  return {fmt::format("Bucket {} uses {} and has {}.\n", text_at(result, "bucket"),
+                      format_bytes(number_at(result, "used_bytes")),
+                      quota == 0 ? "no quota" : "a quota of " + format_bytes(quota))};
+}
+
+constexpr Command kCommands[]{
+    {"quota", "Limit the size of buckets."},
+    {"quota set", "Limit the bytes of all versions in a bucket.", kSetOptions, request_set, render},
+    {"quota show", "Show a bucket's quota and usage.", kBucketOptions, request_quota<false>, render},
+    {"quota clear", "Remove a bucket's quota.", kBucketOptions, request_quota<true>, render},
+};
+
+}  // namespace
+
+std::span<const Command> quota_commands() { return kCommands; }
+
+}  // namespace firn::cli
