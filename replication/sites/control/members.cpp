@@ -81,11 +81,12 @@ void apply_changes(const SiteChanges& changes, Member& member) {
   member.url = changes.url.value_or(member.url);
   member.ca_pem = changes.ca_pem.value_or(member.ca_pem);
   member.bytes_per_second = changes.bytes_per_second.value_or(member.bytes_per_second);
+  ++member.revision;
   if (changes.buckets) {
     member.buckets = *changes.buckets;
     member.all_buckets = member.buckets.empty();
+    member.list_revision = member.revision;
   }
-  ++member.revision;
 }
 
 Task<> check_bucket_list(const Services& services, const Membership& membership, const Member& site) {

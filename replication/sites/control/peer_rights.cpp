@@ -20,9 +20,7 @@ void merge_own_settings(SiteSet& own, Member member, const Member& claimed) {
     member.url = claimed.url;
     member.ca_pem = claimed.ca_pem;
     member.bytes_per_second = claimed.bytes_per_second;
-    // The higher revision corrects the peer's bucket list.
-    const bool same_list = !claimed.all_buckets && claimed.buckets == member.buckets;
-    member.revision = claimed.revision + (same_list ? 0 : 1);
+    member.revision = claimed.revision;
   }
   merge_site_sets(own, {.members = {member}});
 }

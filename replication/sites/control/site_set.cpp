@@ -30,7 +30,20 @@ bool is_newer(const Member& a, const Member& b) {
   if (a.revision != b.revision || a.removed != b.removed) {
     return std::tie(a.revision, a.removed) > std::tie(b.revision, b.removed);
   }
-  return metadata::wire::encode(a) > metadata::wire::encode(b);
+  return std::tie(a.name, a.url, a.ca_pem, a.bytes_per_second) > std::tie(b.name, b.url, b.ca_pem, b.bytes_per_second);
+}
+
+bool has_newer_list(const Member& a, const Member& b) {
+  return std::tie(a.list_revision, a.all_buckets, a.buckets) > std::tie(b.list_revision, b.all_buckets, b.buckets);
+}
+
+Member merged(const Member& own, const Member& theirs) {
+  Member member = is_newer(theirs, own) ? theirs : own;
+  const Member& listed = has_newer_list(theirs, own) ? theirs : own;
+  member.all_buckets = listed.all_buckets;
+  member.buckets = listed.buckets;
+  member.list_revision = listed.list_revision;
+  return member;
 }
 
 }  // namespace
@@ -87,7 +100,8 @@ Result<> check_member(const Member& member) {
   for (const std::string& bucket : member.buckets) {
     if (!objects::check_bucket_name(bucket)) return invalid("invalid bucket name: " + bucket.substr(0, kUrlBytesMax));
   }
-  if (member.public_key.size() != kPublicKeyBytes || member.revision > kRevisionMax) {
+  if (member.public_key.size() != kPublicKeyBytes || member.revision > kRevisionMax ||
+      member.list_revision > member.revision) {
     return invalid(fmt::format("site {} has an invalid key or revision", member.name));
   }
   return {};
@@ -113,6 +127,7 @@ Result<> check_site_set(const SiteSet& set) {
 void set_removed(Member& member, bool removed) {
   member.removed = removed;
   member.revision = (member.revision / kRemovalStep + 1) * kRemovalStep;
+  member.list_revision = member.revision;
   if (!removed) return;
   member.ca_pem.clear();
   member.buckets.clear();
@@ -123,8 +138,8 @@ void merge_site_sets(SiteSet& own, const SiteSet& theirs) {
     const auto known = std::ranges::find(own.members, member.id, &Member::id);
     if (known == own.members.end()) {
       own.members.push_back(member);
-    } else if (known->public_key == member.public_key && is_newer(member, *known)) {
-      *known = member;
+    } else if (known->public_key == member.public_key) {
+      *known = merged(*known, member);
     }
   }
   if (std::tie(theirs.home.term, theirs.home.site) > std::tie(own.home.term, own.home.site)) own.home = theirs.home;

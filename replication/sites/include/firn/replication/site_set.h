@@ -29,6 +29,9 @@ struct Member {
   std::uint64_t bytes_per_second = 0;  ///< Limits what this site pulls. 0: no limit.
   std::uint64_t revision = 0;          ///< Where sites disagree about a member, the higher one wins.
   bool removed = false;
+  /// The `revision` that last changed the bucket list. The list is merged by it, because a site that has one may change
+  /// its other settings but not the list.
+  std::uint64_t list_revision = 0;
 
   /// Whether the site may have, and so read, a bucket of that name.
   bool takes(std::string_view bucket) const;
