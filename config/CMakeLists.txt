@@ -19,6 +19,8 @@ firn_library(config
     src/paths.cpp
     src/paths.h
     src/quantities.cpp
+    src/security.cpp
+    src/security.h
     src/sources.cpp
     src/sources.h
     src/text.cpp

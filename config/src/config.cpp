@@ -13,6 +13,7 @@
 #include "literal.h"
 #include "minio.h"
 #include "nodes.h"
+#include "security.h"
 #include "text.h"
 #include "values.h"
 
@@ -351,8 +352,8 @@ std::string to_string(erasure::Shape shape) { return std::to_string(shape.data) 
 Result<Config> understand(const Values& values) {
   Config config;
   for (const auto take : {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level,
-                          take_sizes, take_resources, take_tables, take_lifecycle, take_cluster, take_parity,
-                          take_default_buckets, take_server_url}) {
+                          take_sizes, take_resources, take_tables, take_lifecycle, take_security, take_cluster,
+                          take_parity, take_default_buckets, take_server_url}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;

@@ -120,12 +120,25 @@ Result<std::vector<Config::Node>> nodes_of_drives(const Values& values, std::uin
   return nodes;
 }
 
+std::string key_of_root(const std::string& user, const std::string& password) {
+  return to_hex(hmac_sha256(password, "firn cluster key 1\n" + user));
+}
+
+/// A key that was derived is named by its credential, as root:USER/PASSWORD. A user's name has no slash.
+void derive_previous_key(std::string& key) {
+  constexpr std::string_view kPrefix = "root:";
+  const auto slash = key.find('/');
+  if (!key.starts_with(kPrefix) || slash == std::string::npos) return;
+  key = key_of_root(key.substr(kPrefix.size(), slash - kPrefix.size()), key.substr(slash + 1));
+}
+
 Result<> take_key(const Values& values, Config& config) {
+  derive_previous_key(config.kms.previous_cluster_key);
   config.cluster->key = text_of(values, Key::cluster_key);
   const std::string variable(setting(Key::cluster_key).variable);
   // MinIO's nodes authenticate each other with the root credential.
   if (config.cluster->key.empty() && config.root && config.drives.empty() && has_minio_syntax(values, Key::drives)) {
-    config.cluster->key = to_hex(hmac_sha256(config.root->password, "firn cluster key 1\n" + config.root->user));
+    config.cluster->key = key_of_root(config.root->user, config.root->password);
     config.warnings.push_back(variable + " is not set, so the cluster key is derived from the root credential: " +
                               "changing that credential requires restarting all nodes together");
   }

@@ -31,7 +31,9 @@ Error invalid(const std::string& name, const std::string& why) {
 }
 
 /// MinIO's image presets its _FILE variables to these names, whether or not such files are mounted.
-bool is_preset(std::string_view path) { return path == "access_key" || path == "secret_key" || path == "config.env"; }
+bool is_preset(std::string_view path) {
+  return path == "access_key" || path == "secret_key" || path == "kms_master_key" || path == "config.env";
+}
 
 Result<> read_env_file(Variables& variables, Warnings& warnings) {
   const std::string name = "MINIO_CONFIG_ENV_FILE";

@@ -13,12 +13,12 @@ namespace {
 
 /// By the start of the variable's name: a protection that MinIO provides and Firn does not.
 constexpr auto kProtections = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"MINIO_KMS_", "encryption at rest"},
-    {"MINIO_SSE_", "encryption at rest"},
+    {"MINIO_KMS_AUTO_ENCRYPTION", "encryption without a bucket default"},
+    {"MINIO_KMS_", "encryption by MinIO's key service"},
+    {"MINIO_SSE_", "encryption by MinIO's key service"},
     {"MINIO_WORM", "write-once storage"},
-    {"MINIO_POLICY_PLUGIN_URL", "external authorization"},
-    {"MINIO_POLICY_OPA_URL", "external authorization"},
-    {"MINIO_IAM_OPA_URL", "external authorization"},
+    {"MINIO_POLICY_OPA_URL", "MinIO's former OPA interface"},
+    {"MINIO_IAM_OPA_URL", "MinIO's former OPA interface"},
     {"MINIO_INTERFACE", "binding to a network interface"},
 });
 
@@ -26,11 +26,6 @@ constexpr auto kProtections = std::to_array<std::pair<std::string_view, std::str
 std::string_view requested_protection(std::string_view name, std::string_view value) {
   const bool off = parse_boolean(value) == false;
   if (name == "MINIO_API_ROOT_ACCESS") return off ? "disabling the root credential" : "";
-  // MinIO's image presets this name, whether or not such a file is mounted.
-  if (name == "MINIO_KMS_SECRET_KEY_FILE" && value == "kms_master_key") {
-    std::error_code ignored;
-    if (!std::filesystem::exists(value, ignored)) return {};
-  }
   for (const auto& [start, protection] : kProtections) {
     if (name.starts_with(start) && !off) return protection;
   }
