@@ -75,7 +75,7 @@ test_default() {
   # clang-tidy takes half an hour for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
-  phase "S3, clients and tables" run_python_tests "${side_by_side[@]}" -m "not engines" s3 compat tables lifecycle sites upgrade
+  phase "S3, clients and tables" run_python_tests "${side_by_side[@]}" -m "not engines" s3 compat tables lifecycle sites identity upgrade
   phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" --smoke --engines engines fault cluster
   wait $checks || count_failure "build/compile-checks.log"
   grep -v '^\[[0-9]*/[0-9]*\]' build/compile-checks.log >&2
@@ -108,7 +108,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) test_full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
-    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites s3/test_limits.py ;;
+    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity s3/test_limits.py ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
     *)
       prepare_tests
@@ -130,6 +130,7 @@ cmd_nightly() {
   phase "table model, streaming" run_python_tests --full tables/test_model.py tables/test_streaming.py
   phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "sites, replication, import" run_python_tests --full --engines sites
+  phase "identity and encryption" run_python_tests --full --engines identity
   phase "build the previous release" check "$root/dev" earlier
   phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
   finish_results

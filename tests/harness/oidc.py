@@ -1,0 +1,87 @@
+"""An OpenID Connect provider on loopback: discovery, a key set, and tokens signed by its keys."""
+
+import base64
+import http.server
+import json
+import threading
+import time
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
+
+CLIENT_ID = "firn"
+
+
+def encode(raw):
+    return base64.urlsafe_b64encode(raw).rstrip(b"=").decode()
+
+
+def number(value, length=None):
+    return encode(value.to_bytes(length or (value.bit_length() + 7) // 8, "big"))
+
+
+def new_key(algorithm):
+    return ec.generate_private_key(ec.SECP256R1()) if algorithm == "ES256" else rsa.generate_private_key(65537, 2048)
+
+
+def public_members(key):
+    public = key.public_key().public_numbers()
+    if isinstance(key, rsa.RSAPrivateKey):
+        return {"kty": "RSA", "n": number(public.n), "e": number(public.e)}
+    return {"kty": "EC", "crv": "P-256", "x": number(public.x, 32), "y": number(public.y, 32)}
+
+
+def sign(key, algorithm, message):
+    if algorithm == "ES256":
+        parts = utils.decode_dss_signature(key.sign(message, ec.ECDSA(hashes.SHA256())))
+        return b"".join(part.to_bytes(32, "big") for part in parts)
+    pss = padding.PSS(padding.MGF1(hashes.SHA256()), 32)
+    return key.sign(message, pss if algorithm == "PS256" else padding.PKCS1v15(), hashes.SHA256())
+
+
+class Provider:
+    """Use it as a context manager. `keys` maps key ids to private keys; `requests` counts what it was asked."""
+
+    def __init__(self):
+        self.keys = {"rsa": new_key("RS256"), "ec": new_key("ES256")}
+        self.requests = 0
+        self.down = False
+        provider = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                provider.requests += 1
+                body = json.dumps(provider.document(self.path)).encode()
+                self.send_response(500 if provider.down else 200)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+            def log_message(self, *_):
+                pass
+
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.name = f"127.0.0.1:{self.server.server_port}/realm"  # As in ARNs and condition keys.
+        self.url = f"http://{self.name}"
+
+    def __enter__(self):
+        threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.server.shutdown()
+        self.server.server_close()
+
+    def document(self, path):
+        if path.endswith("/keys"):
+            return {"keys": [{"kid": name, "use": "sig", **public_members(key)} for name, key in self.keys.items()]}
+        return {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
+
+    def token(self, header=None, signer=None, **claims):
+        """A valid token for "alice", unless arguments say otherwise. A claim of None is left out."""
+        header = {"alg": "RS256", "kid": "rsa"} | (header or {})
+        claims = {"iss": self.url, "sub": "alice", "aud": CLIENT_ID, "exp": int(time.time()) + 3600} | claims
+        claims = {name: value for name, value in claims.items() if value is not None}
+        message = ".".join(encode(json.dumps(part).encode()) for part in (header, claims)).encode()
+        signature = signer(message) if signer else sign(self.keys[header["kid"]], header["alg"], message)
+        return f"{message.decode()}.{encode(signature)}"
