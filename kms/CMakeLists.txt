@@ -1,7 +1,15 @@
 # Master keys, bucket keys and the sealing of stored secrets.
 firn_library(kms
   SOURCES
-    skeleton.cpp
+    key_ring.cpp
+    key_ring.h
+    key_users.cpp
+    key_users.h
+    keys.cpp
+    master_keys.cpp
+    master_keys.h
+    vault.cpp
+    vault.h
   HEADERS
     include/firn/kms/keys.h
   DEPS base jobs metadata_client objects outbound

@@ -10,6 +10,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/metadata/sealed.h"
 #include "firn/node/offline/access.h"
 
 namespace firn::server {
@@ -26,6 +27,7 @@ constexpr std::size_t kUserChars = 20;
 constexpr std::size_t kPasswordChars = 40;
 
 constexpr std::string_view kVersionLine = "firn root 1\n";
+constexpr std::string_view kSealedLine = "firn sealed root 1\n";
 
 Error file_error(const std::filesystem::path& path) {
   return error(Errc::io_error, path.string() + ": " + std::strerror(errno));
@@ -39,6 +41,14 @@ Result<> write_all(int file, std::string_view text) {
     text.remove_prefix(static_cast<std::size_t>(written));
   }
   return fsync(file) == 0 ? Result<>{} : Result<>(Errc::io_error);
+}
+
+Task<std::string> stored_form(metadata::Client& metadata, Credential pair, bool seal) {
+  if (!seal) co_return encode_root(pair);
+  const Result<std::string> sealed = co_await metadata::seal_value(metadata, encode_root(pair));
+  if (sealed.code() == Errc::feature_level_required) co_return encode_root(pair);
+  if (!sealed) co_return sealed.error();
+  co_return std::string(kSealedLine) + *sealed;
 }
 
 }  // namespace
@@ -59,19 +69,34 @@ Result<Credential> decode_root(std::string_view value) {
 }
 
 Task<Credential> settle_root(metadata::Client& metadata, std::optional<Credential> given,
-                             std::function<Result<>(const Credential&)> announce) {
-  auto stored = co_await metadata.find_config(kRootEntry);
-  if (!stored && stored.error().code != Errc::not_found) co_return std::move(stored).error();
+                             std::function<Result<>(const Credential&)> announce, bool seal) {
+  const auto stored = co_await metadata.find_config(kRootEntry);
+  if (!stored && stored.error().code != Errc::not_found) co_return stored.error();
+  const bool is_sealed = stored && stored->starts_with(kSealedLine);
+  Result<std::string> plain = stored;
+  if (is_sealed) plain = co_await metadata::open_value(metadata, stored->substr(kSealedLine.size()));
+  Credential pair;
   if (given) {
-    const std::string value = encode_root(*given);
-    if (stored && *stored != value) log::warn("the configured root credential replaces a different, stored one");
-    if (!stored || *stored != value) CO_TRY(co_await metadata.put_config(std::string(kRootEntry), value));
-    co_return *std::move(given);
+    pair = *given;
+    if (plain && *plain != encode_root(pair))
+      log::warn("the configured root credential replaces a different, stored one");
+  } else if (stored) {
+    if (!plain)
+      co_return client_error(plain.error().code, "cannot open the stored root credential: " + plain.error().detail);
+    CO_TRY_LET(pair, decode_root(*plain));
+  } else {
+    pair = {random_text(kUserAlphabet, kUserChars), random_text(kPasswordAlphabet, kPasswordChars)};
+    CO_TRY(announce(pair));
   }
-  if (stored) co_return decode_root(*stored);
-  Credential pair{random_text(kUserAlphabet, kUserChars), random_text(kPasswordAlphabet, kPasswordChars)};
-  CO_TRY(announce(pair));
-  CO_TRY(co_await metadata.put_config(std::string(kRootEntry), encode_root(pair)));
+  if (plain && *plain == encode_root(pair) && is_sealed == seal) co_return pair;
+  Result<std::string> value = co_await stored_form(metadata, pair, seal);
+  if (value.code() == Errc::kms_unavailable && (given || stored)) {
+    log::warn("cannot seal the root credential: {}", value.error().detail);
+    if (!given) co_return pair;
+    value = std::string();  // The stored one may be another, which must not come back.
+  }
+  if (!value) co_return value.error();
+  if (stored.value_or("") != *value) CO_TRY(co_await metadata.put_config(std::string(kRootEntry), *value));
   co_return pair;
 }
 

@@ -16,6 +16,7 @@ firn_library(outbound
     s3/s3_client.cpp
     s3/signer.cpp
     s3/signer.h
+    shared_client.cpp
     transfer.cpp
     transfer.h
     url.cpp
@@ -23,6 +24,7 @@ firn_library(outbound
     include/firn/outbound/address_rule.h
     include/firn/outbound/client.h
     include/firn/outbound/s3_client.h
+    include/firn/outbound/shared_client.h
     include/firn/outbound/url.h
   DEPS base
   LINKS CURL::libcurl pugixml::pugixml Boost::json  # Boost::json only to match the precompiled headers.

@@ -10,6 +10,7 @@
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/sealed_entries.h"
 #include "round.h"
 #include "stream.h"
 
@@ -71,7 +72,7 @@ Task<std::size_t> Dispatcher::poll(metadata::GroupId group) {
 
 Task<> Dispatcher::load_targets() {
   const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  CO_TRY_LET(const auto page, co_await metadata_.read(query));
+  CO_TRY_LET(const auto page, co_await metadata::read_sealed(metadata_, query));
   if (gate_.closed()) co_return Unit{};
   targets_loaded_ = SteadyClock::now();
   for (auto& [name, lane] : lanes_) {

@@ -1,4 +1,5 @@
 #include "firn/events/targets.h"
+#include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
 
@@ -26,14 +27,13 @@ Error rejected(std::string message) { return client_error(Errc::invalid_request,
 Error unknown(const std::string& name) { return rejected("there is no event target " + name); }
 
 Task<metadata::Page<metadata::Entry>> list_entries(metadata::Client& metadata) {
-  return metadata.read(metadata::ListEntries{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)});
+  const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
+  return metadata::read_sealed(metadata, query);
 }
 
 Task<metadata::Revision> change_target(metadata::Client& metadata, EntryChange change) {
-  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   change.kind = kTargetKind;
-  command.changes.push_back(std::move(change));
-  return metadata::change_entries(metadata, std::move(command));
+  return metadata::change_sealed(metadata, std::move(change));
 }
 
 Task<std::vector<ConsumerStatus>> all_streams(metadata::Client& metadata) {

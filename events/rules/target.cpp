@@ -1,4 +1,5 @@
 #include "firn/events/target.h"
+#include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
 
@@ -38,7 +39,7 @@ std::string format_arn(std::string_view name, Target::Type type) {
 
 Task<std::optional<Target>> read_target(metadata::Client& metadata, std::string name) {
   const metadata::GetEntry query{metadata::kClusterScope, std::string(kTargetKind), std::move(name)};
-  CO_TRY_LET(const auto entry, co_await metadata.read(query));
+  CO_TRY_LET(const auto entry, co_await metadata::read_sealed(metadata, query));
   std::optional<Target> target;
   if (!entry) co_return target;
   CO_TRY_LET(target, metadata::decode_value<Target>(entry->value));

@@ -6,6 +6,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/sealed_entries.h"
 #include "firn/outbound/url.h"
 #include "responses.h"
 
@@ -59,16 +60,14 @@ Result<CatalogEntry> decode(const metadata::Entry& entry) {
 Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
   if (!is_valid_name(name)) co_return no_such_catalog(name);
   const metadata::GetEntry query{metadata::kClusterScope, std::string(kKind), name};
-  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await client.read(query));
+  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_sealed(client, query));
   if (!entry) co_return no_such_catalog(name);
   co_return *std::move(entry);
 }
 
 Task<metadata::Revision> change(metadata::Client& client, EntryChange one) {
-  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   one.kind = kKind;
-  command.changes.push_back(std::move(one));
-  return metadata::change_entries(client, std::move(command));
+  return metadata::change_sealed(client, std::move(one));
 }
 
 }  // namespace
@@ -102,7 +101,7 @@ Task<std::vector<CatalogEntry>> read_catalogs(metadata::Client& client) {
   std::vector<CatalogEntry> catalogs;
   metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kKind)};
   for (;;) {
-    CO_TRY_LET(const auto page, co_await client.read(query));
+    CO_TRY_LET(const auto page, co_await metadata::read_sealed(client, query));
     for (const metadata::Entry& entry : page.rows) {
       CO_TRY_LET(CatalogEntry catalog, decode(entry));
       catalogs.push_back(std::move(catalog));

@@ -1,7 +1,12 @@
 # OpenID Connect providers and Open Policy Agent.
 firn_library(federation
   SOURCES
-    skeleton.cpp
+    issuer_keys.cpp
+    issuer_keys.h
+    jwt.cpp
+    jwt.h
+    opa.cpp
+    web_tokens.cpp
   HEADERS
     include/firn/federation/federation.h
   DEPS base identity outbound policy

@@ -37,6 +37,7 @@ firn_fuzzer(fuzz_table_metadata SOURCES table_metadata.cpp DEPS iceberg_model)
 firn_fuzzer(fuzz_tier_contents SOURCES tier_contents.cpp PRIVATE_OF tier_mover)
 firn_fuzzer(fuzz_tier_object SOURCES tier_object.cpp PRIVATE_OF tier_store)
 firn_fuzzer(fuzz_version_documents SOURCES version_documents.cpp PRIVATE_OF gateway)
+firn_fuzzer(fuzz_web_token SOURCES web_token.cpp PRIVATE_OF federation)
 firn_fuzzer(fuzz_worker_messages SOURCES worker_messages.cpp DEPS iceberg_tasks)
 firn_fuzzer(fuzz_xml_body SOURCES xml_body.cpp PRIVATE_OF gateway)
 

@@ -8,6 +8,7 @@
 
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/sealed_entries.h"
 #include "firn/metadata/tiers.h"
 #include "firn/outbound/url.h"
 
@@ -80,10 +81,8 @@ Error no_such_tier(std::string_view name) {
 }
 
 Task<metadata::Revision> change(metadata::Client& client, EntryChange one) {
-  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   one.kind = metadata::kTierKind;
-  command.changes.push_back(std::move(one));
-  return metadata::change_entries(client, std::move(command));
+  return metadata::change_sealed(client, std::move(one));
 }
 
 }  // namespace
@@ -117,7 +116,7 @@ Result<TierSettings> normalize(std::string_view name, TierSettings settings) {
 Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
   if (!is_class_name(name)) co_return no_such_tier(name);
   const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), name};
-  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await client.read(query));
+  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_sealed(client, query));
   if (!entry) co_return no_such_tier(name);
   co_return *std::move(entry);
 }
@@ -126,7 +125,7 @@ Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client) {
   std::vector<metadata::Entry> entries;
   metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(metadata::kTierKind)};
   for (;;) {
-    CO_TRY_LET(const auto page, co_await client.read(query));
+    CO_TRY_LET(const auto page, co_await metadata::read_sealed(client, query));
     entries.insert(entries.end(), page.rows.begin(), page.rows.end());
     if (!page.truncated) co_return entries;
     query.start_after = page.rows.back().key;

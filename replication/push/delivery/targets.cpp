@@ -1,4 +1,5 @@
 #include "firn/push/targets.h"
+#include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
 
@@ -122,10 +123,8 @@ Task<Targets::Added> probe(metadata::Client& metadata, Target target) {
 }
 
 Task<> change_target(metadata::Client& metadata, EntryChange change) {
-  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   change.kind = kTargetKind;
-  command.changes.push_back(std::move(change));
-  CO_TRY(co_await metadata::change_entries(metadata, std::move(command)));
+  CO_TRY(co_await metadata::change_sealed(metadata, std::move(change)));
   co_return Unit{};
 }
 

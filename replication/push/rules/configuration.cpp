@@ -1,4 +1,5 @@
 #include "firn/push/configuration.h"
+#include "firn/metadata/sealed_entries.h"
 
 #include <algorithm>
 #include <array>
@@ -156,7 +157,7 @@ Task<std::string> read_identity(metadata::Client& metadata, BucketId bucket, con
 
 Task<TargetsByName> read_targets(metadata::Client& metadata) {
   const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  CO_TRY_LET(const auto page, co_await metadata.read(query));
+  CO_TRY_LET(const auto page, co_await metadata::read_sealed(metadata, query));
   TargetsByName targets;
   for (const metadata::Entry& entry : page.rows) {
     CO_TRY_LET(targets[entry.key], metadata::decode_value<Target>(entry.value));

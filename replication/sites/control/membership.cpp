@@ -6,6 +6,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/sealed.h"
 #include "firn/replication/site_set.h"
 
 namespace firn::replication {
@@ -19,7 +20,7 @@ constexpr int kAttemptsMax = 10;
 struct StoredMembership {
   SiteSet set;
   Uuid self;
-  std::string private_key;
+  std::string sealed_key;
   UnixMs local_before_ms = 0;
 };
 
@@ -46,7 +47,8 @@ Task<UnixMs> after_newest_bucket(metadata::Client& client) {
 
 Task<Membership> store(metadata::Client& client, Membership membership) {
   CO_TRY(check_site_set(membership.set));
-  const StoredMembership stored{membership.set, membership.self, membership.private_key, membership.local_before_ms};
+  CO_TRY_LET(const std::string sealed_key, co_await metadata::seal_value(client, membership.private_key));
+  const StoredMembership stored{membership.set, membership.self, sealed_key, membership.local_before_ms};
   metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   command.changes.push_back({.action = EntryChange::Action::put,
                              .kind = std::string(kMembershipKind),
@@ -67,9 +69,10 @@ Task<std::optional<Membership>> read_membership(metadata::Client& client) {
   if (std::ranges::count(stored.set.members, stored.self, &Member::id) != 1) {
     co_return error(Errc::corrupt, "the stored site set does not list this site");
   }
+  CO_TRY_LET(std::string private_key, co_await metadata::open_value(client, std::move(stored.sealed_key)));
   co_return std::optional(Membership{.set = std::move(stored.set),
                                      .self = stored.self,
-                                     .private_key = std::move(stored.private_key),
+                                     .private_key = std::move(private_key),
                                      .revision = entry->revision,
                                      .local_before_ms = stored.local_before_ms});
 }

@@ -18,10 +18,11 @@ namespace firn::server {
 
 /// Of a machine by itself: the given pair, else the stored one, else a new one. What is returned is stored; another
 /// that was stored is dead. A new one is handed to `announce` before it is stored, and not stored if that fails: nobody
-/// could ever learn it.
+/// could ever learn it. With `seal`, from feature level 2 on, it is stored sealed.
 Task<config::Config::Credential> settle_root(metadata::Client& metadata,
                                              std::optional<config::Config::Credential> given,
-                                             std::function<Result<>(const config::Config::Credential&)> announce);
+                                             std::function<Result<>(const config::Config::Credential&)> announce,
+                                             bool seal = false);
 
 /// Of a cluster's node: the given pair, which is stored nowhere, since what is stored goes to all nodes in clear.
 /// Removes what an earlier version has stored; a node that still runs one does without, and stores its own at its next

@@ -1,0 +1,102 @@
+#include "issuer_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/as_tuple.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+
+#include "firn/outbound/client.h"
+
+namespace firn::federation {
+namespace {
+
+using std::chrono::steady_clock;
+
+constexpr std::chrono::seconds kTimeout{5};
+constexpr std::chrono::seconds kAttemptPause{3};
+constexpr std::chrono::minutes kRefreshAge{10};
+/// While the issuer is down, its keys stay valid for this long.
+constexpr std::chrono::hours kAgeMax{1};
+constexpr std::chrono::milliseconds kWaitStep{10};
+constexpr unsigned kOk = 200;
+
+Error unavailable(std::string why) { return error(Errc::identity_provider_unavailable, std::move(why)); }
+
+Task<std::string> download(std::string text, std::string ca_pem) {
+  // Some issuers name a query in their jwks_uri.
+  const std::size_t query = std::min(text.find('?'), text.size());
+  const auto url = outbound::parse_url(std::string_view(text).substr(0, query));
+  if (!url) co_return unavailable(url.error().message);
+  const outbound::Target target{
+      .origin = url->origin, .ca_pem = std::move(ca_pem), .stall_timeout = kTimeout, .timeout = kTimeout};
+  const auto executor = co_await boost::asio::this_coro::executor;
+  outbound::Client client(executor, target);
+  const outbound::Request request{.path = url->path + text.substr(query)};
+  Result<outbound::Response> response = co_await client.send(request);
+  if (!response) co_return unavailable(response.error().detail);
+  if (response->status != kOk)
+    co_return unavailable(fmt::format("{} returned {}", url->origin.text(), response->status));
+  co_return std::move(response->body);
+}
+
+Task<KeySet> fetch_keys(identity::OidcProvider provider) {
+  const std::string issuer = issuer_url(provider.url);
+  CO_TRY_LET(const std::string text, co_await download(issuer + "/.well-known/openid-configuration", provider.ca_pem));
+  const boost::json::object discovery = parse_object(text);
+  if (issuer_url(text_of(discovery, "issuer")) != issuer)
+    co_return unavailable("its configuration names another issuer");
+  const std::string keys_url(text_of(discovery, "jwks_uri"));
+  if (issuer.starts_with("https:") && !keys_url.starts_with("https:"))
+    co_return unavailable("its jwks_uri is not https");
+  CO_TRY_LET(const std::string document, co_await download(keys_url, provider.ca_pem));
+  co_return parse_key_set(document);
+}
+
+}  // namespace
+
+std::string issuer_url(std::string_view url) {
+  return fmt::format("{}://{}", url.starts_with("http://") ? "http" : "https", issuer_name(url));
+}
+
+IssuerKeys::Step IssuerKeys::next_step(const std::string& name, const std::string& key_id) {
+  const Time now = steady_clock::now();
+  const std::lock_guard lock(mutex_);
+  Issuer& issuer = issuers_[name];
+  if (now - issuer.fetched > kAgeMax) issuer.keys = nullptr;
+  const bool has_key = issuer.keys && (key_id.empty() || std::ranges::count(*issuer.keys, key_id, &PublicKey::id) != 0);
+  if (issuer.fetching) return has_key ? Step::answer : Step::wait;
+  if (now < issuer.next_attempt || (has_key && now - issuer.fetched < kRefreshAge)) return Step::answer;
+  issuer.fetching = true;
+  return Step::fetch;
+}
+
+Task<std::shared_ptr<const KeySet>> IssuerKeys::find(identity::OidcProvider provider, std::string key_id) {
+  const std::string name = provider.url + "\n" + provider.ca_pem;
+  Step step = next_step(name, key_id);
+  for (; step == Step::wait; step = next_step(name, key_id)) {
+    const auto executor = co_await boost::asio::this_coro::executor;
+    boost::asio::steady_timer timer(executor, kWaitStep);
+    co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
+  }
+  Result<KeySet> fetched;
+  if (step == Step::fetch) fetched = co_await fetch_keys(provider);
+  const std::lock_guard lock(mutex_);
+  Issuer& issuer = issuers_[name];
+  if (step == Step::fetch) {
+    issuer.fetching = false;
+    issuer.next_attempt = steady_clock::now() + kAttemptPause;
+    if (fetched) {
+      issuer.keys = std::make_shared<const KeySet>(*std::move(fetched));
+      issuer.fetched = steady_clock::now();
+    } else {
+      issuer.problem = fmt::format("cannot fetch the keys of {}: {}", provider.url, fetched.error().detail);
+    }
+  }
+  if (!issuer.keys) co_return unavailable(issuer.problem);
+  co_return issuer.keys;
+}
+
+}  // namespace firn::federation
