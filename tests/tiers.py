@@ -34,7 +34,7 @@ SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
 
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
-    r"docker compose:|this machine has no IPv6|no MinIO:|only with --engines|\./dev earlier builds it")
+    r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault):|only with --engines|\./dev earlier builds it")
 CAP_SYS_ADMIN = 21
 
 

@@ -53,7 +53,7 @@ tls_key: /etc/firn/tls.key
 | path | `~/firn`, `${HOME}/firn`, `"/mnt/disk1/"` | Surrounding white space, quotes and a trailing slash are removed. A pattern such as `{1..4}` or `*` is rejected. |
 | secret | `FIRN_ROOT_PASSWORD_FILE=/run/secrets/password` | Surrounding white space is removed. Quotes in a variable or a secret file are part of the secret, with a warning. |
 
-Each of the four secrets (root user, root password, metrics token, cluster key) can come from a file: append `_FILE` to the variable's name.
+Each secret (a setting without a flag) can come from a file: append `_FILE` to the variable's name.
 A relative file name is looked up in `/run/secrets` first.
 
 The YAML file, `MINIO_CONFIG_ENV_FILE` and secret files may be UTF-8 or UTF-16, with or without a byte order mark, with LF, CRLF or CR line

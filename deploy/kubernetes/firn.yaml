@@ -156,6 +156,9 @@ spec:
             - name: FIRN_ROOT_PASSWORD
               valueFrom:
                 secretKeyRef: {name: firn, key: rootPassword}
+            - name: FIRN_MASTER_KEY
+              valueFrom:
+                secretKeyRef: {name: firn, key: masterKey, optional: true}
           ports:
             - name: s3
               containerPort: 9000

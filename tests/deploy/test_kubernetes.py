@@ -68,6 +68,8 @@ def value_of(entry):
     if "value" in entry:
         return entry["value"]
     source = entry["valueFrom"]
+    if source.get("secretKeyRef", {}).get("optional"):
+        return ""
     return SECRETS[source["secretKeyRef"]["key"]] if "secretKeyRef" in source else ""  # A label that no pod has yet.
 
 

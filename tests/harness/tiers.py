@@ -3,40 +3,25 @@
 A test module gets the fixture with `make_tier = tiers.make_tier`, after `from harness import tiers`.
 """
 
-import fcntl
-import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import time
 
 import pytest
 
+from harness.conda import find_program
 from harness.firn import Firn
-from harness.server import REPOSITORY, FirnServer, free_port
+from harness.server import FirnServer, free_port
 
 CREDENTIALS = ("tier-access-key", "tier-secret-key-that-is-never-shown")
-MINIO_FOLDER = REPOSITORY / "build" / "minio"
 MINIO_PACKAGES = ["minio-server", "minio-client"]
 NO_MINIO = "no MinIO: put minio on the PATH, name it in MINIO_BINARY, or install micromamba"
 
 
 def find_minio():
     """The path of the server, installed from conda-forge if necessary. None if there can be none."""
-    if found := os.environ.get("MINIO_BINARY") or shutil.which("minio"):
-        return pathlib.Path(found)
-    if not shutil.which("micromamba"):
-        return None
-    MINIO_FOLDER.parent.mkdir(exist_ok=True)
-    with open(MINIO_FOLDER.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (MINIO_FOLDER / "installed").exists():
-            shutil.rmtree(MINIO_FOLDER, ignore_errors=True)
-            subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", MINIO_FOLDER, "--override-channels",
-                            "--channel", "conda-forge", *MINIO_PACKAGES], check=True)
-            (MINIO_FOLDER / "installed").touch()
-    return MINIO_FOLDER / "bin" / "minio"
+    return find_program("minio", MINIO_PACKAGES)
 
 
 class MinioServer(FirnServer):

@@ -34,6 +34,8 @@ rootUser: ""
 rootPassword: ""
 # What the nodes prove to each other: 16 characters or more, random.
 clusterKey: ""
+# Optional, also in `existingSecret`: NAME:BASE64 enables encryption at rest (docs/operations/keys.md).
+masterKey: ""
 existingSecret: ""
 
 persistence:

@@ -149,6 +149,9 @@ spec:
             - name: FIRN_ROOT_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: rootPassword}
+            - name: FIRN_MASTER_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ include "firn.secret" . }}, key: masterKey, optional: true}
             {{- range $variable, $value := .Values.environment }}
             - name: {{ $variable }}
               {{- $secret := regexMatch "_(USER|PASSWORD|TOKEN|KEY)$" $variable }}
