@@ -53,6 +53,7 @@ JsonTask promote_site(const RouteRequest&, const replication::Services&);
 JsonTask resume_site_maintenance(const RouteRequest&, const replication::Services&);
 JsonTask resync_site(const RouteRequest&, const replication::Services&);
 JsonTask skip_site_version(const RouteRequest&, const replication::Services&);
+JsonTask block_site_key(const RouteRequest&, const replication::Services&);
 JsonTask verify_site(const RouteRequest&, const replication::Services&);
 JsonTask list_replication_targets(const RouteRequest&, push::Pusher&);
 JsonTask add_replication_target(const RouteRequest&, push::Pusher&);
@@ -179,6 +180,7 @@ constexpr Route kRoutes[]{
     {"POST", "site/resume", "firn:ResumeSiteMaintenance", respond<resume_site_maintenance>},
     {"POST", "site/resync", "firn:ResyncSite", respond<resync_site>},
     {"POST", "site/skip", "firn:SkipSiteVersion", respond<skip_site_version>},
+    {"POST", "site/block", "firn:BlockSiteKey", respond<block_site_key>},
     {"POST", "site/verify", "firn:VerifySite", respond<verify_site>},
     {"GET", "replication-targets", "firn:ListReplicationTargets", respond<list_replication_targets>},
     {"PUT", "replication-targets/{name}", "firn:AddReplicationTarget", respond<add_replication_target>},

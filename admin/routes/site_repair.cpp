@@ -3,6 +3,7 @@
 
 #include "firn/base/try.h"
 #include "firn/metadata/versions.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/repair.h"
 #include "route.h"
 
@@ -31,6 +32,15 @@ Task<boost::json::object> skip_site_version(const RouteRequest& request, const r
   CO_TRY_LET(const auto skipped, co_await replication::skip_stuck_version(services, bucket));
   boost::json::object result{
       {"bucket", bucket}, {"key", skipped.key}, {"version_id", metadata::to_string(skipped.version)}};
+  co_return result;
+}
+
+Task<boost::json::object> block_site_key(const RouteRequest& request, const replication::Services& services) {
+  const std::string key = request.http.parameter("key");
+  if (key.empty()) co_return client_error(Errc::invalid_argument, "The parameter \"key\" is required.");
+  const bool is_blocked = request.http.parameter("undo") != "true";
+  CO_TRY(co_await replication::block_key(services, key, is_blocked));
+  boost::json::object result{{"key", key}, {"blocked", is_blocked}};
   co_return result;
 }
 

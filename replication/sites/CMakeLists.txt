@@ -2,7 +2,7 @@
 firn_library(replication
   HEADERS
     include/firn/replication/services.h
-  DEPS base hash gateway jobs metadata_client objects outbound
+  DEPS base hash gateway identity jobs metadata_client objects outbound
   LINKS OpenSSL::Crypto
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
@@ -10,6 +10,7 @@ add_subdirectory(control)
 add_subdirectory(failover)
 add_subdirectory(feed)
 add_subdirectory(follower)
+add_subdirectory(identity)
 add_subdirectory(retirement)
 add_subdirectory(transport)
 add_subdirectory(verify)

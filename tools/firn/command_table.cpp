@@ -18,7 +18,7 @@ extern const Command kSiteAdd, kSiteSet, kSiteRemove;
 extern const Command kSiteStatus;
 extern const Command kSiteVerify;
 extern const Command kSiteSwitchover, kSitePromote, kSiteResume;
-extern const Command kSiteResync, kSiteSkip;
+extern const Command kSiteResync, kSiteSkip, kSiteBlock;
 extern const Command kReplicationTargetAdd, kReplicationTargetList, kReplicationTargetResync, kReplicationTargetRemove;
 extern const Command kImport;
 extern const Command kCompletion, kManual;
@@ -98,6 +98,7 @@ constexpr std::array kCommands{
     &kSiteResume,
     &kSiteResync,
     &kSiteSkip,
+    &kSiteBlock,
     &kReplicationTarget,
     &kReplicationTargetAdd,
     &kReplicationTargetList,

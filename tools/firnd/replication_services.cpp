@@ -8,10 +8,15 @@
 
 namespace firn::server {
 
-ReplicationServices::ReplicationServices(Node& node)
+ReplicationServices::ReplicationServices(Node& node, identity::Directory& directory)
     : node_(node),
       peers_(node.runtime(), node.store().metadata()),
-      services_{.runtime = node.runtime(), .store = node.store(), .metadata = node.store().metadata(), .peers = peers_},
+      identities_(directory),
+      services_{.runtime = node.runtime(),
+                .store = node.store(),
+                .metadata = node.store().metadata(),
+                .peers = peers_,
+                .identities = identities_},
       service_(services_, calls_),
       followers_(services_),
       reconciler_(services_, followers_),
@@ -21,6 +26,7 @@ ReplicationServices::ReplicationServices(Node& node)
   replication::serve_verification(calls_, services_);
   replication::serve_summaries(calls_, services_);
   replication::serve_failover(calls_, services_);
+  replication::serve_identities(calls_, services_);
 }
 
 void ReplicationServices::start() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "firn/identity/replication.h"
 #include "firn/import/importer.h"
 #include "firn/push/pusher.h"
 #include "firn/replication/followers.h"
@@ -14,7 +15,7 @@ class Node;
 /// Site replication, replication rules and imports of an open node. Must outlive the job runner's last step.
 class ReplicationServices {
  public:
-  explicit ReplicationServices(Node& node);
+  ReplicationServices(Node& node, identity::Directory& directory);
 
   /// From the main thread, before the node serves requests.
   void start();
@@ -29,6 +30,7 @@ class ReplicationServices {
  private:
   Node& node_;
   replication::Peers peers_;
+  const identity::Replication identities_;
   const replication::Services services_;
   replication::Calls calls_;
   replication::SiteService service_;

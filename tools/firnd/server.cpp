@@ -257,7 +257,7 @@ void Process::create_buckets() {
 
 /// Before the other jobs start: a former writer must first learn that it is fenced.
 void Process::start_replication() {
-  replication_.emplace(node_);
+  replication_.emplace(node_, security_.directory());
   gateway_->mount(replication_->mount());
   replication_->start();
 }

@@ -10,6 +10,7 @@
 #include "control/site_view.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 #include "firn/replication/site_admin.h"
 
@@ -234,6 +235,7 @@ Task<std::uint64_t> detach_site(const Services& services, const Membership& memb
   CO_TRY_LET(const auto records, co_await list_deleted(services.metadata));
   for (const DeletedRecord& record : records) CO_TRY(co_await forget_deleted(services.metadata, record));
   for (const Member& peer : membership.set.members) CO_TRY(co_await forget_contact(services.metadata, peer.id));
+  CO_TRY(co_await detach_identities(services));
   CO_TRY_LET(const Membership last, co_await require_membership(services.metadata));
   CO_TRY(co_await delete_membership(services.metadata, last));
   log::info("this site has left its set");

@@ -15,6 +15,7 @@
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 #include "firn/replication/site_admin.h"
 
@@ -254,9 +255,11 @@ Task<std::string> accept_pairing(const Services& services, std::string_view mess
   CO_TRY_LET(const auto membership, co_await read_membership(client));
   JoinResponse response;
   CO_TRY_LET(response.member, plan_member(request, membership));
+  CO_TRY(co_await check_no_own_identities(services, response.member));
   if (request.commit) {
     CO_TRY_LET(response.member, co_await join(client, request, response.member));
     CO_TRY(co_await note_first_contact(client, request.inviter));
+    if (response.member.all_buckets) CO_TRY(co_await expect_identities(services, *request.set.find(request.inviter)));
   } else {
     CO_TRY(co_await check_way_back(request));
     CO_TRY_LET(response.occupied, co_await list_occupied(client, response.member));

@@ -17,6 +17,7 @@
 #include "control/site_pass.h"
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -107,6 +108,15 @@ Task<> fence_written_buckets(const Services& services) {
   co_return co_await run_all(services.runtime, std::move(tasks));
 }
 
+/// So that a key that was revoked while this site was down does not work for a moment.
+Task<> copy_identities(const Services& services) {
+  CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
+  if (!membership || membership->set.home.site == membership->self) co_return Unit{};
+  IdentityPass pass(services);
+  CO_TRY(co_await pass.run(*membership));
+  co_return Unit{};
+}
+
 }  // namespace
 
 struct Reconciler::State {
@@ -115,8 +125,10 @@ struct Reconciler::State {
   PeerWatch watch;
   SiteMetrics::Labelled labelled = {};
   std::optional<Result<>> fenced_at_start = {};
+  std::optional<Result<>> copied_at_start = {};
 
   boost::asio::awaitable<void> fence() { fenced_at_start = co_await fence_written_buckets(services); }
+  boost::asio::awaitable<void> copy() { copied_at_start = co_await copy_identities(services); }
 
   Task<std::size_t> pass_over(metadata::GroupId group, const Membership& membership) {
     const Views views = watch.views();
@@ -137,6 +149,13 @@ struct Reconciler::State {
     co_await repeat(run, duty);
     co_await pass.stop();
     co_await watch.release();
+    co_return Unit{};
+  }
+
+  Task<> keep_identities(jobs::Run& run) {
+    IdentityPass pass(services);
+    const Duty duty{"site-identities", std::bind_front(&IdentityPass::run, &pass)};
+    co_await repeat(run, duty);
     co_return Unit{};
   }
 
@@ -174,7 +193,10 @@ Task<> Reconciler::fence_at_start() {
   State& state = *state_;
   const auto deadline = steady_clock::now() + kStartTimeout;
   spawn_quiet(state.services.runtime.io(0), state.fence());
-  const auto is_over = [&state, deadline] { return state.fenced_at_start || steady_clock::now() >= deadline; };
+  spawn_quiet(state.services.runtime.io(0), state.copy());
+  const auto is_over = [&state, deadline] {
+    return (state.fenced_at_start && state.copied_at_start) || steady_clock::now() >= deadline;
+  };
   co_await wait_until(state.services.runtime, is_over);
   co_return state.fenced_at_start.value_or(error(Errc::request_timeout, "the metadata did not respond in time"));
 }
@@ -182,6 +204,7 @@ Task<> Reconciler::fence_at_start() {
 void Reconciler::start(jobs::Runner& runner) {
   runner.add(state_->job("site-buckets", jobs::Scope::group_leader, &State::keep_buckets));
   runner.add(state_->job("site-peers", jobs::Scope::cluster_leader, &State::keep_peers));
+  runner.add(state_->job("site-identities", jobs::Scope::cluster_leader, &State::keep_identities));
   runner.add(state_->job("site-metrics", jobs::Scope::cluster_leader, &State::keep_metrics));
 }
 

@@ -1,9 +1,11 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "control/status.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/site_admin.h"
 
 namespace firn::replication {
@@ -54,6 +56,13 @@ json::object to_json(const LocalBucket& bucket) {
   return {{"name", bucket.name}, {"reason", bucket.reason}, {"returned", bucket.returned}};
 }
 
+json::object to_json(const IdentityStatus& site) {
+  return {{"site", site.site},
+          {"state", site.state},
+          {"lag_changes", or_null(site.lag_changes)},
+          {"blocked_keys", json::array(site.blocked_keys.begin(), site.blocked_keys.end())}};
+}
+
 json::object to_json(const BucketStatus& bucket);
 
 template <class Row>
@@ -76,8 +85,14 @@ json::object to_json(const BucketStatus& bucket) {
 Task<json::object> site_status_json(const Services& services) {
   CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
   SiteStatus status{.now_ms = system_clock_source().now_unix_ms()};
+  std::vector<IdentityStatus> identities;
   if (membership) {
     CO_TRY_LET(status, co_await read_status(services, *membership));
+    std::vector<Uuid> reachable;
+    for (const MemberStatus& site : status.sites) {
+      if (site.reachable) reachable.push_back(site.member.id);
+    }
+    CO_TRY_LET(identities, co_await read_identity_status(services, *membership, std::move(reachable)));
   }
   co_return json::object{{"site", status.site},
                          {"home", status.home},
@@ -85,6 +100,7 @@ Task<json::object> site_status_json(const Services& services) {
                          {"now_unix_ms", status.now_ms},
                          {"sites", to_array(status.sites)},
                          {"buckets", to_array(status.buckets)},
+                         {"identities", to_array(identities)},
                          {"not_replicated", to_array(status.not_replicated)}};
 }
 

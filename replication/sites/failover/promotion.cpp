@@ -13,6 +13,7 @@
 #include "firn/base/log.h"
 #include "firn/metadata/former_replicas.h"
 #include "firn/replication/failover.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -131,6 +132,7 @@ class Promoter {
     if (bucket_.empty()) CO_TRY(co_await take_home());
     if (!report.buckets.empty()) log::warn("forced promotion: this site now writes {} buckets", report.buckets.size());
     CO_TRY(co_await announce(report));
+    if (bucket_.empty()) CO_TRY(co_await take_over_identities(services_, membership_, reachable_peers()));
     co_return report;
   }
 
@@ -154,6 +156,14 @@ class Promoter {
       }
     }
     co_return Unit{};
+  }
+
+  std::vector<Member> reachable_peers() const {
+    std::vector<Member> reachable;
+    for (const Peer& peer : peers_) {
+      if (peer.reply.summary) reachable.push_back(peer.reply.peer);
+    }
+    return reachable;
   }
 
   /// The followers pull from the most advanced site in reach by themselves.

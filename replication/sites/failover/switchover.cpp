@@ -7,7 +7,9 @@
 
 #include "failover/selection.h"
 #include "firn/base/log.h"
+#include "firn/identity/replication.h"
 #include "firn/replication/failover.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -111,7 +113,13 @@ class Handover {
       const auto theirs = index.find(bound.binding.uuid);
       if (target_.takes(bound.binding.name)) CO_TRY(add(bound, theirs == index.end() ? nullptr : theirs->second));
     }
-    const bool awaits_home = membership_.set.home.site == target_.id && summary->set.home.site != target_.id;
+    const bool gave_home = membership_.set.home.site == target_.id;
+    bool awaits_home = gave_home && summary->set.home.site != target_.id;
+    if (moves_home() || (gave_home && request_.bucket.empty())) {
+      CO_TRY_LET(const IdentityRole role, co_await read_identity_role(services_, membership_, target_));
+      if (moves_home() && role != IdentityRole::copy) progress_.syncing.emplace_back("(users and keys)");
+      awaits_home = awaits_home || (gave_home && role == IdentityRole::copy);
+    }
     progress_.state = next_state(awaits_home);
     co_return Unit{};
   }
@@ -188,7 +196,8 @@ void merge(SwitchoverProgress& sum, const SwitchoverProgress& part) {
 /// One step at the target: it asks the writers of its replicas, and the home, to take theirs.
 Task<SwitchoverProgress> take_over(const Services& services, const Membership& membership, RequestSwitchover request) {
   std::set<Uuid> writers;
-  if (request.bucket.empty() && membership.own().all_buckets) writers.insert(membership.set.home.site);
+  const bool takes_home = request.bucket.empty() && membership.own().all_buckets;
+  if (takes_home) writers.insert(membership.set.home.site);
   CO_TRY_LET(const BoundBuckets own, co_await select_followed(services.metadata, membership.own(), request.bucket));
   SwitchoverProgress sum;
   for (const BoundBucket& bound : own) {
@@ -202,6 +211,10 @@ Task<SwitchoverProgress> take_over(const Services& services, const Membership& m
     writers.insert((arriving ? bound.binding.terms.back() : highest_term(bound.binding)).writer.id);
   }
   writers.erase(membership.self);
+  if (takes_home && membership.set.home.site == membership.self) {
+    CO_TRY_LET(const identity::Standing standing, co_await services.identities.standing());
+    if (standing.source.manager != Uuid{}) sum.state = State::handed_over;
+  }
   const CallOptions options{.timeout = 20s};
   for (const Uuid& id : writers) {
     const Member* writer = membership.set.find(id);

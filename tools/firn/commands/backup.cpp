@@ -65,6 +65,7 @@ Report render_restore(const boost::json::object& restored, const Arguments&) {
     lines +=
         fmt::format("Start node {} now. The other nodes must have no metadata, and copy it from this node.\n", node);
   }
+  lines += "All temporary credentials have ended. Repeat any revocation of users or keys made after the backup.\n";
   return {lines + "After firnd has started, run 'firn verify' to list the objects whose data is missing.\n"};
 }
 

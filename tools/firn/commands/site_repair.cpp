@@ -17,6 +17,10 @@ constexpr Option kResyncOptions[]{
     {"--refetch", Option::Kind::flag, "", "Transfer all bytes again. Use it when the replica's bytes are damaged."},
 };
 constexpr Option kSkipOptions[]{kBucket};
+constexpr Option kBlockOptions[]{
+    {"--key", Option::Kind::text, "ACCESS_KEY", "The access key.", true},
+    {"--undo", Option::Kind::flag, "", "End the block."},
+};
 
 Result<object> request_resync(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "POST", "site/resync",
@@ -42,6 +46,17 @@ Report render_skip(const object& result, const Arguments&) {
                       text_at(result, "bucket"), text_at(result, "version_id"), text_at(result, "key"))};
 }
 
+Result<object> request_block(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "site/block",
+              {{"key", arguments.text("--key")}, {"undo", arguments.flag("--undo") ? "true" : "false"}});
+}
+
+Report render_block(const object& result, const Arguments&) {
+  const std::string key = text_at(result, "key");
+  if (!flag_at(result, "blocked")) return {fmt::format("This site no longer blocks the access key {}.\n", key)};
+  return {fmt::format("The access key {} is blocked at this site only. Revoke it at the home site too.\n", key)};
+}
+
 }  // namespace
 
 extern const Command kSiteResync{
@@ -63,5 +78,13 @@ extern const Command kSiteSkip{
     .details =
         "Run it at the replica. It skips only the version that the status names. A table that needs this version "
         "does not open at the replica."};
+
+extern const Command kSiteBlock{
+    .name = "site block",
+    .summary = "Block an access key and its sessions at this site only.",
+    .options = kBlockOptions,
+    .request = request_block,
+    .render = render_block,
+    .details = "Use it at a site that cannot reach the home site, and so does not learn of a revocation."};
 
 }  // namespace firn::cli

@@ -128,6 +128,25 @@ std::string local_text(const object& status) {
   return "\n" + table.text() + more;
 }
 
+std::string identities_text(const object& status, std::string& notes) {
+  const auto sites = array_at(status, "identities");
+  if (sites.empty()) return {};
+  Table table({"USERS AND KEYS AT", "STATE", "LAG"});
+  for (const auto& each : sites) {
+    const object& row = each.as_object();
+    const std::string site = text_at(row, "site");
+    table.add({site, state_text(row), lag_text(row)});
+    if (text_at(row, "state") == "conflict") {
+      notes +=
+          fmt::format("Site {} keeps users, keys or policies of its own; delete them there to get the home's\n", site);
+    }
+    for (const auto& key : array_at(row, "blocked_keys")) {
+      notes += fmt::format("Site {} blocks the access key {}\n", site, std::string_view(key.as_string()));
+    }
+  }
+  return "\n" + table.text();
+}
+
 Result<object> request_status(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "sites");
 }
@@ -137,6 +156,7 @@ Report render_status(const object& status, const Arguments&) {
   std::string notes;
   std::string text = sites_text(status, notes);
   text += "\n" + buckets_text(status, notes) + local_text(status);
+  text += identities_text(status, notes);
   return {notes.empty() ? text : text + "\n" + notes};
 }
 

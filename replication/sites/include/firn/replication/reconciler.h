@@ -16,7 +16,8 @@ class Reconciler {
   Reconciler(const Services& services, Followers& followers);
   ~Reconciler();
 
-  /// Asks the peers once for higher terms, before this node accepts writes. Waits a few seconds at most.
+  /// Asks the peers once for higher terms and newer identities, before this node serves requests. Waits a few seconds
+  /// at most.
   Task<> fence_at_start();
   void start(jobs::Runner& runner);
 

@@ -3,6 +3,9 @@
 #include "firn/base/runtime.h"
 #include "firn/metadata/client.h"
 
+namespace firn::identity {
+class Replication;
+}
 namespace firn::objects {
 class Store;
 }
@@ -17,6 +20,7 @@ struct Services {
   objects::Store& store;
   metadata::Client& metadata;
   Peers& peers;
+  const identity::Replication& identities;
 };
 
 }  // namespace firn::replication
