@@ -3,6 +3,7 @@
 firn_library(metadata_client
   SOURCES
     src/checksum.cpp
+    src/ciphertext.cpp
     src/entries.cpp
     src/model.cpp
     src/table_queue.cpp
@@ -12,6 +13,7 @@ firn_library(metadata_client
     include/firn/metadata/catalog.h
     include/firn/metadata/table_locations.h
     include/firn/metadata/checksum.h
+    include/firn/metadata/ciphertext.h
     include/firn/metadata/client.h
     include/firn/metadata/encryption.h
     include/firn/metadata/entries.h

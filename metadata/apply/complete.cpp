@@ -6,6 +6,7 @@
 #include "firn/base/digest.h"
 #include "firn/hash/checksum.h"
 #include "firn/metadata/checksum.h"
+#include "firn/metadata/ciphertext.h"
 #include "rows/bytes.h"
 #include "rows/proto_codec.h"
 #include "rows/record.h"
@@ -122,16 +123,22 @@ Checksum checksum_of(const Upload& upload, const std::vector<const StoredPart*>&
 Result<Object> assemble(const Context& context, const CompleteUpload& complete, const Upload& upload,
                         const std::vector<const StoredPart*>& parts) {
   Object object{.order = context.order, .modified_ms = context.now_ms, .attributes = upload.attributes};
+  const EncryptionMode mode = upload.attributes.encryption.mode;
   for (const StoredPart* stored : parts) {
     const Part& part = stored->part;
     if (part.size_bytes < kPartBytesMin && stored != parts.back()) {
       return error(Errc::entity_too_small, "part " + std::to_string(part.number));
     }
+    if (!check_cipher(mode, part.size_bytes, part.cipher)) {
+      return error(Errc::invalid_part, "part " + std::to_string(part.number) + " is not encrypted like its upload");
+    }
     object.size_bytes += part.size_bytes;
+    object.cipher.insert(object.cipher.end(), part.cipher.begin(), part.cipher.end());
     object.slices.insert(object.slices.end(), part.slices.begin(), part.slices.end());
     object.parts.push_back({.number = part.number, .size_bytes = part.size_bytes, .checksum = part.checksum.value});
   }
   if (object.size_bytes > kObjectBytesMax) return Errc::entity_too_large;
+  TRY(check_cipher(mode, object.size_bytes, object.cipher));
   if (complete.expected_size && *complete.expected_size != object.size_bytes) {
     return client_error(Errc::invalid_request, "The object's size is not the one given in x-amz-mp-object-size.");
   }
@@ -199,7 +206,8 @@ Answer apply(Context& context, CompleteUpload&& complete) {
                    .key = complete.key,
                    .completed = {.committed = {object.order, object.modified_ms, object.etag, object.version},
                                  .checksum = object.checksum,
-                                 .size_bytes = object.size_bytes}};
+                                 .size_bytes = object.size_bytes,
+                                 .encryption = object.attributes.encryption}};
   TRY(remember(context, complete.upload, row));
   return AnswerValue(std::move(row.completed));
 }

@@ -1,6 +1,7 @@
 #include "apply/context.h"
 #include "apply/extents.h"
 #include "changes/change_log.h"
+#include "firn/metadata/ciphertext.h"
 #include "rows/record.h"
 #include "versions/object_lock.h"
 #include "versions/version_rows.h"
@@ -25,6 +26,7 @@ Answer apply(Context& context, CreateUpload&& create) {
   TRY(expect_writable(context, create.bucket));
   std::uint8_t storage_class = 0;
   if (!storage_class_number(create.upload.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
+  TRY(check_cipher(create.upload.attributes.encryption.mode, 0, {}));
   if (has_lock(create.upload.attributes)) {
     TRY_LET(const Versioning versioning, load_versioning(context.state, create.bucket));
     TRY(check_requested_lock(versioning, create.upload.attributes, context.command_ms));
@@ -48,6 +50,7 @@ Answer apply(Context& context, PutPart&& put) {
   const std::uint32_t number = put.part.number;
   if (number < 1 || number > kPartNumberMax) return error(Errc::invalid_argument, "part " + std::to_string(number));
   if (!valid_etag(put.part.etag)) return error(Errc::invalid_argument, "entity tag " + put.part.etag);
+  TRY(check_cipher(upload.attributes.encryption.mode, put.part.size_bytes, put.part.cipher));
 
   const std::string row = keys::part(put.upload, number);
   std::string value;
@@ -58,7 +61,7 @@ Answer apply(Context& context, PutPart&& put) {
     replaced = std::move(old);
   }
   StoredPart stored{.part = std::move(put.part), .order = context.order};
-  TRY_LET(stored.part.slices, take_body(context, std::move(put.body), stored.part.size_bytes));
+  TRY_LET(stored.part.slices, take_body(context, std::move(put.body), stored.part.stored_bytes()));
   stored.part.modified_ms = context.now_ms;
   TRY(hold(context, holder_of(stored), stored.part.slices));
   if (replaced) TRY(release(context, holder_of(*replaced), replaced->part.slices));

@@ -3,6 +3,7 @@
 #include "apply/context.h"
 #include "apply/extents.h"
 #include "changes/change_log.h"
+#include "firn/metadata/ciphertext.h"
 #include "rows/record.h"
 #include "versions/key_versions.h"
 #include "versions/object_lock.h"
@@ -16,7 +17,7 @@ Result<> check_form(const PutObject& put) {
   std::uint8_t storage_class = 0;
   if (!valid_etag(put.etag)) return error(Errc::invalid_argument, "entity tag " + put.etag);
   if (!storage_class_number(put.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
-  return {};
+  return check_cipher(put.attributes.encryption.mode, put.size_bytes, put.cipher);
 }
 
 Committed committed(const Object& object) { return {object.order, object.modified_ms, object.etag, object.version}; }
@@ -28,7 +29,7 @@ Answer put_object(Context& context, PutObject&& put) {
   TRY_LET(std::optional<Object> current, load_object(context, put.bucket, put.key));
   TRY(check_conditions(put.conditions, current ? &*current : nullptr));
   TRY(check_form(put));
-  TRY_LET(std::vector<Slice> slices, take_body(context, std::move(put.body), put.size_bytes));
+  TRY_LET(std::vector<Slice> slices, take_body(context, std::move(put.body), stored_bytes(put.size_bytes, put.cipher)));
   Object object{.order = context.order,
                 .size_bytes = put.size_bytes,
                 .modified_ms = context.now_ms,
@@ -36,7 +37,8 @@ Answer put_object(Context& context, PutObject&& put) {
                 .checksum = std::move(put.checksum),
                 .attributes = std::move(put.attributes),
                 .parts = std::move(put.parts),
-                .slices = std::move(slices)};
+                .slices = std::move(slices),
+                .cipher = std::move(put.cipher)};
   TRY(writer.add(put.key, object, std::move(current), {.kind = Change::Kind::put, .cause = std::move(put.cause)}));
   return AnswerValue(committed(object));
 }

@@ -53,6 +53,14 @@ std::uint64_t hash_record(const Object& record) {
     input.numbers(part.number, part.size_bytes);
     input.texts(part.checksum);
   }
+  const Encryption& encryption = attributes.encryption;
+  if (!encryption.is_on() && attributes.owner.empty() && attributes.acl.empty()) return input.hash(0);
+  input.numbers(encryption.mode, encryption.bucket_key_enabled, record.cipher.size());
+  input.texts(attributes.owner, attributes.acl, encryption.kms_key, encryption.kms_context, encryption.customer_check);
+  for (const CipherRun& run : record.cipher) {
+    input.numbers(run.first_block, run.skip_bytes, run.plain_bytes, run.stored_bytes);
+    input.texts(to_string(run.bucket_key), run.wrapped_key);
+  }
   return input.hash(0);
 }
 

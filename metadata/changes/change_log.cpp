@@ -111,7 +111,8 @@ Result<> keep_for_consumers(Context& context, BucketId bucket, std::string_view 
   TRY_LET(const VersionOrder reference, next_reference(context.state));
   HeldBytes held{
       .key = std::string(key),
-      .object = {.order = reference, .size_bytes = lost.size_bytes, .slices = lost.slices, .version = lost.version}};
+      .object = {
+          .order = reference, .size_bytes = lost.stored_bytes(), .slices = lost.slices, .version = lost.version}};
   TRY(hold(context, {keys::HolderKind::change, reference}, lost.slices));
   if (is_tiered) {
     held.object.tiered = Tiered{.tier = lost.tiered->tier, .slices = lost.tiered->slices};

@@ -23,7 +23,8 @@ std::string encode_sparse(const Message& message) {
       if (member) wire::append_bytes(out, tag, encode_sparse(*member));
     } else if constexpr (std::is_same_v<T, Attributes> || std::is_same_v<T, Cause> || std::is_same_v<T, Checksum>) {
       wire::append_bytes(out, tag, encode_sparse(member));
-    } else if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, Retention>) {
+    } else if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, Retention> ||
+                         std::is_same_v<T, Encryption>) {
       if (member != T{}) wire::detail::write(out, tag, member);
     } else {
       wire::detail::write(out, tag, member);

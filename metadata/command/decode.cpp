@@ -76,7 +76,7 @@ bool take(proto::PutObject& in, PutObject& out) {
   for (const proto::PartInfo& part : in.parts()) out.parts.push_back(from_proto(part));
   take(*in.mutable_body(), out.body);
   if (in.has_cause()) take(*in.mutable_cause(), out.cause);
-  return from_proto(in.checksum(), out.checksum);
+  return from_proto(in.checksum(), out.checksum) && from_proto(in.cipher(), out.cipher);
 }
 
 bool take(proto::DeleteObjects& in, DeleteObjects& out) {
@@ -124,7 +124,8 @@ bool take(proto::PutPart& in, PutPart& out) {
   out.part.size_bytes = in.size_bytes();
   out.part.etag = std::move(*in.mutable_etag());
   take(*in.mutable_body(), out.body);
-  return from_bytes(in.upload(), out.upload) && from_proto(in.checksum(), out.part.checksum);
+  return from_bytes(in.upload(), out.upload) && from_proto(in.checksum(), out.part.checksum) &&
+         from_proto(in.cipher(), out.part.cipher);
 }
 
 bool take(proto::CompleteUpload& in, CompleteUpload& out) {

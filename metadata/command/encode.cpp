@@ -79,6 +79,7 @@ void fill(PutObject&& in, proto::Command& command) {
   to_proto(in.checksum, *out.mutable_checksum());
   to_proto(in.attributes, *out.mutable_attributes());
   for (const PartInfo& part : in.parts) to_proto(part, *out.add_parts());
+  to_proto(in.cipher, *out.mutable_cipher());
   fill(std::move(in.body), *out.mutable_body());
   fill_cause(std::move(in.cause), command, out);
 }
@@ -133,6 +134,7 @@ void fill(PutPart&& in, proto::Command& command) {
   out.set_size_bytes(in.part.size_bytes);
   out.set_etag(std::move(in.part.etag));
   to_proto(in.part.checksum, *out.mutable_checksum());
+  to_proto(in.part.cipher, *out.mutable_cipher());
   fill(std::move(in.body), *out.mutable_body());
 }
 

@@ -7,6 +7,7 @@
 
 #include "apply/entries.h"
 #include "apply/extents.h"
+#include "firn/metadata/ciphertext.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/import.h"
 #include "rows/bytes.h"
@@ -99,7 +100,9 @@ Result<Object> make_version(Context& context, const ImportVersion& command) {
   version.checksum = command.checksum;
   version.attributes = command.attributes;
   version.parts = command.parts;
-  TRY_LET(version.slices, take_body(context, BodyRef(command.body), version.size_bytes));
+  version.cipher = command.cipher;
+  TRY(check_cipher(version.attributes.encryption.mode, version.size_bytes, version.cipher));
+  TRY_LET(version.slices, take_body(context, BodyRef(command.body), version.stored_bytes()));
   return version;
 }
 

@@ -6,6 +6,7 @@
 #include "apply/context.h"
 #include "apply/extents.h"
 #include "changes/change_log.h"
+#include "firn/metadata/ciphertext.h"
 #include "lifecycle/due_rows.h"
 #include "query/checker.h"
 #include "rows/bytes.h"
@@ -173,9 +174,11 @@ class Check : Checker {
     expect(used != used_.end(), "object belongs to no bucket", key);
     if (used != used_.end()) TRY(count_record(value, used->second));
     expect(is_current(object) == (family == Family::current), "version is in the wrong column family", key);
-    expect(object.is_remote() || total_length(object.slices) == object.size_bytes,
+    expect(check_cipher(object.attributes.encryption.mode, object.size_bytes, object.cipher).has_value(),
+           "cipher runs do not match the object", key);
+    expect(object.is_remote() || total_length(object.slices) == object.stored_bytes(),
            "slice lengths do not add up to the object size", key);
-    expect(!object.tiered || total_length(object.tiered->slices) == object.size_bytes,
+    expect(!object.tiered || total_length(object.tiered->slices) == object.stored_bytes(),
            "tier slice lengths do not add up to the object size", key);
     return check_held({keys::HolderKind::object, object.order}, object.slices, key);
   }

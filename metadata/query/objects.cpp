@@ -52,6 +52,7 @@ Result<bool> load_inline_bodies(const Reader& state, FoundObject& found) {
 Result<ListEntry> entry_of(std::string_view key, std::string_view value) {
   TRY_LET(const RecordHeader header, read_record_header(value));
   const RecordExtension extension = record_extension(value);
+  TRY_LET(const std::string_view owner, record_owner(value));
   return ListEntry{.key = std::string(key),
                    .size_bytes = header.size_bytes,
                    .modified_ms = header.modified_ms,
@@ -61,7 +62,8 @@ Result<ListEntry> entry_of(std::string_view key, std::string_view value) {
                    .checksum_type = static_cast<ChecksumType>(header.checksum_type),
                    .tier = std::string(record_tier_name(value)),
                    .restoring = extension.has(RecordExtension::kRestoring),
-                   .restored_until_ms = extension.restored_until_ms};
+                   .restored_until_ms = extension.restored_until_ms,
+                   .owner = std::string(owner)};
 }
 
 Result<FoundObject> find_object(const Reader& state, BucketId bucket, std::string_view key, bool with_inline_bodies) {

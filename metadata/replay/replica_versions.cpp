@@ -5,6 +5,7 @@
 
 #include "apply/extents.h"
 #include "changes/change_hash.h"
+#include "firn/metadata/ciphertext.h"
 #include "replay/holes.h"
 #include "replay/pieces.h"
 #include "rows/record.h"
@@ -28,7 +29,7 @@ bool has_known_numbers(const Object& record) {
   std::uint8_t storage_class = 0;
   return (checksum.algorithm == ChecksumAlgorithm::none || checksum_bytes(checksum.algorithm) != 0) &&
          checksum.type <= ChecksumType::composite && record.attributes.retention.mode <= RetentionMode::compliance &&
-         record.attributes.legal_hold <= LegalHold::on &&
+         record.attributes.legal_hold <= LegalHold::on && record.attributes.encryption.mode <= EncryptionMode::sse_c &&
          storage_class_number(record.attributes.storage_class, storage_class);
 }
 
@@ -46,7 +47,7 @@ bool parts_add_up(const Object& record) {
 Result<> check_form(std::string_view key, const Object& record) {
   if (key.empty() || key.size() > kKeyBytesMax) return invalid("the key is empty or too long");
   if (!has_known_numbers(record)) {
-    return error(Errc::not_implemented, "replicated version: unknown checksum, lock or storage class");
+    return error(Errc::not_implemented, "replicated version: unknown checksum, lock, encryption or storage class");
   }
   if (record.parts.size() > kPartsMax || !parts_add_up(record)) return invalid("the parts do not match the size");
   if (record.version.sequence == 0 && (record.delete_marker || !record.version.is_null())) {
@@ -55,7 +56,7 @@ Result<> check_form(std::string_view key, const Object& record) {
   if (record.delete_marker ? record.size_bytes != 0 || !record.etag.empty() : !valid_etag(record.etag)) {
     return invalid("invalid ETag or size");
   }
-  return {};
+  return check_cipher(record.attributes.encryption.mode, record.size_bytes, record.cipher);
 }
 
 /// The source's record without the members that only have a meaning at that site.
@@ -137,6 +138,7 @@ Result<Object> ReplicaVersions::change_attributes(const Change& change) {
   after.attributes.tags = std::move(wanted.attributes.tags);
   after.attributes.retention = wanted.attributes.retention;
   after.attributes.legal_hold = wanted.attributes.legal_hold;
+  after.attributes.acl = std::move(wanted.attributes.acl);
   if (hash_record(after) != change.record_hash) return differs(change);
   TRY(check_compliance(before->attributes.retention, after.attributes.retention));
   TRY(editor_.rewrite(change.key, *before, after));
@@ -190,17 +192,17 @@ Result<> ReplicaVersions::store_hole(std::string_view key, const Object& version
 
 Result<> ReplicaVersions::attach_bytes(Object& version) {
   if (body_.transfer) {
-    TRY_LET(version.slices, join_pieces(context_, binding_.bucket, *body_.transfer, version.size_bytes));
+    TRY_LET(version.slices, join_pieces(context_, binding_.bucket, *body_.transfer, version.stored_bytes()));
     return {};
   }
   if (!body_.shared) {
-    TRY_LET(version.slices, take_body(context_, BodyRef(body_.bytes), version.size_bytes));
+    TRY_LET(version.slices, take_body(context_, BodyRef(body_.bytes), version.stored_bytes()));
     return {};
   }
   const SharedVersion& shared = *body_.shared;
   TRY_LET(std::optional<KeyedVersion> source, load_version(context_.state, shared.bucket, shared.key, shared.version));
   if (!source || source->object.size_bytes != version.size_bytes || source->object.etag != version.etag ||
-      source->object.modified_ms != shared.modified_ms) {
+      source->object.modified_ms != shared.modified_ms || ciphertext_id(source->object) != ciphertext_id(version)) {
     return error(Errc::source_changed, "the version whose bytes were to be shared is gone or differs");
   }
   version.slices = std::move(source->object.slices);

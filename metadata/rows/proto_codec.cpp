@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "firn/base/assert.h"
+#include "firn/metadata/wire.h"
 
 namespace firn::metadata {
 
@@ -39,6 +40,9 @@ void to_proto(const Attributes& attributes, proto::Attributes& out) {
   out.set_retention_mode(static_cast<std::uint32_t>(attributes.retention.mode));
   out.set_retain_until_ms(attributes.retention.until_ms);
   out.set_legal_hold(static_cast<std::uint32_t>(attributes.legal_hold));
+  if (attributes.encryption.is_on()) out.set_encryption(to_bytes(attributes.encryption));
+  set(attributes.owner, &proto::Attributes::mutable_owner, out);
+  set(attributes.acl, &proto::Attributes::mutable_acl, out);
 }
 
 Attributes from_proto(const proto::Attributes& in) {
@@ -53,7 +57,33 @@ Attributes from_proto(const proto::Attributes& in) {
           .user_metadata = from_proto(in.user_metadata()),
           .tags = from_proto(in.tags()),
           .retention = {static_cast<RetentionMode>(in.retention_mode()), in.retain_until_ms()},
-          .legal_hold = static_cast<LegalHold>(in.legal_hold())};
+          .legal_hold = static_cast<LegalHold>(in.legal_hold()),
+          .encryption = encryption_from_bytes(in.encryption()),
+          .owner = in.owner(),
+          .acl = in.acl()};
+}
+
+std::string to_bytes(const Encryption& encryption) {
+  return encryption.is_on() ? wire::encode(encryption) : std::string();
+}
+
+Encryption encryption_from_bytes(std::string_view bytes) {
+  constexpr auto kUnknownMode = static_cast<EncryptionMode>(std::numeric_limits<std::uint8_t>::max());
+  Encryption encryption;
+  if (!wire::decode(bytes, encryption)) encryption.mode = kUnknownMode;
+  return encryption;
+}
+
+void to_proto(const std::vector<CipherRun>& runs, google::protobuf::RepeatedPtrField<std::string>& out) {
+  for (const CipherRun& run : runs) *out.Add() = wire::encode(run);
+}
+
+bool from_proto(const google::protobuf::RepeatedPtrField<std::string>& in, std::vector<CipherRun>& out) {
+  out.reserve(static_cast<std::size_t>(in.size()));
+  for (const std::string& run : in) {
+    if (!wire::decode(run, out.emplace_back())) return false;
+  }
+  return true;
 }
 
 bool number_is_in_value(ChecksumAlgorithm algorithm) { return algorithm > ChecksumAlgorithm::sha256; }

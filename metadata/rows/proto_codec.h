@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/metadata/model.h"
 #include "record.pb.h"
@@ -23,6 +24,14 @@ std::uint8_t kept_algorithm(ChecksumAlgorithm algorithm);
 std::string kept_value(Checksum checksum);
 /// What was kept, under its own algorithm again.
 Checksum as_meant(Checksum kept);
+
+/// Empty if encryption is off.
+std::string to_bytes(const Encryption& encryption);
+/// Malformed bytes give an unknown mode, so that they are never taken for a plain object.
+Encryption encryption_from_bytes(std::string_view bytes);
+
+void to_proto(const std::vector<CipherRun>& runs, google::protobuf::RepeatedPtrField<std::string>& out);
+bool from_proto(const google::protobuf::RepeatedPtrField<std::string>& in, std::vector<CipherRun>& out);
 
 void to_proto(const Checksum& checksum, proto::Checksum& out);
 bool from_proto(const proto::Checksum& in, Checksum& out);

@@ -3,9 +3,11 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <charconv>
+#include <optional>
 
 #include "firn/base/digest.h"
 #include "firn/hash/checksum.h"
+#include "firn/metadata/wire.h"
 #include "rows/proto_codec.h"
 #include "rows/seal.h"
 
@@ -52,7 +54,7 @@ bool is_extended(std::string_view value) { return static_cast<std::uint8_t>(valu
 bool has_valid_extension(std::string_view value) {
   constexpr std::size_t kFixedBytes = sizeof(RecordHeader) + sizeof(RecordExtension);
   constexpr std::uint32_t kKnownFlags =
-      RecordExtension::kDeleteMarker | RecordExtension::kTiered | RecordExtension::kRestoring;
+      RecordExtension::kDeleteMarker | RecordExtension::kTiered | RecordExtension::kRestoring | RecordExtension::kOwned;
   if (value.size() < kFixedBytes) return false;
   const RecordExtension extension = record_extension(value);
   return (extension.flags & ~kKnownFlags) == 0 && extension.tier_name_bytes <= value.size() - kFixedBytes;
@@ -66,16 +68,27 @@ std::string_view protobuf_tail(std::string_view value) {
 bool needs_extension(const Object& object) {
   return object.version.sequence != 0 || !object.version.is_null() || object.delete_marker ||
          object.noncurrent_since_ms != 0 || object.changed != 0 || object.tiered ||
-         object.attributes.retention != Retention{} || object.attributes.legal_hold != LegalHold::unset;
+         object.attributes.retention != Retention{} || object.attributes.legal_hold != LegalHold::unset ||
+         has_access_or_encryption(object.attributes) || !object.cipher.empty();
 }
 
-/// Returns the extension and the tier's name, and adds the tier's slices to `tail`.
+/// The first field with this number. Only varints and bytes may come before it.
+std::optional<std::string_view> find_field(std::string_view message, std::uint64_t number) {
+  for (wire::Field field; wire::take_field(message, field);) {
+    if (field.tag == number && !field.is_varint) return field.bytes;
+  }
+  return std::nullopt;
+}
+
+/// Returns the extension and the tier's name, and adds the cipher runs and the tier's slices to `tail`.
 std::string encode_extension(const Object& object, proto::RecordTail& tail) {
   RecordExtension extension{.sequence = object.version.sequence,
                             .nonce = object.version.nonce,
                             .noncurrent_since_ms = object.noncurrent_since_ms,
                             .changed = object.changed,
                             .flags = object.delete_marker ? RecordExtension::kDeleteMarker : 0};
+  if (!object.attributes.owner.empty()) extension.flags |= RecordExtension::kOwned;
+  to_proto(object.cipher, *tail.mutable_cipher());
   std::string_view tier;
   if (object.tiered) {
     tier = object.tiered->tier;
@@ -100,6 +113,7 @@ bool decode_extension(std::string_view value, const proto::RecordTail& tail, Obj
   object.noncurrent_since_ms = extension.noncurrent_since_ms;
   object.changed = extension.changed;
   if (object.delete_marker) object.etag.clear();
+  if (!from_proto(tail.cipher(), object.cipher)) return false;
   if (!extension.has(RecordExtension::kTiered)) return true;
   object.tiered = Tiered{.tier = std::string(record_tier_name(value)),
                          .restoring = extension.has(RecordExtension::kRestoring),
@@ -123,6 +137,14 @@ RecordExtension record_extension(std::string_view value) {
 std::string_view record_tier_name(std::string_view value) {
   if (!is_extended(value)) return {};
   return value.substr(sizeof(RecordHeader) + sizeof(RecordExtension), record_extension(value).tier_name_bytes);
+}
+
+Result<std::string_view> record_owner(std::string_view value) {
+  if (!record_extension(value).has(RecordExtension::kOwned)) return std::string_view();
+  const auto attributes = find_field(protobuf_tail(value), proto::RecordTail::kAttributesFieldNumber);
+  const auto owner = find_field(attributes.value_or(""), proto::Attributes::kOwnerFieldNumber);
+  if (!owner) return error(Errc::corrupt, "a record has lost its owner");
+  return *owner;
 }
 
 Result<RecordHeader> read_record_header(std::string_view value) {
@@ -240,7 +262,8 @@ Result<Object> decode_record(Family family, std::string_view key, std::string_vi
   for (const proto::PartInfo& part : tail.parts()) object.parts.push_back(from_proto(part));
   object.slices.reserve(static_cast<std::size_t>(tail.slices_size()));
   for (const proto::Slice& slice : tail.slices()) object.slices.push_back(from_proto(slice));
-  if (is_extended(value) && !decode_extension(value, tail, object)) return corrupt_row(family, key, "tier slice");
+  if (is_extended(value) && !decode_extension(value, tail, object))
+    return corrupt_row(family, key, "tier slice or cipher run");
   return object;
 }
 
@@ -252,6 +275,7 @@ std::string encode_part(std::string_view key, const StoredPart& stored) {
   object.etag = stored.part.etag;
   object.checksum = stored.part.checksum;
   object.slices = stored.part.slices;
+  object.cipher = stored.part.cipher;
   return encode_record(Family::uploads, key, object);
 }
 
@@ -263,7 +287,8 @@ Result<StoredPart> decode_part(std::string_view key, std::uint32_t number, std::
                              .modified_ms = object->modified_ms,
                              .etag = std::move(object->etag),
                              .checksum = std::move(object->checksum),
-                             .slices = std::move(object->slices)},
+                             .slices = std::move(object->slices),
+                             .cipher = std::move(object->cipher)},
                     .order = object->order};
 }
 

@@ -28,6 +28,7 @@ static_assert(sizeof(RecordHeader) == 64 && std::has_unique_object_representatio
 /// In a record of version 2 this follows the header. Then come the tier's name and the protobuf tail.
 struct RecordExtension {
   static constexpr std::uint32_t kDeleteMarker = 1, kTiered = 2, kRestoring = 4;
+  static constexpr std::uint32_t kOwned = 8;  ///< The tail names an owner.
 
   std::uint64_t sequence;
   std::uint64_t nonce;
@@ -46,6 +47,9 @@ RecordExtension record_extension(std::string_view value);
 /// Empty unless the version is in a tier. `value` must have passed `read_record_header`.
 std::string_view record_tier_name(std::string_view value);
 
+/// Empty if the bucket's owner owns the version. `value` must have passed `read_record_header`.
+Result<std::string_view> record_owner(std::string_view value);
+
 /// The header of a record whose lengths and numbers make sense. It is not verified: a reader that answers from the rest
 /// uses `decode_record`.
 Result<RecordHeader> read_record_header(std::string_view value);
@@ -59,6 +63,11 @@ bool valid_etag(std::string_view etag);
 std::string_view storage_class_name(std::uint8_t number);
 /// False when Firn knows no such class. Empty is STANDARD.
 bool storage_class_number(std::string_view name, std::uint8_t& number);
+
+/// Such attributes need a record of version 2, and so feature level 2.
+inline bool has_access_or_encryption(const Attributes& attributes) {
+  return attributes.encryption.is_on() || !attributes.owner.empty() || !attributes.acl.empty();
+}
 
 /// The value of an object's row. The etag and the storage class must be valid. The record has version 2 only if version
 /// 1 cannot hold it.

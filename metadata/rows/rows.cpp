@@ -194,6 +194,7 @@ std::string encode(const CompletedRow& completed) {
   row.set_size_bytes(completed.completed.size_bytes);
   row.set_version_sequence(completed.completed.committed.version.sequence);
   row.set_version_nonce(completed.completed.committed.version.nonce);
+  row.set_encryption(to_bytes(completed.completed.encryption));
   return serialized(row);
 }
 
@@ -205,6 +206,7 @@ bool decode(std::string_view payload, CompletedRow& completed) {
   completed.completed.committed = {{row.shard_epoch(), row.log_index()}, row.modified_ms(), row.etag()};
   completed.completed.committed.version = {row.version_sequence(), row.version_nonce()};
   completed.completed.size_bytes = row.size_bytes();
+  completed.completed.encryption = encryption_from_bytes(row.encryption());
   return true;
 }
 

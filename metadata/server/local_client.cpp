@@ -10,6 +10,7 @@
 #include "firn/base/log.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/metadata/versions.h"
+#include "rows/record.h"
 #include "server/propose.h"
 #include "typed/table.h"
 #include "versions/object_lock.h"
@@ -48,6 +49,10 @@ Task<> expect_no_markers(Client& client, BucketId bucket) {
   if (versioning.state == Versioning::State::off) co_return Unit{};
   co_return client_error(Errc::insufficient_storage,
                          "A metadata drive is full, so no delete marker can be added. Delete versions by their id.");
+}
+
+bool fits_level_1(const Attributes& attributes) {
+  return !has_lock(attributes) && !has_access_or_encryption(attributes);
 }
 
 }  // namespace
@@ -276,7 +281,7 @@ Task<FoundObject> LocalClient::find_object(BucketId bucket, std::string_view key
 }
 
 Task<Committed> LocalClient::put_object(PutObject put) {
-  if (!has_lock(put.attributes)) return command<Committed>(std::move(put), Grows::yes);
+  if (fits_level_1(put.attributes) && put.cipher.empty()) return command<Committed>(std::move(put), Grows::yes);
   return after(require_level(2), command<Committed>(std::move(put), Grows::yes));
 }
 
@@ -321,7 +326,7 @@ Task<ListPage> LocalClient::list_objects(ListQuery query) {
 
 Task<Upload> LocalClient::create_upload(BucketId bucket, Upload upload) {
   upload.id = new_upload_id(parts_.clock.now_unix_ms());
-  if (!has_lock(upload.attributes)) return command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes);
+  if (fits_level_1(upload.attributes)) return command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes);
   return after(require_level(2), command<Upload>(CreateUpload{bucket, std::move(upload)}, Grows::yes));
 }
 
@@ -330,7 +335,10 @@ Task<Upload> LocalClient::find_upload(BucketId bucket, std::string_view key, con
       [bucket, key, upload](const Reader& state) { return query::find_upload(state, bucket, key, upload); });
 }
 
-Task<Part> LocalClient::put_part(PutPart put) { return command<Part>(std::move(put), Grows::yes); }
+Task<Part> LocalClient::put_part(PutPart put) {
+  if (put.part.cipher.empty()) return command<Part>(std::move(put), Grows::yes);
+  return after(require_level(2), command<Part>(std::move(put), Grows::yes));
+}
 
 Task<PartPage> LocalClient::list_parts(BucketId bucket, std::string_view key, const Uuid& upload,
                                        std::uint32_t part_number_marker, std::uint32_t max_parts) {

@@ -31,6 +31,15 @@ std::string_view kind_of_entry(std::string_view row) {
   return suffix.substr(0, suffix.find('\0'));
 }
 
+/// A bucket of returned writes keeps its owner, default encryption and locks. It loses its policy and ACL, and the
+/// ownership controls that would enable the ACLs of its objects.
+bool stays_in_returned_bucket(std::string_view row) {
+  const std::string_view kind = kind_of_entry(row);
+  const std::string_view suffix = ScopedRows::suffix_of(row);
+  return kind == kVersioningKind || kind == kLocalOnlyKind || suffix == entry_suffix("s3-setting", "owner") ||
+         suffix == entry_suffix("s3-setting", "encryption");
+}
+
 Result<> copy_local_entries(Context& context, const std::string& begin, const std::string& end, BucketId shadow) {
   std::vector<std::pair<std::string, Entry>> entries;
   const auto cursor = context.state.scan(kEntryRows.family, begin, end);
@@ -79,8 +88,7 @@ class Clearing {
     std::vector<std::string> suffixes;
     const auto cursor = context_.state.scan(rows.family, prefix, end);
     for (; cursor->valid() && !more_; cursor->next()) {
-      const std::string_view kind = rows.letter == kEntryRows.letter ? kind_of_entry(cursor->key()) : "";
-      if (kind == kVersioningKind || kind == kLocalOnlyKind) continue;
+      if (rows.letter == kEntryRows.letter && stays_in_returned_bucket(cursor->key())) continue;
       more_ = suffixes.size() == budget_;
       if (!more_) suffixes.emplace_back(ScopedRows::suffix_of(cursor->key()));
     }

@@ -79,7 +79,7 @@ class TierCheck : query::Checker {
     const auto is_this = [&](const VersionRef& ref) {
       return ref.bucket == bucket && ref.key == version.key && ref.version == object.version;
     };
-    expect(check_tier_slices(tiered.slices, object.size_bytes).has_value(), "invalid tier slices", version.key);
+    expect(check_tier_slices(tiered.slices, object.stored_bytes()).has_value(), "invalid tier slices", version.key);
     expect(object.is_remote() == (tiered.restored_until_ms == 0), "restored copy and its end disagree", version.key);
     std::map<Uuid, std::uint64_t> shares;
     for (const TierSlice& slice : tiered.slices) {

@@ -1,6 +1,7 @@
 #include <cstring>
 
 #include "firn/base/digest.h"
+#include "firn/metadata/ciphertext.h"
 #include "firn/metadata/tiers.h"
 #include "firn/metadata/wire.h"
 
@@ -16,7 +17,9 @@ struct ContentIdentity {
 }  // namespace
 
 Uuid content_id(const Object& object) {
-  const std::string identity = wire::encode(ContentIdentity{object.size_bytes, object.etag, object.checksum});
+  // Two encryptions of one plaintext can agree in size, ETag and checksum.
+  const std::string identity =
+      wire::encode(ContentIdentity{object.size_bytes, object.etag, object.checksum}) + ciphertext_id(object);
   Uuid id;
   std::memcpy(id.bytes.data(), sha256(as_bytes(identity)).data(), id.bytes.size());
   return id;

@@ -41,7 +41,7 @@ Result<std::optional<Errc>> move_version(Context& context, const MoveVersions& c
     if (claim == TableClaim::undecided) return std::optional(Errc::table_unsettled);
     if (claim != TableClaim::none) return std::optional(Errc::object_pinned);
   }
-  TRY(check_tier_slices(move.slices, before->object.size_bytes));
+  TRY(check_tier_slices(move.slices, before->object.stored_bytes()));
   Object after = before->object;
   // A version that was in a tier before keeps its restored copy.
   if (!after.tiered) {
@@ -81,7 +81,7 @@ Result<Unit> recall_version(Context& context, const RecallVersion& command) {
   if (!before.object.tiered || before.object.is_remote() != command.body.has_value()) return Errc::precondition_failed;
   Object after = before.object;
   if (command.body) {
-    TRY_LET(after.slices, take_body(context, BodyRef(*command.body), after.size_bytes));
+    TRY_LET(after.slices, take_body(context, BodyRef(*command.body), after.stored_bytes()));
   } else {
     // After a metadata restore, the record may name a local copy that is gone.
     TRY(expect_open_tier(context.state, after.tiered->tier));

@@ -81,7 +81,7 @@ Result<bool> repoint(Context& context, const std::string& tier, const Repointing
   Object after = before->object;
   Change change{.kind = Change::Kind::transitioned, .key = before->key, .cause = {Cause::Kind::maintenance}};
   if (wanted.keep == Repointing::Keep::found) {
-    TRY(check_tier_slices(wanted.found, after.size_bytes));
+    TRY(check_tier_slices(wanted.found, after.stored_bytes()));
     TRY_LET(const bool adopted, adopt(context, tier, wanted.found));
     if (!adopted) return false;
     after.tiered = Tiered{.tier = tier, .slices = wanted.found, .restoring = after.tiered && after.tiered->restoring};

@@ -75,7 +75,7 @@ Result<Unit> finish_restore(Context& context, const FinishRestore& command) {
     // The next row inherits the length of a day, for later requests that move the end.
     work.day_ms = command.day_ms;
     store(context.state, kTierFamily, work_key(before->object), work);
-    TRY_LET(after.slices, take_body(context, BodyRef(*command.body), after.size_bytes));
+    TRY_LET(after.slices, take_body(context, BodyRef(*command.body), after.stored_bytes()));
     after.tiered->restored_until_ms = end_of_copy(context, work);
     change.kind = Change::Kind::restored;
     change.cause = work.cause;

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "apply/entries.h"
+#include "firn/metadata/checked_change.h"
 #include "firn/metadata/entry_value.h"
 #include "typed/define.h"
 #include "versions/key_versions.h"
@@ -37,24 +38,30 @@ Result<Versioning> configure_versioning(Context& context, const ConfigureVersion
   return versioning;
 }
 
-Result<VersionId> change_version(Context& context, const ChangeVersion& command) {
-  TRY(expect_bucket(context, command.bucket));
-  TRY_LET(VersionWriter writer, VersionWriter::open(context, command.bucket));
+/// `checked` may be null.
+Result<VersionId> change_attributes(Context& context, BucketId bucket, const ChangeVersion& command,
+                                    const ChangeCheckedVersion* checked) {
+  TRY(expect_bucket(context, bucket));
+  TRY_LET(VersionWriter writer, VersionWriter::open(context, bucket));
   TRY(writer.expect_writable());
   if (command.retention || command.legal_hold) TRY(expect_object_lock(writer.versioning()));
   const Attributes lock{.retention = command.retention.value_or(Retention{}),
                         .legal_hold = command.legal_hold.value_or(LegalHold::unset)};
   TRY(check_requested_lock(writer.versioning(), lock, context.command_ms));
-  TRY_LET(std::optional<KeyedVersion> found, load_version(context.state, command.bucket, command.key, command.version));
+  TRY_LET(std::optional<KeyedVersion> found, load_version(context.state, bucket, command.key, command.version));
   if (!found) return command.version ? Errc::no_such_version : Errc::no_such_key;
   Object& version = found->object;
   if (version.delete_marker) return Errc::method_not_allowed;
+  if (checked != nullptr && (version.order != checked->order || version.changed != checked->changed)) {
+    return error(Errc::source_changed, "the version has changed since the request was authorised");
+  }
 
   // Each member is an effect of its own in the change log.
-  const auto set = [&](auto Attributes::* member, const auto& value, Change::Kind kind) {
+  const auto set = [&](auto Attributes::* member, const auto& value, Change::Kind kind, std::string_view detail = {}) {
     const Object before = version;
     version.attributes.*member = value;
-    return writer.rewrite(command.key, before, version, {.kind = kind, .cause = command.cause});
+    return writer.rewrite(command.key, before, version,
+                          {.kind = kind, .cause = command.cause, .value = std::string(detail)});
   };
   if (command.retention) {
     TRY(check_retention_change(version.attributes.retention, lock.retention, context.command_ms,
@@ -64,13 +71,26 @@ Result<VersionId> change_version(Context& context, const ChangeVersion& command)
   if (command.legal_hold) TRY(set(&Attributes::legal_hold, lock.legal_hold, Change::Kind::legal_hold_changed));
   const auto tags_kind = command.tags.empty() ? Change::Kind::tags_removed : Change::Kind::tags_changed;
   if (command.sets_tags) TRY(set(&Attributes::tags, command.tags, tags_kind));
+  if (checked != nullptr && checked->acl)
+    TRY(set(&Attributes::acl, *checked->acl, Change::Kind::tags_changed, kAclValue));
   return version.version;
+}
+
+Result<VersionId> change_version(Context& context, const ChangeVersion& command) {
+  return change_attributes(context, command.bucket, command, nullptr);
+}
+
+Result<VersionId> change_checked_version(Context& context, const ChangeCheckedVersion& command) {
+  if (command.acl && command.acl->size() > kAclBytesMax)
+    return client_error(Errc::invalid_argument, "The ACL is too large.");
+  return change_attributes(context, command.bucket, command.change, &command);
 }
 
 }  // namespace
 
-// Both rewrite a row. On full drives an operator may have to lift a legal hold before a version can be deleted.
+// Each rewrites a row. On full drives an operator may have to lift a legal hold before a version can be deleted.
 extern const CommandType kConfigureVersioning = command_type<configure_versioning>(2, never_grows);
 extern const CommandType kChangeVersion = command_type<change_version>(2, never_grows);
+extern const CommandType kChangeCheckedVersion = command_type<change_checked_version>(2, never_grows);
 
 }  // namespace firn::metadata

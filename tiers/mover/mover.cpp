@@ -65,7 +65,7 @@ Task<> Mover::recall(BucketId bucket, metadata::ExpectedVersion version) {
   CO_TRY(co_await services.metadata.execute(std::move(command)));
   if (staged.committed) staged.committed();
   tier_counter("firn_tier_recalled_bytes_total", "Bytes moved back to the drives for good.", found.object.tiered->tier)
-      .add(found.object.size_bytes);
+      .add(found.object.stored_bytes());
   co_return Unit{};
 }
 

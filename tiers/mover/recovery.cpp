@@ -168,7 +168,7 @@ class Recovery {
   Task<> repoint(BucketId bucket, const std::vector<metadata::KeyedVersion>& rows) {
     constexpr std::size_t kSlicesPerCommand = 10'000;
     metadata::FindTierCopies find{.scope = lane_.scope(), .tier = tier_};
-    for (const auto& row : rows) find.contents.emplace_back(content_id(row.object), row.object.size_bytes);
+    for (const auto& row : rows) find.contents.emplace_back(content_id(row.object), row.object.stored_bytes());
     CO_TRY_LET(const auto copies, co_await services_.metadata.read(std::move(find)));
     metadata::RepointVersions command{.scope = lane_.scope(), .tier = tier_};
     std::size_t slices = 0;
@@ -198,7 +198,8 @@ class Recovery {
     if (!found) co_return found.error();
     const metadata::Object& object = found->object;
     Result<> local = Errc::not_found;
-    if (!object.is_remote()) local = co_await read_whole(services_.store.read(*found, {0, object.size_bytes}), object);
+    if (!object.is_remote())
+      local = co_await read_whole(services_.store.read_stored(*found, {0, object.stored_bytes()}), object);
     if (is_inconclusive(local)) co_return local.error();
     if (local && (!object.tiered || object.tiered->tier != tier_)) co_return false;
     if (!object.tiered) co_return !wanted.found.empty();
@@ -213,7 +214,7 @@ class Recovery {
       // The other tier may be gone for good, or only down. Its copy is given up only for one that is verified.
       if (wanted.found.empty()) co_return false;
       const metadata::Tiered location{.tier = tier_, .slices = wanted.found};
-      CO_TRY(co_await read_whole(services_.remotes.read(location, {0, object.size_bytes}), object));
+      CO_TRY(co_await read_whole(services_.remotes.read(location, {0, object.stored_bytes()}), object));
     }
     // Without another copy, the local one stays even if it is unreadable: its drives may only be down.
     if (local || wanted.found.empty()) wanted.keep = Repointing::Keep::local;

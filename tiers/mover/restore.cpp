@@ -59,7 +59,7 @@ Task<> copy_back(Lane& lane, const metadata::VersionRef& ref) {
   CO_TRY(co_await lane.services.metadata.execute(std::move(finish)));
   if (staged->committed) staged->committed();
   tier_counter("firn_tier_restored_bytes_total", "Bytes copied back by RestoreObject.", lane.tier.name)
-      .add(found.object.size_bytes);
+      .add(found.object.stored_bytes());
   co_return Unit{};
 }
 

@@ -130,7 +130,7 @@ class PieceReader final : public objects::ObjectReader {
   PieceReader(Stream& stream, ReaderPointer source, std::uint64_t offset)
       : stream_(stream), source_(std::move(source)), offset_(offset) {}
   static Task<ReaderPointer> open(Stream& stream, ByteRange range) {
-    CO_TRY_LET(auto source, stream.watch(stream.store.read(stream.found, range)));
+    CO_TRY_LET(auto source, stream.watch(stream.store.read_stored(stream.found, range)));
     co_return ReaderPointer(std::make_unique<PieceReader>(stream, std::move(source), range.offset));
   }
 
@@ -190,7 +190,7 @@ class Transition {
     std::optional<metadata::FoundObject> movable;
     if (!found || found->object.changed != expected.changed) {
       results_[index] = Errc::precondition_failed;
-    } else if (found->object.size_bytes == 0) {
+    } else if (found->object.stored_bytes() == 0) {
       results_[index] = Errc::invalid_object_state;
     } else if (reason_ == MoveReason::repack || !found->object.tiered || found->object.tiered->tier != request_.tier) {
       movable = std::move(*found);
@@ -211,7 +211,7 @@ class Transition {
     return {.content = content_id(object),
             .version_offset = range.offset,
             .length = range.length,
-            .size_bytes = object.size_bytes,
+            .size_bytes = object.stored_bytes(),
             .bucket = request_.bucket,
             .key = request_.versions[index].key,
             .version = object.version};
@@ -221,12 +221,12 @@ class Transition {
   Task<> sort_in(std::size_t index) {
     CO_TRY_LET(const auto found, co_await find(index));
     if (!found) co_return Unit{};
-    const ByteRange whole{0, found->object.size_bytes};
+    const ByteRange whole{0, found->object.stored_bytes()};
     if (whole.length > kPackedBytesMax) {
       large_.push_back(index);
       co_return Unit{};
     }
-    auto reader = services_.store.read(*found, whole);
+    auto reader = services_.store.read_stored(*found, whole);
     if (!reader) co_return note_unreadable(index, reader.error());
     std::string body;
     body.reserve(whole.length);
@@ -283,8 +283,8 @@ class Transition {
   Task<> upload_pieces(std::size_t index, Stream& stream) {
     const metadata::Object& object = stream.found.object;
     metadata::VersionMove move{.expected = request_.versions[index]};
-    for (std::uint64_t offset = 0; offset < object.size_bytes; offset += kPieceBytesMax) {
-      const ByteRange range{offset, std::min(kPieceBytesMax, object.size_bytes - offset)};
+    for (std::uint64_t offset = 0; offset < object.stored_bytes(); offset += kPieceBytesMax) {
+      const ByteRange range{offset, std::min(kPieceBytesMax, object.stored_bytes() - offset)};
       TierUpload upload{.payload_bytes = range.length, .contents = encode_contents({item_of(index, object, range)})};
       upload.open = [&stream, range] { return PieceReader::open(stream, range); };
       CO_TRY_LET(const Uuid id, co_await stream.uploads.add(std::move(upload)));

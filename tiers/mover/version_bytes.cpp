@@ -6,15 +6,17 @@
 namespace firn::tiers {
 namespace {
 
-bool has_whole_crc(const metadata::Checksum& checksum) {
-  return metadata::is_crc(checksum.algorithm) && checksum.type == metadata::ChecksumType::full_object &&
-         !checksum.value.empty();
+/// The checksum of an encrypted version covers its plaintext.
+bool has_whole_crc(const metadata::Object& object) {
+  const metadata::Checksum& checksum = object.checksum;
+  return object.cipher.empty() && metadata::is_crc(checksum.algorithm) &&
+         checksum.type == metadata::ChecksumType::full_object && !checksum.value.empty();
 }
 
 class ReaderSource final : public objects::BodySource {
  public:
   ReaderSource(objects::ObjectReader& reader, const metadata::Object& object, std::function<bool()> stopping)
-      : reader_(reader), verifier_(object), stopping_(std::move(stopping)), size_bytes_(object.size_bytes) {}
+      : reader_(reader), verifier_(object), stopping_(std::move(stopping)), size_bytes_(object.stored_bytes()) {}
 
   std::uint64_t length_bytes() const override { return size_bytes_; }
 
@@ -48,8 +50,8 @@ class ReaderSource final : public objects::BodySource {
 }  // namespace
 
 VersionVerifier::VersionVerifier(const metadata::Object& object)
-    : size_bytes_(object.size_bytes),
-      expected_(has_whole_crc(object.checksum) ? object.checksum.value : std::string()),
+    : size_bytes_(object.stored_bytes()),
+      expected_(has_whole_crc(object) ? object.checksum.value : std::string()),
       checksum_(expected_.empty() ? metadata::ChecksumAlgorithm::none : object.checksum.algorithm) {}
 
 void VersionVerifier::update(std::uint64_t offset, ByteView bytes) {
@@ -88,7 +90,7 @@ Task<> read_verified(objects::ObjectReader& reader, const metadata::Object& obje
 
 Task<objects::StagedBody> stage_copy(const Services& services, BucketId bucket, const metadata::FoundObject& found,
                                      std::function<bool()> stopping) {
-  CO_TRY_LET(const auto reader, services.store.read(found, {0, found.object.size_bytes}));
+  CO_TRY_LET(const auto reader, services.store.read_stored(found, {0, found.object.stored_bytes()}));
   // First, so that a tier that is down ties up no write buffers.
   CO_TRY(co_await reader->prepare());
   ReaderSource source(*reader, found.object, std::move(stopping));

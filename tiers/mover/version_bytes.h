@@ -10,7 +10,7 @@
 /// Finding a version and reading all of its bytes.
 namespace firn::tiers {
 
-/// Compares a version's bytes with its CRC, if it has one of the whole object.
+/// Compares a version's stored bytes with its length, and with its CRC if it is plain and has one of the whole object.
 class VersionVerifier {
  public:
   explicit VersionVerifier(const metadata::Object& object);

@@ -10,6 +10,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/metadata/ciphertext.h"
 #include "firn/objects/store.h"
 
 namespace firn::replication {
@@ -68,8 +69,8 @@ Task<std::string> read_small_body(SmallBodies& bodies, FoundObject found) {
     metadata::FindHeldBytes query{.bucket = bodies.bucket, .record = std::move(found.object)};
     CO_TRY_LET(found, co_await bodies.services.metadata.read(std::move(query)));
   }
-  const ByteRange whole{.length = found.object.size_bytes};
-  CO_TRY_LET(const auto reader, bodies.services.store.read(found, whole));
+  const ByteRange whole{.length = found.object.stored_bytes()};
+  CO_TRY_LET(const auto reader, bodies.services.store.read_stored(found, whole));
   std::string bytes;
   bytes.reserve(whole.length);
   while (bytes.size() < whole.length) {
@@ -90,7 +91,7 @@ Task<> read_remaining(SmallBodies& bodies) {
 
 /// Drops the slices outside `range`, and moves `range` accordingly. A large version has thousands.
 Object narrowed(const Object& record, ByteRange& range) {
-  if (record.is_remote()) return record;
+  if (record.is_remote()) return metadata::stored_form(record);
   Object part;
   std::uint64_t begin = 0, skipped = 0;
   for (const Slice& slice : record.slices) {
@@ -127,7 +128,7 @@ class BodyLookup {
     const auto found = co_await services_.metadata.read(std::move(query));
     if (found && found->object.order == token_.order) {
       CO_TRY(check_range(found->object));
-      co_return services_.store.read(*found, range_);
+      co_return services_.store.read_stored(*found, range_);
     }
     if (!found && found.code() != Errc::no_such_version) co_return found.error();
 
@@ -165,7 +166,8 @@ class BodyLookup {
 
   Result<> check_range(const Object& record) const {
     if (is_hole(record)) return error(Errc::not_found, "it was skipped");
-    if (range_.offset > record.size_bytes || range_.length > record.size_bytes - range_.offset) {
+    const std::uint64_t stored_bytes = record.stored_bytes();
+    if (range_.offset > stored_bytes || range_.length > stored_bytes - range_.offset) {
       return error(Errc::invalid_range, "the range exceeds the version");
     }
     return {};
@@ -176,7 +178,7 @@ class BodyLookup {
     ByteRange range = range_;
     metadata::FindHeldBytes query{.bucket = token_.bucket, .record = narrowed(record, range)};
     CO_TRY_LET(const FoundObject found, co_await services_.metadata.read(std::move(query)));
-    co_return services_.store.read(found, range);
+    co_return services_.store.read_stored(found, range);
   }
 
   const Services& services_;

@@ -30,7 +30,7 @@ inline bool is_hole(const metadata::Object& record) {
 /// Whether the body may travel with the page. One in a tier does not, because an outage would delay the page.
 inline bool is_embeddable(const metadata::Object& record) {
   constexpr std::uint64_t kEmbeddedBytesMax = 256 << 10;
-  return record.size_bytes <= kEmbeddedBytesMax && (record.size_bytes == 0 || !record.slices.empty());
+  return record.stored_bytes() <= kEmbeddedBytesMax && (record.size_bytes == 0 || !record.slices.empty());
 }
 
 /// A body without its bytes.

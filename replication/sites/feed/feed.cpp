@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "feed/bodies.h"
+#include "feed/bucket_keys.h"
 #include "feed/served_bucket.h"
 #include "firn/replication/calls.h"
 #include "firn/replication/peers.h"
@@ -65,7 +66,8 @@ std::size_t record_bytes(const Object& record) {
     for (const auto& [name, value] : *pairs) bytes += name.size() + value.size();
   }
   for (const metadata::PartInfo& part : record.parts) bytes += sizeof part + part.checksum.size();
-  return bytes;
+  for (const metadata::CipherRun& run : record.cipher) bytes += sizeof run + run.wrapped_key.size();
+  return bytes + record.attributes.acl.size() + record.attributes.encryption.kms_context.size();
 }
 
 /// Collects the bodies of one page, and counts its bytes.
@@ -78,8 +80,8 @@ class PageBodies {
   FedBody add(std::size_t index, const Object& record, const BodyToken& token, bool embed) {
     if (embed && is_embeddable(record)) {
       indexes_.push_back(index);
-      locations_.push_back({.size_bytes = record.size_bytes, .slices = record.slices});
-      bytes_ += record.size_bytes;
+      locations_.push_back({.size_bytes = record.stored_bytes(), .slices = record.slices});
+      bytes_ += record.stored_bytes();
     }
     return refer_to_body(site_, record, token);
   }
@@ -297,6 +299,7 @@ void serve_feed(Calls& calls, const Services& services) {
   calls.serve<ReadLog>(services, read_log);
   calls.serve<ReadSettings>(services, read_settings);
   calls.serve<ReadVersions>(services, read_versions);
+  calls.serve<ReadBucketKey>(services, read_bucket_key);
   calls.streams[ReadBytes::kCall] = [&services](const Caller& caller, std::string_view request) {
     return read_bytes(services, caller, request);
   };

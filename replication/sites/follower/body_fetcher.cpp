@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "feed/bucket_keys.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
@@ -39,8 +40,8 @@ std::vector<Piece> pieces_of(std::uint64_t size_bytes) {
   return pieces;
 }
 
-std::string identity_of(const VersionName& name, std::uint64_t size_bytes, const std::string& etag) {
-  return metadata::wire::encode(name) + ' ' + std::to_string(size_bytes) + ' ' + etag;
+std::string identity_of(const VersionName& name, std::uint64_t size_bytes, const std::string& digest) {
+  return metadata::wire::encode(name) + ' ' + std::to_string(size_bytes) + ' ' + digest;
 }
 
 class MemorySource final : public objects::BodySource {
@@ -149,14 +150,14 @@ class OldVersions {
     const bool covered =
         name.key < last_.key || (name.key == last_.key && name.version.sequence >= last_.version.sequence);
     if (truncated_ && !covered) co_await read_from(name);
-    co_return hashes_.contains(hash_of(name, wanted.size_bytes, wanted.etag));
+    co_return hashes_.contains(hash_of(name, wanted.size_bytes, wanted.digest));
   }
 
  private:
   static constexpr std::uint32_t kPageRows = 256;
 
-  static std::size_t hash_of(const VersionName& name, std::uint64_t size_bytes, const std::string& etag) {
-    return std::hash<std::string>{}(identity_of(name, size_bytes, etag));
+  static std::size_t hash_of(const VersionName& name, std::uint64_t size_bytes, const std::string& digest) {
+    return std::hash<std::string>{}(identity_of(name, size_bytes, digest));
   }
 
   asio::awaitable<void> read_from(const VersionName& first) {
@@ -170,7 +171,7 @@ class OldVersions {
     truncated_ = page->truncated;
     for (const auto& [key, object, latest] : page->rows) {
       last_ = {.key = key, .version = object.version, .modified_ms = object.modified_ms};
-      hashes_.insert(hash_of(last_, object.size_bytes, object.etag));
+      hashes_.insert(hash_of(last_, object.stored_bytes(), digest_of(object)));
     }
   }
 
@@ -187,6 +188,7 @@ class BodyFetcher {
 
   Task<> fetch(const std::shared_ptr<Step>& step) {
     Wanted& wanted = *step->wanted;
+    if (!wanted.bucket_keys.empty()) CO_TRY(co_await ensure_keys(wanted));
     if (wanted.fed.bytes) {
       if (wanted.fed.bytes->size() != wanted.size_bytes) co_return error(Errc::bad_digest, "a body has the wrong size");
       resources_.received_bytes.add(wanted.size_bytes);
@@ -210,6 +212,16 @@ class BodyFetcher {
  private:
   using Shared = std::optional<metadata::SharedVersion>;
 
+  Task<> ensure_keys(const Wanted& wanted) {
+    for (const Uuid& id : wanted.bucket_keys) {
+      if (known_keys_.contains(id)) continue;
+      const ReadBucketKey request{.bucket = pipeline_.bucket_ref(), .id = id};
+      CO_TRY(co_await ensure_bucket_key(resources_.services, pipeline_.plan.source, request));
+      known_keys_.insert(id);
+    }
+    co_return Unit{};
+  }
+
   std::string content_key(const Wanted& wanted) const {
     const auto& source = pipeline_.plan.source.id.bytes;
     return std::to_string(pipeline_.bucket().value) + ' ' + std::string(source.begin(), source.end()) +
@@ -221,7 +233,7 @@ class BodyFetcher {
         .bucket = bucket, .key = name.key, .version = name.version, .modified_ms = name.modified_ms};
   }
 
-  /// The stored version `exact` of `key`, or else its current version, if that has the wanted size and ETag.
+  /// The stored version `exact` of `key`, or else its current version, if that has the wanted size and digest.
   asio::awaitable<Shared> find_stored(const std::string& key, const VersionName* exact, const Wanted& wanted) {
     const BucketId bucket = pipeline_.bucket();
     std::optional<metadata::VersionId> version;
@@ -229,7 +241,7 @@ class BodyFetcher {
     const auto found = co_await resources_.services.store.find_version(bucket, key, version, false);
     if (!found) co_return std::nullopt;
     const metadata::Object& stored = found->object;
-    if (stored.delete_marker || stored.size_bytes != wanted.size_bytes || stored.etag != wanted.etag ||
+    if (stored.delete_marker || stored.stored_bytes() != wanted.size_bytes || digest_of(stored) != wanted.digest ||
         (exact && stored.modified_ms != exact->modified_ms)) {
       co_return std::nullopt;
     }
@@ -242,7 +254,7 @@ class BodyFetcher {
       if (pipeline_.aborted()) co_return std::nullopt;
       const std::optional<Wanted>& made = earlier->wanted;
       if (made && made->name.key == key && (exact ? made->name == *exact : made->latest) &&
-          made->size_bytes == wanted.size_bytes && made->etag == wanted.etag) {
+          made->size_bytes == wanted.size_bytes && made->digest == wanted.digest) {
         co_return share(pipeline_.bucket(), made->name);
       }
       co_await pipeline_.changed.wait();
@@ -291,6 +303,7 @@ class BodyFetcher {
   Pipeline& pipeline_;
   Resources& resources_;
   OldVersions old_versions_;
+  std::set<Uuid> known_keys_;
 };
 
 }  // namespace
@@ -298,7 +311,7 @@ class BodyFetcher {
 bool comes_in_pieces(const Wanted& wanted) { return !wanted.fed.bytes && wanted.size_bytes >= 2 * kPieceBytesMin; }
 
 Uuid transfer_id(const Wanted& wanted) {
-  const std::string name = identity_of(wanted.name, wanted.size_bytes, wanted.etag);
+  const std::string name = identity_of(wanted.name, wanted.size_bytes, wanted.digest);
   Uuid id;
   std::memcpy(id.bytes.data(), sha256(as_bytes(name)).data(), id.bytes.size());
   return id;

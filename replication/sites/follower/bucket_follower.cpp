@@ -47,6 +47,7 @@ Problem::Kind immediate_problem(Errc code) {
       return Problem::Kind::locked;
     case Errc::bad_digest:
     case Errc::invalid_argument:
+    case Errc::kms_not_configured:
       return Problem::Kind::failing;
     default:
       return Problem::Kind::none;

@@ -2,6 +2,7 @@
 
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <set>
 #include <utility>
 
 #include "firn/base/try.h"
@@ -27,6 +28,8 @@ std::size_t bytes_of(const metadata::Object& record) {
   for (const auto* pairs : {&attributes.user_metadata, &attributes.tags}) {
     for (const auto& pair : *pairs) bytes += sizeof pair + pair.first.size() + pair.second.size();
   }
+  for (const metadata::CipherRun& run : record.cipher) bytes += sizeof run + run.wrapped_key.size();
+  bytes += attributes.acl.size() + attributes.encryption.kms_context.size();
   return bytes + attributes.content_type.size() + attributes.content_disposition.size() +
          attributes.cache_control.size() + attributes.website_redirect.size();
 }
@@ -43,10 +46,19 @@ std::size_t bytes_of(const FedBody& body) { return body.token.size() + (body.byt
 
 bool has_bytes(const metadata::Object& record) { return !record.delete_marker && record.size_bytes > 0; }
 
+std::vector<Uuid> bucket_keys_of(const metadata::Object& record) {
+  std::set<Uuid> keys;
+  for (const metadata::CipherRun& run : record.cipher) {
+    if (run.bucket_key != Uuid{}) keys.insert(run.bucket_key);
+  }
+  return {keys.begin(), keys.end()};
+}
+
 Wanted wanted_for(const std::string& key, const metadata::Object& record, FedBody fed) {
   return {.name = {.key = key, .version = record.version, .modified_ms = record.modified_ms},
-          .size_bytes = record.size_bytes,
-          .etag = record.etag,
+          .size_bytes = record.stored_bytes(),
+          .digest = digest_of(record),
+          .bucket_keys = bucket_keys_of(record),
           .fed = std::move(fed)};
 }
 

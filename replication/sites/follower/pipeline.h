@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "firn/metadata/ciphertext.h"
 #include "firn/replication/feed.h"
 #include "firn/replication/site_set.h"
 #include "follower/resources.h"
@@ -21,11 +22,17 @@ namespace firn::replication::follower {
 /// memory, and not for long.
 inline constexpr std::uint64_t kQueuedTransferBytesMax = 256 << 20;
 
+/// Equal for versions with the same stored bytes: the ETag, and the identity of the ciphertext.
+inline std::string digest_of(const metadata::Object& version) {
+  return version.etag + metadata::ciphertext_id(version);
+}
+
 /// The bytes that a step needs.
 struct Wanted {
   VersionName name;
-  std::uint64_t size_bytes = 0;
-  std::string etag;
+  std::uint64_t size_bytes = 0;   ///< As stored.
+  std::string digest;             ///< See `digest_of`.
+  std::vector<Uuid> bucket_keys;  ///< This site must have them before it commits the version.
   bool latest = true;
   FedBody fed;
   std::optional<std::string> renamed_from;

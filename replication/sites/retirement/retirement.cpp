@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/metadata/retired_buckets.h"
@@ -133,13 +134,20 @@ class Retirer {
     CO_TRY_LET(const auto page, co_await client_->read(query));
     const std::string text = render_report(retirement, page);
     objects::TextBody body(text);
-    const objects::PutRequest request{
-        .bucket = retirement.bucket,
-        .key = retirement.report_prefix + std::to_string(retirement.report_pages + 1) + ".json",
-        .conditions = {.if_none_match = "*"},
-        .attributes = {.content_type = "application/json"},
-        .cause = {.kind = metadata::Cause::Kind::maintenance}};
-    const auto stored = co_await store_->put(request, body);
+    // The report has only names, which are never encrypted. So it needs no master key, whatever the bucket's default.
+    CO_TRY_LET(objects::StagedBody staged, co_await store_->stage(retirement.bucket, body));
+    Hasher md5(HashAlgorithm::md5);
+    md5.update(as_bytes(text));
+    metadata::PutObject put{.bucket = retirement.bucket,
+                            .key = retirement.report_prefix + std::to_string(retirement.report_pages + 1) + ".json",
+                            .conditions = {.if_none_match = "*"},
+                            .size_bytes = text.size(),
+                            .etag = to_hex(md5.finish()),
+                            .attributes = {.content_type = "application/json"},
+                            .body = std::move(staged.ref),
+                            .cause = {.kind = metadata::Cause::Kind::maintenance}};
+    const auto stored = co_await client_->put_object(std::move(put));
+    if (stored && staged.committed) staged.committed();
     // An interrupted step may have stored the page already.
     if (!stored && stored.code() != Errc::precondition_failed) co_return stored.error();
     co_return Unit{};

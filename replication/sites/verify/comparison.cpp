@@ -73,6 +73,9 @@ std::string differing_fields(const Object& writer, const Object& replica) {
       {"tags", a.tags == b.tags},
       {"retention", a.retention == b.retention},
       {"legal hold", a.legal_hold == b.legal_hold},
+      {"owner", a.owner == b.owner},
+      {"ACL", a.acl == b.acl},
+      {"encryption", a.encryption == b.encryption && writer.cipher == replica.cipher},
   };
   std::string names;
   for (const auto& [name, equal] : fields) {

@@ -95,11 +95,12 @@ Task<std::string> hash_range(const Services& services, BucketId bucket, const Ve
   metadata::FindVersion query{.bucket = bucket, .key = range.key, .version = range.version, .with_inline_bodies = true};
   CO_TRY_LET(const metadata::FoundObject found, co_await services.metadata.read(std::move(query)));
   const metadata::Object& record = found.object;
-  if (record.modified_ms != range.modified_ms || record.etag != range.etag || range.offset > record.size_bytes ||
-      range.length > record.size_bytes - range.offset) {
+  const std::uint64_t stored_bytes = record.stored_bytes();
+  if (record.modified_ms != range.modified_ms || record.etag != range.etag || range.offset > stored_bytes ||
+      range.length > stored_bytes - range.offset) {
     co_return Errc::no_such_version;
   }
-  CO_TRY_LET(const auto reader, services.store.read(found, ByteRange{range.offset, range.length}));
+  CO_TRY_LET(const auto reader, services.store.read_stored(found, ByteRange{range.offset, range.length}));
   metadata::RunningChecksum hash(metadata::ChecksumAlgorithm::xxhash128);
   while (!services.peers.stopped()) {
     CO_TRY_LET(const ByteView run, co_await reader->next());

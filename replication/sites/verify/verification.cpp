@@ -134,15 +134,16 @@ std::vector<VersionRange> Step::choose_ranges(ComparedVersions& compared) {
     const auto& [version, problem] = compared.rows[complete];
     const metadata::Object& record = version.object;
     if (!problem.empty() || record.size_bytes == 0) continue;
+    const std::uint64_t stored_bytes = record.stored_bytes();
     VersionRange range{version.key, record.version, record.modified_ms, record.etag};
     if (partial && partial->key == range.key && partial->version == range.version &&
         partial->modified_ms == range.modified_ms && partial->etag == range.etag) {
-      range.offset = std::min(partial->offset + partial->length, record.size_bytes);
+      range.offset = std::min(partial->offset + partial->length, stored_bytes);
     }
-    range.length = std::min(record.size_bytes - range.offset, left_bytes);
+    range.length = std::min(stored_bytes - range.offset, left_bytes);
     left_bytes -= range.length;
     ranges.push_back(range);
-    if (range.offset + range.length == record.size_bytes) continue;
+    if (range.offset + range.length == stored_bytes) continue;
     cursor_.partial = range;
     break;
   }

@@ -67,6 +67,7 @@ struct ImportVersion {
   std::vector<PartInfo> parts = {};
   BodyRef body = {};
   std::optional<Uuid> upload = {};  ///< Holds the slices of `body` until now, and is removed.
+  std::vector<CipherRun> cipher = {};
 };
 
 /// Command: removes an imported version and its receipt, or only the receipt if the version is gone.

@@ -20,7 +20,7 @@ struct SharedVersion {
   BucketId bucket;
   std::string key;
   VersionId version;
-  UnixMs modified_ms = 0;  ///< With the size and ETag of the new record: Errc::source_changed if they differ.
+  UnixMs modified_ms = 0;  ///< Errc::source_changed if it differs, or the size, ETag or ciphertext.
 };
 
 /// The local bytes of a replicated version. At most one member is set.
@@ -133,7 +133,7 @@ struct ReadCommands {
 
 /// Query: the location of the first bytes that the version gave up after a sequence number, while they are held.
 struct FindReplacedBytes {
-  using Response = std::optional<Object>;  ///< Only the id, size, slices and tier are set.
+  using Response = std::optional<Object>;  ///< Only the id, stored size, slices and tier are set.
   BucketId bucket;
   std::string key;
   VersionId version;

@@ -20,7 +20,7 @@ struct BucketRef {
   Uuid uuid;
 };
 
-/// The bytes of a version. Records themselves travel without slices and tier.
+/// The stored bytes of a version. Records themselves travel without slices and tier.
 struct FedBody {
   std::optional<std::string> bytes;  ///< Small bodies come with the page.
   std::string token;                 ///< For ReadBytes, at the same site. Empty if that site has a hole.
@@ -78,6 +78,20 @@ struct ReadVersions {
   BucketRef bucket;
   std::optional<metadata::ScanPoint> after;
   bool tokens_only = false;  ///< For a caller that probably has the bytes.
+};
+
+struct FedKey {
+  std::string encrypted_secret;  ///< Under the key of the two sites, because the link may be plain HTTP.
+  std::string bucket;
+  std::string master_key;
+};
+/// A key that versions of the bucket refer to. Errc::access_denied if it was made for a bucket that the caller does not
+/// take; kms_not_configured, kms_unavailable.
+struct ReadBucketKey {
+  static constexpr std::string_view kCall = "bucket-key";
+  using Response = FedKey;
+  BucketRef bucket;
+  Uuid id;
 };
 
 /// A stream (Peers::open). Errc::unreadable_source if the bytes are lost, tier_unavailable if a retry may help,

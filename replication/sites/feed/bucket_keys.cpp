@@ -1,0 +1,85 @@
+#include "feed/bucket_keys.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "feed/served_bucket.h"
+#include "firn/objects/key_source.h"
+#include "firn/objects/store.h"
+#include "firn/replication/peers.h"
+#include "transport/envelope.h"
+
+namespace firn::replication {
+namespace {
+
+/// The other site may have to ask its KMS.
+constexpr std::chrono::milliseconds kCallTimeout{15'000};
+constexpr std::size_t kSecretBytes = 32;
+
+std::string purpose_of(const Uuid& key) { return "bucket key " + to_string(key); }
+
+Error no_master_key(std::string_view site) {
+  return client_error(Errc::kms_not_configured,
+                      fmt::format("the bucket has encrypted objects, but site {} has no master key. Start its nodes "
+                                  "with FIRN_MASTER_KEY or with Vault",
+                                  site));
+}
+
+Error key_failure(const Error& cause, std::string_view site, std::string_view verb) {
+  if (cause.code == Errc::kms_not_configured) return no_master_key(site);
+  const std::string& text = cause.message.empty() ? cause.detail : cause.message;
+  return client_error(cause.code,
+                      fmt::format("site {} cannot {} a bucket key: {} {}", site, verb, to_string(cause.code), text));
+}
+
+}  // namespace
+
+Task<FedKey> read_bucket_key(const Services& services, const Caller& caller, const ReadBucketKey& request) {
+  const std::string& site = caller.membership.own().name;
+  CO_TRY(co_await open_bucket(services, caller, request.bucket));
+  objects::KeySource* const keys = services.store.key_source();
+  if (keys == nullptr) co_return no_master_key(site);
+  const auto found = co_await keys->find(request.id);
+  if (!found) co_return key_failure(found.error(), site, "unwrap");
+  const objects::BucketKey& key = **found;
+  if (!caller.peer.takes(key.bucket)) {
+    co_return client_error(Errc::access_denied,
+                           fmt::format("the key belongs to a bucket that site {} may not read", caller.peer.name));
+  }
+  CO_TRY_LET(const std::string pair_key, shared_key(caller.membership, caller.peer));
+  FedKey fed{.encrypted_secret = encrypt_for_peer(pair_key, purpose_of(key.id), key.secret),
+             .bucket = key.bucket,
+             .master_key = key.master_key};
+  co_return fed;
+}
+
+Task<> ensure_bucket_key(const Services& services, const Member& source, const ReadBucketKey& request) {
+  objects::KeySource* const keys = services.store.key_source();
+  if (keys != nullptr) {
+    CO_TRY_LET(const bool known, co_await keys->has(request.id));
+    if (known) co_return Unit{};
+  }
+  CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(services.metadata));
+  if (!membership) co_return error(Errc::site_conflict, "this site has left its set");
+  const std::string& site = membership->own().name;
+  if (keys == nullptr || keys->default_master_key().empty()) co_return no_master_key(site);
+
+  const CallOptions options{.timeout = kCallTimeout};
+  CO_TRY_LET(FedKey fed, co_await services.peers.call(source, request, options));
+  CO_TRY_LET(const std::string pair_key, shared_key(*membership, source));
+  std::optional<std::string> secret = decrypt_from_peer(pair_key, purpose_of(request.id), fed.encrypted_secret);
+  if (!secret || secret->size() != kSecretBytes) co_return error(Errc::bad_digest, "a bucket key is invalid");
+  objects::BucketKey key{.id = request.id,
+                         .secret = *std::move(secret),
+                         .bucket = std::move(fed.bucket),
+                         .master_key = std::move(fed.master_key)};
+  const Result<> adopted = co_await keys->adopt(std::move(key));
+  if (!adopted) co_return key_failure(adopted.error(), site, "store");
+  co_return Unit{};
+}
+
+}  // namespace firn::replication
