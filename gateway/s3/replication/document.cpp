@@ -103,14 +103,18 @@ Result<> read_filter(const XmlElement& filter, Rule& rule) {
 Result<> read_destination(const XmlElement& parent, Rule& rule) {
   const auto element = parent.child("Destination");
   if (!element || !element->child("Bucket")) return Errc::malformed_xml;
-  for (const std::string_view name : {"Account", "AccessControlTranslation", "EncryptionConfiguration"}) {
+  for (const std::string_view name : {"Account", "AccessControlTranslation"}) {
     if (element->child(name)) return unsupported(name);
   }
-  TRY(expect_only(*element, {"Bucket", "StorageClass", "ReplicationTime", "Metrics"}));
+  TRY(expect_only(*element, {"Bucket", "StorageClass", "ReplicationTime", "Metrics", "EncryptionConfiguration"}));
   TRY(expect_disabled(*element, "ReplicationTime", {"Status", "Time"}));
   TRY(expect_disabled(*element, "Metrics", {"Status", "EventThreshold"}));
   TRY_LET(rule.arn, read_text(*element, "Bucket"));
   TRY_LET(rule.storage_class, read_text(*element, "StorageClass"));
+  if (const auto encryption = element->child("EncryptionConfiguration")) {
+    TRY(expect_only(*encryption, {"ReplicaKmsKeyID"}));
+    TRY_LET(rule.replica_kms_key, read_text(*encryption, "ReplicaKmsKeyID"));
+  }
   return {};
 }
 
@@ -121,7 +125,7 @@ Result<> read_options(const XmlElement& element, Rule& rule) {
   const auto criteria = element.child("SourceSelectionCriteria");
   if (!criteria) return {};
   TRY(expect_only(*criteria, {"SseKmsEncryptedObjects", "ReplicaModifications"}));
-  TRY(expect_disabled(*criteria, "SseKmsEncryptedObjects"));
+  TRY_LET(rule.sse_kms_objects, read_switch(*criteria, "SseKmsEncryptedObjects"));
   TRY_LET(rule.replica_modifications, read_switch(*criteria, "ReplicaModifications"));
   return {};
 }
@@ -207,14 +211,20 @@ void write_rule(XmlWriter& xml, const Rule& rule) {
     write_switch(xml, "DeleteMarkerReplication", rule.delete_markers);
   }
   if (rule.existing_objects) write_switch(xml, "ExistingObjectReplication", true);
-  if (rule.replica_modifications) {
+  if (rule.replica_modifications || rule.sse_kms_objects) {
     xml.open("SourceSelectionCriteria");
-    write_switch(xml, "ReplicaModifications", *rule.replica_modifications);
+    if (rule.sse_kms_objects) write_switch(xml, "SseKmsEncryptedObjects", *rule.sse_kms_objects);
+    if (rule.replica_modifications) write_switch(xml, "ReplicaModifications", *rule.replica_modifications);
     xml.close("SourceSelectionCriteria");
   }
   xml.open("Destination");
   xml.element("Bucket", rule.arn);
   xml.optional("StorageClass", rule.storage_class);
+  if (!rule.replica_kms_key.empty()) {
+    xml.open("EncryptionConfiguration");
+    xml.element("ReplicaKmsKeyID", rule.replica_kms_key);
+    xml.close("EncryptionConfiguration");
+  }
   xml.close("Destination");
   xml.close("Rule");
 }

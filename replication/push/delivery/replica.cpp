@@ -17,6 +17,7 @@ namespace firn::push {
 namespace {
 
 using metadata::Attributes;
+using metadata::EncryptionMode;
 using metadata::LegalHold;
 using metadata::Object;
 using metadata::RetentionMode;
@@ -36,6 +37,7 @@ constexpr UnixMs kRetentionMarginMs = 5'000;
 constexpr const char* kLockMode = "x-amz-object-lock-mode";
 constexpr const char* kRetainUntil = "x-amz-object-lock-retain-until-date";
 constexpr const char* kLegalHold = "x-amz-object-lock-legal-hold";
+constexpr const char* kEncryption = "x-amz-server-side-encryption";
 
 std::string metadata_header(std::string_view name) { return std::string(kMetadataPrefix).append(name); }
 
@@ -103,6 +105,12 @@ Fields headers_of(const Delivery& delivery) {
     add(kRetainUntil, retain_until(attributes.retention));
   }
   if (attributes.legal_hold == LegalHold::on) add(kLegalHold, "ON");
+  if (attributes.encryption.mode == EncryptionMode::sse_s3) add(kEncryption, "AES256");
+  if (attributes.encryption.mode == EncryptionMode::sse_kms) {
+    add(kEncryption, "aws:kms");
+    add("x-amz-server-side-encryption-aws-kms-key-id", delivery.kms_key);
+    add("x-amz-server-side-encryption-context", attributes.encryption.kms_context);
+  }
   return headers;
 }
 
@@ -216,6 +224,10 @@ Task<> add_delete_marker(const Link& link, const Delivery& delivery) {
 Task<> deliver(const Link& link, const Delivery& delivery) {
   const Object& version = delivery.version;
   if (version.delete_marker) co_return co_await add_delete_marker(link, delivery);
+  if (version.attributes.encryption.mode == EncryptionMode::sse_c) {
+    co_return client_error(Errc::invalid_object_state,
+                           "it is encrypted with a customer-provided key (SSE-C), which Firn does not store");
+  }
   // Without a mark, an earlier version with the same bytes would pass for this one.
   const bool compare = (delivery.compare_first || delivery.attributes_only || version.size_bytes >= kCompareBytesMin) &&
                        !source_mark(version).empty();

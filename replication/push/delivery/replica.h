@@ -17,6 +17,7 @@ struct Delivery {
   /// Only the tags or the lock have changed. The replica is looked for among all versions of the key.
   bool attributes_only = false;
   bool send_if_missing = true;  ///< For `attributes_only`.
+  std::string kms_key = {};     ///< The rule's, for an SSE-KMS object.
 };
 
 /// Safe to repeat, but a repeat may add the same version to the target again.

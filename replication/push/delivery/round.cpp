@@ -9,6 +9,7 @@
 
 #include "batch.h"
 #include "firn/base/log.h"
+#include "firn/metadata/checked_change.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/push/stream.h"
 
@@ -125,11 +126,12 @@ class Round {
   /// Null if the rules do not replicate the version.
   const Rule* rule_for(std::string_view key, const Object& version) const {
     const Rule* rule = find_rule(configuration().rules, target_, key, version.attributes.tags);
-    return rule != nullptr && version.delete_marker && !rule->delete_markers ? nullptr : rule;
+    return rule != nullptr && selects(*rule, version) ? rule : nullptr;
   }
 
   Item make_item(const std::string& key, const Object& version, const Rule& rule, bool attributes_only) const {
     Item item{.delivery = {key, version, rule.storage_class, memory_.interrupted, attributes_only}};
+    item.delivery.kms_key = rule.replica_kms_key;
     // Sending a noncurrent version would make it the target's current one.
     item.delivery.send_if_missing = version.noncurrent_since_ms == 0 && stream_.state.covers(rule, version);
     item.barrier = pass_of(key, version) != ScanPass::data;
@@ -235,6 +237,8 @@ class Round {
     using enum Change::Kind;
     const Change::Kind kind = change.kind;
     if (kind == version_removed) co_return co_await plan_promotion(change);
+    // Grants name accounts of this store, so they are not sent.
+    if (metadata::is_acl_change(change)) co_return Unit{};
     const bool attributes =
         kind == tags_changed || kind == tags_removed || kind == retention_changed || kind == legal_hold_changed;
     MaybeObject version;

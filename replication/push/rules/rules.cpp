@@ -13,6 +13,7 @@ namespace {
 constexpr std::size_t kRulesMax = 1000;
 constexpr std::size_t kIdBytesMax = 255;
 constexpr std::size_t kPrefixBytesMax = 1024;
+constexpr std::size_t kKmsKeyBytesMax = 2048;
 
 constexpr auto kStorageClasses =
     std::to_array<std::string_view>({"", "STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA",
@@ -27,6 +28,17 @@ Result<> check_rule(const Rule& rule) {
   if (std::ranges::count(kStorageClasses, rule.storage_class) == 0) return Errc::invalid_storage_class;
   if (rule.delete_markers && !rule.tags.empty()) {
     return rejected("Delete marker replication is not supported if any Tag filter is specified.");
+  }
+  if (rule.sse_kms_objects.value_or(false) && rule.replica_kms_key.empty()) {
+    return rejected("ReplicaKmsKeyID must be specified if SseKmsEncryptedObjects is enabled.");
+  }
+  if (!rule.sse_kms_objects && !rule.replica_kms_key.empty()) {
+    return rejected("SseKmsEncryptedObjects must be specified if EncryptionConfiguration is present.");
+  }
+  // It is sent in a header.
+  const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
+  if (rule.replica_kms_key.size() > kKmsKeyBytesMax || !std::ranges::all_of(rule.replica_kms_key, is_visible)) {
+    return invalid("Invalid ReplicaKmsKeyID.");
   }
   return Unit{};
 }
@@ -76,6 +88,12 @@ const Rule* find_rule(std::span<const Rule> rules, std::string_view target, std:
     if (best == nullptr || rule.priority > best->priority) best = &rule;
   }
   return best;
+}
+
+bool selects(const Rule& rule, const metadata::Object& version) {
+  if (version.delete_marker) return rule.delete_markers;
+  return version.attributes.encryption.mode != metadata::EncryptionMode::sse_kms ||
+         rule.sse_kms_objects.value_or(false);
 }
 
 bool is_commit_file(std::string_view key) {

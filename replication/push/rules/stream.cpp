@@ -162,7 +162,7 @@ Task<Status> read_status(metadata::Client& metadata, BucketId bucket, const Conf
   Status worst = Status::completed;
   for (const ActiveTarget& target : configuration.targets) {
     const Rule* rule = find_rule(configuration.rules, target.name, key, version.attributes.tags);
-    if (rule == nullptr) continue;
+    if (rule == nullptr || !selects(*rule, version)) continue;
     if (!streams) {
       CO_TRY_LET(streams, co_await list_streams(metadata, bucket));
     }

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "feed/served_bucket.h"
+#include "firn/base/aead.h"
+#include "firn/base/digest.h"
 #include "firn/objects/key_source.h"
 #include "firn/objects/store.h"
 #include "firn/replication/peers.h"
@@ -18,9 +20,12 @@ namespace {
 
 /// The other site may have to ask its KMS.
 constexpr std::chrono::milliseconds kCallTimeout{15'000};
-constexpr std::size_t kSecretBytes = 32;
 
-std::string purpose_of(const Uuid& key) { return "bucket key " + to_string(key); }
+/// The key that encrypts bucket keys on the link between two sites.
+Result<std::string> link_key(const Membership& membership, const Member& peer) {
+  TRY_LET(const std::string shared, shared_key(membership, peer));
+  return hmac_sha256(shared, "firn bucket keys v1");
+}
 
 Error no_master_key(std::string_view site) {
   return client_error(Errc::kms_not_configured,
@@ -50,8 +55,8 @@ Task<FedKey> read_bucket_key(const Services& services, const Caller& caller, con
     co_return client_error(Errc::access_denied,
                            fmt::format("the key belongs to a bucket that site {} may not read", caller.peer.name));
   }
-  CO_TRY_LET(const std::string pair_key, shared_key(caller.membership, caller.peer));
-  FedKey fed{.encrypted_secret = encrypt_for_peer(pair_key, purpose_of(key.id), key.secret),
+  CO_TRY_LET(const std::string pair_key, link_key(caller.membership, caller.peer));
+  FedKey fed{.encrypted_secret = aead_seal(pair_key, to_string(key.id), key.secret),
              .bucket = key.bucket,
              .master_key = key.master_key};
   co_return fed;
@@ -70,9 +75,9 @@ Task<> ensure_bucket_key(const Services& services, const Member& source, const R
 
   const CallOptions options{.timeout = kCallTimeout};
   CO_TRY_LET(FedKey fed, co_await services.peers.call(source, request, options));
-  CO_TRY_LET(const std::string pair_key, shared_key(*membership, source));
-  std::optional<std::string> secret = decrypt_from_peer(pair_key, purpose_of(request.id), fed.encrypted_secret);
-  if (!secret || secret->size() != kSecretBytes) co_return error(Errc::bad_digest, "a bucket key is invalid");
+  CO_TRY_LET(const std::string pair_key, link_key(*membership, source));
+  std::optional<std::string> secret = aead_open(pair_key, to_string(request.id), fed.encrypted_secret);
+  if (!secret || secret->size() != kAeadKeyBytes) co_return error(Errc::bad_digest, "a bucket key is invalid");
   objects::BucketKey key{.id = request.id,
                          .secret = *std::move(secret),
                          .bucket = std::move(fed.bucket),

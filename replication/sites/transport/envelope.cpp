@@ -57,21 +57,6 @@ std::string hkdf(std::string_view salt, std::string_view secret, const std::stri
   return hmac_sha256(hmac_sha256(salt, secret), info + '\1');
 }
 
-constexpr std::size_t kSaltBytes = 32;
-using CipherContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
-
-/// Encrypts or decrypts `text` in place. Each salt gives a new key, so the IV can be zero.
-CipherContext run_cipher(const std::string& key, bool encrypts, std::string& text) {
-  constexpr std::array<unsigned char, 12> kIv{};
-  CipherContext context(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
-  int ignored = 0;
-  FIRN_ASSERT(text.size() <= kResponseBytesMax);
-  FIRN_ASSERT(context && EVP_CipherInit_ex2(context.get(), EVP_aes_256_gcm(), raw(key), kIv.data(), encrypts ? 1 : 0,
-                                            nullptr) == 1);
-  FIRN_ASSERT(EVP_CipherUpdate(context.get(), writable(text), &ignored, raw(text), static_cast<int>(text.size())) == 1);
-  return context;
-}
-
 }  // namespace
 
 std::size_t codec::begin_nested(std::string& out, std::size_t tag) {
@@ -118,27 +103,6 @@ std::string sign_request(std::string_view key, std::string_view head, std::strin
 
 std::string sign_response(std::string_view key, std::string_view head, std::string_view request_signature) {
   return to_hex(hmac_sha256(key, joined({"response", head, request_signature})));
-}
-
-std::string encrypt_for_peer(std::string_view key, std::string_view purpose, std::string_view secret) {
-  std::string salt(kSaltBytes, '\0'), text(secret), tag(kTagBytes, '\0');
-  fill_random(std::as_writable_bytes(std::span(salt)));
-  const CipherContext context = run_cipher(hmac_sha256(key, joined({"secret", purpose, salt})), true, text);
-  int ignored = 0;
-  FIRN_ASSERT(EVP_EncryptFinal_ex(context.get(), writable(tag), &ignored) == 1);
-  FIRN_ASSERT(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes, tag.data()) == 1);
-  return salt + tag + text;
-}
-
-std::optional<std::string> decrypt_from_peer(std::string_view key, std::string_view purpose, std::string_view bytes) {
-  if (bytes.size() < kSaltBytes + kTagBytes || bytes.size() > kResponseBytesMax) return std::nullopt;
-  const std::string_view salt = bytes.substr(0, kSaltBytes);
-  std::string tag(bytes.substr(kSaltBytes, kTagBytes)), text(bytes.substr(kSaltBytes + kTagBytes));
-  const CipherContext context = run_cipher(hmac_sha256(key, joined({"secret", purpose, salt})), false, text);
-  int ignored = 0;
-  FIRN_ASSERT(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes, tag.data()) == 1);
-  if (EVP_DecryptFinal_ex(context.get(), writable(tag), &ignored) != 1) return std::nullopt;
-  return text;
 }
 
 BodyMac::BodyMac(std::string_view key, std::string_view response_signature)

@@ -77,12 +77,6 @@ Result<std::string> shared_key(const Membership& membership, const Member& peer)
 std::string sign_request(std::string_view key, std::string_view head, std::string_view call, std::string_view body);
 std::string sign_response(std::string_view key, std::string_view head, std::string_view request_signature);
 
-/// Hides a secret from anyone on the link: AES-256-GCM under a key that is derived from `key`, `purpose` and a random
-/// salt.
-std::string encrypt_for_peer(std::string_view key, std::string_view purpose, std::string_view secret);
-/// Nothing if the bytes were changed, or encrypted for another key or purpose.
-std::optional<std::string> decrypt_from_peer(std::string_view key, std::string_view purpose, std::string_view bytes);
-
 /// Authenticates the body of one response: AES-256-GMAC under a key that is used once.
 class BodyMac {
  public:

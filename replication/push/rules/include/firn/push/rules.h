@@ -26,6 +26,8 @@ struct Rule {
   bool delete_markers = false;
   bool existing_objects = false;
   std::optional<bool> replica_modifications;
+  std::optional<bool> sse_kms_objects;
+  std::string replica_kms_key;  ///< The target encrypts the replicas of SSE-KMS objects with it.
   friend bool operator==(const Rule&, const Rule&) = default;
 };
 
@@ -35,6 +37,9 @@ Result<> check_rules(std::span<const Rule> rules);
 /// The target's enabled rule with the highest priority that matches, or null.
 const Rule* find_rule(std::span<const Rule> rules, std::string_view target, std::string_view key,
                       const metadata::NameValues& tags);
+
+/// As on AWS, a rule leaves out SSE-KMS objects unless it asks for them, and delete markers likewise.
+bool selects(const Rule& rule, const metadata::Object& version);
 
 /// Whether the key publishes other files as a version of a Delta, Iceberg or Hudi table.
 bool is_commit_file(std::string_view key);
