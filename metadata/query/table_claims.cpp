@@ -80,7 +80,8 @@ TableFile summarize(Object object) {
           .tier = object.tiered ? object.tiered->tier : std::string(),
           .tags = std::move(object.attributes.tags),
           .retention = object.attributes.retention,
-          .legal_hold = object.attributes.legal_hold == LegalHold::on};
+          .legal_hold = object.attributes.legal_hold == LegalHold::on,
+          .encryption = std::move(object.attributes.encryption)};
 }
 
 Result<GetTableFiles::Response> get_table_files(const Reader& state, const GetTableFiles& asked) {

@@ -42,6 +42,7 @@ struct TableFile {
   bool legal_hold = false;
   /// If asked for: up to 16 other versions that refer to its first extent, such as a file that was stitched from it.
   std::vector<VersionOrder> sharers;
+  Encryption encryption = {};
 };
 
 /// Query: the current version of each key, if it has one. At most 1,000 keys.
