@@ -13,6 +13,7 @@
 #include "feed/bucket_keys.h"
 #include "feed/served_bucket.h"
 #include "firn/replication/calls.h"
+#include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -216,6 +217,7 @@ Task<LogPage> read_log(const Services& services, const Caller& caller, const Rea
     query.limit = bodies.rows_left(query.after.sequence - request.after.sequence);
   }
   co_await bodies.embed(page.commands);
+  CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   co_return page;
 }
 
@@ -269,6 +271,7 @@ Task<VersionsPage> read_versions(const Services& services, const Caller& caller,
     page.versions.push_back({std::move(version), std::move(body)});
   }
   co_await bodies.embed(page.versions);
+  CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   co_return page;
 }
 

@@ -43,6 +43,7 @@ struct FedCommand {
 struct LogPage {
   std::vector<FedCommand> commands;  ///< Whole commands, of a few MiB together.
   metadata::Position head;
+  std::string identity_mark = {};  ///< See identities.h.
 };
 /// Errc::site_diverged if `after` is not a position of this log.
 struct ReadLog {
@@ -70,7 +71,8 @@ struct FedVersion {
 struct VersionsPage {
   std::vector<FedVersion> versions;  ///< Ends after the version with which their sizes pass 256 MiB.
   bool truncated = false;
-  metadata::Position position;  ///< The snapshot's.
+  metadata::Position position;     ///< The snapshot's.
+  std::string identity_mark = {};  ///< See identities.h.
 };
 struct ReadVersions {
   static constexpr std::string_view kCall = "versions";
