@@ -13,6 +13,7 @@
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "firn/objects/text_body.h"
@@ -41,6 +42,7 @@ Task<std::string> read_avro_file(const TableJob& job, std::string_view path) {
   auto bytes = co_await read_object(job.store, job.bucket.id, std::string(key), kAvroFileBytesMax);
   if (bytes.code() == Errc::no_such_key) co_return unusable(path, "does not exist");
   if (bytes.code() == Errc::entity_too_large) co_return unusable(path, "is larger than 128 MiB");
+  if (bytes.code() == Errc::invalid_request) co_return unusable(path, "is encrypted with a customer key (SSE-C)");
   co_return bytes;
 }
 
@@ -137,10 +139,26 @@ Task<ManifestLayout> read_manifest(const TableJob& job, const ManifestFile& mani
   co_return layout;
 }
 
-Task<> write_file(const TableJob& job, std::string_view path, std::string bytes) {
+Task<metadata::Encryption> inherited_encryption(const TableJob& job, std::span<const std::string> paths) {
+  std::vector<std::string> keys;
+  for (const std::string& path : paths) {
+    if (const auto key = key_of(job, path)) keys.emplace_back(*key);
+  }
+  CO_TRY_LET(const TableFiles files, co_await find_files(job, keys));
+  CO_TRY_LET(metadata::Encryption strongest, co_await objects::default_encryption(job.store, job.bucket.id));
+  for (const auto& file : files) {
+    if (!file || file->encryption.mode == metadata::EncryptionMode::sse_c) continue;
+    if (file->encryption.mode >= strongest.mode) strongest = file->encryption;
+  }
+  strongest.kms_context.clear();
+  co_return strongest;
+}
+
+Task<> write_file(const TableJob& job, std::string_view path, std::string bytes, metadata::Encryption encryption) {
   CO_TRY_LET(const std::string_view key, key_of(job, path));
   objects::PutRequest request{.bucket = job.bucket.id, .key = std::string(key), .cause = maintenance_cause()};
   request.conditions.if_none_match = "*";
+  request.attributes.encryption = std::move(encryption);
   objects::TextBody body(bytes);
   CO_TRY(co_await job.store.put(std::move(request), body));
   co_return Unit{};

@@ -68,7 +68,8 @@ Task<std::string> store_record(const TableJob& job, const TableScope& scope, con
   std::string key = fmt::format("{}{}-{}{}", pending_prefix(scope), format_stamp(job.clock.now_unix_ms()),
                                 to_string(random_uuid()), record_suffix(scope));
   const std::string path = fmt::format("s3://{}/{}", job.bucket.name, key);
-  CO_TRY(co_await write_file(job, path, std::move(bytes)));
+  const metadata::Encryption of_bucket;
+  CO_TRY(co_await write_file(job, path, std::move(bytes), of_bucket));
   co_return key;
 }
 

@@ -83,9 +83,10 @@ std::vector<ManifestEditor::Part> ManifestEditor::divide(const View& view, const
   return parts;
 }
 
-Task<> ManifestEditor::store(const std::string& path, std::string bytes) {
+Task<> ManifestEditor::store(const std::string& path, std::string bytes, std::span<const std::string> sources) {
+  CO_TRY_LET(const metadata::Encryption encryption, co_await inherited_encryption(context_.job, sources));
   written_.insert(path);
-  co_return co_await write_file(context_.job, path, std::move(bytes));
+  co_return co_await write_file(context_.job, path, std::move(bytes), encryption);
 }
 
 Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotChange& change, const Part& part) {
@@ -114,7 +115,10 @@ Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotCh
   const std::function<Result<WrittenManifest>()> finish = [&] { return writer->finish(); };
   CO_TRY_LET(WrittenManifest manifest, co_await run_charged(context_.job, finish));
   manifest.file.path = new_manifest_path(view.table());
-  CO_TRY(co_await store(manifest.file.path, std::move(manifest.bytes)));
+  std::vector<std::string> sources(1, part.model->file.path);
+  for (const auto& source : part.sources) sources.push_back(source->file.path);
+  for (const AddedFile* added : part.added) sources.push_back(added->file.path);
+  CO_TRY(co_await store(manifest.file.path, std::move(manifest.bytes), sources));
   co_return std::move(manifest.file);
 }
 
@@ -155,7 +159,10 @@ Task<> ManifestEditor::write_list(const TableMetadata& table, const Manifests& l
   if (!encoded) co_return unwritable(encoded.error());
   change.assigned_row_ids = encoded->added_rows;
   change.manifest_list = new_manifest_list_path(table, change.snapshot_id);
-  co_return co_await store(change.manifest_list, std::move(encoded->bytes));
+  std::vector<std::string> sources;
+  for (const auto& manifest : later) sources.push_back(manifest->file.path);
+  for (const ManifestFile& manifest : list_) sources.push_back(manifest.path);
+  co_return co_await store(change.manifest_list, std::move(encoded->bytes), sources);
 }
 
 }  // namespace firn::iceberg::compaction

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -37,7 +38,8 @@ class ManifestEditor {
 
   std::vector<Part> divide(const View& view, const SnapshotChange& change);
   Task<ManifestFile> write_part(const View& view, const SnapshotChange& change, const Part& part);
-  Task<> store(const std::string& path, std::string bytes);
+  /// Manifests hold column bounds and partition values, so they inherit the encryption of `sources`.
+  Task<> store(const std::string& path, std::string bytes, std::span<const std::string> sources);
 
   const Context& context_;
   std::set<std::string>& written_;

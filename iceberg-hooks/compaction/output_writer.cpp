@@ -55,10 +55,13 @@ Task<> OutputWriter::write(std::span<const Bin> bins) {
   CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(job.store.metadata(), job.bucket.id));
   for (Bin& bin : live) {
     CO_TRY(co_await job.control.checkpoint());
-    CO_TRY(co_await skip_tiered(bin));
+    CO_TRY(co_await skip_unreadable(bin));
     if (versioning.object_lock) CO_TRY(co_await skip_conflicting_locks(bin, versioning.default_retention));
-    if (limits_.stitch) CO_TRY(co_await stitch_some(bin));
-    if (is_worthwhile(bin)) CO_TRY(co_await rewrite_isolating(std::move(bin)));
+    std::vector<Bin> groups = split_by_kms_key(bin);
+    for (Bin& group : groups) {
+      if (limits_.stitch) CO_TRY(co_await stitch_some(group));
+      if (is_worthwhile(group)) CO_TRY(co_await rewrite_isolating(std::move(group)));
+    }
   }
   // Last, because a locked output that is discarded cannot be deleted.
   if (versioning.object_lock) CO_TRY(co_await lock_outputs());
@@ -73,7 +76,7 @@ std::vector<std::string> OutputWriter::keys_of(const Files& files) const {
   return keys;
 }
 
-Task<> OutputWriter::skip_tiered(Bin& bin) {
+Task<> OutputWriter::skip_unreadable(Bin& bin) {
   const Files inputs = files_of(bin);
   Files needed = inputs;
   const std::function<Result<>()> add_deletes = [&] {
@@ -85,15 +88,43 @@ Task<> OutputWriter::skip_tiered(Bin& bin) {
   if (!view_.delete_files().empty()) CO_TRY(co_await run_charged(context_.job, add_deletes));
   const std::vector<std::string> keys = keys_of(needed);
   CO_TRY_LET(const TableFiles found, co_await find_files(context_.job, keys));
-  Files tiered;
+  Files tiered, with_customer_key;
+  kms_keys_.clear();
   for (std::size_t i = 0; i < needed.size(); ++i) {
     const auto& file = found[i];
-    if (!file || file->tier.empty()) continue;
-    tiered.push_back(needed[i]);
+    if (!file) continue;
+    const metadata::EncryptionMode mode = file->encryption.mode;
+    if (mode == metadata::EncryptionMode::sse_kms) kms_keys_[needed[i]] = file->encryption.kms_key;
+    if (file->tier.empty() && mode != metadata::EncryptionMode::sse_c) continue;
+    (file->tier.empty() ? with_customer_key : tiered).push_back(needed[i]);
     leave_out(*needed[i], bin);
   }
   set_aside(tiered, "The file, or a delete file that applies, is in a tier.", kSuspectPause);
+  set_aside(with_customer_key, "The file, or a delete file that applies, is encrypted with a customer key (SSE-C).",
+            kFaultPause);
   co_return Unit{};
+}
+
+std::vector<Bin> OutputWriter::split_by_kms_key(const Bin& bin) {
+  // Files without a KMS key join the newest file that has one.
+  std::string newest;
+  for (const Input& input : bin) {
+    if (const auto key = kms_keys_.find(input.file); key != kms_keys_.end()) newest = key->second;
+  }
+  std::map<std::string, Bin> by_key;
+  for (const Input& input : bin) {
+    const auto key = kms_keys_.find(input.file);
+    by_key[key == kms_keys_.end() ? newest : key->second].push_back(input);
+  }
+  std::vector<Bin> groups;
+  for (auto& [key, group] : by_key) {
+    if (by_key.size() > 1 && !is_worthwhile(group)) {
+      set_aside(files_of(group), "The other small files have another KMS key.", kSuspectPause);
+    } else {
+      groups.push_back(std::move(group));
+    }
+  }
+  return groups;
 }
 
 Task<> OutputWriter::skip_conflicting_locks(Bin& bin, const metadata::DefaultRetention& bucket_default) {

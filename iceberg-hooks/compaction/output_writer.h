@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,8 +36,10 @@ class OutputWriter {
 
   Task<std::vector<Bin>> prepare(std::span<const Bin> bins);
   std::vector<std::string> keys_of(const Files& files) const;
-  /// Removes from `bin` the inputs that depend on a file in a tier.
-  Task<> skip_tiered(Bin& bin);
+  /// Removes from `bin` the inputs that depend on a file in a tier or with SSE-C. Fills `kms_keys_`.
+  Task<> skip_unreadable(Bin& bin);
+  /// Files under different KMS keys are not merged, so that destroying a key still destroys exactly its data.
+  std::vector<Bin> split_by_kms_key(const Bin& bin);
   Task<> skip_conflicting_locks(Bin& bin, const metadata::DefaultRetention& bucket_default);
   Task<> lock_outputs();
   Task<std::vector<Shape>> find_shapes(const Bin& bin);
@@ -58,6 +61,7 @@ class OutputWriter {
   Batch& batch_;
   const View& view_;
   std::string table_json_;
+  std::map<const LiveFile*, std::string> kms_keys_;  // For the SSE-KMS files of the current bin.
 };
 
 }  // namespace firn::iceberg::compaction

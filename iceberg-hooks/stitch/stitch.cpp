@@ -10,6 +10,7 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/compose.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "join.h"
 #include "source.h"
@@ -93,6 +94,9 @@ Task<FoundObject> find_file(const TableJob& job, const DataFile& file) {
   Result<FoundObject> found = co_await job.store.find_with_bodies(job.bucket.id, *key);
   if (found.code() == Errc::no_such_key) co_return obstacle("the file is missing");
   if (found && found->object.tiered) co_return obstacle("the file is in a tier");
+  if (found && found->object.attributes.encryption.mode == metadata::EncryptionMode::sse_c) {
+    co_return obstacle("the file is encrypted with a customer key (SSE-C)");
+  }
   if (found && !std::cmp_equal(found->object.size_bytes, file.size_bytes)) {
     co_return obstacle("the file size differs from the manifest's");
   }
@@ -123,27 +127,37 @@ Task<> load_input(const TableJob& job, const ManifestEntry& entry, bool lineage,
 Task<StitchProbe> probe(const TableJob& job, const ManifestEntry& input, bool lineage) {
   LoadedFiles files;
   CO_TRY(co_await load_input(job, input, lineage, files));
+  const bool encrypted = files.objects.front().object.attributes.encryption.is_on();
+  CO_TRY_LET(const auto of_bucket, co_await objects::default_encryption(job.store, job.bucket.id));
+  if (of_bucket.is_on() && !encrypted) co_return obstacle("the file is plain, and the bucket encrypts new files");
   // A trial, so that a bad file is set aside here and does not fail the stitch of its whole group.
   const std::function<Result<Joined>()> trial = [&] { return parsed(join(files.sources, lineage)); };
   CO_TRY_LET(Joined joined, co_await run_charged<Joined>(job, trial));
   const std::size_t slices = objects::count_slices({&files.objects.front(), range_of(joined.ranges.front())});
   if (slices > kStitchSlicesMax) co_return obstacle("the file was uploaded in too many parts");
+  if (encrypted) joined.shape += 'e';
   co_return StitchProbe{.shape = std::move(joined.shape),
                         .row_groups = files.sources.front().row_groups,
                         .slices = static_cast<std::uint32_t>(slices),
                         .footer_bytes = files.tail_bytes};
 }
 
-/// Finds the extent and position of an object's bytes.
+/// Finds the extent and position of an object's bytes, or of their ciphertext.
 class ByteMap {
  public:
   explicit ByteMap(const metadata::Object& object) : slices_(object.slices) {
     std::uint64_t end = 0;
     for (const metadata::Slice& slice : slices_) ends_.push_back(end += slice.length);
+    std::uint64_t plain = 0, stored = 0;
+    for (const metadata::CipherRun& run : object.cipher) {
+      runs_.push_back({plain, stored, run.skip_bytes});
+      plain += run.plain_bytes;
+      stored += run.stored_bytes;
+    }
   }
   /// A slice of that one byte.
   metadata::Slice at(std::int64_t offset) const {
-    const auto position = static_cast<std::uint64_t>(offset);
+    const std::uint64_t position = stored_position(static_cast<std::uint64_t>(offset));
     const auto index = static_cast<std::size_t>(std::ranges::upper_bound(ends_, position) - ends_.begin());
     metadata::Slice slice = slices_.at(index);
     slice.offset += slice.length - (ends_[index] - position);
@@ -152,6 +166,18 @@ class ByteMap {
   }
 
  private:
+  struct RunStart {
+    std::uint64_t plain = 0, stored = 0, skip_bytes = 0;
+  };
+
+  std::uint64_t stored_position(std::uint64_t offset) const {
+    if (runs_.empty()) return offset;
+    const RunStart& run = *(std::ranges::upper_bound(runs_, offset, {}, &RunStart::plain) - 1);
+    const std::uint64_t in_run = run.skip_bytes + (offset - run.plain);
+    return run.stored + in_run + in_run / metadata::kCipherBlockBytes * metadata::kCipherTagBytes;
+  }
+
+  std::vector<RunStart> runs_;
   const std::vector<metadata::Slice>& slices_;
   std::vector<std::uint64_t> ends_;
 };
@@ -214,11 +240,16 @@ Task<DataFile> stitch(const TableJob& job, const TableMetadata& table, std::span
   if (!joined.split_offsets.empty()) output.file.split_offsets = std::move(joined.split_offsets);
 
   objects::ComposeRequest request{.bucket = job.bucket.id, .key = std::string(key), .tail = std::move(joined.tail)};
-  for (std::size_t i = 0; i < inputs.size(); ++i)
+  std::vector<std::string> paths;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
     request.sources.push_back({&files.objects[i], range_of(joined.ranges[i])});
+    paths.push_back(inputs[i].file.path);
+  }
+  CO_TRY_LET(request.attributes.encryption, co_await inherited_encryption(job, paths));
   const Result<> stored = co_await store_and_verify(job, std::move(request), files, output, lineage);
   if (stored) co_return std::move(output.file);
   if (stored.code() == Errc::entity_too_large) co_return obstacle("the inputs have too many parts or bytes");
+  if (stored.code() == Errc::invalid_object_state) co_return obstacle("a plain input needs to be encrypted");
   if (stored.code() == Errc::source_changed) co_return obstacle("an input was deleted or replaced");
   if (stored.code() != Errc::precondition_failed) {
     std::vector<std::string> written(1, output_path);

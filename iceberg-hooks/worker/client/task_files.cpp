@@ -50,6 +50,9 @@ Task<> TaskFiles::open(const std::string& path) {
   if (found.code() == Errc::no_such_key) co_return bad_file(path, "does not exist");
   if (!found) co_return found.error();
   const metadata::Object& object = found->object;
+  if (object.attributes.encryption.mode == metadata::EncryptionMode::sse_c) {
+    co_return bad_file(path, "is encrypted with a customer key (SSE-C)");
+  }
   Expected& expected = allowed_.at(path);
   if (expected.size_bytes && std::cmp_not_equal(*expected.size_bytes, object.size_bytes)) {
     co_return bad_file(path,

@@ -28,6 +28,7 @@ Task<> TaskOutput::store_part() {
   if (!upload_) {
     CO_TRY_LET(key_, key_of(job_, path_));
     metadata::Upload upload{.key = key_, .checksum_algorithm = objects::ChecksumAlgorithm::crc64nvme};
+    upload.attributes.encryption = encryption_;
     CO_TRY_LET(upload_, co_await job_.store.create_upload(job_.bucket.id, std::move(upload)));
   }
   const auto number = static_cast<std::uint32_t>(parts_.size() + 1);
@@ -61,7 +62,7 @@ Task<> TaskOutput::close() {
   if (upload_) {
     stored = co_await complete_upload();
   } else {
-    stored = co_await write_file(job_, path_, std::move(buffer_));
+    stored = co_await write_file(job_, path_, std::move(buffer_), encryption_);
   }
   buffer_ = std::string();
   may_exist_ = stored.code() != Errc::precondition_failed;

@@ -20,6 +20,8 @@ class TaskOutput {
  public:
   TaskOutput(const TableJob& job, std::string path) : job_(job), path_(std::move(path)) {}
 
+  /// Call it before the first `append`. Without it the bucket's default applies.
+  void encrypt_with(metadata::Encryption encryption) { encryption_ = std::move(encryption); }
   Task<> append(std::string_view bytes);
   /// Errc::precondition_failed if an object has the path.
   Task<> close();
@@ -36,6 +38,7 @@ class TaskOutput {
 
   const TableJob& job_;
   const std::string path_;
+  metadata::Encryption encryption_;
   std::string buffer_;
   std::int64_t size_bytes_ = 0;
   std::string key_;

@@ -9,6 +9,7 @@
 #include "firn/base/metrics.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/table_files.h"
 #include "firn/iceberg/worker_protocol.h"
 #include "process.h"
 #include "results.h"
@@ -48,6 +49,17 @@ Task<> serve_request(WorkerProcess& process, Exchange& exchange, const WorkerMes
   CO_TRY(co_await output.close());
   exchange.files.allow({.path = output.path(), .size_bytes = output.size_bytes()});
   co_return co_await process.send(Kind::stored, {});
+}
+
+/// The output inherits from the data files and from the delete files. The data files decide the KMS key.
+template <class Request>
+Task<> inherit_encryption(const TableJob& job, const Request& task, TaskOutput& output) {
+  std::vector<std::string> paths;
+  for (const TaskInput& input : task.deletes) paths.push_back(input.file.path);
+  for (const TaskInput& input : task.inputs) paths.push_back(input.file.path);
+  CO_TRY_LET(metadata::Encryption encryption, co_await inherited_encryption(job, paths));
+  output.encrypt_with(std::move(encryption));
+  co_return Unit{};
 }
 
 template <class Outcome>
@@ -109,6 +121,7 @@ Task<Rewritten> Worker::rewrite(const RewriteTask& task) {
   Exchange exchange(state_->job, Kind::rewrite, task.output_path);
   exchange.allow(task.inputs);
   exchange.allow(task.deletes);
+  CO_TRY(co_await inherit_encryption(state_->job, task, exchange.output));
   co_return co_await state_->run<Rewritten>(exchange, task);
 }
 
@@ -116,6 +129,7 @@ Task<Carried> Worker::carry(const CarryTask& task) {
   Exchange exchange(state_->job, Kind::carry, task.output_path);
   exchange.allow(task.deletes);
   exchange.allow(task.applied);
+  CO_TRY(co_await inherit_encryption(state_->job, task, exchange.output));
   co_return co_await state_->run<Carried>(exchange, task);
 }
 

@@ -12,6 +12,7 @@
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/manifest_list.h"
 #include "firn/iceberg/table_job.h"
+#include "firn/metadata/encryption.h"
 #include "firn/metadata/table_claims.h"
 
 /// Reads and writes a table's files, by path, for a job. Avro is decoded on the blocking pool, and its CPU time is
@@ -33,8 +34,12 @@ Task<std::vector<ManifestFile>> read_manifest_list(const TableJob& job, const Sn
 Task<ManifestLayout> read_manifest(const TableJob& job, const ManifestFile& manifest, Projection projection,
                                    const std::function<Task<>(std::vector<ManifestEntry>)>& batch);
 
-/// Stores a new object. Errc::precondition_failed if it exists.
-Task<> write_file(const TableJob& job, std::string_view path, std::string bytes);
+/// The encryption of a file that is made from these: the strongest of theirs and the bucket's default. SSE-KMS is
+/// stronger than SSE-S3, and the last file with a KMS key decides the key. Missing and SSE-C files do not count.
+Task<metadata::Encryption> inherited_encryption(const TableJob& job, std::span<const std::string> paths);
+
+/// Stores a new object, with the bucket's default if `encryption` is off. Errc::precondition_failed if it exists.
+Task<> write_file(const TableJob& job, std::string_view path, std::string bytes, metadata::Encryption encryption);
 /// Deletes files that the job wrote and that no commit has named. Failures are logged: the files are then orphans.
 Task<> discard_files(const TableJob& job, std::vector<std::string> paths);
 

@@ -18,7 +18,7 @@ inline constexpr std::uint64_t kStitchFooterBytesMax = 8 << 20;
 struct StitchProbe {
   /// Why the file cannot be stitched, or empty. A rewrite may still work.
   std::string obstacle;
-  /// Files can be stitched together only if this digest of schema, writer and column orders is equal.
+  /// Files can be stitched together only if this digest of schema, writer, column orders and encryption is equal.
   std::string shape;
   std::uint32_t row_groups = 0;
   std::uint32_t slices = 0;        ///< Counts towards kStitchSlicesMax.
