@@ -1,7 +1,7 @@
 # The audit log and its targets.
 firn_library(audit
   SOURCES
-    skeleton.cpp
+    audit_log.cpp
   HEADERS
     include/firn/audit/audit_log.h
   DEPS base event_rules events gateway

@@ -14,12 +14,13 @@ firn_library(gateway
     auth/claim.h
     auth/credentials.cpp
     auth/credentials.h
+    auth/failed_sign_ins.h
     auth/hoisted_headers.cpp
     auth/hoisted_headers.h
     auth/remote_signing.cpp
+    auth/request_credentials.cpp
+    auth/request_credentials.h
     auth/request_signer.cpp
-    auth/root_authorizer.cpp
-    auth/root_authorizer.h
     auth/signature_v2.cpp
     auth/signature_v2.h
     auth/signature_v4.cpp
@@ -47,6 +48,7 @@ firn_library(gateway
     http/header_lines.h
     http/input_buffer.h
     http/limits.h
+    http/line_log.cpp
     http/listener.cpp
     http/listener.h
     http/logged_text.h
@@ -57,6 +59,8 @@ firn_library(gateway
     http/mounted_call.cpp
     http/mounted_call.h
     http/plain_transport.cpp
+    http/proxies.cpp
+    http/proxies.h
     http/request_metrics.cpp
     http/request_metrics.h
     http/response_head.cpp
@@ -68,6 +72,7 @@ firn_library(gateway
     http/service_endpoints.h
     http/session.cpp
     http/session.h
+    http/session_identity.cpp
     http/target.cpp
     http/target.h
     http/tls_context.cpp
@@ -87,6 +92,8 @@ firn_library(gateway
     s3/checksum_headers.cpp
     s3/checksum_headers.h
     s3/complete_upload.cpp
+    s3/condition_keys.cpp
+    s3/condition_keys.h
     s3/conditions.cpp
     s3/conditions.h
     s3/control_tags.cpp
@@ -135,6 +142,8 @@ firn_library(gateway
     s3/rename_object.cpp
     s3/request.cpp
     s3/request.h
+    s3/request_access.cpp
+    s3/request_access.h
     s3/request_body.cpp
     s3/request_body.h
     s3/request_checks.cpp
@@ -162,10 +171,12 @@ firn_library(gateway
     s3/xml_writer.h
   HEADERS
     include/firn/gateway/admin.h
+    include/firn/gateway/audit.h
     include/firn/gateway/authorizer.h
     include/firn/gateway/bucket_access.h
     include/firn/gateway/client_auth.h
     include/firn/gateway/documents.h
+    include/firn/gateway/line_log.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h

@@ -3,6 +3,7 @@ firn_library(events
   SOURCES
     dispatcher.cpp
     dispatcher.h
+    forwarder.cpp
     kafka_producer.cpp
     kafka_producer.h
     kafka_sender.cpp
@@ -21,6 +22,7 @@ firn_library(events
     targets.cpp
     webhook_sender.cpp
   HEADERS
+    include/firn/events/forwarder.h
     include/firn/events/notifier.h
     include/firn/events/targets.h
   DEPS base changelog event_rules jobs metadata_client objects outbound

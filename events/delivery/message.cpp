@@ -9,6 +9,7 @@
 #include <ctime>
 #include <utility>
 
+#include "firn/metadata/checked_change.h"
 #include "firn/outbound/url.h"
 
 namespace firn::events {
@@ -33,7 +34,7 @@ std::optional<EventType> type_of(const Change& change) {
     case Change::Kind::version_removed:
       return lifecycle ? EventType::expired : EventType::removed;
     case Change::Kind::tags_changed:
-      return EventType::tags_put;
+      return metadata::is_acl_change(change) ? EventType::acl_put : EventType::tags_put;
     case Change::Kind::tags_removed:
       return EventType::tags_deleted;
     case Change::Kind::retention_changed:
@@ -53,10 +54,10 @@ std::optional<EventType> type_of(const Change& change) {
   }
 }
 
-/// AWS has version 2.3 for lifecycle and tagging events, and for the end of a restore.
+/// AWS has version 2.3 for lifecycle, tagging and ACL events, and for the end of a restore.
 std::string_view version_of(EventType type) {
   const std::string_view name = event_name(type);
-  const bool newer = name.starts_with("Lifecycle") || name.starts_with("ObjectTagging");
+  const bool newer = name.starts_with("Lifecycle") || name.starts_with("ObjectTagging") || type == EventType::acl_put;
   return newer || type == EventType::restore_ended ? "2.3" : "2.1";
 }
 

@@ -25,7 +25,7 @@ constexpr std::size_t kRuleEventsMax = 40;
 struct EventName {
   std::string_view name, wildcard;
 };
-/// In the order of EventType. The last two are MinIO's; AWS's wildcard does not select them.
+/// In the order of EventType. PutRetention and PutLegalHold are MinIO's; AWS's wildcard does not select them.
 constexpr auto kEventNames = std::to_array<EventName>({
     {"s3:ObjectCreated:Put", "s3:ObjectCreated:*"},
     {"s3:ObjectCreated:Copy", "s3:ObjectCreated:*"},
@@ -42,8 +42,9 @@ constexpr auto kEventNames = std::to_array<EventName>({
     {"s3:LifecycleTransition", ""},
     {"s3:ObjectCreated:PutRetention", ""},
     {"s3:ObjectCreated:PutLegalHold", ""},
+    {"s3:ObjectAcl:Put", ""},
 });
-static_assert(kEventNames.size() == static_cast<std::size_t>(EventType::legal_hold_put) + 1);
+static_assert(kEventNames.size() == static_cast<std::size_t>(EventType::acl_put) + 1);
 
 bool selects(std::string_view pattern, const EventName& event) {
   return !pattern.empty() && (pattern == event.name || pattern == event.wildcard);

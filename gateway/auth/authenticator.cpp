@@ -6,6 +6,8 @@
 #include "auth/signature_v2.h"
 #include "auth/signed_variants.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
+#include "s3/authorization.h"
 #include "s3/error_elements.h"
 
 namespace firn::gateway {
@@ -106,12 +108,35 @@ Result<Authenticated> accepted(CredentialPtr credential, Mechanism mechanism, co
   return result;
 }
 
-constexpr std::string_view kNobodysSecret = "the secret of a key that does not exist";
-
 }  // namespace
 
-SignatureAuthenticator::SignatureAuthenticator(const CredentialSource& credentials)
-    : credentials_(credentials), nobody_(std::make_shared<const Credential>("", std::string(kNobodysSecret), "", "")) {}
+Result<Authenticated> anonymous_payload(const RequestToSign& request) {
+  TRY_LET(const PayloadClaim payload, read_anonymous_payload_claim(request));
+  return accepted(nullptr, Mechanism::header, payload);
+}
+
+const Credential& nobody() {
+  static const Credential kNobody{.serial = identity::next_serial(),
+                                  .secret_key = "the secret of a key that does not exist"};
+  return kNobody;
+}
+
+Result<CredentialPtr> SignatureAuthenticator::authenticate(const FormSignature& form) const {
+  const bool is_version_4 = !form.credential.empty();
+  SignatureClaim claim{.access_key = form.access_key};
+  if (is_version_4 && (!read_credential(form.credential, claim) || claim.scope.service != "s3")) {
+    return invalid_argument("The credential must have the form KEY/YYYYMMDD/REGION/s3/aws4_request.",
+                            "X-Amz-Credential", form.credential);
+  }
+  TRY_LET(CredentialPtr found, credentials_.find(claim.access_key, form.token));
+  const std::string& secret = found ? found->secret_key : nobody().secret_key;
+  const std::string expected = is_version_4 ? sign(derive_signing_key(secret, claim.scope), form.policy)
+                                            : to_base64(hmac_sha1(secret, form.policy));
+  const bool right = equal_in_constant_time(expected, form.signature);
+  if (!found) return unknown_access_key(claim.access_key);
+  if (!right) return mismatch(claim.access_key, form.signature, std::string(form.policy));
+  return found;
+}
 
 Result<Authenticated> SignatureAuthenticator::authenticate(const RequestToSign& request, UnixMs now) const {
   const auto mechanism = read_mechanism(request);
@@ -124,11 +149,10 @@ Result<Authenticated> SignatureAuthenticator::authenticate_version_2(const Reque
                                                                      UnixMs now) const {
   const auto claim = read_version_2_claim(request, mechanism, now);
   if (!claim) return claim.error();
-  if (auto token = check_token(request, mechanism); !token) return std::move(token).error();
   const auto payload = read_payload_claim(request, mechanism);
   if (!payload) return payload.error();
-  const CredentialPtr found = credentials_.find(claim->access_key);
-  const bool right = version_2_signature_is(request, *claim, (found ? found : nobody_)->secret_key);
+  TRY_LET(const CredentialPtr found, credentials_.find(claim->access_key, read_token(request, mechanism)));
+  const bool right = version_2_signature_is(request, *claim, found ? found->secret_key : nobody().secret_key);
   if (!found) return unknown_access_key(claim->access_key);
   if (!right) return mismatch(request, *claim);
   return accepted(found, mechanism, *payload);
@@ -141,21 +165,25 @@ Result<Authenticated> SignatureAuthenticator::authenticate_version_4(const Reque
   const auto payload = read_payload_claim(request, mechanism);
   if (!payload) return payload.error();
 
-  const CredentialPtr found = credentials_.find(claim->access_key);
-  const CredentialPtr& credential = found ? found : nobody_;
+  TRY_LET(CredentialPtr found, credentials_.find(claim->access_key, claim->token));
+  const Credential& credential = found ? *found : nobody();
   SigningKeyCache& cache = SigningKeyCache::for_this_thread();
-  const SigningKey* cached = cache.find(credential->id, claim->scope);
-  const SigningKey key = cached ? *cached : derive_signing_key(credential->secret_key, claim->scope);
+  const SigningKey* cached = cache.find(credential.serial, claim->scope);
+  const SigningKey key = cached ? *cached : derive_signing_key(credential.secret_key, claim->scope);
   const bool right = signature_is(request, *claim, *payload, key);
   if (!found) return unknown_access_key(claim->access_key);
   if (!right) return mismatch(request, *claim, *payload);
   if (!cached) {
-    cache.remember(credential->id, claim->scope, key);
-    cache.remember(nobody_->id, claim->scope, derive_signing_key(nobody_->secret_key, claim->scope));
+    cache.remember(credential.serial, claim->scope, key);
+    if (cache.find(nobody().serial, claim->scope) == nullptr) {
+      cache.remember(nobody().serial, claim->scope, derive_signing_key(nobody().secret_key, claim->scope));
+    }
   }
-  auto result = accepted(found, mechanism, *payload);
-  if (result &&
-      (payload->form == PayloadForm::streaming_signed || payload->form == PayloadForm::streaming_signed_trailer)) {
+  auto result = accepted(std::move(found), mechanism, *payload);
+  if (!result) return result;
+  result->token = claim->token;
+  result->signed_ms = claim->time.unix_ms();
+  if (payload->form == PayloadForm::streaming_signed || payload->form == PayloadForm::streaming_signed_trailer) {
     result->chunk_seed = ChunkSeed{key, claim->time, std::string(claim->scope.text), std::string(claim->signature)};
   }
   return result;

@@ -49,31 +49,35 @@ struct Authenticated {
   PayloadForm payload = PayloadForm::unsigned_payload;
   std::string payload_sha256;           ///< Raw, for PayloadForm::sha256.
   std::optional<ChunkSeed> chunk_seed;  ///< For the two signed streaming forms.
+  std::string_view token = {};          ///< The session token, as a view into the request.
+  UnixMs signed_ms = 0;                 ///< Signature V4 only.
 };
 
-/// Decides who sent a request.
-///
-/// Threads: any io thread, at once. Pure: time is given, nothing is read but the credentials.
-class Authenticator {
- public:
-  virtual ~Authenticator() = default;
-  /// Errc::access_denied for a request without a signature. Failures carry the message S3 gives for them.
-  virtual Result<Authenticated> authenticate(const RequestToSign& request, UnixMs now) const = 0;
-};
+/// The payload of a request that has no signature. The result has no credential.
+Result<Authenticated> anonymous_payload(const RequestToSign& request);
+
+/// Stands in for an unknown key, so that it costs the same work as a wrong signature.
+const Credential& nobody();
+
+struct FormSignature;
 
 /// AWS Signature V4 for S3, in the Authorization header or the query (presigned); any region, as long as it is the same
 /// throughout. Signature V2 likewise.
-class SignatureAuthenticator final : public Authenticator {
+///
+/// Threads: as its credentials. Pure: time is given, nothing is read but the credentials.
+class SignatureAuthenticator {
  public:
-  explicit SignatureAuthenticator(const CredentialSource& credentials);
-  Result<Authenticated> authenticate(const RequestToSign& request, UnixMs now) const override;
+  explicit SignatureAuthenticator(const CredentialSource& credentials) : credentials_(credentials) {}
+  /// Errc::access_denied for a request without a signature. Failures carry the message S3 gives for them.
+  Result<Authenticated> authenticate(const RequestToSign& request, UnixMs now) const;
+  /// The signature of a PostObject form. Its policy has the expiry, which is not checked here.
+  Result<CredentialPtr> authenticate(const FormSignature& form) const;
 
  private:
   Result<Authenticated> authenticate_version_2(const RequestToSign& request, Mechanism mechanism, UnixMs now) const;
   Result<Authenticated> authenticate_version_4(const RequestToSign& request, Mechanism mechanism, UnixMs now) const;
 
   const CredentialSource& credentials_;
-  CredentialPtr nobody_;  // Stands in for unknown keys, so that they cost what a wrong signature costs.
 };
 
 }  // namespace firn::gateway

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <utility>
 
 #include "firn/base/digest.h"
 #include "s3/header_value.h"
@@ -11,14 +12,21 @@ namespace firn::gateway {
 namespace {
 
 constexpr std::string_view kVersion = "firn1.";
-/// Allows access keys of about 1,000 bytes.
-constexpr std::size_t kTokenBytesMax = 2048;
+/// Allows for a session token.
+constexpr std::size_t kTokenBytesMax = 16 * 1024;
 
 std::string mac_of(std::string_view secret_key, std::string_view claims) {
   return to_hex(hmac_sha256(hmac_sha256(secret_key, "firn bearer token"), claims));
 }
 
 Error invalid_token() { return client_error(Errc::unauthenticated, "The bearer token is not valid."); }
+
+/// "KEY" or "KEY.SESSION".
+bool read_subject(std::string_view text, std::string& access_key, std::string& session_token) {
+  const std::size_t dot = text.find('.');
+  if (!from_hex(text.substr(0, dot), access_key) || access_key.empty()) return false;
+  return dot == std::string_view::npos || from_base64(text.substr(dot + 1), session_token);
+}
 
 }  // namespace
 
@@ -28,29 +36,40 @@ std::optional<std::string_view> credentials_of_scheme(std::string_view authoriza
   return trimmed(authorization.substr(space));
 }
 
-std::string make_bearer_token(const Credential& credential, UnixMs expiry) {
-  const std::string claims = fmt::format("{}{}.{}", kVersion, expiry / 1000, to_hex(credential.identity.access_key));
-  return claims + '.' + mac_of(credential.secret_key, claims);
+bool is_own_bearer_token(std::string_view token) { return token.starts_with(kVersion); }
+
+bool is_rejected_credential(Errc code) {
+  return code == Errc::invalid_token || code == Errc::expired_token || code == Errc::access_denied;
 }
 
-Result<CredentialPtr> verify_bearer_token(const CredentialSource& credentials, std::string_view token, UnixMs now) {
-  if (token.size() > kTokenBytesMax || !token.starts_with(kVersion)) return invalid_token();
+std::string make_bearer_token(const CallerCredential& caller, UnixMs expiry) {
+  std::string claims = fmt::format("{}{}.{}", kVersion, expiry / 1000, to_hex(caller.credential->access_key));
+  if (!caller.token.empty()) claims.append(".").append(to_base64(caller.token));
+  return claims + '.' + mac_of(caller.credential->secret_key, claims);
+}
+
+Result<CallerCredential> verify_bearer_token(const CredentialSource& credentials, std::string_view token, UnixMs now) {
+  if (token.size() > kTokenBytesMax || !is_own_bearer_token(token)) return invalid_token();
   const std::size_t key_dot = token.find('.', kVersion.size());
   const std::size_t mac_dot = token.rfind('.');
   if (key_dot == std::string_view::npos || mac_dot == key_dot) return invalid_token();
   std::int64_t expiry_seconds = 0;
   const auto [end, failure] = std::from_chars(token.data() + kVersion.size(), token.data() + key_dot, expiry_seconds);
   std::string access_key;
+  CallerCredential caller;
   if (failure != std::errc{} || end != token.data() + key_dot ||
-      !from_hex(token.substr(key_dot + 1, mac_dot - key_dot - 1), access_key) || access_key.empty()) {
+      !read_subject(token.substr(key_dot + 1, mac_dot - key_dot - 1), access_key, caller.token)) {
     return invalid_token();
   }
-  CredentialPtr credential = credentials.find(access_key);
+  auto found = credentials.find(access_key, caller.token);
+  if (!found && !is_rejected_credential(found.error().code)) return std::move(found).error();
+  caller.credential = found.value_or(nullptr);
   // An unknown key costs the same time as a wrong MAC.
-  const std::string mac = mac_of(credential ? credential->secret_key : std::string_view(), token.substr(0, mac_dot));
-  if (!equal_in_constant_time(mac, token.substr(mac_dot + 1)) || !credential) return invalid_token();
+  const std::string_view secret = caller.credential ? caller.credential->secret_key : std::string_view();
+  const std::string mac = mac_of(secret, token.substr(0, mac_dot));
+  if (!equal_in_constant_time(mac, token.substr(mac_dot + 1)) || !caller.credential) return invalid_token();
   if (now / 1000 >= expiry_seconds) return client_error(Errc::unauthenticated, "The bearer token has expired.");
-  return credential;
+  return caller;
 }
 
 }  // namespace firn::gateway

@@ -13,11 +13,18 @@ namespace firn::gateway {
 /// The rest of an Authorization header that uses `scheme` ("Bearer", "Basic"), in any letter case.
 std::optional<std::string_view> credentials_of_scheme(std::string_view authorization, std::string_view scheme);
 
-/// "firn1.EXPIRY.KEY.MAC": the version, the expiry in Unix seconds, the access key in hexadecimal, and an HMAC-SHA256
-/// of all that under a key derived from the secret. Nothing is stored, so every node that has the secret accepts it.
-std::string make_bearer_token(const Credential& credential, UnixMs expiry);
+/// Whether the token has the form of `make_bearer_token`, and not that of another issuer.
+bool is_own_bearer_token(std::string_view token);
+
+/// Whether a failure of CredentialSource::find is about the credential, and not about the server.
+bool is_rejected_credential(Errc code);
+
+/// "firn1.EXPIRY.KEY[.SESSION].MAC": the version, the expiry in Unix seconds, the access key in hexadecimal, the
+/// session token in Base64, and an HMAC-SHA256 of all that under a key derived from the secret. Nothing is stored, so
+/// every node that has the secret accepts it. It ends with its key or session.
+std::string make_bearer_token(const CallerCredential& caller, UnixMs expiry);
 
 /// Errc::unauthenticated for a token that is malformed, forged, expired or made with another secret.
-Result<CredentialPtr> verify_bearer_token(const CredentialSource& credentials, std::string_view token, UnixMs now);
+Result<CallerCredential> verify_bearer_token(const CredentialSource& credentials, std::string_view token, UnixMs now);
 
 }  // namespace firn::gateway

@@ -2,17 +2,20 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "auth/signed_variants.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
 #include "s3/header_value.h"
 
 namespace firn::gateway {
 namespace {
 
 constexpr auto kServices = std::to_array<std::string_view>({"execute-api", "s3tables", "s3", "glue"});
+constexpr auto kQueryServices = std::to_array<std::string_view>({"iam", "sts"});
 constexpr std::size_t kSha256Bytes = 32;
 
 Result<std::string> read_stated_sha256(const Fields& headers) {
@@ -28,24 +31,28 @@ Result<std::string> read_stated_sha256(const Fields& headers) {
 }  // namespace
 
 Result<CatalogSignature> CatalogSignature::read(const RequestToSign& request, const CredentialSource& credentials,
-                                                UnixMs now) {
+                                                UnixMs now, Api api) {
   if (!trimmed(header(request.headers, "Authorization")).starts_with("AWS4-")) {
     return client_error(Errc::unauthenticated, "The request needs a bearer token or an AWS Signature Version 4.");
   }
-  auto claim = read_claim(request, Mechanism::header, now, kServices);
+  std::span<const std::string_view> services = kServices;
+  if (api == Api::query) services = kQueryServices;
+  auto claim = read_claim(request, Mechanism::header, now, services);
   if (!claim) return std::move(claim).error();
+  if (std::ranges::find(services, claim->scope.service) == services.end()) {
+    return client_error(Errc::signature_does_not_match, "The credential must be scoped to the service iam or sts.");
+  }
   auto stated = read_stated_sha256(request.headers);
   if (!stated) return std::move(stated).error();
   CatalogSignature signature(request);
   signature.claim_ = *claim;
   signature.stated_sha256_ = *std::move(stated);
-  signature.credential_ = credentials.find(claim->access_key);
-  if (!signature.credential_) return Errc::invalid_access_key_id;
+  TRY_LET(signature.credential_, credentials.find(claim->access_key, claim->token));
   return signature;
 }
 
-Result<CredentialPtr> CatalogSignature::verify(std::string_view body_sha256) const {
-  const SigningKey key = derive_signing_key(credential_->secret_key, claim_.scope);
+Result<CallerCredential> CatalogSignature::verify(std::string_view body_sha256) const {
+  const SigningKey key = derive_signing_key(credential_ ? credential_->secret_key : nobody().secret_key, claim_.scope);
   const auto matches = [this, &key](std::string_view canonical_request) {
     std::string to_sign;
     append_string_to_sign(to_sign, claim_.time, claim_.scope.text, canonical_request);
@@ -59,11 +66,12 @@ Result<CredentialPtr> CatalogSignature::verify(std::string_view body_sha256) con
 
   const std::string hash = to_hex(body_sha256);
   std::string canonical;
-  if (append_canonical_request(canonical, request, claim_.signed_headers, hash, PathSpelling::as_sent) &&
-      (matches(canonical) || any_signed_variant(request, claim_.signed_headers, {.text = hash}, matches))) {
-    return credential_;
-  }
-  return Errc::signature_does_not_match;
+  const bool right =
+      append_canonical_request(canonical, request, claim_.signed_headers, hash, PathSpelling::as_sent) &&
+      (matches(canonical) || any_signed_variant(request, claim_.signed_headers, {.text = hash}, matches));
+  if (!credential_) return Errc::invalid_access_key_id;
+  if (!right) return Errc::signature_does_not_match;
+  return CallerCredential{credential_, std::string(claim_.token)};
 }
 
 }  // namespace firn::gateway

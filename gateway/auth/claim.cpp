@@ -20,21 +20,6 @@ constexpr std::string_view kService = "s3";
 constexpr std::string_view kNoSignature = "no signature";
 constexpr std::string_view kAmzPrefix = "x-amz-";
 
-/// "KEY/20130524/us-east-1/s3/aws4_request". The key itself may hold slashes, the four parts after it don't.
-bool read_credential(std::string_view text, SignatureClaim& claim) {
-  std::size_t slash = text.size();
-  for (int part = 0; part < 4; ++part) {
-    if (slash == 0 || slash == std::string_view::npos) return false;
-    slash = text.rfind('/', slash - 1);
-  }
-  if (slash == 0 || slash == std::string_view::npos) return false;
-  const auto scope = parse_scope(text.substr(slash + 1));
-  if (!scope) return false;
-  claim.access_key = text.substr(0, slash);
-  claim.scope = *scope;
-  return true;
-}
-
 Error header_malformed(const char* what) {
   return client_error(Errc::authorization_header_malformed,
                       std::string("The authorization header is malformed; ") + what);
@@ -222,6 +207,21 @@ Result<PayloadClaim> whole_payload_claim(const RequestToSign& request, std::stri
 
 }  // namespace
 
+// The key itself may hold slashes, the four parts after it don't.
+bool read_credential(std::string_view text, SignatureClaim& claim) {
+  std::size_t slash = text.size();
+  for (int part = 0; part < 4; ++part) {
+    if (slash == 0 || slash == std::string_view::npos) return false;
+    slash = text.rfind('/', slash - 1);
+  }
+  if (slash == 0 || slash == std::string_view::npos) return false;
+  const auto scope = parse_scope(text.substr(slash + 1));
+  if (!scope) return false;
+  claim.access_key = text.substr(0, slash);
+  claim.scope = *scope;
+  return true;
+}
+
 bool names(std::string_view signed_headers, std::string_view name) {
   while (!signed_headers.empty()) {
     const std::size_t end = std::min(signed_headers.find(';'), signed_headers.size());
@@ -271,7 +271,7 @@ Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechan
                    ? read_presigned_claim(request, now)
                    : read_header_claim(request, trimmed(header(request.headers, "Authorization")), now, services);
   if (!claim) return claim;
-  if (auto token = check_token(request, mechanism); !token) return std::move(token).error();
+  claim->token = read_token(request, mechanism);
   if (auto covered = check_signed_headers(request, claim->signed_headers); !covered) return std::move(covered).error();
   if (mechanism == Mechanism::presigned && may_widen_signed_range(request, claim->signed_headers)) {
     return unsigned_headers("if-range");
@@ -279,14 +279,20 @@ Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechan
   return claim;
 }
 
-Result<> check_token(const RequestToSign& request, Mechanism mechanism) {
-  bool sent = !trimmed(header(request.headers, "x-amz-security-token")).empty();
+std::string_view read_token(const RequestToSign& request, Mechanism mechanism) {
+  const std::string_view in_header = trimmed(header(request.headers, "x-amz-security-token"));
+  if (!in_header.empty() || !is_presigned(mechanism)) return in_header;
   for (const auto& candidate : request.query.parameters()) {
-    const bool named = iequals(candidate.name, "x-amz-security-token");
-    sent = sent || (named && is_presigned(mechanism) && !candidate.value.empty());
+    if (iequals(candidate.name, "x-amz-security-token") && !candidate.value.empty()) return candidate.value;
   }
-  if (!sent) return {};
-  return client_error(Errc::invalid_token, "The provided token is malformed or otherwise invalid.");
+  return {};
+}
+
+Result<PayloadClaim> read_anonymous_payload_claim(const RequestToSign& request) {
+  constexpr std::string_view kUnsignedChunks = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
+  const std::string_view text = trimmed(header(request.headers, "x-amz-content-sha256"));
+  if (text == kUnsignedChunks) return PayloadClaim{PayloadForm::streaming_unsigned_trailer, kUnsignedChunks};
+  return read_payload_claim(request, Mechanism::presigned_version_2);
 }
 
 Result<PayloadClaim> read_payload_claim(const RequestToSign& request, Mechanism mechanism) {

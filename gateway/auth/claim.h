@@ -16,6 +16,7 @@ struct SignatureClaim {
   CredentialScope scope;
   std::string_view signed_headers;
   std::string_view signature;
+  std::string_view token;  ///< The session token. Empty if there is none.
   SigningTime time;
   std::chrono::seconds expires{0};  ///< Presigned only.
 };
@@ -41,8 +42,11 @@ Result<> check_skew(const SigningTime& time, UnixMs now);
 /// Errc::request_expired for a presigned request that was valid until `expiry`.
 Error expired(UnixMs expiry, UnixMs now);
 
-/// Session credentials come with IAM; until then a token names nobody. An empty one counts as absent.
-Result<> check_token(const RequestToSign& request, Mechanism mechanism);
+/// The session token of the header or of a presigned query. An empty one counts as absent.
+std::string_view read_token(const RequestToSign& request, Mechanism mechanism);
+
+/// Reads "KEY/20130524/us-east-1/s3/aws4_request" into the claim's access key and scope.
+bool read_credential(std::string_view text, SignatureClaim& claim);
 
 /// Whether a SignedHeaders list contains the header.
 bool names(std::string_view signed_headers, std::string_view name);
@@ -54,5 +58,7 @@ struct PayloadClaim {
   std::string_view sha256 = {};  ///< Hexadecimal, for PayloadForm::sha256. Differs from `text` only when presigned.
 };
 Result<PayloadClaim> read_payload_claim(const RequestToSign& request, Mechanism mechanism);
+/// The same for a request without a signature, which cannot have signed chunks.
+Result<PayloadClaim> read_anonymous_payload_claim(const RequestToSign& request);
 
 }  // namespace firn::gateway

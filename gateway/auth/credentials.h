@@ -1,49 +1,49 @@
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
 
+#include "firn/identity/principal.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
 
-/// An access key, its secret and whom it stands for. Immutable: a changed secret is a new Credential with a new id.
-struct Credential {
-  Credential(std::string access_key, std::string secret_key, std::string canonical_id, std::string display_name);
-  ~Credential();  ///< Wipes the secret.
-  Credential(const Credential&) = delete;
-  Credential& operator=(const Credential&) = delete;
+/// An access key, its secret and its principal. Shared, because a request keeps it while its source changes.
+using Credential = identity::Signer;
+using CredentialPtr = identity::SignerPtr;
 
-  const std::uint64_t id;  ///< Unique in this process: what signing keys are cached under, so no cache holds secrets.
-  std::string secret_key;
-  Identity identity;
+/// A credential with the session token that requests must send with it. The token is empty for a long-term key.
+struct CallerCredential {
+  CredentialPtr credential;
+  std::string token = {};
 };
 
-/// Shared because requests under way keep theirs while the source replaces it.
-using CredentialPtr = std::shared_ptr<const Credential>;
-
-/// Where access keys are looked up. IAM will answer here too, from memory.
-///
-/// Threads: from any io thread at once; never blocks on anything but a short lock.
+/// Looks up access keys in memory.
 class CredentialSource {
  public:
   virtual ~CredentialSource() = default;
-  /// Null when there is no such key.
-  virtual CredentialPtr find(std::string_view access_key) const = 0;
+  /// Null if there is no such long-term key. With a token: Errc::invalid_token, expired_token or access_denied.
+  virtual Result<CredentialPtr> find(std::string_view access_key, std::string_view token) const = 0;
+  /// The credential of a request's authenticated sender. Errc::access_denied.
+  virtual Result<CallerCredential> of_caller(const Identity& caller) const;
 };
 
-/// The owner id that S3 shows: 64 hexadecimal digits. It stays the same when the root's keys change, since buckets
-/// belong to the account, not to a key.
+/// The owner id that S3 shows for the default account: 64 hexadecimal digits. It does not depend on the root's keys.
 std::string root_canonical_id();
 
+/// Reuses the memory of `identity`.
+void assign_identity(Identity& identity, std::string_view access_key, identity::PrincipalPtr principal);
+
 /// The one root credential.
+///
+/// Threads: any io thread.
 class RootCredentialSource final : public CredentialSource {
  public:
   RootCredentialSource(std::string access_key, std::string secret_key);
-  CredentialPtr find(std::string_view access_key) const override;
+  /// Null for any other key.
+  CredentialPtr find(std::string_view access_key) const;
+  Result<CredentialPtr> find(std::string_view access_key, std::string_view token) const override;
   /// Requests that arrive from now on need the new pair; callable while serving.
   void replace(std::string access_key, std::string secret_key);
 

@@ -8,17 +8,18 @@
 #include <set>
 
 #include "auth/hoisted_headers.h"
-#include "auth/root_authorizer.h"
 #include "auth/signature_v4.h"
+#include "firn/base/try.h"
 #include "firn/gateway/client_auth.h"
+#include "firn/identity/directory.h"
 #include "firn/objects/names.h"
 #include "http/header_lines.h"
 #include "http/limits.h"
 #include "http/target.h"
-#include "s3/authorization.h"
 #include "s3/control_tags.h"
 #include "s3/copy_source.h"
 #include "s3/header_value.h"
+#include "s3/operation.h"
 #include "s3/timestamps.h"
 
 namespace firn::gateway {
@@ -26,7 +27,8 @@ namespace {
 
 constexpr std::size_t kRegionBytesMax = 63;
 /// The signer sets these itself.
-constexpr auto kReplacedHeaders = std::to_array<std::string_view>({"authorization", "host", "x-amz-date"});
+constexpr auto kReplacedHeaders =
+    std::to_array<std::string_view>({"authorization", "host", "x-amz-date", "x-amz-security-token"});
 
 Error invalid(const char* message) { return client_error(Errc::invalid_argument, message); }
 
@@ -118,9 +120,7 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   const std::optional<Fields> combined = with_combined_lines(with_query);
   request.headers = combined ? &*combined : &with_query;
   if (is_s3_control_request(request)) return invalid("S3 Control requests cannot be signed.");
-  request.identity = caller.identity;
   const Operation& operation = route(request.method, scope_of(request), request.query, *request.headers);
-  if (auto allowed = authorize_operation(operation, request); !allowed) return allowed.error();
 
   RemoteSignature effect{
       .operation = operation.name, .action = operation.action, .bucket = request.bucket, .key = request.key};
@@ -129,8 +129,7 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   return effect;
 }
 
-Result<std::string> authorization_for(const RequestToSign& sent, const Credential& credential,
-                                      std::string_view region) {
+Result<std::string> authorization_for(const RequestToSign& sent, KeyPair keys, std::string_view region) {
   std::set<std::string> names;
   for (const auto& field : sent.headers) {
     std::string name = boost::to_lower_copy(std::string(field.name_string()), std::locale::classic());
@@ -144,23 +143,27 @@ Result<std::string> authorization_for(const RequestToSign& sent, const Credentia
   }
   const auto time = SigningTime::from_amz_date(header(sent.headers, "x-amz-date"));
   if (!time) return error(Errc::internal, "the clock is out of range");
-  return authorization_header({credential.identity.access_key, credential.secret_key}, *time, region, signed_headers,
-                              canonical);
+  return authorization_header(keys, *time, region, signed_headers, canonical);
+}
+
+Result<identity::TemporaryCredentials> signing_keys(const ServiceRequest& caller, const RemoteSignRequest& request) {
+  if (request.credentials != nullptr) return *request.credentials;
+  TRY_LET(const CallerCredential own, caller.credentials->of_caller(caller.identity));
+  return identity::TemporaryCredentials{own.credential->access_key, own.credential->secret_key, own.token};
 }
 
 }  // namespace
 
 Result<RemoteSignature> sign_for_caller(const ServiceRequest& caller, const RemoteSignRequest& request) {
-  const CredentialPtr credential =
-      caller.identity.anonymous() ? nullptr : caller.credentials->find(caller.identity.access_key);
-  if (!credential) return Errc::access_denied;
+  TRY_LET(const identity::TemporaryCredentials keys, signing_keys(caller, request));
   if (!is_name(request.region) || request.region.size() > kRegionBytesMax) return invalid("The region is not valid.");
   const auto url = parse_url(request.uri);
   if (!url) return url.error();
   const auto query = parse_query(url->target.raw_query);
   if (!query) return query.error();
-  const auto fields = headers_to_send(request.headers, url->host, amz_date(caller.received_ms));
+  auto fields = headers_to_send(request.headers, url->host, amz_date(caller.received_ms));
   if (!fields) return fields.error();
+  if (!keys.token.empty()) fields->set("x-amz-security-token", keys.token);
   const RequestToSign sent{.method = request.method,
                            .raw_path = url->target.raw_path,
                            .raw_query = url->target.raw_query,
@@ -168,7 +171,7 @@ Result<RemoteSignature> sign_for_caller(const ServiceRequest& caller, const Remo
                            .headers = *fields};
   auto result = describe(caller, *url, sent);
   if (!result) return result;
-  auto authorization = authorization_for(sent, *credential, request.region);
+  auto authorization = authorization_for(sent, {keys.access_key, keys.secret_key}, request.region);
   if (!authorization) return std::move(authorization).error();
   for (const auto& field : *fields) result->headers.emplace_back(field.name_string(), field.value());
   result->headers.emplace_back("Authorization", *std::move(authorization));

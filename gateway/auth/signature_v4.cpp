@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <vector>
 
 #include "auth/uri_encoding.h"
@@ -169,18 +170,16 @@ SigningKeyCache& SigningKeyCache::for_this_thread() {
 }
 
 const SigningKey* SigningKeyCache::find(std::uint64_t credential_id, const CredentialScope& scope) const {
-  for (const Entry& entry : entries_) {
-    if (entry.credential_id == credential_id && entry.scope == scope.text) return &entry.key;
-  }
-  return nullptr;
+  const auto found = entries_.find(credential_id + std::hash<std::string_view>{}(scope.text));
+  if (found == entries_.end()) return nullptr;
+  const Entry& entry = found->second;
+  return entry.credential_id == credential_id && entry.scope == scope.text ? &entry.key : nullptr;
 }
 
 void SigningKeyCache::remember(std::uint64_t credential_id, const CredentialScope& scope, const SigningKey& key) {
-  Entry& entry = entries_[next_];
-  next_ = (next_ + 1) % entries_.size();
-  entry.credential_id = credential_id;
-  entry.scope.assign(scope.text);
-  entry.key = key;
+  if (scope.text.size() > kScopeBytesMax) return;
+  if (entries_.size() >= kEntries) entries_.clear();
+  entries_[credential_id + std::hash<std::string_view>{}(scope.text)] = {credential_id, std::string(scope.text), key};
 }
 
 }  // namespace firn::gateway

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "auth/credentials.h"
 #include "auth/signing_time.h"
@@ -69,7 +70,7 @@ std::string authorization_header(KeyPair keys, const SigningTime& time, std::str
 
 /// Signing keys in use, by credential, day and region: a key costs four HMACs, half the price of checking a signature.
 ///
-/// Threads: one each (`for_this_thread`). Memory: kEntries keys, oldest out.
+/// Threads: one each (`for_this_thread`). Memory: kEntries keys of about 150 bytes; a full cache is emptied.
 class SigningKeyCache {
  public:
   static SigningKeyCache& for_this_thread();
@@ -78,15 +79,16 @@ class SigningKeyCache {
   void remember(std::uint64_t credential_id, const CredentialScope& scope, const SigningKey& key);
 
  private:
-  /// One credential uses one region and, around midnight, two days; IAM's users share the rest.
-  static constexpr std::size_t kEntries = 64;
+  /// One credential uses one region and, around midnight, two days.
+  static constexpr std::size_t kEntries = 16'384;
+  /// Clients choose the region's name.
+  static constexpr std::size_t kScopeBytesMax = 128;
   struct Entry {
-    std::uint64_t credential_id = 0;  // 0: empty.
+    std::uint64_t credential_id = 0;
     std::string scope;
     SigningKey key;
   };
-  std::array<Entry, kEntries> entries_;
-  std::size_t next_ = 0;
+  std::unordered_map<std::uint64_t, Entry> entries_;  // By a hash of the credential and the scope.
 };
 
 }  // namespace firn::gateway

@@ -1,17 +1,16 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
+#include <utility>
 
 #include "firn/base/clock.h"
 #include "firn/base/metrics.h"
 #include "firn/base/result.h"
+#include "firn/gateway/line_log.h"
 
 namespace firn::gateway {
 
@@ -23,9 +22,6 @@ class AccessLog {
  public:
   /// "-" is standard output. The file is appended to, and made when absent.
   static Result<std::unique_ptr<AccessLog>> open(const std::string& path, MetricRegistry& registry);
-  ~AccessLog();
-  AccessLog(const AccessLog&) = delete;
-  AccessLog& operator=(const AccessLog&) = delete;
 
   struct Line {
     UnixMs time = 0;
@@ -43,26 +39,15 @@ class AccessLog {
   void write(const Line& line);
   /// What is written from now on is in the file that has the path then, made when absent: the one so far may have been
   /// renamed. Where that fails, the log says so and the lines go on to the one so far. Standard output stays as it is.
-  void reopen();
+  void reopen() { file_->reopen(); }
 
   /// Some 4,000 lines: a second of a busy server, while a log disk stalls.
   static constexpr std::size_t kPendingBytesMax = 1024 * 1024;
 
  private:
-  AccessLog(std::string path, int descriptor, Counter& dropped);
-  void run();
-  void replace_file();
-  bool has_file() const { return path_ != "-"; }
+  explicit AccessLog(std::unique_ptr<LineLog> file) : file_(std::move(file)) {}
 
-  const std::string path_;
-  int descriptor_;  // The writer's alone, while it runs.
-  Counter& dropped_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::string pending_;
-  bool stopping_ = false;
-  bool reopening_ = false;
-  std::thread writer_;
+  const std::unique_ptr<LineLog> file_;
 };
 
 /// The line's text, with its newline.

@@ -35,7 +35,8 @@ Task<ServiceResponse> AdminService::handle(const ServiceRequest& request, const 
                      .path = route.name,
                      .parameters = request.parameters,
                      .body = request.body,
-                     .identity = request.identity};
+                     .identity = request.identity,
+                     .access = request.access};
   CO_TRY_LET(AdminReply reply, co_await handler_.handle(std::move(asked)));
   ServiceResponse response{.status = reply.status, .headers = {}, .body = std::move(reply.json)};
   response.headers.emplace_back("Content-Type", "application/json");

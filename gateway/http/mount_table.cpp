@@ -21,6 +21,10 @@ bool addresses_object(const Request& request) {
   return authorization.starts_with("AWS ") || authorization.find("/s3/aws4_request") != std::string_view::npos;
 }
 
+bool is_query_api_request(const Request& request) {
+  return request.raw_path == "/" && (request.method == Verb::post || request.query.has("Action"));
+}
+
 }  // namespace
 
 MountTable::MountTable(const ServerContext& context)
@@ -33,13 +37,20 @@ MountTable::MountTable(const ServerContext& context)
 }
 
 void MountTable::add(Mount mount, Filter filter) {
+  if (mount.authentication == Authentication::query_api) {
+    FIRN_ASSERT(mount.prefix.empty() && mount.service != nullptr);
+    query_api_ = std::move(mount);
+    return;
+  }
   FIRN_ASSERT(mount.prefix.starts_with('/') && !mount.prefix.ends_with('/') && mount.service != nullptr);
   added_.push_back({std::move(mount), filter});
 }
 
 const Mount* MountTable::find(const Request& request, bool virtual_hosted, bool serving) const {
   const Mount* const built_in = find_in(built_in_, request, virtual_hosted);
-  return built_in != nullptr || !serving ? built_in : find_in(added_, request, virtual_hosted);
+  if (built_in != nullptr || !serving) return built_in;
+  if (query_api_ && !virtual_hosted && is_query_api_request(request)) return &*query_api_;
+  return find_in(added_, request, virtual_hosted);
 }
 
 const Mount* MountTable::find_in(const std::vector<Row>& rows, const Request& request, bool virtual_hosted) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "firn/gateway/service.h"
@@ -35,6 +36,7 @@ class MountTable {
   std::unique_ptr<Service> health_;
   std::unique_ptr<Service> metrics_;
   std::vector<Row> built_in_;
+  std::optional<Mount> query_api_;
   std::vector<Row> added_;  // Not read before the server is serving, so it needs no lock.
 };
 

@@ -9,7 +9,10 @@
 #include "auth/bearer_token.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
+#include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
+#include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
 
@@ -44,7 +47,8 @@ ServiceRequest service_request(const MountedCall::Parts& parts, std::string peer
                          .request_id = sent.request_id,
                          .tls = sent.tls,
                          .received_ms = sent.received_ms,
-                         .credentials = &parts.context.credentials,
+                         .directory = sent.directory,
+                         .credentials = &sent.access->credentials(),
                          .domains = &parts.context.options.domains};
   for (const auto& parameter : sent.query.parameters()) {
     request.parameters.emplace_back(parameter.name, parameter.value);
@@ -72,66 +76,127 @@ Reply to_reply(ServiceResponse response) {
   return reply;
 }
 
+bool is_web_token(std::string_view token, const Security& security) {
+  return security.web_tokens != nullptr && security.directory != nullptr && !is_own_bearer_token(token) &&
+         std::ranges::count(token, '.') == 2;
+}
+
+Result<CallerCredential> as_caller(const identity::TemporaryCredentials& issued, identity::PrincipalPtr principal) {
+  Credential credential{identity::next_serial(), issued.access_key, issued.secret_key, issued.expires_ms,
+                        std::move(principal)};
+  return CallerCredential{std::make_shared<const Credential>(std::move(credential)), issued.token};
+}
+
 }  // namespace
 
-Reply mount_error_reply(const Mount& mount, const Error& failure, bool unauthenticated) {
+Reply mount_error_reply(const Mount& mount, const Error& failure, bool unauthenticated, std::string_view request_id) {
   const S3ErrorRow& row = s3_error(failure.code);
   return to_reply(mount.error_format({.code = failure.code,
                                       .status = row.status,
                                       .message = failure.message.empty() ? row.message : failure.message,
-                                      .unauthenticated = unauthenticated}));
+                                      .unauthenticated = unauthenticated,
+                                      .s3_code = row.code,
+                                      .request_id = request_id}));
 }
 
 bool is_credential_failure(Errc code) {
   const unsigned status = s3_error(code).status;
-  return status == 401 || status == 403 || code == Errc::invalid_token || code == Errc::authorization_header_malformed;
+  return status == 401 || status == 403 || code == Errc::invalid_token || code == Errc::expired_token ||
+         code == Errc::invalid_identity_token || code == Errc::authorization_header_malformed;
 }
 
-Result<Authenticated> authenticate_by_header(const ServerContext& context, const RequestToSign& request, UnixMs now) {
-  auto authenticated = context.authenticator.authenticate(request, now);
+Result<Authenticated> authenticate_by_header(const CredentialSource& credentials, const RequestToSign& request,
+                                             UnixMs now) {
+  auto authenticated = SignatureAuthenticator(credentials).authenticate(request, now);
   if (authenticated && authenticated->mechanism != Mechanism::header) return Errc::access_denied;
   return authenticated;
 }
 
 MountedCall::MountedCall(Parts parts, std::string peer)
-    : parts_(parts), request_(service_request(parts, std::move(peer))), route_(parts.mount.service->route(request_)) {}
+    : parts_(parts), request_(service_request(parts, std::move(peer))), route_(parts.mount.service->route(request_)) {
+  if (route_) operation_ = route_->operation;
+}
 
 Task<> MountedCall::authenticate() {
   if (route_ && route_->is_public) co_return Unit{};
-  CredentialPtr credential;
-  if (parts_.mount.authentication == Authentication::s3_header) {
-    CO_TRY_LET(credential, check_s3_header());
-  } else {
-    CO_TRY_LET(credential, co_await check_bearer_or_sigv4());
+  const Authentication kind = parts_.mount.authentication;
+  const std::string_view authorization = parts_.request.header("Authorization");
+  if (kind == Authentication::query_api && authorization.empty()) co_return Unit{};
+  RequestAccess& access = *parts_.request.access;
+  const auto bearer = credentials_of_scheme(authorization, "Bearer");
+  if (kind == Authentication::bearer_or_sigv4 && bearer && is_web_token(*bearer, access.security())) {
+    co_return co_await sign_in_with_web_token(std::string(*bearer));
   }
-  request_.identity = credential->identity;
-  parts_.request.identity = credential->identity;
+  Result<CallerCredential> caller = co_await check_credentials();
+  if (access.credentials().missed()) {
+    CO_TRY(co_await access.credentials().load());
+    caller = co_await check_credentials();
+  }
+  if (!caller) co_return caller.error();
+  signer_ = caller->credential;
+  if (!bearer) {
+    access.arrival().signature = Arrival::Signed::in_header;
+    request_.secret_key = signer_->secret_key;
+  }
+  assign_identity(parts_.request.identity, signer_->access_key, signer_->principal);
+  access.credentials().set_caller(std::move(caller));
   co_return Unit{};
 }
 
-Result<CredentialPtr> MountedCall::check_s3_header() {
-  auto authenticated = authenticate_by_header(parts_.context, parts_.signed_parts, request_.received_ms);
-  if (!authenticated) return std::move(authenticated).error();
-  if (auto begun = parts_.body.begin_payload(*authenticated, *parts_.request.headers); !begun) return begun.error();
-  return authenticated->credential;
+Task<CallerCredential> MountedCall::check_credentials() {
+  const Authentication kind = parts_.mount.authentication;
+  if (kind == Authentication::s3_header) co_return check_s3_header();
+  if (kind == Authentication::query_api) co_return co_await check_sigv4(CatalogSignature::Api::query);
+  if (const auto token = credentials_of_scheme(parts_.request.header("Authorization"), "Bearer")) {
+    co_return verify_bearer_token(*request_.credentials, *token, request_.received_ms);
+  }
+  co_return co_await check_sigv4(CatalogSignature::Api::catalog);
 }
 
-Task<CredentialPtr> MountedCall::check_bearer_or_sigv4() {
-  const CredentialSource& credentials = parts_.context.credentials;
-  const UnixMs now = request_.received_ms;
-  if (const auto token = credentials_of_scheme(parts_.request.header("Authorization"), "Bearer")) {
-    co_return verify_bearer_token(credentials, *token, now);
-  }
-  CO_TRY_LET(const auto signature, CatalogSignature::read(parts_.signed_parts, credentials, now));
+Result<CallerCredential> MountedCall::check_s3_header() {
+  TRY_LET(const Authenticated known,
+          authenticate_by_header(*request_.credentials, parts_.signed_parts, request_.received_ms));
+  TRY(parts_.body.begin_payload(known, *parts_.request.headers));
+  parts_.request.access->arrival().signed_ms = known.signed_ms;
+  return CallerCredential{known.credential, std::string(known.token)};
+}
+
+Task<CallerCredential> MountedCall::check_sigv4(CatalogSignature::Api api) {
+  CO_TRY_LET(const auto signature,
+             CatalogSignature::read(parts_.signed_parts, *request_.credentials, request_.received_ms, api));
+  parts_.request.access->arrival().signed_ms = signature.signed_ms();
   if (signature.stated_sha256().empty()) {
     // The signature cannot be checked before the body is read.
     CO_TRY(co_await read_body(parts_.context.unverified_documents));
     co_return signature.verify(sha256(as_bytes(request_.body)));
   }
-  CO_TRY_LET(CredentialPtr credential, signature.verify(signature.stated_sha256()));
+  CO_TRY_LET(CallerCredential caller, signature.verify(signature.stated_sha256()));
   const Authenticated hashed{.payload = PayloadForm::sha256, .payload_sha256 = signature.stated_sha256()};
   CO_TRY(parts_.body.begin_payload(hashed, *parts_.request.headers));
-  co_return credential;
+  co_return caller;
+}
+
+/// The token must come from a provider of the account that owns the warehouse.
+Task<> MountedCall::sign_in_with_web_token(std::string token) {
+  RequestAccess& access = *parts_.request.access;
+  std::string account(identity::kDefaultAccount);
+  if (route_ && !route_->bucket.empty()) {
+    const RequestAccess::KnownBucket* const bucket = co_await access.load_bucket(route_->bucket);
+    if (bucket->failure) co_return *bucket->failure;
+    if (bucket->access != nullptr) account = bucket->access->owner_account();
+  }
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await access.credentials().load());
+  CO_TRY_LET(const identity::WebIdentity web,
+             co_await access.security().web_tokens->verify(snapshot, std::move(account), std::move(token)));
+  CO_TRY_LET(const identity::Session session, identity::web_identity_session(*snapshot, web, request_.received_ms));
+  CO_TRY_LET(identity::PrincipalPtr principal, snapshot->resolve(session));
+  // The token has no key with which S3 requests could be signed remotely, so it gets temporary credentials.
+  if (request_.method == "POST") {
+    const auto issued = co_await access.security().directory->issue(session);
+    access.credentials().set_caller(issued ? as_caller(*issued, principal) : Result<CallerCredential>(issued.error()));
+  }
+  assign_identity(parts_.request.identity, "oidc:" + web.provider.id + ':' + web.subject, std::move(principal));
+  co_return Unit{};
 }
 
 Task<> MountedCall::read_body(DocumentMemory& memory) {
@@ -144,16 +209,52 @@ Task<> MountedCall::read_body(DocumentMemory& memory) {
   co_return Unit{};
 }
 
+Task<> MountedCall::prepare_public_route() {
+  if (route_->body_bytes_max > 0) CO_TRY(co_await read_body(parts_.context.unverified_documents));
+  if (parts_.mount.authentication != Authentication::bearer_or_sigv4) co_return Unit{};
+  // The token endpoint cannot wait. A failure matters only if it then needs the directory: see check_response.
+  [[maybe_unused]] const auto loaded = co_await parts_.request.access->credentials().load();
+  co_return Unit{};
+}
+
+Result<> MountedCall::check_response(const ServiceResponse& response) {
+  constexpr unsigned kFirstError = 400;
+  constexpr unsigned kUnauthorized = 401;
+  const Request& sent = parts_.request;
+  if (!route_->is_public) {
+    if (response.status >= kFirstError || sent.access->has_decided()) return Unit{};
+    return error(Errc::internal, "the handler ran without a decision");
+  }
+  if (response.status < kFirstError) return Unit{};
+  if (sent.access->credentials().missed()) return error(Errc::slow_down, "the directory cannot be loaded");
+  const bool is_flood = response.status == kUnauthorized &&
+                        parts_.context.failed_sign_ins.is_flood(sent.source_address, parts_.context.clock.steady_now());
+  if (is_flood) return Errc::too_many_attempts;
+  return Unit{};
+}
+
 Task<Reply> MountedCall::respond() {
   if (!route_) co_return route_.error();
   const ServiceRoute& route = *route_;
+  request_.identity = parts_.request.identity;
+  request_.access = parts_.request.access;
   if (route.is_public) {
-    if (route.body_bytes_max > 0) CO_TRY(co_await read_body(parts_.context.unverified_documents));
+    CO_TRY(co_await prepare_public_route());
   } else {
-    CO_TRY(request_.authorize(route.action, {.bucket = route.bucket, .name = route.name}));
-    if (!body_memory_) CO_TRY(co_await read_body(parts_.context.documents));
+    const Resource resource{.bucket = route.bucket, .name = route.name};
+    if (!route.handler_authorizes) {
+      CO_TRY(co_await request_.access->check(route.action, resource));
+    } else if (!route.bucket.empty()) {
+      co_await parts_.request.access->load_bucket(route.bucket);  // For ServiceRequest::authorize.
+    }
+    ServerContext& context = parts_.context;
+    DocumentMemory& memory = request_.identity.anonymous() ? context.unverified_documents : context.documents;
+    if (!body_memory_) CO_TRY(co_await read_body(memory));
   }
   CO_TRY_LET(ServiceResponse response, co_await parts_.mount.service->handle(request_, route));
+  if (!response.operation.empty()) operation_ = response.operation;
+  CO_TRY(check_response(response));
+  error_code_ = response.error_code;
   co_return to_reply(std::move(response));
 }
 

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "auth/authenticator.h"
 #include "auth/credentials.h"
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
 #include "firn/base/wait_on.h"
 #include "http/access_log.h"
 #include "http/admin_endpoint.h"
@@ -43,13 +43,10 @@ class HttpServer final : public Server {
   HttpServer(Parts parts, Options options)
       : runtime_(parts.runtime),
         credentials_(parts.root.access_key, parts.root.secret_key),  // Nobody's, if empty, until `serve`.
-        authenticator_(credentials_),
         request_metrics_(metrics()),
         context_{.options = std::move(options),
                  .protocol = {route, error_reply},
-                 .authenticator = authenticator_,
-                 .credentials = credentials_,
-                 .authorizer = parts.authorizer != nullptr ? parts.authorizer : &root_only_authorizer(),
+                 .root = credentials_,
                  .clock = parts.clock,
                  .health = parts.health,
                  .metrics = request_metrics_,
@@ -60,6 +57,7 @@ class HttpServer final : public Server {
 
   Result<> open() {
     const Options& options = context_.options;
+    TRY_LET(context_.proxies, TrustedProxies::parse(options.trusted_proxies));
     if (!options.tls_certificate_path.empty()) {
       auto tls = TlsContext::load(options.tls_certificate_path, options.tls_key_path, context_.clock);
       if (!tls) return std::move(tls).error();
@@ -86,6 +84,11 @@ class HttpServer final : public Server {
     FIRN_ASSERT(!context_.serving.load());
     const MountTable::Filter filter = mount.prefix.starts_with("/firn/") ? names_server : nullptr;
     context_.mounts.add(std::move(mount), filter);
+  }
+
+  void secure(Security security) override {
+    FIRN_ASSERT(!context_.serving.load());
+    context_.security = security;
   }
 
   void serve(objects::Store& store, RootCredential root, AdminHandler* admin) override {
@@ -129,7 +132,6 @@ class HttpServer final : public Server {
 
   Runtime& runtime_;
   RootCredentialSource credentials_;
-  SignatureAuthenticator authenticator_;
   RequestMetrics request_metrics_;
   std::unique_ptr<TlsContext> tls_;
   std::unique_ptr<AccessLog> access_log_;

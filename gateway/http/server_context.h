@@ -5,12 +5,13 @@
 #include <cstdint>
 #include <string>
 
-#include "auth/authenticator.h"
-#include "auth/root_authorizer.h"
+#include "auth/credentials.h"
+#include "auth/failed_sign_ins.h"
 #include "firn/base/refusal_log.h"
 #include "firn/gateway/server.h"
 #include "http/access_log.h"
 #include "http/mount_table.h"
+#include "http/proxies.h"
 #include "http/request_metrics.h"
 #include "s3/document_memory.h"
 #include "s3/lifecycle/lifecycle_cache.h"
@@ -25,13 +26,11 @@ struct S3Protocol {
 };
 
 /// What all threads and sessions of one server share. Outlives them. Constant but for what is atomic or counts, and for
-/// `store` and `mounts` until `serving` is set.
+/// `store`, `security` and `mounts` until `serving` is set.
 struct ServerContext {
   Server::Options options;
   S3Protocol protocol;
-  const Authenticator& authenticator;
-  const CredentialSource& credentials;
-  const Authorizer* authorizer = &root_only_authorizer();
+  const RootCredentialSource& root;
   const Clock& clock;
   Health& health;
   objects::Store* store = nullptr;
@@ -42,6 +41,9 @@ struct ServerContext {
   DocumentMemory documents = {};
   /// For bodies that are read before their sender is authenticated, so that they cannot starve the others.
   DocumentMemory unverified_documents = {};
+  Security security = {};
+  TrustedProxies proxies = {};
+  FailedSignIns failed_sign_ins = {};
   RefusalLog refusals = {};
   LifecycleCache lifecycle = LifecycleCache(options.lifecycle_day);
   /// When a thread's sweep last saw an upload that waits for memory.

@@ -1,5 +1,4 @@
 #include "firn/gateway/service.h"
-#include "auth/root_authorizer.h"
 
 namespace firn::gateway {
 namespace {
@@ -20,8 +19,8 @@ const std::string* ServiceRequest::header(std::string_view lower_case_name) cons
 }
 
 Result<> ServiceRequest::authorize(std::string_view action, const Resource& resource) const {
-  if (!root_only_authorizer().allows(identity, action, resource)) return Errc::access_denied;
-  return Unit{};
+  if (access == nullptr) return Errc::access_denied;
+  return access->check_policies(action, resource);
 }
 
 }  // namespace firn::gateway

@@ -7,18 +7,16 @@
 #include <exception>
 #include <utility>
 
-#include "auth/claim.h"
-#include "auth/hoisted_headers.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
-#include "http/admin_endpoint.h"
-#include "http/header_lines.h"
 #include "http/logged_text.h"
 #include "http/mounted_call.h"
 #include "http/response_head.h"
 #include "http/target.h"
 #include "s3/authorization.h"
 #include "s3/cors.h"
+#include "s3/error_reply.h"
+#include "s3/s3_errors.h"
 
 namespace firn::gateway {
 namespace {
@@ -59,7 +57,9 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
     : context_(context),
       sessions_(sessions),
       connection_(std::move(transport), context.clock),
-      peer_(connection_.transport().peer()) {
+      access_(request_, context.root),
+      peer_(connection_.transport().peer()),
+      peer_is_proxy_(context.proxies.contains(address_of(peer_))) {
   sessions_.waiting.push_back(*this);
   context_.metrics.connections().add(1);
   request_.headers = &MessageHead::no_fields();
@@ -67,7 +67,7 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
   request_.region = context_.options.region;
   request_.documents = &context_.documents;
   request_.lifecycle = &context_.lifecycle;
-  request_.source_address = address_of(peer_);
+  request_.access = &access_;
 }
 
 Session::~Session() { context_.metrics.connections().add(-1); }
@@ -162,6 +162,8 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
   move_to_end_of(sessions_.waiting);
   bool usable = sent && keep_alive_;
   record();
+  request_.identity.principal.reset();
+  access_.reset({});
   if (usable && !body_->exhausted()) usable = co_await body_->drain(limits::kDrainBytesMax);
   if (sent && !usable && !(body_ && body_->exhausted())) co_await linger();
   body_.reset();
@@ -195,6 +197,11 @@ void Session::name_request() {
   request_.identity.access_key.clear();
   request_.identity.canonical_id.clear();
   request_.identity.display_name.clear();
+  request_.operation = nullptr;
+  request_.found_bucket = nullptr;
+  request_.source_address = address_of(peer_);
+  error_code_.clear();
+  access_.reset(context_.serving.load() ? context_.security : Security{});
   request_.bucket.clear();
   request_.key.clear();
   request_.query = {};
@@ -224,57 +231,28 @@ Result<> Session::begin_request() {
   return decode_path(request_.raw_path, host_bucket_, request_.bucket, request_.key);
 }
 
-Result<const Operation*> Session::admit() {
-  const auto routed = [&]() -> const Operation& {
-    return context_.protocol.route(request_.method, scope_of(request_), request_.query, *request_.headers);
-  };
-  const Operation* operation = &routed();
-  operation_ = operation->name;  // What is refused below is counted as what it would have been.
-  if (operation->unauthenticated) return operation;
-  if (auto known = authenticate(); !known) return std::move(known).error();
-  if (hoisted_) operation = &routed();  // A header from the query may have made it another.
-  operation_ = operation->name;
-  return operation;
-}
-
-RequestToSign Session::signed_parts() const {
-  return {.method = head_.method_text(),
-          .raw_path = request_.raw_path,
-          .raw_query = raw_query_,
-          .query = request_.query,
-          .headers = *request_.headers,
-          .host_bucket = host_bucket_.empty() ? host_bucket_ : request_.bucket};
-}
-
-Result<> Session::authenticate() {
-  const auto authenticated = context_.authenticator.authenticate(signed_parts(), request_.received_ms);
-  if (!authenticated) return is_unsigned(authenticated.error()) ? Result<>() : authenticated.error();
-  const Identity& identity = authenticated->credential->identity;
-  request_.identity.access_key.assign(identity.access_key);
-  request_.identity.canonical_id.assign(identity.canonical_id);
-  request_.identity.display_name.assign(identity.display_name);
-  const bool query_is_signed = authenticated->mechanism != Mechanism::header_version_2;
-  auto hoisted =
-      with_hoisted_headers(request_.query, head_.fields(), query_is_signed ? Hoisting::all : Hoisting::safeguards);
-  if (!hoisted) return std::move(hoisted).error();
-  hoisted_ = *std::move(hoisted);
-  if (auto combined = with_combined_lines(hoisted_ ? *hoisted_ : head_.fields())) hoisted_ = std::move(combined);
-  if (hoisted_) request_.headers = &*hoisted_;
-  return body_->begin_payload(*authenticated, *request_.headers);
-}
-
 boost::asio::awaitable<Reply> Session::reply_to_request() {
   const auto begun = begin_request();
   const bool serving = context_.serving.load();
+  note_arrival(serving);
   mount_ = context_.mounts.find(request_, !host_bucket_.empty(), serving);
   if (!begun) co_return failure_reply(begun.error());
   if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Everybody is told so until the start is done: that is not worth a line of the log each time.
   if (!serving) co_return context_.protocol.error_reply(not_serving_yet(), request_);
-  request_.store = context_.store;
-  const auto operation = admit();
-  if (operation && !request_.identity.anonymous()) move_to_end_of(sessions_.busy);
   try {
+    const Operation& unverified = routed();
+    if (unverified.scope != Scope::service) {
+      // This lookup is also the barrier after which the directory has every acknowledged revocation.
+      auto bucket = co_await request_.store->find_bucket(request_.bucket);
+      access_.note_bucket(request_.bucket, std::move(bucket));
+    }
+    auto operation = admit(unverified);
+    if (access_.credentials().missed()) {
+      const auto loaded = co_await access_.credentials().load();
+      operation = loaded ? admit(unverified) : Result<const Operation*>(loaded.error());
+    }
+    if (operation && !request_.identity.anonymous()) move_to_end_of(sessions_.busy);
     if (is_cross_origin(request_)) {
       // If the rules cannot be read, the response has no CORS headers and a browser blocks it.
       auto headers = co_await cors_headers(request_);
@@ -297,29 +275,23 @@ boost::asio::awaitable<Reply> Session::reply_from_mount() {
     if (!known) co_return failure_reply(known.error(), is_credential_failure(known.error().code));
     if (!request_.identity.anonymous()) move_to_end_of(sessions_.busy);
     auto reply = co_await call.respond();
+    if (!call.operation().empty()) operation_ = call.operation();
+    error_code_ = call.error_code();
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
   } catch (const std::exception& thrown) {
     co_return failure_reply(thrown_error(thrown));
   }
 }
 
-/// Said plainly, so that a client asks again: there may be no credentials yet to hold its signature against.
-Error Session::not_serving_yet() {
-  Error refusal = error(Errc::cancelled, "not serving yet");
-  if (!context_.root_known || !names_administration(request_)) return refusal;
-  const auto caller = authenticate_by_header(context_, signed_parts(), request_.received_ms);
-  if (!caller) return refusal;
-  request_.identity = caller->credential->identity;
-  if (!authorize(request_, "firn:Admin", {})) return refusal;
-  const std::string why = context_.health.waits_for();
-  refusal.message = "The server is starting" + (why.empty() ? "." : ", and waits: " + why + ".");
-  return refusal;
-}
-
 Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
+  if (is_failed_sign_in(failure.code) &&
+      context_.failed_sign_ins.is_flood(request_.source_address, context_.clock.steady_now())) {
+    return failure_reply(error(Errc::too_many_attempts));
+  }
   const bool own_format = mount_ != nullptr && mount_->error_format != nullptr;
-  Reply reply = own_format ? mount_error_reply(*mount_, failure, unauthenticated)
+  Reply reply = own_format ? mount_error_reply(*mount_, failure, unauthenticated, request_.request_id)
                            : context_.protocol.error_reply(failure, request_);
+  if (access_.security().audit != nullptr) error_code_ = s3_error(failure.code).code;
   if (reply.status >= kFirstServerError && reply.status != kNotImplemented) log_refusal(failure);
   return reply;
 }
@@ -346,6 +318,9 @@ void Session::write_head(const Reply& reply, std::optional<std::uint64_t> conten
 }
 
 boost::asio::awaitable<bool> Session::send(Reply reply) {
+  if (reply.status >= kFirstError && error_code_.empty() && access_.security().audit != nullptr) {
+    error_code_ = error_code_of(reply);
+  }
   if (early_.begun()) {
     status_ = reply.status;  // Counted and logged as what it came to, though the client was told 200.
     // Some clients look for no other code in such an answer. They try again, and hear what it is.
@@ -427,6 +402,7 @@ void Session::record() {
                           .sent_bytes = sent_bytes_,
                           .duration = duration});
   if (operation_ == kMalformed) context_.metrics.malformed_requests().add();
+  if (access_.security().audit != nullptr) audit(received_bytes, duration);
   if (context_.access_log == nullptr) return;
   context_.access_log->write({.time = request_.received_ms,
                               .request_id = request_.request_id,

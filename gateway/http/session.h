@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/intrusive/list.hpp>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "http/server_context.h"
 #include "s3/operation.h"
 #include "s3/request.h"
+#include "s3/request_access.h"
 
 namespace firn::gateway {
 
@@ -65,7 +67,11 @@ class Session : public SessionHook {
   boost::asio::awaitable<Reply> reply_from_mount();
   Result<> begin_request();
   RequestToSign signed_parts() const;
-  Result<const Operation*> admit();
+  /// Sets the source address, and how the request arrived.
+  void note_arrival(bool serving);
+  const Operation& routed();
+  /// Authenticates the request, which may change its operation.
+  Result<const Operation*> admit(const Operation& operation);
   /// Who asks, and by which headers. The request's own until the signature was found right. A request without a
   /// signature stays anonymous.
   Result<> authenticate();
@@ -80,6 +86,7 @@ class Session : public SessionHook {
   boost::asio::awaitable<bool> send_rest(ReplyBody& stream);
   boost::asio::awaitable<void> linger();
   void record();
+  void audit(std::uint64_t received_bytes, std::chrono::nanoseconds duration);
   void name_request();
   void move_to_end_of(SessionList& list);
 
@@ -91,9 +98,13 @@ class Session : public SessionHook {
   std::optional<Error> head_failure_;
   std::optional<BodyReader> body_;
   Request request_;
+  RequestAccess access_;
   EarlyAnswer early_;
   std::string out_;  // The response's head; reused.
   const std::string peer_;
+  const bool peer_is_proxy_;
+  std::string forwarded_for_;  // The client behind a trusted proxy.
+  std::string error_code_;     // For the audit log.
   std::string_view raw_query_;
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
   std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.

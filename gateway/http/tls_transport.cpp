@@ -152,6 +152,7 @@ class TlsTransport final : public Transport {
   }
 
   std::string peer() const override { return peer_of(wire_.socket); }
+  std::string_view tls_version() const override { return SSL_version(ssl_) >= TLS1_3_VERSION ? "1.3" : "1.2"; }
 
  private:
   /// The front of both runs, copied into one record. A write that would block is repeated with the same runs, so with

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <tuple>
 
 #include "firn/base/buffer.h"
@@ -54,6 +55,8 @@ class Transport {
   virtual void cut() = 0;
   /// "127.0.0.1:40112", for the access log.
   virtual std::string peer() const = 0;
+  /// "1.2" or "1.3" after the handshake. Empty without TLS.
+  virtual std::string_view tls_version() const { return {}; }
 };
 
 /// As Transport::peer. A client that came by IPv4 has that address, though the socket is IPv6's.

@@ -2,7 +2,6 @@
 
 #include <string_view>
 
-#include "auth/root_authorizer.h"
 #include "firn/base/ids.h"
 #include "s3/operation.h"
 
@@ -11,22 +10,21 @@ namespace firn::gateway {
 class BucketAccess;
 
 /// Runs an operation. This is the only caller of handlers. In order:
-///  1. the Authorizer decides the operation's action on the request's bucket and key;
-///  2. the bucket is looked up;
+///  1. the bucket and its access settings are looked up, and a failure to read them ends the request;
+///  2. the operation's action is decided on the request's bucket and key;
 ///  3. the operation's `validate` runs;
 ///  4. x-amz-expected-bucket-owner is checked;
-///  5. a replica rejects writes, and a bucket in its first sync rejects everything;
-///  6. the handler runs.
-/// A failed lookup is left in `request.found_bucket`, because S3 reports most malformed requests before NoSuchBucket.
+///  5. the further actions that follow from the head are decided: source, tags, ACL, lock;
+///  6. a replica rejects writes, and a bucket in its first sync rejects everything;
+///  7. the handler runs;
+///  8. a missing key becomes AccessDenied unless the caller may list it.
+/// A missing bucket is left in `request.found_bucket`, because S3 reports most malformed requests before NoSuchBucket.
 Task<Reply> run_operation(const Operation& operation, Request& request);
-
-/// Step 1 alone. Errc::access_denied.
-Result<> authorize_operation(const Operation& operation, const Request& request);
 
 /// The action that replaces `action` when a request names a version, such as s3:GetObjectVersion.
 std::string_view action_on_version(std::string_view action);
 
-/// For a further resource that a handler touches. Errc::access_denied.
+/// Asks the policies alone, for a part of a response that is left out without the right. Errc::access_denied.
 Result<> authorize(const Request& request, std::string_view action, const Resource& resource);
 
 /// Decides the operation's actions again on the version that the handler serves or changes, whose tags, owner and ACL
@@ -40,6 +38,13 @@ Result<> authorize_source(const Request& request, std::string_view bucket, std::
 /// Checks a resource that the request's body names.
 Task<> check_access(const Request& request, std::string_view action, Resource resource);
 
+/// Supplies the condition keys of the request's document, and decides the operation's action if it waited for them.
+/// CreateBucket and the operations that set tags or a lock must call this before they change anything.
+Task<> authorize_document(const Request& request, TextPairs keys);
+
+/// Errc::access_denied unless the caller may learn that the key does not exist, which needs s3:ListBucket.
+Task<> authorize_absence(const Request& request, std::string_view bucket, std::string_view key);
+
 /// The credentials in the fields of a PostObject form.
 struct FormSignature {
   std::string_view policy;      ///< In Base64, as sent. This is the signed text.
@@ -49,7 +54,7 @@ struct FormSignature {
   std::string_view token;       ///< x-amz-security-token, or empty.
 };
 
-/// Verifies the signature and makes its signer the request's identity. A form without one stays anonymous.
+/// Verifies the signature and makes its signer the request's identity. Not called for an anonymous form.
 Task<> authenticate_form(Request& request, FormSignature form);
 
 /// Checks a form as the PutObject that it stands for, with the further actions and the condition keys of its fields.
@@ -60,10 +65,7 @@ Task<> authorize_form(Request& request);
 /// The settings of the request's bucket that its checks used. Null if the bucket does not exist.
 const BucketAccess* bucket_access_of(const Request& request);
 
-/// Errc::access_denied if the header names an owner other than the bucket's.
-Result<> check_expected_owner(const Request& request, std::string_view header);
-
-/// The result of step 2.
+/// The result of step 1.
 Result<BucketId> bucket_id(const Request& request);
 
 }  // namespace firn::gateway

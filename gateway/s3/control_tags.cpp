@@ -81,28 +81,35 @@ Result<ServiceRoute> ControlTagsService::route(const ServiceRequest& request) co
   return ServiceRoute{.operation = row->operation,
                       .action = row->action,
                       .bucket = request.path.substr(kPathPrefix.size()),
-                      .body_bytes_max = kBodyBytesMax};
+                      .body_bytes_max = kBodyBytesMax,
+                      .handler_authorizes = true};
 }
 
 Task<ServiceResponse> ControlTagsService::handle(const ServiceRequest& request, const ServiceRoute& route) {
+  std::vector<std::string> removed;
+  Result<metadata::NameValues> added;
+  if (request.method == "POST") {
+    added = read_tags(request.body, "TagResourceRequest", "Tags");
+    for (const auto& tag : added.value_or({})) removed.push_back(tag.first);
+  } else if (request.method == "DELETE") {
+    for (const auto& parameter : request.parameters) {
+      if (parameter.first == "tagKeys") removed.push_back(parameter.second);
+    }
+  }
+  TextPairs keys;
+  for (const auto& [name, value] : added.value_or({})) keys.emplace_back("aws:requesttag/" + name, value);
+  for (const std::string& name : removed) keys.emplace_back("aws:tagkeys", name);
+  const Resource resource{.bucket = route.bucket, .context = &keys};
+  CO_TRY(co_await request.access->check(route.action, resource));
   CO_TRY_LET(const auto bucket, co_await store_.find_bucket(route.bucket));
+  if (!added) co_return added.error();
   if (request.method == "GET") {
     CO_TRY_LET(const CurrentTags current, co_await current_tags(store_, bucket.id));
     XmlWriter xml("ListTagsForResourceResult", kNamespace);
     write_tag_list(xml, "Tags", current.tags);
     co_return xml_response(200, std::move(xml));
   }
-  std::vector<std::string> removed;
-  metadata::NameValues added;
-  if (request.method == "POST") {
-    CO_TRY_LET(added, read_tags(request.body, "TagResourceRequest", "Tags"));
-    for (const auto& tag : added) removed.push_back(tag.first);
-  } else {
-    for (const auto& parameter : request.parameters) {
-      if (parameter.first == "tagKeys") removed.push_back(parameter.second);
-    }
-  }
-  CO_TRY(co_await update_tags(store_, bucket.id, removed, added));
+  CO_TRY(co_await update_tags(store_, bucket.id, removed, *added));
   co_return ServiceResponse{.status = 204};
 }
 

@@ -8,6 +8,8 @@
 #include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
+#include "s3/operation.h"
+#include "s3/request_access.h"
 
 namespace firn::gateway {
 
@@ -24,6 +26,24 @@ Task<> look_up(objects::Store& store, const SourceName& source) {
   CO_TRY_LET(const auto bucket, co_await store.find_bucket(source.bucket));
   CO_TRY(co_await store.find_version(bucket.id, source.key, source.version, false));
   co_return Unit{};
+}
+
+/// A copy that keeps the tags reads them, and sets them on the new object.
+Result<> authorize_copied_tags(const Request& request, const SourceName& source, const metadata::Object& object) {
+  const bool keeps_tags = creates_object(*request.operation) && request.header("x-amz-tagging-directive") != "REPLACE";
+  if (!keeps_tags || object.attributes.tags.empty()) return Unit{};
+  TRY(request.access->require_by_policies({source.version ? "s3:GetObjectVersionTagging" : "s3:GetObjectTagging",
+                                           {.bucket = source.bucket, .name = source.key, .object = &object},
+                                           source.version}));
+  TextPairs keys;
+  add_tag_keys(keys, object.attributes.tags);
+  for (const std::string_view action : {"s3:PutObject", "s3:PutObjectTagging"}) {
+    TRY(request.access->require_by_policies(
+        {.action = action,
+         .resource = {.bucket = request.bucket, .name = request.key, .context = &keys},
+         .on_new_object = true}));
+  }
+  return Unit{};
 }
 
 }  // namespace
@@ -47,18 +67,18 @@ Result<SourceName> parse_copy_source(std::string_view header) {
 }
 
 Result<SourceName> authorized_copy_source(const Request& request) {
-  if (auto owner = check_expected_owner(request, "x-amz-source-expected-bucket-owner"); !owner) return owner.error();
-  auto source = parse_copy_source(request.header("x-amz-copy-source"));
-  if (!source) return source;
-  const std::string_view action = source->version ? "s3:GetObjectVersion" : "s3:GetObject";
-  auto allowed = authorize(request, action, {.bucket = source->bucket, .name = source->key});
-  if (!allowed) return std::move(allowed).error();
-  return source;
+  return parse_copy_source(request.header("x-amz-copy-source"));
 }
 
 objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
                                    CopiedVersion& copied) {
-  const auto check = [conditions = copy_source_conditions(request), &copied](const metadata::Object& object) {
+  const auto check = [&request, bucket, source, conditions = copy_source_conditions(request),
+                      &copied](const metadata::Object& object) -> Result<> {
+    // The name may have gone to another owner's bucket since the decision.
+    const auto* const decided = request.access->loaded_bucket(source.bucket);
+    if (decided == nullptr || !decided->found || decided->found->id != bucket) return Errc::no_such_bucket;
+    TRY(authorize_source(request, source.bucket, source.key, object));
+    TRY(authorize_copied_tags(request, source, object));
     copied = {.version = object.version, .size_bytes = object.size_bytes};
     return check_conditions(conditions, object);
   };
@@ -71,6 +91,7 @@ void add_source_version(Reply& reply, const SourceName& source, const CopiedVers
 
 Task<Reply> copy_failure(const Request& request, Error failure, SourceName source) {
   if (failure.code == Errc::no_such_version && source.version) {
+    CO_TRY(co_await authorize_absence(request, source.bucket, source.key));
     const ErrorElement version[] = {{"Key", source.key}, {"VersionId", metadata::to_string(*source.version)}};
     co_return error_reply(failure, request, version);
   }
@@ -79,6 +100,7 @@ Task<Reply> copy_failure(const Request& request, Error failure, SourceName sourc
   // The target may be missing as well: If-Match finds nothing there, or its bucket has just been deleted.
   const auto found = co_await look_up(*request.store, source);
   if (found.code() != failure.code) co_return failure;
+  if (!no_bucket) CO_TRY(co_await authorize_absence(request, source.bucket, source.key));
   const ErrorElement name[] = {{no_bucket ? "BucketName" : "Key", no_bucket ? source.bucket : source.key}};
   co_return error_reply(failure, request, name);
 }

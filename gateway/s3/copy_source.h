@@ -26,10 +26,11 @@ struct CopiedVersion {
 /// Errc::invalid_argument, no_such_version.
 Result<SourceName> parse_copy_source(std::string_view header);
 
-/// The request's copy source, after checking its expected owner and the right to read it. Errc::access_denied.
+/// The request's copy source. `run_operation` has checked its expected owner and the right to read it.
 Result<SourceName> authorized_copy_source(const Request& request);
 
-/// The source for the Store, with the request's conditions on it. `request` and `copied` must outlive the copy.
+/// The source for the Store, with the request's conditions and rights on it. `request` and `copied` must outlive the
+/// copy.
 objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
                                    CopiedVersion& copied);
 /// Adds x-amz-copy-source-version-id.

@@ -13,6 +13,7 @@
 #include "s3/lock_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
+#include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
 #include "s3/timestamps.h"
@@ -94,12 +95,22 @@ Result<DeleteDocument> parse_document(std::string_view text) {
   return document;
 }
 
-void authorize_item(const Request& request, Item& item) {
+/// A denial is the item's failure. Any other error ends the request before anything is deleted.
+Task<> authorize_item(const Request& request, Item& item) {
   const std::string_view action = request.operation->action;
-  auto allowed = authorize(request, item.version_id.empty() ? action : action_on_version(action),
-                           {.bucket = request.bucket, .name = item.command.key});
-  if (!allowed) item.failure = std::move(allowed).error();
-  item.command.bypass_governance = item.command.version && bypasses_governance(request, item.command.key);
+  const Need need{item.version_id.empty() ? action : action_on_version(action),
+                  {.bucket = request.bucket, .name = item.command.key},
+                  item.command.version};
+  const Result<> allowed = co_await request.access->require(need);
+  if (allowed.code() == Errc::access_denied) {
+    item.failure = allowed.error();
+    co_return Unit{};
+  }
+  CO_TRY(allowed);
+  if (item.command.version) {
+    CO_TRY_LET(item.command.bypass_governance, co_await bypasses_governance(request, item.command.key));
+  }
+  co_return Unit{};
 }
 
 bool needs_level_2(const metadata::DeleteObject& command) {
@@ -160,7 +171,6 @@ Result<metadata::DeleteObject> command_of_headers(const Request& request) {
   TRY_LET(command.version, asked_version(request));
   TRY_LET(command.conditions, write_conditions(request));
   if (!command.conditions.if_none_match.empty()) return unsupported_header("If-None-Match");
-  command.bypass_governance = command.version && bypasses_governance(request, request.key);
   return command;
 }
 
@@ -182,7 +192,7 @@ Task<Reply> delete_objects(Request& request) {
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kDocumentBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
-  for (Item& item : document.items) authorize_item(request, item);
+  for (Item& item : document.items) CO_TRY(co_await authorize_item(request, item));
   auto deleted = co_await delete_items(request, document.items);
   if (deleted.code() == Errc::feature_level_required) {
     for (Item& item : document.items) {
@@ -208,6 +218,9 @@ Task<Reply> delete_object(Request& request) {
   std::vector<metadata::DeleteObject> deletes(1);
   CO_TRY_LET(deletes.front(), command_of_headers(request));
   const AskedVersion version = deletes.front().version;
+  if (version) {
+    CO_TRY_LET(deletes.front().bypass_governance, co_await bypasses_governance(request, request.key));
+  }
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const auto results, co_await request.store->remove(bucket, std::move(deletes)));
   if (results.size() != 1) co_return error(Errc::internal, "one delete, not one result");

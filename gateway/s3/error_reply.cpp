@@ -107,4 +107,15 @@ Reply error_reply(const S3ErrorRow& row, const Request& request, std::span<const
   return reply;
 }
 
+std::string_view error_code_of(const Reply& reply) {
+  constexpr std::string_view kOpening = "<Error><Code>";
+  for (const auto& [name, value] : reply.headers) {
+    if (name == "X-Minio-Error-Code") return value;
+  }
+  const std::size_t at = reply.content.find(kOpening);
+  if (at == std::string::npos) return {};
+  const std::string_view rest = std::string_view(reply.content).substr(at + kOpening.size());
+  return rest.substr(0, rest.find('<'));
+}
+
 }  // namespace firn::gateway

@@ -21,4 +21,7 @@ Reply error_reply(const Error& failure, const Request& request, std::span<const 
 /// The same for an answer of S3's that no Errc stands for.
 Reply error_reply(const S3ErrorRow& row, const Request& request, std::span<const ErrorElement> elements);
 
+/// The code in a reply that `error_reply` has made. Empty for any other.
+std::string_view error_code_of(const Reply& reply);
+
 }  // namespace firn::gateway

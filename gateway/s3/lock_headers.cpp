@@ -15,8 +15,10 @@
 namespace firn::gateway {
 namespace {
 
-Result<> authorize_on_key(const Request& request, std::string_view action) {
-  return authorize(request, action, {.bucket = request.bucket, .name = request.key});
+bool may_read(const Request& request, std::string_view action, const metadata::Attributes& attributes) {
+  metadata::Object object;
+  object.attributes = attributes;
+  return authorize(request, action, {.bucket = request.bucket, .name = request.key, .object = &object}).has_value();
 }
 
 Result<metadata::Retention> retention_of_headers(const Request& request) {
@@ -41,11 +43,9 @@ Result<metadata::Retention> retention_of_headers(const Request& request) {
 
 Result<> read_lock_headers(const Request& request, metadata::Attributes& attributes) {
   if (request.has_header(kLockModeHeader) || request.has_header(kRetainUntilHeader)) {
-    TRY(authorize_on_key(request, "s3:PutObjectRetention"));
     TRY_LET(attributes.retention, retention_of_headers(request));
   }
   if (request.has_header(kLegalHoldHeader)) {
-    TRY(authorize_on_key(request, "s3:PutObjectLegalHold"));
     const std::string_view text = request.header(kLegalHoldHeader);
     const auto hold = parse_legal_hold_status(text);
     if (!hold) return invalid_argument("Legal Hold must be either of 'ON' or 'OFF'", kLegalHoldHeader, text);
@@ -69,18 +69,21 @@ Result<> check_retain_until(const Request& request, UnixMs until_ms, std::string
   return invalid_argument("The retain until date must be in the future!", name, rfc3339(until_ms));
 }
 
-bool bypasses_governance(const Request& request, std::string_view key) {
-  return boost::beast::iequals(request.header("x-amz-bypass-governance-retention"), "true") &&
-         authorize(request, "s3:BypassGovernanceRetention", {.bucket = request.bucket, .name = key}).has_value();
+Task<bool> bypasses_governance(const Request& request, std::string_view key) {
+  if (!boost::beast::iequals(request.header("x-amz-bypass-governance-retention"), "true")) co_return false;
+  const Resource resource{.bucket = request.bucket, .name = key};
+  const Result<> allowed = co_await check_access(request, "s3:BypassGovernanceRetention", resource);
+  if (!allowed && allowed.code() != Errc::access_denied) co_return allowed.error();
+  co_return allowed.has_value();
 }
 
 void add_lock_headers(Reply& reply, const Request& request, const metadata::Attributes& attributes) {
   const metadata::Retention& retention = attributes.retention;
-  if (retention.mode != metadata::RetentionMode::none && authorize_on_key(request, "s3:GetObjectRetention")) {
+  if (retention.mode != metadata::RetentionMode::none && may_read(request, "s3:GetObjectRetention", attributes)) {
     reply.add(std::string(kLockModeHeader), std::string(name_of(retention.mode)));
     reply.add(std::string(kRetainUntilHeader), rfc3339(retention.until_ms));
   }
-  if (attributes.legal_hold != metadata::LegalHold::unset && authorize_on_key(request, "s3:GetObjectLegalHold")) {
+  if (attributes.legal_hold != metadata::LegalHold::unset && may_read(request, "s3:GetObjectLegalHold", attributes)) {
     reply.add(std::string(kLegalHoldHeader), std::string(name_of(attributes.legal_hold)));
   }
 }

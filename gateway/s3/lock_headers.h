@@ -13,8 +13,7 @@ inline constexpr std::string_view kRetainUntilHeader = "x-amz-object-lock-retain
 inline constexpr std::string_view kLegalHoldHeader = "x-amz-object-lock-legal-hold";
 inline constexpr std::array kLockHeaders = {kLockModeHeader, kRetainUntilHeader, kLegalHoldHeader};
 
-/// Copies the lock headers of a write into `attributes`, if the sender may set them.
-/// Errc::invalid_argument, access_denied.
+/// Copies the lock headers of a write into `attributes`. Errc::invalid_argument.
 Result<> read_lock_headers(const Request& request, metadata::Attributes& attributes);
 
 inline bool has_lock(const metadata::Attributes& attributes) {
@@ -29,7 +28,7 @@ Task<> require_object_lock(const Request& request, BucketId bucket);
 Result<> check_retain_until(const Request& request, UnixMs until_ms, std::string_view name);
 
 /// Whether the request asks to bypass governance retention on `key`, and the sender may.
-bool bypasses_governance(const Request& request, std::string_view key);
+Task<bool> bypasses_governance(const Request& request, std::string_view key);
 
 /// Adds a version's retention and legal hold to a GET or HEAD response, as far as the sender may read them.
 void add_lock_headers(Reply& reply, const Request& request, const metadata::Attributes& attributes);

@@ -2,6 +2,7 @@
 
 #include "firn/metadata/versions.h"
 #include "s3/authorization.h"
+#include "s3/condition_keys.h"
 #include "s3/handlers.h"
 #include "s3/lock_headers.h"
 #include "s3/owner.h"
@@ -37,9 +38,12 @@ Task<Reply> put_object_retention(Request& request) {
   if (retention.mode != metadata::RetentionMode::none) {
     CO_TRY(check_retain_until(request, retention.until_ms, "RetainUntilDate"));
   }
+  TextPairs keys;
+  add_retention_keys(keys, retention, request.received_ms);
+  CO_TRY(co_await authorize_document(request, std::move(keys)));
   metadata::ChangeVersion change;
   change.retention = retention;
-  change.bypass_governance = bypasses_governance(request, request.key);
+  CO_TRY_LET(change.bypass_governance, co_await bypasses_governance(request, request.key));
   co_return co_await change_asked_version(request, std::move(change));
 }
 
@@ -55,6 +59,9 @@ Task<Reply> put_object_legal_hold(Request& request) {
   CO_TRY_LET(const Document document, co_await read_document(request, kVersionDocumentBytesMax));
   metadata::ChangeVersion change;
   CO_TRY_LET(change.legal_hold, parse_legal_hold(document.text));
+  TextPairs keys;
+  keys.emplace_back("s3:object-lock-legal-hold", name_of(*change.legal_hold));
+  CO_TRY(co_await authorize_document(request, std::move(keys)));
   co_return co_await change_asked_version(request, std::move(change));
 }
 

@@ -3,6 +3,7 @@
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/condition_keys.h"
 #include "s3/conditions.h"
 #include "s3/handlers.h"
 #include "s3/owner.h"
@@ -48,6 +49,9 @@ Task<Reply> put_object_tagging(Request& request) {
   CO_TRY(reject_conditions(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
   CO_TRY_LET(auto tags, parse_tagging_document(document.text));
+  TextPairs keys;
+  add_tag_keys(keys, tags);
+  CO_TRY(co_await authorize_document(request, std::move(keys)));
   co_return co_await replace_tags(request, std::move(tags));
 }
 

@@ -7,6 +7,7 @@
 #include "s3/handlers.h"
 #include "s3/lock_headers.h"
 #include "s3/object_headers.h"
+#include "s3/request_access.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {
@@ -17,6 +18,7 @@ namespace {
 /// object changes before the rename is applied, the rename is refused.
 Task<std::string> check_dates(Request& request, BucketId bucket, std::string key, ReadConditions conditions) {
   CO_TRY_LET(const auto found, co_await request.store->find(bucket, key));
+  CO_TRY(authorize_source(request, request.bucket, key, found.object));
   auto held = check_conditions(conditions, found.object);
   if (held.code() == Errc::not_modified) co_return error(Errc::precondition_failed, "If-Modified-Since");
   CO_TRY(held);
@@ -40,7 +42,9 @@ Task<metadata::Committed> rename_if_allowed(Request& request, metadata::RenameOb
   const ReadConditions of_target = read_conditions(request);
   rename.source_conditions = {.if_match = condition_tag(of_source.if_match),
                               .if_none_match = condition_tag(of_source.if_none_match)};
-  if (has_dates(of_source) || is_list_or_weak(of_source.if_match) || is_list_or_weak(of_source.if_none_match)) {
+  const bool rights_depend_on_it = request.access->depends_on_object(request.bucket, rename.source_key);
+  if (rights_depend_on_it || has_dates(of_source) || is_list_or_weak(of_source.if_match) ||
+      is_list_or_weak(of_source.if_none_match)) {
     CO_TRY_LET(rename.source_conditions.if_match, co_await check_dates(request, bucket, rename.source_key, of_source));
   }
   if (has_dates(of_target)) {
@@ -62,9 +66,6 @@ Task<Reply> rename_object(Request& request) {
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {
     co_return client_error(Errc::invalid_request, "An object cannot be renamed to its own name.");
-  }
-  for (const std::string_view action : {"s3:GetObject", "s3:DeleteObject"}) {
-    CO_TRY(authorize(request, action, {.bucket = request.bucket, .name = rename.source_key}));
   }
   CO_TRY_LET(rename.conditions, write_tags(request));
   SourceName from{request.bucket, rename.source_key};

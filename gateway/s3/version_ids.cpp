@@ -4,11 +4,13 @@
 #include <string>
 #include <utility>
 
+#include "firn/metadata/checked_change.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/cause.h"
 #include "s3/error_elements.h"
+#include "s3/request_access.h"
 
 namespace firn::gateway {
 namespace {
@@ -18,6 +20,19 @@ constexpr std::string_view kDeleteMarker = "DeleteMarker";
 bool is_marker_not_allowed(const Error& failure) {
   return failure.code == Errc::method_not_allowed &&
          std::ranges::any_of(elements_of(failure), [](const ErrorElement& each) { return each.text == kDeleteMarker; });
+}
+
+/// Applies the change only to a record on which the request's rights were decided.
+Task<metadata::VersionId> change_authorized_record(const Request& request, metadata::ChangeVersion change) {
+  constexpr int kAttemptsMax = 8;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, change.bucket, change.version));
+    const metadata::ChangeCheckedVersion checked{
+        .bucket = change.bucket, .change = change, .order = object.order, .changed = object.changed};
+    auto changed = co_await request.store->metadata().execute(checked);
+    if (changed.code() != Errc::source_changed) co_return changed;
+  }
+  co_return Errc::slow_down;
 }
 
 }  // namespace
@@ -39,6 +54,7 @@ Result<AskedVersion> parse_asked_version(std::string_view text) {
 
 Task<metadata::Object> find_asked_version(const Request& request, BucketId bucket, AskedVersion version) {
   CO_TRY_LET(auto found, co_await request.store->find_version(bucket, request.key, version, false));
+  CO_TRY(authorize_object(request, found.object));
   if (found.object.delete_marker) co_return marker_not_allowed(request);
   co_return std::move(found.object);
 }
@@ -49,7 +65,12 @@ Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion
   change.key = request.key;
   change.version = version;
   change.cause = cause_of(request);
-  const auto changed = co_await request.store->metadata().execute(std::move(change));
+  Result<metadata::VersionId> changed;
+  if (request.access->depends_on_object(request.bucket, request.key)) {
+    changed = co_await change_authorized_record(request, std::move(change));
+  } else {
+    changed = co_await request.store->metadata().execute(std::move(change));
+  }
   if (changed.code() == Errc::method_not_allowed) co_return marker_not_allowed(request);
   if (!changed) co_return changed.error();
   Reply reply;

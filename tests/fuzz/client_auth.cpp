@@ -21,8 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // Lines: method, URI, region, body, then headers as name:value.
   std::istringstream lines(std::string(reinterpret_cast<const char*>(data), size));
   RemoteSignRequest to_sign;
-  ServiceRequest request{
-      .received_ms = kNow, .authorizer = &root_only_authorizer(), .credentials = &credentials, .domains = &domains};
+  ServiceRequest request{.received_ms = kNow, .credentials = &credentials, .domains = &domains};
   for (std::string* line : {&to_sign.method, &to_sign.uri, &to_sign.region, &request.body}) std::getline(lines, *line);
   Fields fields;
   for (std::string name, value; std::getline(lines, name, ':') && std::getline(lines, value);) {
@@ -38,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto signature = CatalogSignature::read(sent, credentials, kNow)) {
     FIRN_ASSERT(!signature->verify(signature->stated_sha256()));
   }
-  request.identity = credentials.find("key")->identity;
+  request.identity.access_key = "key";
   if (const auto made = sign_for_caller(request, to_sign)) FIRN_ASSERT(firn::objects::check_bucket_name(made->bucket));
   return 0;
 }

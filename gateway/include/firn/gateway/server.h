@@ -25,7 +25,6 @@ class Store;
 namespace firn::gateway {
 
 class AdminHandler;
-class Authorizer;
 class AuditSink;
 struct Mount;
 
@@ -101,7 +100,6 @@ class Server {
     Clock& clock;
     /// If it is known already: who signs with it is told, before `serve`, what the start waits for.
     RootCredential root = {};
-    const Authorizer* authorizer = nullptr;  ///< Null: root_only_authorizer().
   };
 
   /// Listens, and answers what load balancers ask; all other requests get 503, which clients try again. So a start that
@@ -111,7 +109,7 @@ class Server {
   /// Adds a service (service.h), which is reachable once `serve` is called. From the main thread, before `serve`.
   virtual void mount(Mount mount) = 0;
   /// From the main thread, before `serve`.
-  virtual void secure(Security) {}  // SKELETON
+  virtual void secure(Security security) = 0;
   /// Requests are answered from now on. `admin` answers /firn/admin/v1/…; null: there is no such path. Both must
   /// outlive the server. Once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;

@@ -57,7 +57,7 @@ TEST_F(Authentication, AcceptsThePublishedRangeGet) {
   ASSERT_TRUE(authenticated) << authenticated.error().detail;
   EXPECT_EQ(authenticated->payload, PayloadForm::sha256);
   EXPECT_EQ(authenticated->payload_sha256, sha256({}));
-  EXPECT_EQ(authenticated->credential->identity.access_key, kAccessKey);
+  EXPECT_EQ(authenticated->credential->access_key, kAccessKey);
   EXPECT_FALSE(authenticated->chunk_seed);
 }
 

@@ -18,11 +18,7 @@ constexpr UnixMs kHourMs = 3'600'000;
 class ClientAuth : public testing::Test {
  protected:
   ServiceRequest caller() const {
-    return {.identity = credentials_.find("key")->identity,
-            .received_ms = now_,
-            .authorizer = &root_only_authorizer(),
-            .credentials = &credentials_,
-            .domains = &domains_};
+    return {.identity = {.access_key = "key"}, .received_ms = now_, .credentials = &credentials_, .domains = &domains_};
   }
   /// The token, or the status and the error code.
   std::string token(const std::string& form, const std::string& basic = {}) const {
@@ -122,7 +118,7 @@ TEST_F(ClientAuth, ReportsEveryObjectThatASignedRequestTouches) {
             "RenameObject bucket/k bucket/s");
 }
 
-TEST_F(ClientAuth, SignsNothingButS3RequestsOfAuthorisedCallers) {
+TEST_F(ClientAuth, SignsNothingButS3RequestsOfKnownCallers) {
   for (const char* uri :
        {"http://h/firn/admin/v1/status", "http://h/%66irn/admin/v1/status", "http://h/_iceberg/v1/config", "http://h/",
         "/bucket/k", "http://u@h/bucket/k", "http:///bucket/k", "http://h/bucket/k\n"}) {
@@ -135,7 +131,7 @@ TEST_F(ClientAuth, SignsNothingButS3RequestsOfAuthorisedCallers) {
   EXPECT_EQ(sign("GET", "http://h/bucket/k", {{"a", std::string(100'000, 'x')}}).code(), Errc::invalid_argument);
   EXPECT_EQ(sign_for_caller(caller(), {"GET", "http://h/bucket/k", "a/b", {}}).code(), Errc::invalid_argument);
   ServiceRequest other = caller();
-  other.identity.canonical_id = "not root";
+  other.identity.access_key = "unknown";
   EXPECT_EQ(sign_for_caller(other, {"GET", "http://h/bucket/k", "r", {}}).code(), Errc::access_denied);
   other.identity = {};
   EXPECT_EQ(sign_for_caller(other, {"GET", "http://h/bucket/k", "r", {}}).code(), Errc::access_denied);

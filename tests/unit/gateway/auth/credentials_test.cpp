@@ -20,9 +20,9 @@ TEST(RootCredential, KeepsItsAccountButNotItsIdWhenReplaced) {
   EXPECT_EQ(source.find("AK"), nullptr);
   const CredentialPtr after = source.find("AK2");
   ASSERT_NE(after, nullptr);
-  EXPECT_EQ(after->identity.canonical_id, before->identity.canonical_id);
-  EXPECT_EQ(after->identity.canonical_id.size(), 64u);
-  EXPECT_NE(after->id, before->id);
+  EXPECT_EQ(after->principal->canonical_id, before->principal->canonical_id);
+  EXPECT_EQ(after->principal->canonical_id, root_canonical_id());
+  EXPECT_NE(after->serial, before->serial);
   EXPECT_EQ(before->secret_key, "SK");  // A request under way still has what it began with.
 }
 

@@ -61,7 +61,7 @@ TEST_F(Version2, AcceptsThePublishedExample) {
                               .host_bucket = "johnsmith"};
   const auto known = authenticator_.authenticate(request, kBefore);
   ASSERT_TRUE(known) << known.error().message;
-  EXPECT_EQ(known->credential->identity.access_key, kAccessKey);
+  EXPECT_EQ(known->credential->access_key, kAccessKey);
   EXPECT_EQ(known->mechanism, Mechanism::presigned_version_2);
   EXPECT_EQ(known->payload, PayloadForm::unsigned_payload);
 }

@@ -81,7 +81,8 @@ std::string presigned_query(std::string_view expires, std::string_view signed_he
          std::string(expires) + "&X-Amz-SignedHeaders=" + names;
 }
 
-Result<Authenticated> authenticate(const Authenticator& authenticator, const ClientRequest& request, UnixMs now) {
+Result<Authenticated> authenticate(const SignatureAuthenticator& authenticator, const ClientRequest& request,
+                                   UnixMs now) {
   const Fields fields = fields_of(request);
   const Query query = query_of(request);
   return authenticator.authenticate({request.method, request.path, request.query, query, fields}, now);

@@ -38,7 +38,7 @@ void sign_query(ClientRequest& request, std::string_view signed_headers, std::st
 std::string presigned_query(std::string_view expires, std::string_view signed_headers = "host");
 
 /// What the authenticator says of it at a given moment.
-Result<Authenticated> authenticate(const Authenticator& authenticator, const ClientRequest& request,
+Result<Authenticated> authenticate(const SignatureAuthenticator& authenticator, const ClientRequest& request,
                                    UnixMs now = kThen);
 
 /// The canonical form, for the vectors that pin it.

@@ -1,10 +1,13 @@
 // Mounted services over real sockets: routing, authentication, authorisation, bodies and errors.
 #include <gtest/gtest.h>
 
+#include <mutex>
 #include <stdexcept>
+#include <vector>
 
 #include "auth/bearer_token.h"
 #include "firn/base/digest.h"
+#include "firn/gateway/audit.h"
 #include "firn/gateway/client_auth.h"
 #include "http/admin_endpoint.h"
 #include "test_client.h"
@@ -23,12 +26,16 @@ class EchoService final : public Service {
     if (request.path == "/tokens") {
       return ServiceRoute{.operation = "Token", .body_bytes_max = kTokenRequestBytesMax, .is_public = true};
     }
+    if (request.path == "/checks" || request.path == "/forgets") {
+      return ServiceRoute{.operation = "ApiEcho", .handler_authorizes = true};
+    }
     return ServiceRoute{
         .operation = "ApiEcho", .action = "api:Echo", .bucket = "b", .name = "n", .body_bytes_max = 100};
   }
   Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& route) override {
     ++calls;
     if (route.is_public) co_return token_response(request);
+    if (request.path == "/checks") CO_TRY(co_await request.access->check("api:Echo", Resource()));
     if (request.path == "/throw") throw std::runtime_error("as told");
     ServiceResponse response{.status = 201, .headers = {}, .body = request.body};
     std::string seen = request.method + " " + request.raw_path + " " + request.identity.access_key;
@@ -56,12 +63,15 @@ struct EchoAdmin final : AdminHandler {
   }
 };
 
-struct AllowsOnly final : Authorizer {
-  explicit AllowsOnly(std::string question) : allowed(std::move(question)) {}
-  bool allows(const Identity& /*principal*/, std::string_view action, const Resource& resource) const override {
-    return std::string(action) + " " + std::string(resource.bucket) + "/" + std::string(resource.name) == allowed;
+/// Keeps the decisive check of each request as "action decision".
+struct Decisions final : AuditSink {
+  void record(const AuditRecord& record) override {
+    const AuditCheck* const check = record.decisive;
+    const std::lock_guard lock(mutex);
+    seen.push_back(check == nullptr ? "none" : check->action + (check->allowed ? " allow" : " deny"));
   }
-  const std::string allowed;
+  std::mutex mutex;
+  std::vector<std::string> seen;
 };
 
 class Mounts : public testing::Test {
@@ -81,15 +91,14 @@ class Mounts : public testing::Test {
                "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   }
   std::string bearer() {
-    return "Authorization: Bearer " + make_bearer_token(*server_.credentials().find(kAccessKey), kThen + 60'000) +
+    return "Authorization: Bearer " + make_bearer_token({server_.credentials().find(kAccessKey)}, kThen + 60'000) +
            "\r\n";
   }
 
   EchoService service_;
   EchoAdmin admin_;
   AdminService admin_service_{admin_};
-  const AllowsOnly allows_echo_{"api:Echo b/n"};
-  const AllowsOnly allows_status_{"firn:Read /status"};
+  Decisions decisions_;
   TestServer server_{{.domains = {"s3.test"}}};
 };
 
@@ -132,17 +141,20 @@ TEST_F(Mounts, AreUnavailableUntilTheServerIsServing) {
   EXPECT_EQ(service_.calls, 0);
 }
 
-TEST_F(Mounts, AskTheAuthorizerBeforeTheHandler) {
-  const std::string admin_write = request_head({.method = "POST", .path = "/firn/admin/v1/status"});
-  server_.authorize_with(allows_status_);
-  EXPECT_EQ(post("/_api/x", bearer()).body, "api access_denied");
-  EXPECT_EQ(service_.calls, 0);
-  EXPECT_EQ(ask(get("/firn/admin/v1/status")).status, 200);
-  EXPECT_EQ(ask(admin_write).status, 403);
-  EXPECT_EQ(ask(get("/b/3")).status, 403);
-  server_.authorize_with(allows_echo_);
+TEST_F(Mounts, DecideTheActionOfEachRoute) {
+  server_.secure({.audit = &decisions_});
   EXPECT_EQ(post("/_api/x", bearer()).status, 201);
-  EXPECT_EQ(ask(get("/firn/admin/v1/status")).status, 403);
+  EXPECT_EQ(ask(get("/firn/admin/v1/status")).status, 200);
+  EXPECT_EQ(ask(request_head({.method = "POST", .path = "/firn/admin/v1/status"})).status, 200);
+  EXPECT_EQ(post("/_api/x", "").status, 401);
+  server_.stop(std::chrono::seconds(10));
+  EXPECT_EQ(decisions_.seen,
+            (std::vector<std::string>{"api:Echo allow", "firn:Read allow", "firn:Write allow", "none"}));
+}
+
+TEST_F(Mounts, WithholdTheResponseOfAHandlerThatDecidedNothing) {
+  EXPECT_EQ(post("/_api/checks", bearer()).status, 201);
+  EXPECT_EQ(post("/_api/forgets", bearer()).body, "api internal");
 }
 
 TEST_F(Mounts, GiveAdminRoutesTheSignedBodyAndTheIdentity) {

@@ -182,8 +182,7 @@ Reply error_reply(const Error& failure, const Request& request) {
 TestServer::TestServer(Server::Options options, TlsContext* tls, AccessLog* access_log)
     : context_{.options = std::move(options),
                .protocol = {route, error_reply},
-               .authenticator = authenticator_,
-               .credentials = credentials_,
+               .root = credentials_,
                .clock = clock_,
                .health = health_,
                .store = nullptr,

@@ -69,8 +69,8 @@ class TestServer {
   void mount(Mount mount, MountTable::Filter filter = nullptr) {
     run_there([&] { context_.mounts.add(std::move(mount), filter); });
   }
-  void authorize_with(const Authorizer& authorizer) {
-    run_there([&] { context_.authorizer = &authorizer; });
+  void secure(Security security) {
+    run_there([&] { context_.security = security; });
   }
   RootCredentialSource& credentials() { return credentials_; }
   std::size_t connections() const { return context_.connections.load(); }
@@ -93,7 +93,6 @@ class TestServer {
   SettableHealth health_;
   MetricRegistry registry_;
   RootCredentialSource credentials_{std::string(kAccessKey), std::string(kSecretKey)};
-  SignatureAuthenticator authenticator_{credentials_};
   RequestMetrics request_metrics_{registry_};
   ServerContext context_;
   std::unique_ptr<Listener> listener_;

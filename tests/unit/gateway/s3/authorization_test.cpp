@@ -1,3 +1,4 @@
+#include "run.h"
 #include "s3/operations.h"
 #include "s3_fixture.h"
 
@@ -7,6 +8,16 @@ namespace {
 using gateway::Operation;
 using gateway::Scope;
 using Questions = std::vector<std::string>;
+
+/// A user of the default account whose policy has these statements.
+identity::PrincipalPtr user(const std::string& statements) {
+  identity::Principal made{.account = std::string(identity::kDefaultAccount), .name = "user"};
+  if (!statements.empty()) {
+    const std::string document = R"({"Version":"2012-10-17","Statement":[)" + statements + "]}";
+    made.policies.push_back({"inline", policy::Policy::parse(document, policy::Kind::identity).value()});
+  }
+  return std::make_shared<const identity::Principal>(std::move(made));
+}
 
 struct Authorization : S3Fixture {
   Authorization() {
@@ -30,24 +41,35 @@ struct Authorization : S3Fixture {
     if (!operation.header.empty()) headers.emplace_back(operation.header, "bucket/source");
     return send(line, headers);
   }
+  const BucketId bucket = run(store.find_bucket("bucket"))->id;
   const std::string upload = start_upload("/bucket/key");
 };
 
 TEST_F(Authorization, PrecedesEveryOperationOfTheTable) {
+  const identity::PrincipalPtr owner = principal;
+  for (const identity::PrincipalPtr& stranger : {identity::PrincipalPtr(), user("")}) {
+    principal = stranger;
+    for (const Operation& operation : gateway::operations()) {
+      if (operation.unauthenticated) continue;  // PostObject, whose signature is in its body.
+      const Answer answer = request(operation);
+      EXPECT_EQ(answer.operation, operation.name);
+      EXPECT_EQ(answer.status, 403U) << operation.name;
+    }
+  }
+  principal = owner;
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
+}
+
+TEST_F(Authorization, AsksTheExternalAuthorizerAboutEveryOperationOfTheTable) {
   authorizer.denies = [](const std::string&) { return true; };
   for (const Operation& operation : gateway::operations()) {
-    if (operation.unauthenticated) continue;  // route_test.cpp checks that these only return errors.
+    if (operation.unauthenticated || operation.name == "DeleteObjects") continue;  // That one asks for each key.
     authorizer.asked.clear();
-    const Answer answer = request(operation);
-    EXPECT_EQ(answer.operation, operation.name);
-    EXPECT_EQ(answer.status, 403U) << operation.name;
-    const std::string resource = operation.scope == Scope::service   ? " /"
-                                 : operation.scope == Scope::object  ? " bucket/key"
-                                 : operation.name == "DeleteObjects" ? " bucket/*"
-                                                                     : " bucket/";
-    Questions expected{std::string(operation.action) + resource};
-    if (operation.name == "DeleteObjects") expected.push_back("s3:DeleteObjectVersion" + resource);
-    EXPECT_EQ(authorizer.asked, expected) << operation.name;
+    EXPECT_EQ(request(operation).status, 403U) << operation.name;
+    const char* const resource = operation.scope == Scope::service  ? " /"
+                                 : operation.scope == Scope::object ? " bucket/key"
+                                                                    : " bucket/";
+    EXPECT_EQ(authorizer.asked, Questions{std::string(operation.action) + resource}) << operation.name;
   }
   EXPECT_EQ(send("GET /missing/key").code(), "AccessDenied");
   authorizer.denies = nullptr;
@@ -148,11 +170,39 @@ TEST_F(Authorization, CoversSettingAndShowingLocks) {
     EXPECT_EQ(send("PUT /locked/key", lock).status, 403U);
     EXPECT_EQ(send("POST /locked/key?uploads", lock).status, 403U);
   }
-  deny("s3:GetObjectRetention locked/key");
+  authorizer.denies = nullptr;
   ASSERT_EQ(send("PUT /locked/key", lock).status, 200U);
+  principal = user(R"({"Effect":"Allow","NotAction":"s3:GetObjectRetention","Resource":"*"})");
   const Answer head = send("HEAD /locked/key");
   EXPECT_EQ(head.header("x-amz-object-lock-mode"), "");
   EXPECT_EQ(head.header("x-amz-object-lock-legal-hold"), "ON");
+}
+
+// The external authoriser runs between the decision and the handler's read, so it can play the concurrent writer.
+TEST_F(Authorization, IsRepeatedOnTheRecordThatIsServed) {
+  const identity::PrincipalPtr owner = principal;
+  const identity::PrincipalPtr reader = user(R"({"Effect":"Allow","Action":"s3:PutObject","Resource":"*"},
+      {"Effect":"Allow","Action":["s3:Get*","s3:PutObjectTagging"],"Resource":"*",
+       "Condition":{"StringEqualsIfExists":{"s3:ExistingObjectTag/class":"public"}}})");
+  const Headers source{{"x-amz-copy-source", "bucket/key"}, {"x-amz-tagging-directive", "REPLACE"}};
+  const std::pair<std::string, Headers> reads[] = {
+      {"GET /bucket/key", {}},
+      {"HEAD /bucket/key", {}},
+      {"GET /bucket/key?tagging", {}},
+      {"GET /bucket/key?attributes", {{"x-amz-object-attributes", "ETag"}}},
+      {"PUT /bucket/copy", source}};
+  for (const auto& [line, headers] : reads) {
+    principal = owner;
+    authorizer.meanwhile = nullptr;
+    ASSERT_EQ(send("PUT /bucket/key", {{"x-amz-tagging", "class=public"}}, "public").status, 200U);
+    principal = reader;
+    EXPECT_EQ(send(line, headers).status, 200U) << line;
+    authorizer.meanwhile = [this](const std::string& asked) -> Task<> {
+      if (!asked.ends_with("bucket/key")) return metadata.barrier();
+      return store.put_tags(bucket, "key", {{"class", "secret"}});
+    };
+    EXPECT_EQ(send(line, headers).status, 403U) << line;
+  }
 }
 
 }  // namespace

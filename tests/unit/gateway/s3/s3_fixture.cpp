@@ -9,6 +9,7 @@
 #include "run.h"
 #include "s3/authorization.h"
 #include "s3/error_reply.h"
+#include "s3/request_access.h"
 
 namespace firn::test {
 
@@ -132,14 +133,17 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   if (mark != std::string::npos) request.query = parse_query(std::string_view(line).substr(mark + 1));
   request.headers = &fields;
   request.body = &source;
-  request.identity = {.access_key = "AKIA", .canonical_id = "0123owner", .display_name = "firn"};
+  if (principal) request.identity = {"AKIA", principal->canonical_id, "firn", principal};
   request.request_id = "0123456789ABCDEF";
   request.host = "localhost:9000";
   request.region = region;
   request.received_ms = received_ms;
   request.store = &store;
   request.documents = &documents;
-  request.authorizer = &authorizer;
+  const RootCredentialSource root("root", "secret");
+  RequestAccess access(request, root);
+  access.reset({.external = &authorizer});
+  request.access = &access;
   request.lifecycle = &lifecycle;
 
   const Operation& operation = route(request.method, scope_of(request), request.query, fields);

@@ -11,6 +11,7 @@
 
 #include "fake_metadata.h"
 #include "fake_volumes.h"
+#include "firn/identity/external.h"
 #include "firn/objects/store.h"
 #include "s3/document_memory.h"
 #include "s3/lifecycle/lifecycle_cache.h"
@@ -39,14 +40,16 @@ struct Answer {
 };
 
 /// Records every question as "action bucket/name", and denies those that `denies` selects.
-struct RecordingAuthorizer final : gateway::Authorizer {
-  bool allows(const gateway::Identity&, std::string_view action, const gateway::Resource& resource) const override {
-    asked.push_back(std::string(action) + ' ' + std::string(resource.bucket) + '/' + std::string(resource.name) +
-                    (resource.any_key ? "*" : ""));
-    return !denies || !denies(asked.back());
+struct RecordingAuthorizer final : identity::ExternalAuthorizer {
+  Task<> confirm(identity::ExternalQuestion question) override {
+    asked.push_back(question.action + ' ' + question.bucket + '/' + question.name);
+    if (denies && denies(asked.back())) co_return Errc::access_denied;
+    if (meanwhile) co_return co_await meanwhile(asked.back());
+    co_return Unit{};
   }
   std::function<bool(const std::string&)> denies;
-  mutable std::vector<std::string> asked;
+  std::function<Task<>(const std::string&)> meanwhile;  ///< Runs before an allowed request continues.
+  std::vector<std::string> asked;
 };
 
 /// S3 without sockets: requests go through the operation table to the real handlers and store, over fake tiers.
@@ -57,6 +60,11 @@ struct S3Fixture : ::testing::Test {
   gateway::DocumentMemory documents;
   gateway::LifecycleCache lifecycle{std::chrono::hours(24)};
   RecordingAuthorizer authorizer;
+  /// The sender of all requests: the root of the default account. Null: anonymous.
+  identity::PrincipalPtr principal =
+      std::make_shared<const identity::Principal>(identity::Principal{.subject = identity::Subject::account_root,
+                                                                      .account = std::string(identity::kDefaultAccount),
+                                                                      .canonical_id = "0123owner"});
   std::string region = "us-east-1";
   UnixMs received_ms = metadata.now_ms + 3'600'000;  ///< Later than the writes of any test.
   Headers trailers;                                  ///< Of the next request: announced and sent.

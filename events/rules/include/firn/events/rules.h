@@ -26,6 +26,7 @@ enum class EventType : std::uint8_t {
   transitioned,
   retention_put,
   legal_hold_put,
+  acl_put,
 };
 
 /// The name in an event message, such as "ObjectCreated:Put".

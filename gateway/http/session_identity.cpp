@@ -1,0 +1,122 @@
+// The part of Session that establishes who sent a request, and reports it to the audit log.
+#include <algorithm>
+#include <utility>
+
+#include "auth/claim.h"
+#include "auth/hoisted_headers.h"
+#include "firn/base/try.h"
+#include "http/admin_endpoint.h"
+#include "http/header_lines.h"
+#include "http/mounted_call.h"
+#include "http/session.h"
+#include "s3/header_value.h"
+
+namespace firn::gateway {
+namespace {
+
+/// A request that fails after a denial was denied. One that succeeds has only lost an option, such as a bypass.
+const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status) {
+  constexpr unsigned kFirstError = 400;
+  const auto found = std::ranges::find(checks, status < kFirstError, &AuditCheck::allowed);
+  if (found != checks.end()) return &*found;
+  return checks.empty() ? nullptr : &checks.front();
+}
+
+}  // namespace
+
+void Session::note_arrival(bool serving) {
+  if (serving) {
+    // The server may have begun to serve since the request was named.
+    if (access_.security().directory != context_.security.directory) access_.reset(context_.security);
+    request_.store = context_.store;
+  }
+  request_.directory = access_.security().directory;
+  Arrival& arrival = access_.arrival();
+  arrival.secure = request_.tls;
+  if (peer_is_proxy_) {
+    forwarded_for_ = context_.proxies.client_of(*request_.headers, request_.source_address);
+    request_.source_address = forwarded_for_;
+    arrival.secure = was_forwarded_securely(*request_.headers, request_.tls);
+  } else if (request_.tls) {
+    arrival.tls_version = connection_.transport().tls_version();
+  }
+  request_.may_send_keys = arrival.secure || context_.options.sse_c_over_http;
+}
+
+const Operation& Session::routed() {
+  const Operation& operation =
+      context_.protocol.route(request_.method, scope_of(request_), request_.query, *request_.headers);
+  operation_ = operation.name;  // A request that is rejected later counts as this operation.
+  return operation;
+}
+
+Result<const Operation*> Session::admit(const Operation& operation) {
+  if (operation.unauthenticated) return &operation;
+  TRY(authenticate());
+  return hoisted_ ? &routed() : &operation;  // A header from the query may have made it another.
+}
+
+RequestToSign Session::signed_parts() const {
+  return {.method = head_.method_text(),
+          .raw_path = request_.raw_path,
+          .raw_query = raw_query_,
+          .query = request_.query,
+          .headers = *request_.headers,
+          .host_bucket = host_bucket_.empty() ? host_bucket_ : request_.bucket};
+}
+
+Result<> Session::authenticate() {
+  auto known = SignatureAuthenticator(access_.credentials()).authenticate(signed_parts(), request_.received_ms);
+  if (!known && is_unsigned(known.error())) known = anonymous_payload(signed_parts());
+  if (!known) return std::move(known).error();
+  if (known->credential) {
+    assign_identity(request_.identity, known->credential->access_key, known->credential->principal);
+    Arrival& arrival = access_.arrival();
+    arrival.signature = is_presigned(known->mechanism) ? Arrival::Signed::in_query : Arrival::Signed::in_header;
+    arrival.is_version_2 = is_version_2(known->mechanism);
+    arrival.signed_ms = known->signed_ms;
+  }
+  const bool query_is_signed = known->credential && known->mechanism != Mechanism::header_version_2;
+  TRY_LET(hoisted_,
+          with_hoisted_headers(request_.query, head_.fields(), query_is_signed ? Hoisting::all : Hoisting::safeguards));
+  if (auto combined = with_combined_lines(hoisted_ ? *hoisted_ : head_.fields())) hoisted_ = std::move(combined);
+  if (hoisted_) request_.headers = &*hoisted_;
+  return body_->begin_payload(*known, *request_.headers);
+}
+
+/// A plain 503, so that the client tries again: its credentials may not be known yet. Only the root learns the reason.
+Error Session::not_serving_yet() {
+  Error refusal = error(Errc::cancelled, "not serving yet");
+  if (!context_.root_known || !names_administration(request_)) return refusal;
+  const auto caller = authenticate_by_header(context_.root, signed_parts(), request_.received_ms);
+  if (!caller) return refusal;
+  assign_identity(request_.identity, caller->credential->access_key, caller->credential->principal);
+  const std::string why = context_.health.waits_for();
+  refusal.message = "The server is starting" + (why.empty() ? "." : ", and waits: " + why + ".");
+  return refusal;
+}
+
+void Session::audit(std::uint64_t received_bytes, std::chrono::nanoseconds duration) {
+  const Identity& caller = request_.identity;
+  access_.security().audit->record(
+      {.time = request_.received_ms,
+       .request_id = request_.request_id,
+       .principal = caller.principal.get(),
+       .access_key = caller.anonymous() ? access_.credentials().existing_key() : std::string_view(caller.access_key),
+       .source_address = request_.source_address,
+       .peer = peer_,
+       .user_agent = body_ ? header(head_.fields(), "User-Agent") : std::string_view(),
+       .operation = operation_,
+       .method = body_ ? head_.method_text() : std::string_view(),
+       .raw_path = request_.raw_path,
+       .decisive = decisive_check(access_.checks(), status_),
+       .checks = access_.checks(),
+       .checks_omitted = access_.checks_omitted(),
+       .status = status_,
+       .error_code = error_code_,
+       .received_bytes = received_bytes,
+       .sent_bytes = sent_bytes_,
+       .duration = duration});
+}
+
+}  // namespace firn::gateway

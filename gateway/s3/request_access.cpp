@@ -1,0 +1,387 @@
+#include "s3/request_access.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/identity/external.h"
+#include "firn/objects/store.h"
+
+namespace firn::gateway {
+namespace {
+
+using identity::Decision;
+using Reason = identity::Decision::Reason;
+
+/// Keeps an audit line below the 1 MB that Kafka accepts by default, even if every byte needs escaping.
+constexpr std::size_t kChecksBytesMax = 128 * 1024;
+
+struct ObjectAction {
+  std::string_view action;
+  bool follows_owner;  ///< With ACLs on, the object's owner controls it, and not the bucket's.
+};
+/// The actions for which s3:ExistingObjectTag has a value. As on AWS, it has none for writes and deletions.
+constexpr auto kObjectActions = std::to_array<ObjectAction>({
+    {"s3:GetObject", true},
+    {"s3:GetObjectVersion", true},
+    {"s3:GetObjectAttributes", true},
+    {"s3:GetObjectVersionAttributes", true},
+    {"s3:GetObjectAcl", true},
+    {"s3:GetObjectVersionAcl", true},
+    {"s3:PutObjectAcl", true},
+    {"s3:PutObjectVersionAcl", true},
+    {"s3:GetObjectTagging", false},
+    {"s3:GetObjectVersionTagging", false},
+    {"s3:PutObjectTagging", false},
+    {"s3:PutObjectVersionTagging", false},
+    {"s3:DeleteObjectTagging", false},
+    {"s3:DeleteObjectVersionTagging", false},
+    {"s3:GetObjectRetention", false},
+    {"s3:PutObjectRetention", false},
+    {"s3:GetObjectLegalHold", false},
+    {"s3:PutObjectLegalHold", false},
+    {"s3:RestoreObject", false},
+});
+
+const ObjectAction* object_action(const Need& need) {
+  if (need.on_new_object || need.resource.any_key || need.resource.name.empty()) return nullptr;
+  const auto* const row = std::ranges::find(kObjectActions, need.action, &ObjectAction::action);
+  return row == kObjectActions.end() ? nullptr : row;
+}
+
+struct MinioAction {
+  std::string_view firn, minio;
+};
+constexpr auto kMinioActions = std::to_array<MinioAction>({
+    {"firn:GetStatus", "admin:ServerInfo"},
+    {"firn:GetUsage", "admin:DataUsageInfo"},
+    {"firn:ListJobs", "admin:Heal"},
+    {"firn:GetJob", "admin:Heal"},
+    {"firn:Scrub", "admin:Heal"},
+    {"firn:Verify", "admin:Heal"},
+    {"firn:ListTiers", "admin:ListTier"},
+    {"firn:CheckTier", "admin:ListTier"},
+    {"firn:AddTier", "admin:SetTier"},
+    {"firn:RemoveTier", "admin:SetTier"},
+    {"firn:GetSiteStatus", "admin:SiteReplicationInfo"},
+    {"firn:ListReplicationTargets", "admin:GetBucketTarget"},
+    {"firn:AddReplicationTarget", "admin:SetBucketTarget"},
+    {"firn:RemoveReplicationTarget", "admin:SetBucketTarget"},
+});
+
+bool is_administration(std::string_view action) { return action.starts_with("firn:") || action.starts_with("admin:"); }
+
+/// The account in "arn:aws:iam::123456789012:role/r". Empty if the ARN names none, as that of a built-in policy.
+std::string_view account_in(std::string_view arn) {
+  for (int field = 0; field < 4; ++field) {
+    const std::size_t colon = arn.find(':');
+    if (colon == std::string_view::npos) return {};
+    arn.remove_prefix(colon + 1);
+  }
+  const std::string_view account = arn.substr(0, arn.find(':'));
+  return account == "aws" ? std::string_view() : account;
+}
+
+void append_arn(std::string& out, const Need& need) {
+  if (need.resource.arn.empty()) {
+    identity::append_resource_arn(out, need.action, need.resource.bucket, need.resource.name);
+    if (need.resource.any_key && need.resource.name.empty() && !out.ends_with('/')) out.push_back('/');
+  } else {
+    out.append(need.resource.arn);
+  }
+}
+
+identity::Target target_of(const Need& need, const identity::Principal* principal, const BucketAccess* bucket) {
+  const Resource& resource = need.resource;
+  if (is_administration(need.action)) return {.account = identity::kDefaultAccount};
+  if (bucket == nullptr) {
+    return {.account = account_in(resource.arn), .policy = resource.trust, .is_role = resource.trust != nullptr};
+  }
+  identity::Target target{.account = bucket->owner_account(), .policy = bucket->policy()};
+  target.policy_only_denies = bucket->restricts_policy() && (!principal || principal->account != target.account);
+  if (!bucket->uses_acls() || !need.action.starts_with("s3:")) return target;
+  const ObjectAction* const on_object = object_action(need);
+  const metadata::Object* const object = on_object != nullptr ? resource.object : nullptr;
+  if (object != nullptr && on_object->follows_owner && bucket->owner_account(*object) != target.account) {
+    target.account = bucket->owner_account(*object);
+    target.policy_only_denies = true;
+  }
+  // A grant to write to the bucket covers the new object's ACL and tags, but not its lock.
+  const bool is_part_of_write =
+      need.on_new_object && (need.action == "s3:PutObjectAcl" || need.action == "s3:PutObjectTagging");
+  const BucketAccess::Grants grants =
+      bucket->acl_grants(principal, is_part_of_write ? std::string_view("s3:PutObject") : need.action, object);
+  target.acl_grants_account = grants.account;
+  target.acl_grants_public = grants.to_public;
+  return target;
+}
+
+std::string_view reason_name(Reason reason) {
+  switch (reason) {
+    case Reason::owner:
+      return "owner";
+    case Reason::statement:
+      return "statement";
+    case Reason::acl:
+      return "acl";
+    case Reason::explicit_deny:
+      return "explicit_deny";
+    case Reason::outside_limit:
+      return "outside_limit";
+    default:
+      return "no_allow";
+  }
+}
+
+bool is_loaded(const RequestAccess::KnownBucket& bucket) { return !bucket.found || bucket.settings || bucket.failure; }
+
+void set_settings(RequestAccess::KnownBucket& bucket, objects::BucketSettingsPtr settings) {
+  bucket.settings = std::move(settings);
+  auto parsed = bucket_access(*bucket.settings, bucket.name);
+  if (parsed) {
+    bucket.access = *parsed;
+  } else {
+    bucket.failure = std::move(parsed).error();
+  }
+}
+
+}  // namespace
+
+void RequestAccess::reset(const Security& security) {
+  security_ = security;
+  credentials_.begin(security.directory, request_.received_ms);
+  arrival_ = {};
+  has_first_bucket_ = false;
+  first_bucket_.settings.reset();
+  other_buckets_.clear();
+  rechecks_.clear();
+  late_keys_.reset();
+  checks_ = std::vector<AuditCheck>();
+  checks_bytes_ = checks_omitted_ = 0;
+  deferred_ = decided_ = denied_explicitly_ = false;
+}
+
+RequestAccess::KnownBucket& RequestAccess::note_bucket(std::string_view name, Result<metadata::Bucket> found) {
+  KnownBucket& bucket = std::exchange(has_first_bucket_, true) ? other_buckets_[std::string(name)] : first_bucket_;
+  bucket.name.assign(name);
+  bucket.access = nullptr;
+  bucket.failure.reset();
+  if (found || found.code() == Errc::no_such_bucket || found.code() == Errc::replica_not_ready) {
+    credentials_.note_barrier(Unit{});
+  } else {
+    bucket.failure = found.error();
+    credentials_.note_barrier(found.error());
+  }
+  bucket.found = std::move(found);
+  return bucket;
+}
+
+RequestAccess::KnownBucket* RequestAccess::find_noted(std::string_view name) {
+  if (has_first_bucket_ && first_bucket_.name == name) return &first_bucket_;
+  const auto other = other_buckets_.find(name);
+  return other == other_buckets_.end() ? nullptr : &other->second;
+}
+
+const RequestAccess::KnownBucket* RequestAccess::loaded_bucket(std::string_view name) const {
+  const KnownBucket* bucket = &first_bucket_;
+  if (!has_first_bucket_ || first_bucket_.name != name) {
+    const auto other = other_buckets_.find(name);
+    if (other == other_buckets_.end()) return nullptr;
+    bucket = &other->second;
+  }
+  return is_loaded(*bucket) ? bucket : nullptr;
+}
+
+const RequestAccess::KnownBucket* RequestAccess::known_bucket(std::string_view name) {
+  KnownBucket* const bucket = find_noted(name);
+  if (bucket == nullptr || is_loaded(*bucket)) return bucket;
+  objects::BucketSettingsPtr cached = request_.store->settings().cached(bucket->found->id);
+  if (!cached) return nullptr;
+  set_settings(*bucket, std::move(cached));
+  return bucket;
+}
+
+boost::asio::awaitable<const RequestAccess::KnownBucket*> RequestAccess::load_bucket(std::string_view name) {
+  KnownBucket* bucket = find_noted(name);
+  if (bucket == nullptr) {
+    Result<metadata::Bucket> found = co_await request_.store->find_bucket(name);
+    bucket = &note_bucket(name, std::move(found));
+  }
+  if (is_loaded(*bucket)) co_return bucket;
+  auto settings = co_await request_.store->settings().read(bucket->found->id);
+  if (settings) {
+    set_settings(*bucket, *std::move(settings));
+  } else if (settings.code() == Errc::no_such_bucket) {
+    bucket->found = settings.error();
+  } else {
+    bucket->failure = settings.error();
+  }
+  co_return bucket;
+}
+
+bool RequestAccess::is_server_root() const {
+  const identity::Principal* const principal = request_.identity.principal.get();
+  return principal != nullptr && principal->subject == identity::Subject::server_root && !principal->is_temporary() &&
+         !principal->is_service_account && principal->limits.empty();
+}
+
+/// DeleteObjects asks about each of its keys instead.
+bool RequestAccess::asks_external(const Need& need) const {
+  return security_.external != nullptr && !need.resource.any_key && !is_server_root();
+}
+
+/// The bucket whose settings take part in the decision. A bucket that is yet to be created has none.
+std::string_view RequestAccess::bucket_of(const Need& need) const {
+  const bool creates_bucket =
+      request_.operation != nullptr && request_.found_bucket == nullptr && need.resource.bucket == request_.bucket;
+  if (request_.store == nullptr || creates_bucket || is_administration(need.action)) return {};
+  return need.resource.bucket;
+}
+
+RequestAccess::Evaluation RequestAccess::evaluate_on(const Need& need, const BucketAccess* bucket) const {
+  const identity::Principal* const principal = request_.identity.principal.get();
+  const identity::Target target = target_of(need, principal, bucket);
+  const bool is_root = is_server_root();
+  if (is_root && target.policy == nullptr) return {{.allowed = true, .reason = Reason::owner}};
+  thread_local std::string arn;
+  arn.clear();
+  append_arn(arn, need);
+  const std::string_view account = target.account.empty() && principal ? principal->account : target.account;
+  const ConditionKeys keys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account);
+  const policy::Question question{
+      .action = need.action, .resource = arn, .context = keys, .any_below = need.resource.any_key};
+  Evaluation result{identity::decide(principal, question, target)};
+  result.missed_late_key = keys.missed_late_key();
+  if (bucket != nullptr && (keys.read_object() || (bucket->uses_acls() && !is_root))) {
+    const ObjectAction* const on_object = object_action(need);
+    result.depends_on_object = on_object != nullptr && (keys.read_object() || on_object->follows_owner);
+  }
+  return result;
+}
+
+Result<RequestAccess::Evaluation> RequestAccess::evaluate(const Need& need) const {
+  if (const std::string_view name = bucket_of(need); !name.empty()) {
+    const KnownBucket* const bucket = loaded_bucket(name);
+    if (bucket == nullptr) return Errc::access_denied;
+    if (bucket->failure) return *bucket->failure;
+    return evaluate_on(need, bucket->access);
+  }
+  const Evaluation own = evaluate_on(need, nullptr);
+  const auto* const row = std::ranges::find(kMinioActions, need.action, &MinioAction::firn);
+  if (row == kMinioActions.end() || own.decision.reason == Reason::explicit_deny) return own;
+  const Evaluation alias = evaluate_on({row->minio, need.resource}, nullptr);
+  return alias.decision.allowed || alias.decision.reason == Reason::explicit_deny ? alias : own;
+}
+
+/// Without the object, a decision that depends on it is a denial.
+Result<Decision> RequestAccess::decide_without_reading(const Need& need) const {
+  TRY_LET(const Evaluation result, evaluate(need));
+  return result.depends_on_object && need.resource.object == nullptr ? Decision{} : result.decision;
+}
+
+Result<> RequestAccess::check_policies(std::string_view action, const Resource& resource) const {
+  TRY_LET(const Decision decision, decide_without_reading({action, resource}));
+  if (!decision.allowed) return Errc::access_denied;
+  return Unit{};
+}
+
+Result<> RequestAccess::require_by_policies(const Need& need) {
+  TRY_LET(const Decision decision, decide_without_reading(need));
+  return conclude(need, decision);
+}
+
+bool RequestAccess::needs_late_keys(const Need& need) const {
+  const auto result = evaluate(need);
+  return result && result->missed_late_key;
+}
+
+std::optional<Result<>> RequestAccess::decide_now(const Need& need) {
+  if (asks_external(need)) return std::nullopt;
+  const auto result = evaluate(need);
+  if (!result || result->depends_on_object || result->missed_late_key) return std::nullopt;
+  return conclude(need, result->decision);
+}
+
+Task<> RequestAccess::check(std::string_view action, Resource resource) { return require({action, resource}); }
+
+Task<> RequestAccess::require(Need need) {
+  const KnownBucket* bucket = nullptr;
+  if (const std::string_view name = bucket_of(need); !name.empty()) bucket = co_await load_bucket(name);
+  CO_TRY_LET(Evaluation result, evaluate(need));
+  Result<metadata::FoundObject> found;
+  if (result.depends_on_object && need.resource.object == nullptr) {
+    const Resource& on = need.resource;
+    if (request_.operation != nullptr) {
+      rechecks_.push_back({std::string(need.action), std::string(on.bucket), std::string(on.name), need.version});
+    }
+    found = co_await request_.store->find_version(bucket->found->id, on.name, need.version, false);
+    if (found) {
+      need.resource.object = &found->object;
+      CO_TRY_LET(result, evaluate(need));
+    } else if (found.code() != Errc::no_such_key && found.code() != Errc::no_such_version) {
+      co_return found.error();
+    }
+  }
+  if (result.decision.allowed && asks_external(need)) CO_TRY(co_await ask_external(need));
+  co_return conclude(need, result.decision);
+}
+
+Task<> RequestAccess::ask_external(const Need& need) {
+  identity::ExternalQuestion question{.principal = request_.identity.principal,
+                                      .access_key = request_.identity.access_key,
+                                      .action = std::string(need.action),
+                                      .bucket = std::string(need.resource.bucket),
+                                      .name = std::string(need.resource.name)};
+  append_arn(question.resource, need);
+  const KnownBucket* const bucket = loaded_bucket(bucket_of(need));
+  const std::string_view account = bucket && bucket->access ? bucket->access->owner_account() : std::string_view();
+  question.context = ConditionKeys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account).all();
+  const Result<> confirmed = co_await security_.external->confirm(std::move(question));
+  if (confirmed) co_return Unit{};
+  const bool denied = confirmed.code() == Errc::access_denied;
+  decided_ = denied_explicitly_ = true;
+  note(need, {.reason = denied ? "external_deny" : "external_unavailable"});
+  co_return denied ? confirmed.error() : error(Errc::authorizer_unavailable, confirmed.error().detail);
+}
+
+bool RequestAccess::depends_on_object(std::string_view bucket, std::string_view key) const {
+  return std::ranges::any_of(rechecks_, [&](const Recheck& each) { return each.bucket == bucket && each.key == key; });
+}
+
+Result<> RequestAccess::recheck(std::string_view bucket, std::string_view key, const metadata::Object& object) {
+  for (const Recheck& each : rechecks_) {
+    if (each.bucket != bucket || each.key != key) continue;
+    const Need need{each.action, {.bucket = bucket, .name = key, .object = &object}, each.version};
+    TRY_LET(const Evaluation result, evaluate(need));
+    if (!result.decision.allowed) return conclude(need, result.decision);
+  }
+  return Unit{};
+}
+
+Result<> RequestAccess::conclude(const Need& need, const Decision& decision) {
+  decided_ = true;
+  if (security_.audit != nullptr) {
+    note(need, {.allowed = decision.allowed,
+                .reason = reason_name(decision.reason),
+                .policy = std::string(decision.policy),
+                .sid = std::string(decision.sid)});
+  }
+  if (decision.allowed) return Unit{};
+  denied_explicitly_ = decision.reason == Reason::explicit_deny;
+  return Errc::access_denied;
+}
+
+void RequestAccess::note(const Need& need, AuditCheck check) {
+  if (security_.audit == nullptr) return;
+  if (checks_bytes_ > kChecksBytesMax) {
+    ++checks_omitted_;
+    return;
+  }
+  check.action = need.action;
+  append_arn(check.resource, need);
+  checks_bytes_ += check.action.size() + check.resource.size() + check.policy.size() + check.sid.size();
+  checks_.push_back(std::move(check));
+}
+
+}  // namespace firn::gateway
