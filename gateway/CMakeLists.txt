@@ -176,6 +176,7 @@ firn_library(gateway
     include/firn/gateway/bucket_access.h
     include/firn/gateway/client_auth.h
     include/firn/gateway/documents.h
+    include/firn/gateway/explain.h
     include/firn/gateway/line_log.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/server.h

@@ -69,7 +69,7 @@ void append_response_head(std::string& out, const Reply& reply, const ResponseFr
   }
   if (reply.status == 503) out.append(kRetryAfterField);
   if (!frame.keep_alive) out.append("Connection: close\r\n");
-  out.append("Server: Firn\r\nDate: ").append(date_text(frame.now));
+  out.append("X-Content-Type-Options: nosniff\r\nServer: Firn\r\nDate: ").append(date_text(frame.now));
   out.append("\r\nx-amz-request-id: ").append(frame.request_id);
   out.append("\r\nx-amz-id-2: ").append(frame.host_id);
   out.append("\r\n\r\n");

@@ -32,6 +32,7 @@ void Session::note_arrival(bool serving) {
   }
   request_.directory = access_.security().directory;
   Arrival& arrival = access_.arrival();
+  arrival.head = request_.headers;
   arrival.secure = request_.tls;
   if (peer_is_proxy_) {
     forwarded_for_ = context_.proxies.client_of(*request_.headers, request_.source_address);

@@ -174,7 +174,8 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
     add("s3:ListBucket");  // Events disclose keys.
   } else if (operation == "PutBucketReplication") {
     // Replication reads every object, and writes with the credentials of an administrator's target.
-    needs.push_back({.action = "s3:GetObjectVersion", .resource = {request.bucket, "*"}, .on_new_object = true});
+    static const TextPairs kEveryKey{{std::string(identity::kEveryKeyBelow), "true"}};
+    needs.push_back({"s3:GetObjectVersion", {.bucket = request.bucket, .context = &kEveryKey}});
     add("firn:AddReplicationTarget");
   }
 }

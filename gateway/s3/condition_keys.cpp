@@ -6,6 +6,7 @@
 
 #include "firn/metadata/versions.h"
 #include "s3/copy_source.h"
+#include "s3/header_value.h"
 #include "s3/lock_headers.h"
 #include "s3/operation.h"
 #include "s3/tagging.h"
@@ -224,12 +225,13 @@ TextPairs upload_keys(const metadata::Attributes& attributes, UnixMs now) {
 }
 
 Value ConditionKeys::global_value(std::string_view key) const {
+  const Fields& head = arrival_.head != nullptr ? *arrival_.head : *request_.headers;
   if (key == "aws:sourceip") return unless_empty(request_.source_address);
   if (key == "aws:securetransport") return of_bool(arrival_.secure);
   if (key == "aws:currenttime") return rfc3339(request_.received_ms);
   if (key == "aws:epochtime") return std::to_string(request_.received_ms / 1000);
-  if (key == "aws:referer") return unless_empty(request_.header("Referer"));
-  if (key == "aws:useragent") return unless_empty(request_.header("User-Agent"));
+  if (key == "aws:referer") return unless_empty(header(head, "Referer"));
+  if (key == "aws:useragent") return unless_empty(header(head, "User-Agent"));
   if (key == "aws:requestedregion") return Value(request_.region);
   if (key == "aws:resourceaccount" || key == "s3:resourceaccount") return unless_empty(resource_account_);
   if (key == "aws:viaawsservice") return of_bool(false);

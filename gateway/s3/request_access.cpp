@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/try.h"
+#include "firn/gateway/explain.h"
 #include "firn/identity/external.h"
 #include "firn/objects/store.h"
 
@@ -83,10 +84,16 @@ std::string_view account_in(std::string_view arn) {
   return account == "aws" ? std::string_view() : account;
 }
 
+/// The identity provider of a caller whose web token STS has verified. No client can set this key.
+std::string_view federated_by(const Resource& resource) {
+  if (resource.context == nullptr) return {};
+  const auto found = std::ranges::find(*resource.context, "aws:federatedprovider", &TextPairs::value_type::first);
+  return found == resource.context->end() ? std::string_view() : found->second;
+}
+
 void append_arn(std::string& out, const Need& need) {
   if (need.resource.arn.empty()) {
     identity::append_resource_arn(out, need.action, need.resource.bucket, need.resource.name);
-    if (need.resource.any_key && need.resource.name.empty() && !out.ends_with('/')) out.push_back('/');
   } else {
     out.append(need.resource.arn);
   }
@@ -115,6 +122,25 @@ identity::Target target_of(const Need& need, const identity::Principal* principa
   target.acl_grants_account = grants.account;
   target.acl_grants_public = grants.to_public;
   return target;
+}
+
+Decision decide_need(const identity::Principal* principal, const Need& need, const identity::Target& target,
+                     const policy::Context& context) {
+  thread_local std::string arn;
+  arn.clear();
+  append_arn(arn, need);
+  policy::Question question{.action = need.action,
+                            .resource = arn,
+                            .context = context,
+                            .caller = {.federated = federated_by(need.resource)},
+                            .any_below = need.resource.any_key};
+  const Decision own = identity::decide(principal, question, target);
+  if (own.reason == Reason::explicit_deny || !need.action.starts_with("firn:")) return own;
+  const auto* const row = std::ranges::find(kMinioActions, need.action, &MinioAction::firn);
+  if (row == kMinioActions.end()) return own;
+  question.action = row->minio;
+  const Decision alias = identity::decide(principal, question, target);
+  return alias.allowed || alias.reason == Reason::explicit_deny ? alias : own;
 }
 
 std::string_view reason_name(Reason reason) {
@@ -147,6 +173,16 @@ void set_settings(RequestAccess::KnownBucket& bucket, objects::BucketSettingsPtr
 }
 
 }  // namespace
+
+Decision explain_decision(const identity::Principal* principal, std::string_view action, const Resource& resource,
+                          const BucketAccess* bucket, const policy::Context& context) {
+  const Need need{action, resource};
+  return decide_need(principal, need, target_of(need, principal, bucket), context);
+}
+
+bool concerns_existing_object(std::string_view action) {
+  return std::ranges::find(kObjectActions, action, &ObjectAction::action) != kObjectActions.end();
+}
 
 void RequestAccess::reset(const Security& security) {
   security_ = security;
@@ -244,14 +280,9 @@ RequestAccess::Evaluation RequestAccess::evaluate_on(const Need& need, const Buc
   const identity::Target target = target_of(need, principal, bucket);
   const bool is_root = is_server_root();
   if (is_root && target.policy == nullptr) return {{.allowed = true, .reason = Reason::owner}};
-  thread_local std::string arn;
-  arn.clear();
-  append_arn(arn, need);
   const std::string_view account = target.account.empty() && principal ? principal->account : target.account;
   const ConditionKeys keys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account);
-  const policy::Question question{
-      .action = need.action, .resource = arn, .context = keys, .any_below = need.resource.any_key};
-  Evaluation result{identity::decide(principal, question, target)};
+  Evaluation result{decide_need(principal, need, target, keys)};
   result.missed_late_key = keys.missed_late_key();
   if (bucket != nullptr && (keys.read_object() || (bucket->uses_acls() && !is_root))) {
     const ObjectAction* const on_object = object_action(need);
@@ -267,11 +298,7 @@ Result<RequestAccess::Evaluation> RequestAccess::evaluate(const Need& need) cons
     if (bucket->failure) return *bucket->failure;
     return evaluate_on(need, bucket->access);
   }
-  const Evaluation own = evaluate_on(need, nullptr);
-  const auto* const row = std::ranges::find(kMinioActions, need.action, &MinioAction::firn);
-  if (row == kMinioActions.end() || own.decision.reason == Reason::explicit_deny) return own;
-  const Evaluation alias = evaluate_on({row->minio, need.resource}, nullptr);
-  return alias.decision.allowed || alias.decision.reason == Reason::explicit_deny ? alias : own;
+  return evaluate_on(need, nullptr);
 }
 
 /// Without the object, a decision that depends on it is a denial.
