@@ -269,7 +269,6 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
   if (operation.scope != Scope::service && operation.handle != create_bucket) {
     bucket = access.known_bucket(request.bucket);
     if (bucket == nullptr) bucket = co_await access.load_bucket(request.bucket);
-    if (bucket->failure) co_return *bucket->failure;
     request.found_bucket = &bucket->found;
   }
   if (!operation.unauthenticated) {

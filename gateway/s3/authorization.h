@@ -10,8 +10,8 @@ namespace firn::gateway {
 class BucketAccess;
 
 /// Runs an operation. This is the only caller of handlers. In order:
-///  1. the bucket and its access settings are looked up, and a failure to read them ends the request;
-///  2. the operation's action is decided on the request's bucket and key;
+///  1. the bucket and its access settings are looked up;
+///  2. the operation's action is decided on the request's bucket and key, which fails if step 1 has;
 ///  3. the operation's `validate` runs;
 ///  4. x-amz-expected-bucket-owner is checked;
 ///  5. the further actions that follow from the head are decided: source, tags, ACL, lock;

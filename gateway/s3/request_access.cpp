@@ -295,7 +295,9 @@ Result<RequestAccess::Evaluation> RequestAccess::evaluate(const Need& need) cons
   if (const std::string_view name = bucket_of(need); !name.empty()) {
     const KnownBucket* const bucket = loaded_bucket(name);
     if (bucket == nullptr) return Errc::access_denied;
-    if (bucket->failure) return *bucket->failure;
+    // The root can remove a policy that cannot be read.
+    const bool repairs = bucket->failure && bucket->found && is_server_root() && need.action == "s3:DeleteBucketPolicy";
+    if (bucket->failure && !repairs) return *bucket->failure;
     return evaluate_on(need, bucket->access);
   }
   return evaluate_on(need, nullptr);

@@ -91,9 +91,9 @@ def forged_version_2_header(scene, route, headers):
 
 
 def forged_version_2_url(scene, route, headers):
-    claim = [("AWSAccessKeyId", scene.owner.access_key), ("Expires", str(int(time.time()) + 600)), ("Signature", "AAAA")]
-    return scene.owner.wire().request(route.method, route.path, route.query + claim, route.headers | headers, route.body,
-                                      sign=False)
+    expires = str(int(time.time()) + 600)
+    query = [*route.query, ("AWSAccessKeyId", scene.owner.access_key), ("Expires", expires), ("Signature", "AAAA")]
+    return scene.owner.wire().request(route.method, route.path, query, route.headers | headers, route.body, sign=False)
 
 
 def forged_bearer(scene, route, headers):
@@ -137,9 +137,10 @@ def test_no_route_accepts_a_forged_or_missing_signature(scene, forgery):
     wrong = []
     for route, response in responses:
         record = scene.server.audit.of(response)
-        if response.status not in (400, 401, 403) or record["principal"] != "anonymous" or record["decision"] == "allow":
-            wrong.append((route.name, route.path, str(response)))
-        elif forgery in ("header", "anonymous") and response.status == 400 and "WebIdentity" not in route.name:
+        # Some routes take only one kind of signature, and call the others malformed.
+        may_be_malformed = forgery not in ("header", "anonymous") or "WebIdentity" in route.name
+        rejected = response.status in (401, 403) or (response.status == 400 and may_be_malformed)
+        if not rejected or record["principal"] != "anonymous" or record["decision"] == "allow":
             wrong.append((route.name, route.path, str(response)))
     assert wrong == []
     assert scene.state() == scene.before

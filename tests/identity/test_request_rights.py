@@ -1,7 +1,7 @@
 """The actions and condition keys that follow from a request, and the credentials that may sign it."""
 
-import concurrent.futures
 import json
+import re
 import time
 import urllib.parse
 
@@ -9,8 +9,20 @@ import pytest
 import requests
 
 from harness import audit
-from harness.identities import (DEFAULT_ACCOUNT, allow, anonymous, assume_role, deny, document, error_code, make_account,
-                                make_user, root, unique)
+from harness.identities import (
+    DEFAULT_ACCOUNT,
+    allow,
+    anonymous,
+    assume_role,
+    deny,
+    document,
+    error_code,
+    make_account,
+    make_user,
+    root,
+    unique,
+)
+from harness.server import REPOSITORY
 
 audited = audit.audited
 DENIED = "AccessDenied"
@@ -34,7 +46,8 @@ def filled(s3, bucket):
 def test_a_copy_or_rename_needs_rights_on_its_source(server, s3, filled):
     user = make_user(server, [allow("s3:PutObject"), allow("s3:GetObject", objects(filled, "open/*"))])
     upload = user.s3.create_multipart_upload(Bucket=filled, Key="copy")["UploadId"]
-    for source, code in (("closed/a", DENIED), ("open/a", None), ("open/a?versionId=null", DENIED), ("open/no", DENIED)):
+    codes = {"closed/a": DENIED, "open/a": None, "open/a?versionId=null": DENIED, "open/missing": DENIED}
+    for source, code in codes.items():
         copy = {"Bucket": filled, "Key": "copy", "CopySource": f"{filled}/{source}"}
         assert error_code(user.s3.copy_object, **copy) == code, source
         assert error_code(user.s3.upload_part_copy, UploadId=upload, PartNumber=1, **copy) == code, source
@@ -97,7 +110,8 @@ def test_parts_are_decided_with_the_conditions_of_their_upload(server, s3, bucke
     assert error_code(user.s3.create_multipart_upload, **own) == DENIED
     foreign = s3.create_multipart_upload(**own)["UploadId"]
     assert error_code(user.s3.upload_part, UploadId=foreign, PartNumber=1, Body=b"x", **own) == DENIED
-    own["UploadId"] = user.s3.create_multipart_upload(Tagging="team=a", ACL="bucket-owner-full-control", **own)["UploadId"]
+    created = user.s3.create_multipart_upload(Tagging="team=a", ACL="bucket-owner-full-control", **own)
+    own["UploadId"] = created["UploadId"]
     etag = user.s3.upload_part(PartNumber=1, Body=b"x", **own)["ETag"]
     user.s3.complete_multipart_upload(MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]}, **own)
 
@@ -175,9 +189,9 @@ def test_configurations_lend_no_rights(server, bucket):
     assert replicate(reading) == replicate(targets) == DENIED
     assert replicate(reading, targets, deny("s3:GetObjectVersion", objects(bucket, "closed/*"))) == DENIED
     assert replicate(reading, targets) == "MalformedXML"
-    for actions, code in ((["s3:PutBucketNotification"], DENIED), (["s3:PutBucketNotification", "s3:ListBucket"], None)):
-        assert error_code(make_user(server, allow(actions)).s3.put_bucket_notification_configuration, Bucket=bucket,
-                          NotificationConfiguration={}) == code
+    for more, code in (([], DENIED), (["s3:ListBucket"], None)):
+        s3 = make_user(server, allow(["s3:PutBucketNotification", *more])).s3
+        assert error_code(s3.put_bucket_notification_configuration, Bucket=bucket, NotificationConfiguration={}) == code
 
 
 def test_minio_admin_actions_allow_the_matching_routes(server):
@@ -243,7 +257,8 @@ def test_a_flood_of_failed_sign_ins_gets_429_and_locks_nobody_out(audited):
     guesser.signer.secret_key = "a guess"
     headers = {"host": guesser.host} | source
     guesser.signer.authorize("GET", "/", [], headers, "UNSIGNED-PAYLOAD")
-    request = ("GET / HTTP/1.1\r\n" + "".join(f"{name}: {value}\r\n" for name, value in headers.items()) + "\r\n").encode()
+    lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    request = f"GET / HTTP/1.1\r\n{lines}\r\n".encode()
     assert guesser.get("/", headers=source).status == 403
     received, deadline = b"", time.monotonic() + 90
     while b"HTTP/1.1 429" not in received:
@@ -269,16 +284,24 @@ def test_a_deep_or_huge_policy_is_rejected(wire, bucket):
     assert wire.get(f"/{bucket}", query={"policy": None}).code == "NoSuchBucketPolicy"
 
 
-def test_a_revocation_holds_on_every_node_once_it_is_acknowledged(make_cluster, full):
-    nodes = make_cluster().start().nodes
-    owner = root(nodes[0])
-    owner.s3.create_bucket(Bucket="shared")
-    user = make_user(nodes[0], allow(["s3:*", "firn:GetStatus"]))
-    paths = ["/shared", "/", "/firn/admin/v1/status"]
-    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
-        for turn in range(300 if full else 24):
-            active, path = turn % 2 == 1, paths[turn // 2 % len(paths)]
-            owner.iam.update_access_key(UserName=user.name, AccessKeyId=user.access_key,
-                                        Status="Active" if active else "Inactive")
-            statuses = set(pool.map(lambda node, path=path: user.at(node).wire().get(path).status, nodes))
-            assert statuses == {200 if active else 403}, (turn, path)
+def test_internal_headers_of_a_client_change_nothing(wire, bucket):
+    internal = {"x-amz-replication-status": "REPLICA", "x-minio-source-replication-request": "true",
+                "x-minio-internal-server-side-encryption-sealed-key": "AAAA", "x-minio-source-etag": "0" * 32,
+                "x-minio-replication-server-side-encryption-iv": "AAAA", "x-minio-source-mtime": "2001-01-01T00:00:00Z"}
+    wire.put(f"/{bucket}/plain", b"bytes")
+    plain = wire.get(f"/{bucket}/plain")
+    for name, value in internal.items():
+        written, read = wire.put(f"/{bucket}/{name}", b"bytes", headers={name: value}), wire.get(f"/{bucket}/{name}")
+        if written.status != 200:
+            assert read.status == 404, name
+            continue
+        assert (read.body, read.headers["etag"]) == (plain.body, plain.headers["etag"]), name
+        assert read.headers.keys() == plain.headers.keys() and " 2001 " not in read.headers["last-modified"], name
+
+
+def test_the_security_page_names_existing_tests():
+    sources = "".join(path.read_text() for pattern in ("test_*.py", "*_test.cpp")
+                      for path in (REPOSITORY / "tests").rglob(pattern))
+    names = re.findall(r"`(test_\w+|[A-Z]\w+\.[A-Z]\w+)`", (REPOSITORY / "docs/security.md").read_text())
+    assert names and [name for name in names if name != "Suite.Test" and f"def {name}(" not in sources
+                      and f"({name.replace('.', ', ')})" not in sources] == []

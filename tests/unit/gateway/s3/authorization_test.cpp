@@ -1,4 +1,5 @@
 #include "run.h"
+#include "s3/bucket_settings.h"
 #include "s3/operations.h"
 #include "s3_fixture.h"
 
@@ -176,6 +177,17 @@ TEST_F(Authorization, CoversSettingAndShowingLocks) {
   const Answer head = send("HEAD /locked/key");
   EXPECT_EQ(head.header("x-amz-object-lock-mode"), "");
   EXPECT_EQ(head.header("x-amz-object-lock-legal-hold"), "ON");
+}
+
+TEST_F(Authorization, FailsClosedIfTheSettingsAreUnreadable) {
+  ASSERT_TRUE(run(gateway::write_setting(store, bucket, "policy", "not a stored policy")));
+  for (const char* line : {"GET /bucket/key", "DELETE /bucket/key", "GET /bucket"}) {
+    EXPECT_GE(send(line).status, 500U) << line;
+  }
+  ASSERT_EQ(send("PUT /other").status, 200U);
+  EXPECT_GE(send("PUT /other/copy", {{"x-amz-copy-source", "bucket/key"}}).status, 500U);
+  EXPECT_EQ(send("DELETE /bucket?policy").status, 204U);
+  EXPECT_EQ(send("GET /bucket/key").body, "key");
 }
 
 // The external authoriser runs between the decision and the handler's read, so it can play the concurrent writer.
