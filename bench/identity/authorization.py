@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import instructions
+
 from harness.server import FirnServer, find_binary
 from lib import generator
 

@@ -9,6 +9,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
+#include "firn/objects/store.h"
 #include "http/logged_text.h"
 #include "http/mounted_call.h"
 #include "http/response_head.h"

@@ -53,6 +53,7 @@ Result<std::string> location_constraint(const XmlElement& root) {
 struct Configuration {
   std::string location;
   std::vector<metadata::InitialEntry> settings;
+  metadata::NameValues tags;
 };
 
 /// The body of CreateBucket, which may be empty.
@@ -71,13 +72,24 @@ Task<Configuration> read_configuration(Request& request) {
   }
   CO_TRY_LET(configuration.location, location_constraint(xml.root()));
   if (!xml.root().child("Tags")) co_return configuration;
-  CO_TRY_LET(const auto tags, read_tags(document.text, kRoot, "Tags"));
-  if (tags.empty()) co_return configuration;
-  const Resource bucket{.bucket = request.bucket};
-  CO_TRY(co_await check_access(request, "s3:TagResource", bucket));
-  CO_TRY_LET(std::string value, encode_bucket_tags(tags));
+  CO_TRY_LET(configuration.tags, read_tags(document.text, kRoot, "Tags"));
+  if (configuration.tags.empty()) co_return configuration;
+  CO_TRY_LET(std::string value, encode_bucket_tags(configuration.tags));
   configuration.settings.push_back({std::string(kSettingKind), std::string(kTagsSetting), std::move(value)});
   co_return configuration;
+}
+
+Task<> authorize_configuration(const Request& request, const Configuration& configuration) {
+  TextPairs keys;
+  if (!configuration.location.empty()) keys.emplace_back("s3:locationconstraint", configuration.location);
+  for (const auto& [name, value] : configuration.tags) {
+    keys.emplace_back("aws:requesttag/" + name, value);
+    keys.emplace_back("aws:tagkeys", name);
+  }
+  CO_TRY(co_await authorize_document(request, std::move(keys)));
+  const Resource bucket{.bucket = request.bucket};
+  if (!configuration.tags.empty()) CO_TRY(co_await check_access(request, "s3:TagResource", bucket));
+  co_return Unit{};
 }
 
 /// Adds the entry that turns on versioning and object lock, if the request asks for object lock.
@@ -164,6 +176,7 @@ Task<Reply> create_bucket(Request& request) {
   if (!conditions.if_none_match.empty() && conditions.if_none_match != "*")
     co_return unsupported_header("If-None-Match");
   CO_TRY_LET(Configuration configuration, co_await read_configuration(request));
+  CO_TRY(co_await authorize_configuration(request, configuration));
   CO_TRY(add_object_lock(request, configuration));
   const auto created = co_await create_with_access(request, configuration, access);
   bool again = false;
