@@ -7,6 +7,8 @@ firn_library(server
     bucket_services.h
     replication_services.cpp
     replication_services.h
+    security_services.cpp
+    security_services.h
     server.cpp
     server.h
   DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_tiering

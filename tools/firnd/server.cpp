@@ -33,6 +33,7 @@
 #include "firn/node/root_credential.h"
 #include "firn/node/startup.h"
 #include "replication_services.h"
+#include "security_services.h"
 
 namespace firn::server {
 namespace {
@@ -64,7 +65,9 @@ gateway::Server::Options gateway_options(const config::Config& config, const Ope
           .metrics_public = config.metrics_public,
           .metrics_token = config.metrics_token,
           .connections_max = files.connections,
-          .lifecycle_day = config.lifecycle_day};
+          .lifecycle_day = config.lifecycle_day,
+          .trusted_proxies = config.trusted_proxies,
+          .sse_c_over_http = config.sse_c_over_http};
 }
 
 std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files,
@@ -158,6 +161,7 @@ class Process final : public Server {
                          .cluster = cluster_options(config_, files_, resources),
                          .literal_settings = config_.literal_settings,
                          .stopping = std::move(stopping)}),
+        security_(node_, config_),
         health_(node_),
         admin_(node_),
         watch_(node_, metrics()) {}
@@ -165,7 +169,10 @@ class Process final : public Server {
 
   Result<> open();
   std::uint16_t port() const override { return gateway_->port(); }
-  void reopen_access_log() override { gateway_->reopen_access_log(); }
+  void reopen_access_log() override {
+    gateway_->reopen_access_log();
+    security_.reopen_audit_log();
+  }
   void stop() override;
 
  private:
@@ -181,6 +188,7 @@ class Process final : public Server {
   const OpenFiles files_;
   Runtime runtime_;
   Node node_;
+  SecurityServices security_;
   NodeHealth health_;
   AdminApi admin_;
   StatusWatch watch_;
@@ -207,6 +215,7 @@ Result<> Process::open() {
   gateway_ = *std::move(listening);
   if (auto opened = node_.open(); !opened) return opened;
   node_open_ = true;
+  if (auto keyed = security_.open_keys(); !keyed) return keyed;
   auto root = wait_on(runtime_.io(0), until_led<config::Config::Credential>(
                                           runtime_, [this] { return known_root(); },
                                           [this] { return !config_.cluster || node_.state().closing(); }));
@@ -214,12 +223,14 @@ Result<> Process::open() {
   root_ = *std::move(root);
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
+  if (auto secured = security_.start(*gateway_, root_); !secured) return secured;
   create_buckets();
   start_replication();
   start_bucket_services();
   mount_catalog();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
-                buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer()});
+                buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
+                &security_.directory(), &security_.keys()});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   node_.set_serving();
   watch_.start();
@@ -229,7 +240,9 @@ Result<> Process::open() {
 
 Task<config::Config::Credential> Process::known_root() {
   if (config_.cluster) return settle_node_root(node_.services().metadata, *config_.root);
-  return settle_root(node_.services().metadata, config_.root, [this](const auto& pair) { return announce_root(pair); });
+  const bool seal = !security_.keys().bucket_keys().default_master_key().empty();
+  return settle_root(
+      node_.services().metadata, config_.root, [this](const auto& pair) { return announce_root(pair); }, seal);
 }
 
 /// Before the pair is stored: on a terminal if somebody watches, else in a file only the owner reads.
@@ -299,6 +312,7 @@ void Process::stop() {
   if (remotes_) remotes_->stop();
   if (replication_) replication_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
+  security_.stop();
   if (buckets_) buckets_->stop();
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
   if (scheduler_) {

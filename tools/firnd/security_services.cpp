@@ -1,0 +1,78 @@
+#include "security_services.h"
+
+#include <boost/asio/post.hpp>
+#include <fstream>
+#include <sstream>
+
+#include "firn/base/try.h"
+#include "firn/federation/federation.h"
+#include "firn/iam_api/query_service.h"
+#include "firn/minio_admin/admin_service.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/node.h"
+
+namespace firn::server {
+namespace {
+
+/// Empty for an empty path.
+Result<std::string> read_certificates(const std::string& path, const std::string& flag) {
+  if (path.empty()) return std::string();
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  if (text.view().find("-----BEGIN ") != std::string_view::npos) return text.str();
+  return client_error(Errc::invalid_argument, flag + ": " + path + " is not a readable PEM file");
+}
+
+}  // namespace
+
+Result<> SecurityServices::open_keys() {
+  const config::Config::Kms& given = config_.kms;
+  kms::Options options{.master_keys = given.master_keys,
+                       .vault = {.url = given.vault_url,
+                                 .token = given.vault_token,
+                                 .token_path = given.vault_token_path,
+                                 .mount = given.vault_mount,
+                                 .key = given.vault_key,
+                                 .name_space = given.vault_namespace},
+                       .cluster_key = config_.cluster ? config_.cluster->key : "",
+                       .previous_cluster_key = given.previous_cluster_key};
+  TRY_LET(options.vault.ca_pem, read_certificates(given.vault_ca_path, "--vault-ca"));
+  metadata::Client& metadata = node_.services().metadata;
+  TRY_LET(keys_, kms::Keys::make(node_.runtime(), metadata, std::move(options)));
+  metadata.set_sealer(&keys_->sealer());
+  node_.store().set_key_source(&keys_->bucket_keys());
+  boost::asio::post(node_.runtime().io(0), [this] { node_.jobs().runner().add(keys_->job()); });
+  return {};
+}
+
+Result<> SecurityServices::start(gateway::Server& gateway, const config::Config::Credential& root) {
+  if (!config_.opa_url.empty()) {
+    federation::OpaOptions options{.url = config_.opa_url, .token = config_.opa_token};
+    TRY_LET(options.ca_pem, read_certificates(config_.opa_ca_path, "--opa-ca"));
+    TRY_LET(opa_, federation::make_opa(node_.runtime(), std::move(options)));
+  }
+  if (!config_.audit_log_path.empty() || !config_.audit_target.empty()) {
+    const audit::AuditLog::Options options{.path = config_.audit_log_path, .target = config_.audit_target};
+    TRY_LET(audit_, audit::AuditLog::open(node_.runtime().io(0), node_.services().metadata, options));
+  }
+  directory_.emplace(node_.services().metadata, system_clock_source(), root.user, root.password);
+  web_tokens_ = federation::make_web_tokens(system_clock_source());
+  iam_api_ = iam_api::make_service(*directory_, *web_tokens_);
+  minio_admin_ = minio_admin::make_service(*directory_, node_.store(), node_.runtime());
+  gateway.mount(iam_api::mount_of(*iam_api_));
+  gateway.mount(minio_admin::mount_of(*minio_admin_));
+  gateway.secure(
+      {.directory = &*directory_, .web_tokens = web_tokens_.get(), .external = opa_.get(), .audit = audit_.get()});
+  return {};
+}
+
+void SecurityServices::reopen_audit_log() {
+  if (audit_) audit_->reopen();
+}
+
+void SecurityServices::stop() {
+  if (audit_) audit_->stop();
+  if (keys_) keys_->stop();
+}
+
+}  // namespace firn::server
