@@ -249,6 +249,11 @@ Result<> get_account_summary(Call& call) {
   std::erase_if(policies, [&](const ManagedPolicy* policy) { return policy->account != account; });
   add("Policies", policies.size());
   add("Providers", call.view.providers(account).size());
+  // The records of all kinds and accounts share one limit.
+  for (const auto* const key : {"UsersQuota", "GroupsQuota", "RolesQuota", "PoliciesQuota"}) {
+    add(key, identity::kRecordsMax);
+  }
+  add("AccessKeysPerUserQuota", identity::kKeysPerUserMax);
   return Unit{};
 }
 
