@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "firn/base/try.h"
-#include "firn/gateway/bucket_access.h"
+#include "firn/gateway/explain.h"
 #include "firn/identity/decision.h"
 #include "firn/objects/store.h"
 #include "identity_request.h"
@@ -156,18 +156,13 @@ JsonResult explain(const IdentityRequest& request, const identity::Snapshot& sna
   const std::string action = request.text("action");
   std::string arn;
   identity::append_resource_arn(arn, action, request.text("bucket"), name);
-  if (stored.object) context.add_tags(*stored.object);
-  identity::Target target;
-  if (stored.access != nullptr) {
-    const gateway::BucketAccess& bucket = *stored.access;
-    const auto grants = bucket.acl_grants(principal.get(), action, stored.object ? &*stored.object : nullptr);
-    target = {.account = bucket.owner_account(),
-              .policy = bucket.policy(),
-              .acl_grants_account = grants.account,
-              .acl_grants_public = grants.to_public};
-    target.policy_only_denies = bucket.restricts_policy() && (!principal || principal->account != target.account);
+  const std::string bucket = request.text("bucket");
+  gateway::Resource resource{.bucket = bucket, .name = name};
+  if (stored.object && gateway::concerns_existing_object(action)) {
+    resource.object = &*stored.object;
+    context.add_tags(*stored.object);
   }
-  const identity::Decision decision = identity::decide(principal.get(), {action, arn, context}, target);
+  const auto decision = gateway::explain_decision(principal.get(), action, resource, stored.access, context);
   json::object result{{"allowed", decision.allowed},
                       {"reason", kReasons[static_cast<std::size_t>(decision.reason)]},
                       {"explanation", describe(decision)},
