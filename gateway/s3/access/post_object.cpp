@@ -85,9 +85,7 @@ Task<objects::PutRequest> put_request(const Request& request) {
   CO_TRY(validate_write(request));
   objects::PutRequest put{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(put.attributes, request_attributes(request));
-  CO_TRY_LET(AskedEncryption asked, asked_encryption(request));
-  put.attributes.encryption = std::move(asked.encryption);
-  put.customer_key = std::move(asked.customer_key);
+  CO_TRY(read_encryption(request, put.attributes.encryption, put.customer_key));
   ChecksumAlgorithm kept = ChecksumAlgorithm::crc64nvme;
   if (const std::string_view name = request.header("x-amz-checksum-algorithm"); !name.empty()) {
     CO_TRY_LET(kept, parse_checksum_algorithm(name));
@@ -189,7 +187,7 @@ Task<Reply> post_object(Request& request) {
   reply.add("ETag", gateway::quoted(stored.committed.etag));
   add_checksum_headers(reply, stored.checksum, 0);
   add_version_id(reply, stored.committed.version);
-  add_encryption_headers(reply, stored.encryption, put.customer_key);
+  add_encryption_headers(reply, request, stored.encryption);
   const ExpiringObject object{
       .size_bytes = stored.size_bytes, .modified_ms = stored.committed.modified_ms, .tags = &put.attributes.tags};
   co_await add_expiration(request, put.bucket, object, reply);
