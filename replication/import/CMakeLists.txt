@@ -5,6 +5,8 @@ firn_library(import
     bucket_pass.h
     buckets.cpp
     buckets.h
+    encryption.cpp
+    encryption.h
     importer.cpp
     key_sync.cpp
     key_sync.h

@@ -24,7 +24,7 @@ struct BucketReport {
   std::string name;
   std::atomic<const char*> state = "waiting";
   Count listed = 0, copied = 0, copied_bytes = 0, removed = 0, updated = 0, compared = 0;
-  Count unverified = 0, decrypted = 0, new_etags = 0;
+  Count unverified = 0, decrypted = 0, rekeyed = 0, new_etags = 0;
   Count failures = 0, differences = 0;
 };
 

@@ -158,7 +158,7 @@ metadata::Checksum parse_checksum(const outbound::Response& response) {
 Result<> check_servable(const metadata::Attributes& attributes) {
   std::string all = attributes.content_type + attributes.content_encoding + attributes.content_disposition +
                     attributes.content_language + attributes.cache_control + attributes.expires +
-                    attributes.website_redirect;
+                    attributes.website_redirect + attributes.encryption.kms_key;
   for (const auto& [name, value] : attributes.user_metadata) all += name + value;
   if (all.size() > kHeaderBytesMax) return unstorable("its headers and user metadata exceed 8 KiB");
   if (std::ranges::any_of(all, [](unsigned char byte) { return (byte < ' ' && byte != '\t') || byte == 0x7f; })) {
@@ -295,8 +295,7 @@ std::optional<std::vector<RuleDocument>> split_lifecycle(std::string_view xml) {
 Result<ObjectHeaders> parse_object_headers(const outbound::Response& response) {
   constexpr std::string_view kUserPrefix = "x-amz-meta-";
   ObjectHeaders headers{.checksum = parse_checksum(response),
-                        .has_tags = parse_number(response.header("x-amz-tagging-count")).value_or(0) > 0,
-                        .encrypted = !response.header("x-amz-server-side-encryption").empty()};
+                        .has_tags = parse_number(response.header("x-amz-tagging-count")).value_or(0) > 0};
   metadata::Attributes& attributes = headers.attributes;
   attributes.content_type = response.header("content-type");
   attributes.content_encoding = response.header("content-encoding");
@@ -308,6 +307,13 @@ Result<ObjectHeaders> parse_object_headers(const outbound::Response& response) {
   attributes.storage_class = documents::storage_class(response.header("x-amz-storage-class"));
   for (const auto& [name, value] : response.headers) {
     if (name.starts_with(kUserPrefix)) attributes.user_metadata.emplace_back(name.substr(kUserPrefix.size()), value);
+  }
+  if (const std::string_view algorithm = response.header("x-amz-server-side-encryption");
+      algorithm.starts_with("aws:kms")) {
+    attributes.encryption.mode = metadata::EncryptionMode::sse_kms;
+    attributes.encryption.kms_key = response.header("x-amz-server-side-encryption-aws-kms-key-id");
+  } else if (!algorithm.empty()) {
+    attributes.encryption.mode = metadata::EncryptionMode::sse_s3;
   }
   TRY(parse_lock(response, attributes));
   TRY(check_servable(attributes));

@@ -63,10 +63,9 @@ std::optional<std::vector<RuleDocument>> split_lifecycle(std::string_view xml);
 
 /// The headers of a GetObject or HeadObject.
 struct ObjectHeaders {
-  metadata::Attributes attributes;  ///< Without tags.
+  metadata::Attributes attributes;  ///< Without tags. Its encryption is the source's.
   metadata::Checksum checksum;
   bool has_tags = false;
-  bool encrypted = false;
 };
 /// Errc::invalid_request if Firn cannot store them.
 Result<ObjectHeaders> parse_object_headers(const outbound::Response& response);

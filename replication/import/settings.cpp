@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "encryption.h"
 #include "firn/base/digest.h"
 #include "firn/gateway/documents.h"
 #include "firn/metadata/changes.h"
@@ -27,9 +28,7 @@ struct Unsupported {
   const char* note;
 };
 constexpr auto kUnsupported = std::to_array<Unsupported>({
-    {"policy", "The bucket policy is not imported."},
     {"acl", "The access control list is not imported."},
-    {"encryption", "The encryption configuration is not imported. Firn stores the objects unencrypted."},
     {"notification", "The notification configuration is not imported. Add the event targets, then set it again."},
     {"replication", "The replication configuration is not imported. Add the replication targets, then set it again."},
     {"website", "The website configuration is not imported."},
@@ -81,6 +80,8 @@ Task<> Settings::copy(const metadata::Versioning& versioning) {
     metadata::InitialEntry entry{std::string(metadata::kVersioningKind), "", metadata::encode_value(versioning)};
     CO_TRY(co_await write("versioning", std::move(entry)));
   }
+  CO_TRY(co_await copy_policy());
+  CO_TRY(co_await copy_encryption());
   CO_TRY(co_await copy_document("tagging"));
   CO_TRY(co_await copy_document("cors"));
   CO_TRY(co_await read_lifecycle());
@@ -119,6 +120,58 @@ Task<> Settings::copy_document(const char* subresource) {
   if (entry) co_return co_await write(subresource, *std::move(entry));
   note(fmt::format("The setting \"{}\" is not imported: {}", subresource, documents::message_of(entry.error())));
   co_return Unit{};
+}
+
+/// Nothing, with a note, if the setting cannot be read or Firn rejects it.
+Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const char* subresource,
+                                                                          std::string_view title) {
+  std::optional<metadata::InitialEntry> parsed;
+  bool known = false;
+  CO_TRY_LET(auto document, co_await read(subresource, known));
+  if (!known) co_return parsed;
+  if (document && !configures_something(*document)) document.reset();
+  auto entry = documents::access_setting(subresource, destination_.report->name, document);
+  if (entry) parsed = *std::move(entry);
+  if (!parsed) note(fmt::format("The {} is not imported: {}", title, documents::message_of(entry.error())));
+  co_return parsed;
+}
+
+/// A public access block limits the policy, so the policy is imported only under the source's block.
+Task<> Settings::copy_policy() {
+  CO_TRY_LET(const auto block, co_await read_access_setting("publicAccessBlock", "public access block"));
+  CO_TRY_LET(auto policy, co_await read_access_setting("policy", "bucket policy"));
+  // A block is removed only after the policy that it may have limited was replaced.
+  if (block && !block->value.empty()) CO_TRY(co_await write("publicAccessBlock", *block));
+  if (!policy) co_return Unit{};
+  bool is_limited = false;
+  if (block) {
+    const metadata::GetEntry query{destination_.bucket, block->kind, block->key};
+    CO_TRY_LET(const auto stored, co_await session_.store.metadata().read(query));
+    is_limited = block->value.empty() || value_of(stored) == block->value;
+  }
+  if (!is_limited && !policy->value.empty()) {
+    note("The bucket policy is not imported, because the source's public access block is not.");
+    co_return Unit{};
+  }
+  CO_TRY(co_await write("policy", *std::move(policy)));
+  if (block && block->value.empty()) CO_TRY(co_await write("publicAccessBlock", *block));
+  co_return Unit{};
+}
+
+Task<> Settings::copy_encryption() {
+  CO_TRY_LET(auto entry, co_await read_access_setting("encryption", "encryption configuration"));
+  if (!entry) co_return Unit{};
+  if (entry->value.empty()) co_return co_await write("encryption", *std::move(entry));
+  CO_TRY_LET(const auto theirs, metadata::decode_value<metadata::Encryption>(entry->value));
+  CO_TRY_LET(const auto ours, co_await closest_encryption(session_.store, destination_.bucket, theirs));
+  if (!ours.is_on()) {
+    note("The encryption configuration is not imported, because Firn has no master key.");
+    co_return Unit{};
+  }
+  if (ours != theirs)
+    note("The default encryption uses the default master key, because Firn has no key with the source's name.");
+  entry->value = metadata::encode_value(ours);
+  co_return co_await write("encryption", *std::move(entry));
 }
 
 Task<> Settings::read_lifecycle() {

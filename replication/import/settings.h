@@ -29,6 +29,9 @@ class Settings {
  private:
   Task<std::optional<std::string>> read(const char* subresource, bool& known);
   Task<> copy_document(const char* subresource);
+  Task<std::optional<metadata::InitialEntry>> read_access_setting(const char* subresource, std::string_view title);
+  Task<> copy_policy();
+  Task<> copy_encryption();
   Task<> read_lifecycle();
   Task<bool> drop_unknown_tiers(lifecycle::Rule& rule);
   Task<> write_lifecycle(lifecycle::Rules rules);

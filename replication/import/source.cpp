@@ -64,6 +64,10 @@ Error Source::read_failure(const Response& response) const {
     return changed();
   }
   if (response.status == 400 && failure.code == Errc::invalid_request) failure.code = Errc::unreadable_source;
+  // S3, MinIO and Firn all use these words for a read without the customer's key.
+  if (response.status == 400 && failure.message.find("form of Server Side Encryption") != std::string::npos) {
+    failure.message = "it is encrypted with a customer-provided key (SSE-C), which the import does not have";
+  }
   if (failure.code == Errc::invalid_object_state) failure.code = Errc::unreadable_source;
   return failure;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "encryption.h"
 #include "firn/base/digest.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"
@@ -18,6 +19,7 @@ namespace {
 
 using metadata::ChecksumAlgorithm;
 using metadata::ChecksumType;
+using metadata::Encryption;
 using metadata::Part;
 using outbound::Download;
 using Fields = Source::Fields;
@@ -124,7 +126,8 @@ class Transfer {
       if (command_.upload) CO_TRY(co_await store_.abort_upload(command_.bucket, key_, *command_.upload));
       co_return verified;
     }
-    command_.attributes = std::move(headers_.attributes);
+    command_.attributes = headers_.attributes;
+    command_.attributes.encryption = upload_.attributes.encryption;
     if (headers_.has_tags) {
       CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(key_, version_));
     }
@@ -135,17 +138,46 @@ class Transfer {
     if (staged_.committed) staged_.committed();
     BucketReport& report = *worker_.destination.report;
     if (!verified_) ++report.unverified;
-    if (headers_.encrypted) ++report.decrypted;
+    const Encryption &theirs = headers_.attributes.encryption, &ours = command_.attributes.encryption;
+    if (theirs.is_on() && !ours.is_on()) ++report.decrypted;
+    if (ours.is_on() && !theirs.kms_key.empty() && encryption_.kms_key.empty()) ++report.rekeyed;
     if (!etag_parts_) ++report.new_etags;
   }
 
  private:
+  /// That of the source, or else the default of the bucket at Firn.
+  Task<> choose_encryption() {
+    const Encryption& theirs = headers_.attributes.encryption;
+    if (theirs.is_on() && theirs != worker_.last_encryption.first) {
+      CO_TRY_LET(Encryption closest, co_await closest_encryption(store_, command_.bucket, theirs));
+      worker_.last_encryption = {theirs, std::move(closest)};
+    }
+    if (theirs.is_on()) encryption_ = worker_.last_encryption.second;
+    if (encryption_.is_on()) co_return Unit{};
+    CO_TRY_LET(encryption_, co_await default_encryption(store_, command_.bucket));
+    co_return Unit{};
+  }
+
+  void append(const Part& piece) {
+    command_.body.slices.insert(command_.body.slices.end(), piece.slices.begin(), piece.slices.end());
+    command_.cipher.insert(command_.cipher.end(), piece.cipher.begin(), piece.cipher.end());
+  }
+
   Task<> fetch_whole() {
     const Fields none;
     CO_TRY_LET(auto download, co_await worker_.source.get(key_, version_, none, none));
     CO_TRY_LET(headers_, parse_object_headers(download->head()));
+    CO_TRY(co_await choose_encryption());
     digests_.emplace(true, headers_.checksum.algorithm);
     ResponseBody body(worker_, std::move(download), version_.size_bytes, *digests_);
+    if (encryption_.is_on()) {
+      // Staged bodies are never encrypted, but parts are.
+      CO_TRY(co_await open_upload());
+      objects::PartRequest request{.bucket = command_.bucket, .key = key_, .upload = upload_, .number = 1};
+      CO_TRY_LET(const Part piece, co_await store_.put_part(std::move(request), body));
+      append(piece);
+      co_return Unit{};
+    }
     CO_TRY_LET(staged_, co_await store_.stage(command_.bucket, body));
     command_.body = std::move(staged_.ref);
     co_return Unit{};
@@ -155,6 +187,7 @@ class Transfer {
     const Fields none;
     CO_TRY_LET(const outbound::Response head, co_await worker_.source.head(key_, version_, none));
     CO_TRY_LET(headers_, parse_object_headers(head));
+    CO_TRY(co_await choose_encryption());
     // Not every store counts the tags in the response to a HEAD.
     headers_.has_tags = true;
     CO_TRY_LET(by_parts_, co_await serves_parts());
@@ -166,9 +199,7 @@ class Transfer {
       fetched = co_await fetch_into_upload();
     }
     CO_TRY(fetched);
-    for (const Part& piece : pieces_) {
-      command_.body.slices.insert(command_.body.slices.end(), piece.slices.begin(), piece.slices.end());
-    }
+    for (const Part& piece : pieces_) append(piece);
     co_return Unit{};
   }
 
@@ -214,8 +245,9 @@ class Transfer {
   }
 
   Task<> open_upload() {
-    const std::string mark = to_hex(sha256(as_bytes(
-        fmt::format("{} {} {}", by_parts_, to_hex(headers_.checksum.value), metadata::wire::encode(version_)))));
+    const std::string mark =
+        to_hex(sha256(as_bytes(fmt::format("{} {} {} {}", by_parts_, metadata::wire::encode(encryption_),
+                                           to_hex(headers_.checksum.value), metadata::wire::encode(version_)))));
     const metadata::UploadQuery query{.bucket = command_.bucket, .prefix = key_};
     CO_TRY_LET(const metadata::UploadPage page, co_await store_.list_uploads(query));
     const auto found = std::ranges::find_if(page.uploads, [&](const metadata::Upload& each) {
@@ -224,7 +256,7 @@ class Transfer {
     if (found != page.uploads.end()) {
       upload_ = *found;
     } else {
-      metadata::Upload wanted{.key = key_};
+      metadata::Upload wanted{.key = key_, .attributes = {.encryption = encryption_}};
       wanted.attributes.user_metadata.emplace_back(kUploadMark, mark);
       CO_TRY_LET(upload_, co_await store_.create_upload(command_.bucket, std::move(wanted)));
     }
@@ -250,7 +282,10 @@ class Transfer {
   }
 
   Task<> read_back(const Part& piece) {
-    const metadata::FoundObject found{.object = {.size_bytes = piece.size_bytes, .slices = piece.slices}};
+    const metadata::FoundObject found{.object = {.size_bytes = piece.size_bytes,
+                                                 .attributes = upload_.attributes,
+                                                 .slices = piece.slices,
+                                                 .cipher = piece.cipher}};
     CO_TRY_LET(const auto reader, store_.read(found, {0, piece.size_bytes}));
     CO_TRY(co_await reader->prepare());
     while (true) {
@@ -308,7 +343,8 @@ class Transfer {
     if (!parts.empty()) etag = etag_of_parts(parts);
     verified_ = checksum_matches || etag == command_.etag;
     // The ETag of an encrypted object need not be a digest of its bytes.
-    const bool etag_must_match = !etag.empty() && !headers_.encrypted && !worker_.session.options.accept_etag_mismatch;
+    const bool etag_must_match =
+        !etag.empty() && !headers_.attributes.encryption.is_on() && !worker_.session.options.accept_etag_mismatch;
     if (!verified_ && !checksum.empty()) {
       return client_error(Errc::bad_digest, "the received bytes do not match the source's checksum");
     }
@@ -330,6 +366,7 @@ class Transfer {
   const SourceVersion& version_;
   const std::optional<std::uint32_t> etag_parts_;
   ObjectHeaders headers_;
+  Encryption encryption_;  ///< At Firn.
   std::optional<Digests> digests_;
   objects::StagedBody staged_;
   metadata::Upload upload_;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "firn/metadata/import.h"
 #include "session.h"
@@ -16,6 +17,8 @@ struct Worker {
   const Destination& destination;
   Source& source;
   std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
+  /// The last encryption that it met at the source, and Firn's closest one. Saves a call to the KMS for each version.
+  std::pair<metadata::Encryption, metadata::Encryption> last_encryption = {};
 };
 
 /// Runs when a version's bytes are stored and verified. Returns the version to commit it on top of.

@@ -79,12 +79,12 @@ def test_invalid_and_unsupported_rules_are_rejected(link):
                            [rule(arn, Filter={"Tag": TAG})],
                            [without(rule(arn), "Priority")], [without(rule(arn), "DeleteMarkerReplication")],
                            [legacy(arn, "a") | {"Priority": 1}], [legacy(arn, "a"), legacy(arn, "ab")],
-                           [legacy(arn, "a"), rule(arn)], [rule(arn, number) for number in range(1001)]],
+                           [legacy(arn, "a"), rule(arn)], [rule(arn, number) for number in range(1001)],
+                           to(EncryptionConfiguration={"ReplicaKmsKeyID": "key"}),
+                           [rule(arn, SourceSelectionCriteria={"SseKmsEncryptedObjects": on})]],
         "InvalidStorageClass": [to(StorageClass="COLD")],
         "NotImplemented": [to(Account="123456789012"), to(AccessControlTranslation={"Owner": "Destination"}),
-                           to(EncryptionConfiguration={"ReplicaKmsKeyID": "key"}), to(Metrics=on),
-                           to(ReplicationTime=on | {"Time": {"Minutes": 15}}),
-                           [rule(arn, SourceSelectionCriteria={"SseKmsEncryptedObjects": on})]],
+                           to(Metrics=on), to(ReplicationTime=on | {"Time": {"Minutes": 15}})],
     }
     for code, configurations in cases.items():
         for rules in configurations:

@@ -240,7 +240,7 @@ def test_settings_are_validated_and_those_left_behind_are_named(move, proxy):
         "location": "<LocationConstraint>eu-north-1</LocationConstraint>",
         "cors": "<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod>"
                 "</CORSRule></CORSConfiguration>",
-        "policy": json.dumps({"Statement": []}),
+        "policy": json.dumps({"Statement": [{"Effect": "Permit"}]}),
         "notification": "<NotificationConfiguration><QueueConfiguration/></NotificationConfiguration>",
         "replication": "<ReplicationConfiguration><Rule/></ReplicationConfiguration>",
         "encryption": "<ServerSideEncryptionConfiguration><Rule/></ServerSideEncryptionConfiguration>",

@@ -57,8 +57,10 @@ def test_encrypted_and_compressed_objects_folders_and_a_policy(move, rng):
     report = move.firn.json("import", "--url", move.url, "--source-ca-file", move.source.ca_file, code=3)
 
     assert list(reasons(report, "failures")) == list(reasons(report, "differences")) == ["sse-c"], report
-    for words in ("bucket policy", "encryption configuration", "are stored unencrypted: 3"):
+    assert "SSE-C" in reasons(report, "failures")["sse-c"]
+    for words in ("encryption configuration is not imported", "stored unencrypted because Firn has no master key: 3"):
         assert words in notes(report)
+    assert move.server.wire().get(f"/{move.bucket}/a0", sign=False).body == bodies["a0"]
     for key, body in bodies.items():
         assert move.read(key) == body
         assert move.new.head_object(**move.at(key))["ETag"] == move.old.head_object(**move.at(key))["ETag"]
