@@ -1,4 +1,4 @@
 firn_test(replay_test
-  SOURCES replay_model_test.cpp replay_test.cpp test_site.h
+  SOURCES ciphertext_test.cpp replay_model_test.cpp replay_test.cpp test_site.h
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)

@@ -52,6 +52,13 @@ TEST_F(VersionsOnANode, AreNotProposedAtLevel1) {
   EXPECT_EQ(node.run(client().create_upload(bucket, {.key = "key", .attributes = locked.attributes})).code(),
             kRejected);
   EXPECT_EQ(node.run(client().execute(ConfigureVersioning{bucket, Versioning::State::enabled})).code(), kRejected);
+  for (const Attributes& attributes :
+       {Attributes{.encryption = {EncryptionMode::sse_c}}, Attributes{.owner = "1"}, Attributes{.acl = "1"}}) {
+    PutObject empty = put_inline(bucket, "key", "");
+    empty.attributes = attributes;
+    EXPECT_EQ(node.run(client().put_object(empty)).code(), kRejected);
+    EXPECT_EQ(node.run(client().create_upload(bucket, {.key = "key", .attributes = attributes})).code(), kRejected);
+  }
 
   ASSERT_TRUE(node.run(client().put_tags(bucket, "key", {{"a", "b"}})));
   EXPECT_EQ(node.run(client().read(FindVersion{bucket, "key"})).value().object.changed, 0U);
