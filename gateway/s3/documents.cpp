@@ -1,9 +1,13 @@
 #include "firn/gateway/documents.h"
 
 #include "firn/base/try.h"
+#include "firn/policy/policy.h"
+#include "s3/access/access_settings.h"
+#include "s3/access/setting_documents.h"
 #include "s3/bucket_settings.h"
 #include "s3/bucket_tags.h"
 #include "s3/cors_rules.h"
+#include "s3/encryption/bucket_default.h"
 #include "s3/lifecycle/rules_xml.h"
 #include "s3/object_headers.h"
 #include "s3/s3_errors.h"
@@ -18,6 +22,21 @@ Result<metadata::InitialEntry> bucket_setting(std::string_view subresource, cons
   metadata::InitialEntry entry{.kind = std::string(kSettingKind), .key = std::string(subresource)};
   if (!xml) return entry;
   TRY_LET(entry.value, subresource == kCorsSetting ? parse_cors(*xml) : parse_bucket_tags(*xml));
+  return entry;
+}
+
+Result<metadata::InitialEntry> access_setting(std::string_view subresource, std::string_view bucket,
+                                              const std::optional<std::string>& text) {
+  metadata::InitialEntry entry{.kind = std::string(kSettingKind), .key = std::string(subresource)};
+  if (!text) return entry;
+  if (subresource == kPolicySetting) {
+    TRY(policy::Policy::parse(*text, policy::Kind::bucket, bucket));
+    TRY_LET(entry.value, parse_bucket_policy(*text));
+  } else {
+    FIRN_ASSERT(subresource == kPublicBlockSetting || subresource == "encryption");
+    TRY_LET(entry.value,
+            subresource == kPublicBlockSetting ? parse_public_block(*text) : parse_bucket_encryption(*text));
+  }
   return entry;
 }
 

@@ -9,7 +9,4 @@ namespace firn::importing {
 /// master key. Without a master key, encryption is off. Errc::kms_unavailable.
 Task<metadata::Encryption> closest_encryption(objects::Store& store, BucketId bucket, metadata::Encryption source);
 
-/// The bucket's default encryption at Firn. Off if it has none.
-Task<metadata::Encryption> default_encryption(objects::Store& store, BucketId bucket);
-
 }  // namespace firn::importing

@@ -39,6 +39,11 @@ std::string hash_of(const std::string& value) { return value.empty() ? std::stri
 
 std::string value_of(const std::optional<metadata::Entry>& entry) { return entry ? entry->value : std::string(); }
 
+/// The entry with the hash of the value that the import last wrote to a setting.
+metadata::GetEntry memory_of(BucketId bucket, const std::string& name) {
+  return {bucket, std::string(kImportKind), "setting/" + name};
+}
+
 metadata::EntryChange change_to(std::string kind, std::string key, std::string value) {
   const Action action = value.empty() ? Action::remove : Action::put;
   return {.action = action, .kind = std::move(kind), .key = std::move(key), .value = std::move(value)};
@@ -143,13 +148,16 @@ Task<> Settings::copy_policy() {
   // A block is removed only after the policy that it may have limited was replaced.
   if (block && !block->value.empty()) CO_TRY(co_await write("publicAccessBlock", *block));
   if (!policy) co_return Unit{};
-  bool is_limited = false;
+  bool blocks_agree = false;
   if (block) {
     const metadata::GetEntry query{destination_.bucket, block->kind, block->key};
     CO_TRY_LET(const auto stored, co_await session_.store.metadata().read(query));
-    is_limited = block->value.empty() || value_of(stored) == block->value;
+    const metadata::GetEntry memory = memory_of(destination_.bucket, "publicAccessBlock");
+    CO_TRY_LET(const auto written, co_await session_.store.metadata().read(memory));
+    const bool is_ours = hash_of(value_of(stored)) == value_of(written);
+    blocks_agree = is_ours || value_of(stored) == block->value;
   }
-  if (!is_limited && !policy->value.empty()) {
+  if (!blocks_agree && !policy->value.empty()) {
     note("The bucket policy is not imported, because the source's public access block is not.");
     co_return Unit{};
   }
@@ -244,7 +252,7 @@ Task<> Settings::name_unsupported() {
 Task<> Settings::write(std::string name, metadata::InitialEntry wanted) {
   metadata::Client& client = session_.store.metadata();
   const metadata::GetEntry setting{destination_.bucket, wanted.kind, wanted.key};
-  const metadata::GetEntry memory{destination_.bucket, std::string(kImportKind), "setting/" + name};
+  const metadata::GetEntry memory = memory_of(destination_.bucket, name);
   CO_TRY_LET(const auto current, co_await client.read(setting));
   CO_TRY_LET(const auto written, co_await client.read(memory));
   const bool differs = value_of(current) != wanted.value;

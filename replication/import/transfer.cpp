@@ -12,6 +12,7 @@
 #include "firn/base/digest.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
 
 namespace firn::importing {
@@ -154,7 +155,7 @@ class Transfer {
     }
     if (theirs.is_on()) encryption_ = worker_.last_encryption.second;
     if (encryption_.is_on()) co_return Unit{};
-    CO_TRY_LET(encryption_, co_await default_encryption(store_, command_.bucket));
+    CO_TRY_LET(encryption_, co_await objects::default_encryption(store_, command_.bucket));
     co_return Unit{};
   }
 

@@ -3,7 +3,7 @@
 import base64
 import os
 
-from harness import records
+from harness.encryption import found_in
 
 MIB = 1 << 20
 # Short and frequent, so that every block of every shard would contain it.
@@ -32,15 +32,7 @@ def marked(rng, size, mark=MARK):
 
 def found_on_drives(server, *needles):
     """The needles that occur in any file of the server's drives, or in its log."""
-    found = set()
-    for path in [server.log_path, *(path for drive in server.drives for path in drive.rglob("*"))]:
-        try:
-            with open(path, "rb") as file:
-                for _, data in records.written_ranges(file):
-                    found |= {needle for needle in needles if needle in data}
-        except (FileNotFoundError, IsADirectoryError):
-            continue
-    return found
+    return set(found_in([server.log_path, *server.drives], {needle: needle for needle in needles}))
 
 
 class EncryptedObjects:

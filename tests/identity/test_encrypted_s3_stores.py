@@ -7,15 +7,12 @@ import pytest
 from harness import imports
 from harness.bucket_replication import Link, put_rules, rule
 from harness.encrypted_versions import FLAGS, MARK, MIB, MODES, EncryptedObjects, found_on_drives, master_keys
+from harness.encryption import set_default
 from harness.identities import allow, anonymous, document, error_code
 from harness.imports import Migration, notes, reasons
 from harness.server import FirnServer
 
 BLOCK = {"BlockPublicAcls": True, "IgnorePublicAcls": True, "BlockPublicPolicy": False, "RestrictPublicBuckets": True}
-
-
-def by_default(**fields):
-    return {"Rules": [{"ApplyServerSideEncryptionByDefault": fields}]}
 
 
 @pytest.fixture(scope="module")
@@ -69,8 +66,7 @@ def test_an_import_keeps_objects_encrypted_and_carries_the_policy_and_the_defaul
         objects.put("sse-s3", str(size), size)
     objects.put_parts("sse-kms", "parts", 5 * MIB + 3, 10)
     move.put("plain", MARK)
-    default = by_default(SSEAlgorithm="aws:kms", KMSMasterKeyID="team")
-    move.old.put_bucket_encryption(Bucket=move.bucket, ServerSideEncryptionConfiguration=default)
+    set_default(move.old, move.bucket, "team")
     policy = document(allow("s3:GetObject", f"arn:aws:s3:::{move.bucket}/plain", Principal="*"))
     move.old.put_bucket_policy(Bucket=move.bucket, Policy=policy)
 
@@ -98,7 +94,7 @@ def test_an_import_without_a_master_key_reports_what_it_stores_unencrypted(sourc
     move = Migration(source, make_server().start()).create()
     objects = EncryptedObjects(move.old, move.bucket, rng)
     key = objects.put("sse-s3", "key", 100)
-    move.old.put_bucket_encryption(Bucket=move.bucket, ServerSideEncryptionConfiguration=by_default(SSEAlgorithm="AES256"))
+    set_default(move.old, move.bucket)
 
     said = notes(move.run())
     assert "stored unencrypted because Firn has no master key: 1" in said

@@ -21,6 +21,7 @@ from harness.encrypted_versions import (
     master_keys,
     only_default,
 )
+from harness.encryption import set_default
 from harness.identities import allow, anonymous, deny, document, error_code
 from harness.returned import await_returned, fail_over
 from harness.site_calls import CallFailed, SiteClient, decode, mac
@@ -31,7 +32,6 @@ from harness.sites import eventually, make_site
 __all__ = ["make_site"]
 
 CONTROL = b"plaintext-of-a-plain-object"
-BY_DEFAULT = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 
 
 class RecordingProxy(SiteProxy):
@@ -115,7 +115,7 @@ def test_encryption_continues_after_a_switchover_and_a_resync_shares_ciphertext(
     east, west = keyed_site("east", "east", "team"), keyed_site("west", "west", "team")
     east.add(west)
     objects = objects_at(east, rng)
-    east.s3.put_bucket_encryption(Bucket="data", ServerSideEncryptionConfiguration=BY_DEFAULT)
+    set_default(east.s3, "data")
     sources = [objects.put(mode, "from-east", 400_000) for mode in MODES]
     east.settle()
     east.firn.json("site", "switchover", "west")
@@ -265,7 +265,7 @@ def test_a_bucket_of_returned_writes_is_private_and_keeps_owner_encryption_and_l
     account = identities.make_account(east.server)
     s3 = account.s3
     s3.create_bucket(Bucket="data", ObjectOwnership="ObjectWriter", ObjectLockEnabledForBucket=True, ACL="public-read")
-    s3.put_bucket_encryption(Bucket="data", ServerSideEncryptionConfiguration=BY_DEFAULT)
+    set_default(s3, "data")
     s3.put_bucket_policy(Bucket="data", Policy=document(allow("s3:GetObject", "arn:aws:s3:::data/*", Principal="*")))
     east.settle()
     eventually(lambda: error_code(account.at(west.server).s3.head_bucket, Bucket="data") is None)

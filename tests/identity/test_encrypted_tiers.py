@@ -90,7 +90,8 @@ def test_rules_events_and_usage_count_plain_bytes(make_server, make_webhook, rng
     server = make_server(flags=FAST + FLAGS, environment=master_keys("first", "team")).start()
     s3, hook = server.client(), make_webhook()
     s3.create_bucket(Bucket="lake")
-    events.configure(s3, "lake", events.rule(events.add_target(server, "hook", "--url", hook.url)["arn"], events.CREATED))
+    arn = events.add_target(server, "hook", "--url", hook.url)["arn"]
+    events.configure(s3, "lake", events.rule(arn, events.CREATED))
     objects = EncryptedObjects(s3, "lake", rng)
     kept = {objects.put(mode, "kept", 1000) for mode in MODES}
     for mode in MODES:

@@ -109,6 +109,15 @@ class FeedReader {
     co_return Unit{};
   }
 
+  /// Data must not arrive before the policies that protect it.
+  Task<> reach_identities(const std::string& mark) {
+    if (mark.empty() || mark == identity_mark_) co_return Unit{};
+    CO_TRY(co_await require_identity(resources_.services, pipeline_.plan.source, mark));
+    if (pipeline_.aborted()) co_return Errc::cancelled;
+    identity_mark_ = mark;
+    co_return Unit{};
+  }
+
   Task<> await_room() {
     while (!pipeline_.aborted() && !pipeline_.has_room()) co_await pipeline_.changed.wait();
     if (pipeline_.aborted()) co_return Errc::cancelled;
@@ -148,6 +157,7 @@ class FeedReader {
     }
     CO_TRY_LET(LogPage page, co_await call(request));
     CO_TRY(co_await await_identities(std::move(page.identity_mark)));
+    CO_TRY(co_await reach_identities(page.identity_mark));
     CO_TRY(push_commands(std::move(page.commands)));
     co_return page.head;
   }
@@ -255,6 +265,7 @@ class FeedReader {
     CO_TRY_LET(VersionsPage page, co_await call(request));
     CO_TRY(co_await await_identities(std::move(page.identity_mark)));
     if (page.truncated && page.versions.empty()) co_return error(Errc::bad_digest, "a page of the scan is empty");
+    CO_TRY(co_await reach_identities(page.identity_mark));
     CO_TRY(co_await reach(page.position));
     const Budget::Share reserved = co_await resources_.memory.acquire(kPageReserveBytes);
     for (FedVersion& version : page.versions) push_version(std::move(version));
@@ -289,6 +300,7 @@ class FeedReader {
   Position cursor_;
   std::optional<metadata::SyncState> sync_;
 
+  std::string identity_mark_;  ///< The last that this site has reached.
   bool near_head_ = false;
   bool shares_ = true;
   Progress seen_;

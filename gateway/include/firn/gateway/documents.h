@@ -14,6 +14,9 @@ namespace firn::gateway::documents {
 
 /// The bucket's entry for the subresource "cors" or "tagging". Its value is empty if the bucket has no such setting.
 Result<metadata::InitialEntry> bucket_setting(std::string_view subresource, const std::optional<std::string>& xml);
+/// The same for "policy", "publicAccessBlock" and "encryption". It checks neither a block nor whether a key exists.
+Result<metadata::InitialEntry> access_setting(std::string_view subresource, std::string_view bucket,
+                                              const std::optional<std::string>& text);
 Result<lifecycle::Rules> lifecycle_rules(std::string_view xml);
 Result<metadata::DefaultRetention> lock_configuration(std::string_view xml);
 Result<metadata::NameValues> object_tags(std::string_view xml);

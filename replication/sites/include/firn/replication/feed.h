@@ -43,6 +43,7 @@ struct FedCommand {
 struct LogPage {
   std::vector<FedCommand> commands;  ///< Whole commands, of a few MiB together.
   metadata::Position head;
+  std::string identity_mark = {};  ///< The caller must reach it before it commits the page (identities.h).
   std::string identity_mark = {};  ///< See identities.h.
 };
 /// Errc::site_diverged if `after` is not a position of this log.
@@ -72,6 +73,7 @@ struct VersionsPage {
   std::vector<FedVersion> versions;  ///< Ends after the version with which their sizes pass 256 MiB.
   bool truncated = false;
   metadata::Position position;     ///< The snapshot's.
+  std::string identity_mark = {};  ///< As in LogPage.
   std::string identity_mark = {};  ///< See identities.h.
 };
 struct ReadVersions {
