@@ -6,6 +6,8 @@ firn_library(iceberg_catalog
     catalog.cpp
     documents.cpp
     documents.h
+    location_rights.cpp
+    location_rights.h
     locations.cpp
     locations.h
     namespaces.cpp
@@ -18,6 +20,7 @@ firn_library(iceberg_catalog
     publisher.h
     rest/call.cpp
     rest/call.h
+    rest/delegation.cpp
     rest/errors.cpp
     rest/errors.h
     rest/handlers.h
@@ -25,7 +28,6 @@ firn_library(iceberg_catalog
     rest/idempotency.h
     rest/namespace_handlers.cpp
     rest/rest_service.cpp
-    rest/signing.cpp
     rest/table_handlers.cpp
     turns.cpp
     turns.h

@@ -23,6 +23,11 @@ Result<> check_part(std::string_view part) {
 
 }  // namespace
 
+Task<> Caller::may(KeyUse use) const {
+  if (!authorize) co_return Unit{};
+  co_return co_await authorize(use);
+}
+
 std::string display_name(const metadata::NamespaceName& levels) { return fmt::to_string(fmt::join(levels, ".")); }
 
 std::string display_name(const metadata::TableName& name) { return display_name(name.levels) + "." + name.name; }

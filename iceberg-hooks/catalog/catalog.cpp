@@ -12,6 +12,7 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
 #include "firn/objects/store.h"
+#include "location_rights.h"
 #include "locations.h"
 #include "outcomes.h"
 #include "planner.h"
@@ -123,8 +124,14 @@ Task<Loaded> Catalog::create(const Caller& caller, const TableCreation& creation
   if (!creation.staged) co_return co_await state_->change_one(caller, creation);
   Planner planning = state_->planner(caller);
   CO_TRY_LET(Plan plan, co_await planning.plan(creation));
-  CO_TRY(key_prefix(caller.warehouse.name, plan.after->location()));
   co_return Loaded{.document = std::move(plan.after)};
+}
+
+Task<> Catalog::check_staged(const Caller& caller, const TableName& name, std::string uuid, std::string location) {
+  LocationRights::Claim claim{.name = name, .uuid = std::move(uuid)};
+  CO_TRY_LET(claim.prefix, key_prefix(caller.warehouse.name, location));
+  LocationRights rights(state_->store, caller);
+  co_return co_await rights.check_reserved(claim);
 }
 
 Task<Loaded> Catalog::register_table(const Caller& caller, const TableRegistration& registration) {
@@ -166,7 +173,8 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
     if (purge) {
       CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
       CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
-      CO_TRY(caller.may("s3:DeleteObject", prefix));
+      const KeyUse deletion{.action = "s3:DeleteObject", .key = prefix, .is_prefix = true, .table = &name};
+      CO_TRY(co_await caller.may(deletion));
       CO_TRY_LET(const bool shared, co_await planning.has_other_format(*loaded.document));
       command.purge = !shared && loaded.document->is_enabled("gc.enabled", true);
       command.expected_id = loaded.id;

@@ -48,6 +48,12 @@ Task<Plan> Planner::plan(const TableCreation& creation) {
   };
   Plan plan{.kind = creation.kind, .name = creation.name};
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, creation.request_bytes, build));
+  CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
+  if (creation.staged) {
+    CO_TRY(co_await locations_.reserve(claim));
+  } else if (plan.after->location() != values.location) {
+    CO_TRY(co_await locations_.check_new(claim));
+  }
   co_return plan;
 }
 
@@ -63,7 +69,15 @@ Task<Plan> Planner::plan(const TableRegistration& registration) {
   }
   CO_TRY(co_await read_registered(plan));
   if (!plan.after->table) co_return plan;
-  CO_TRY_LET(plan.guard_off, co_await has_other_format(*plan.after));
+  const KeyUse warehouse{.action = "s3:GetObject", .is_prefix = true};
+  Result<> reads_all = Errc::access_denied;
+  if (registration.by_administrator) reads_all = co_await caller_.may(warehouse);
+  plan.checks_files = reads_all.code() == Errc::access_denied;
+  // Without a guard, the caller could replace a manifest after its files were checked.
+  if (!plan.checks_files) {
+    CO_TRY(reads_all);
+    CO_TRY_LET(plan.guard_off, co_await has_other_format(*plan.after));
+  }
   if (!plan.after->uuid().empty()) co_return plan;
 
   // Early format 1 has no UUID, and clients assert one in every commit.
@@ -86,6 +100,7 @@ Task<Plan> Planner::plan(const TableCommit& commit) {
   const auto update = [&] { return updated(plan, commit); };
   const std::size_t json_bytes = plan.before->text.size() + commit.request_bytes;
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, json_bytes, update));
+  if (plan.after) CO_TRY(co_await check_move(plan));
   co_return plan;
 }
 
@@ -101,7 +116,25 @@ Task<Plan> Planner::plan_staged(const TableCommit& commit) {
   const auto build = [&] { return shared(documents_, TableMetadata::create_from_updates(*commit.updates, values)); };
   Plan plan{.name = commit.name};
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, commit.request_bytes, build));
+  if (plan.after->location() == values.location) co_return plan;
+  CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
+  CO_TRY(co_await locations_.redeem(claim));
   co_return plan;
+}
+
+Result<LocationRights::Claim> Planner::claim_of(const Plan& plan) const {
+  TRY_LET(std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
+  return LocationRights::Claim{plan.name, std::move(prefix), std::string(plan.after->uuid())};
+}
+
+Task<> Planner::check_move(const Plan& plan) {
+  CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
+  CO_TRY_LET(const std::string previous, key_prefix(caller_.warehouse.name, plan.before->location()));
+  if (claim.prefix == previous) co_return Unit{};
+  // Compaction copies the table's rows into the new location.
+  const KeyUse rows{.action = "s3:GetObject", .key = previous, .is_prefix = true, .table = &plan.name};
+  if (plan.after->table) CO_TRY(co_await caller_.may(rows));
+  co_return co_await locations_.check_new(claim);
 }
 
 Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& commit) const {
@@ -120,7 +153,8 @@ Task<> Planner::read_registered(Plan& plan) {
     co_return invalid("The metadata file {} is outside the warehouse s3://{}/", plan.file_location,
                       caller_.warehouse.name);
   }
-  CO_TRY(caller_.may("s3:GetObject", *key));
+  const KeyUse file{.action = "s3:GetObject", .key = *key};
+  CO_TRY(co_await caller_.may(file));
   // The pin names the version found first, so an overwrite during the read fails the registration.
   const auto found = co_await store_.find(caller_.warehouse.id, *key);
   if (found.code() == Errc::no_such_key) co_return invalid("The metadata file does not exist: {}", plan.file_location);
@@ -128,7 +162,7 @@ Task<> Planner::read_registered(Plan& plan) {
   plan.file = metadata::PinnedFile{std::string(*key), found->object.order};
   CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key));
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
-  co_return caller_.may("s3:GetObject", prefix);
+  co_return co_await check_controls(caller_, prefix);
 }
 
 Task<bool> Planner::has_other_format(const Document& document) {

@@ -5,15 +5,16 @@
 
 #include "documents.h"
 #include "firn/iceberg/catalog.h"
+#include "location_rights.h"
 #include "publisher.h"
 
 namespace firn::iceberg {
 
-/// Reads the current state of a table and works out what a request makes of it. Changes nothing.
+/// Reads the current state of a table and works out what a request makes of it. Changes no table.
 class Planner {
  public:
   Planner(Runtime& runtime, objects::Store& store, Documents& documents, const Caller& caller)
-      : runtime_(runtime), store_(store), documents_(documents), caller_(caller) {}
+      : runtime_(runtime), store_(store), documents_(documents), caller_(caller), locations_(store, caller) {}
 
   Task<Plan> plan(const TableCreation& creation);
   Task<Plan> plan(const TableRegistration& registration);
@@ -32,11 +33,14 @@ class Planner {
   Task<Plan> plan_staged(const TableCommit& commit);
   Result<SharedDocument> updated(const Plan& plan, const TableCommit& commit) const;
   Task<> read_registered(Plan& plan);
+  Result<LocationRights::Claim> claim_of(const Plan& plan) const;
+  Task<> check_move(const Plan& plan);
 
   Runtime& runtime_;
   objects::Store& store_;
   Documents& documents_;
   const Caller& caller_;
+  LocationRights locations_;
 };
 
 }  // namespace firn::iceberg

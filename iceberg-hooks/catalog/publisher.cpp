@@ -39,8 +39,7 @@ Task<std::vector<Loaded>> Publisher::publish(const std::vector<Plan>& plans) {
     if (!plans[i].after) continue;
     results_[i].version = *revision;
     documents_.keep(results_[i]);
-    const std::vector<std::string> expired = expired_metadata_files(plans[i]);
-    (void)co_await remove(expired);
+    (void)co_await remove_expired(plans[i]);
   }
   co_return std::move(results_);
 }
@@ -82,19 +81,16 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   MetadataFile file{plan.file_location, plan.file ? plan.file->key : std::string()};
   if (!plan.file) {
     CO_TRY_LET(file, next_metadata_file(warehouse, *plan.after, plan.registers ? plan.file_location : previous));
-    CO_TRY(caller_.may("s3:PutObject", file.key));
+    const KeyUse elsewhere{.action = "s3:PutObject", .key = file.key};
+    if (!file.key.starts_with(*change.pointer.location)) CO_TRY(co_await caller_.may(elsewhere));
   }
   change.pointer.metadata_location = file.location;
 
+  if (plan.after->table && (!plan.registers || plan.checks_files)) CO_TRY(co_await pin_files(plan, change));
   if (plan.registers) {
     change.needs_pinning = plan.kind == metadata::TableKind::table;
     change.unsettle = change.needs_pinning && plan.row;
     change.guard_off = plan.guard_off;
-  } else if (plan.after->table) {
-    const Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr,
-                              .after = &*plan.after->table,
-                              .may_read = [this](std::string_view key) { return caller_.may("s3:GetObject", key); }};
-    CO_TRY(co_await pins_.prepare(caller_.warehouse, commit, change));
   }
   if (plan.file) {
     change.pins.push_back(*plan.file);
@@ -104,6 +100,18 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   }
   if (const auto key = key_in(warehouse, previous); key && *key != file.key) change.unpin.emplace_back(*key);
   co_return change;
+}
+
+Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
+  const std::string location = *change.pointer.location;
+  Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr, .after = &*plan.after->table};
+  if (caller_.authorize) {
+    commit.may_read = [&](std::string_view key) {
+      const metadata::TableName* table = key.starts_with(location) ? &plan.name : nullptr;
+      return caller_.authorize({.action = "s3:GetObject", .key = key, .table = table});
+    };
+  }
+  co_return co_await pins_.prepare(caller_.warehouse, commit, change);
 }
 
 Task<metadata::PinnedFile> Publisher::write(const std::string& key, const Document& document) {
@@ -131,11 +139,19 @@ std::vector<std::string> Publisher::expired_metadata_files(const Plan& plan) con
     // A registered log can name any file.
     const bool own = key && plan.row->pointer.location && key->starts_with(*plan.row->pointer.location) &&
                      key->ends_with(".metadata.json");
-    if (own && !kept.contains(path) && keys.size() < kExpiredFilesMax && caller_.may("s3:DeleteObject", *key)) {
-      keys.emplace_back(*key);
-    }
+    if (own && !kept.contains(path) && keys.size() < kExpiredFilesMax) keys.emplace_back(*key);
   }
   return keys;
+}
+
+Task<> Publisher::remove_expired(const Plan& plan) {
+  std::vector<std::string> keys;
+  for (const std::string& key : expired_metadata_files(plan)) {
+    const KeyUse use{.action = "s3:DeleteObject", .key = key, .table = &plan.name};
+    const Result<> allowed = co_await caller_.may(use);
+    if (allowed) keys.push_back(key);
+  }
+  co_return co_await remove(keys);
 }
 
 /// Only the commits of table jobs have a fence.

@@ -18,6 +18,8 @@ struct Plan {
   SharedDocument after;                ///< Null: the table only has to be unchanged.
 
   bool registers = false;  ///< The table's files are pinned in the background.
+  bool checks_files =
+      false;  ///< Of a registration: the caller's right to each file is checked, and it is pinned, first.
   bool guard_off = false;
   /// Set if `after` is the content of an existing file, so that none is written.
   std::optional<metadata::PinnedFile> file;
@@ -36,8 +38,10 @@ class Publisher {
  private:
   Task<metadata::Revision> write_and_swap(const std::vector<Plan>& plans);
   Task<metadata::TableChange> prepare(const Plan& plan);
+  Task<> pin_files(const Plan& plan, metadata::TableChange& change);
   Task<metadata::PinnedFile> write(const std::string& key, const Document& document);
   std::vector<std::string> expired_metadata_files(const Plan& plan) const;
+  Task<> remove_expired(const Plan& plan);
   metadata::Cause cause() const;
   Task<> discard_written();
   Task<> remove(const std::vector<std::string>& keys);

@@ -48,10 +48,6 @@ bool FileWalk::first_visit(Kind kind, std::string_view key) {
   return visited_.insert(sha256(as_bytes(tagged)).substr(0, kDigestBytes)).second;
 }
 
-Result<> FileWalk::check_right(std::string_view key) const {
-  return options_.may_read ? options_.may_read(key) : Result<>();
-}
-
 Result<> FileWalk::tolerate(Error failure) {
   if (!options_.tolerate_damage || !is_damage(failure)) return failure;
   if (!damage_) damage_ = std::move(failure);
@@ -84,7 +80,7 @@ Task<> FileWalk::exclude_manifests(const SnapshotFiles& snapshot) {
 Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
   const auto list = files_.key_of(snapshot.manifest_list);
   if (list && !snapshot.encrypted && !first_visit(Kind::manifest_list, *list)) co_return Unit{};
-  if (list) CO_TRY(check_right(*list));
+  if (list && options_.may_read) CO_TRY(co_await options_.may_read(*list));
   auto manifests = co_await manifests_of(files_, snapshot);
   if (!manifests) {
     CO_TRY(tolerate(manifests.error()));
@@ -98,7 +94,7 @@ Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
 }
 
 Task<> FileWalk::visit_manifest(const NamedFile& manifest) {
-  CO_TRY(check_right(manifest.key));
+  if (options_.may_read) CO_TRY(co_await options_.may_read(manifest.key));
   std::optional<VersionOrder> order;
   if (!manifest.encrypted) {
     const WarehouseFiles::Batch forward = std::bind_front(&FileWalk::report_all, this);
@@ -112,7 +108,7 @@ Task<> FileWalk::visit_manifest(const NamedFile& manifest) {
 Task<> FileWalk::visit_path(std::string_view path) {
   const auto key = files_.key_of(path);
   if (!key) co_return Unit{};
-  CO_TRY(check_right(*key));
+  if (options_.may_read) CO_TRY(co_await options_.may_read(*key));
   co_return co_await report(std::string(*key), std::nullopt);
 }
 
@@ -134,7 +130,7 @@ Task<> FileWalk::report(std::string key, std::optional<VersionOrder> order) {
 Task<> FileWalk::report_all(std::vector<NamedFile> files) {
   std::vector<metadata::PinnedFile> pinned;
   for (NamedFile& file : files) {
-    CO_TRY(check_right(file.key));
+    if (options_.may_read) CO_TRY(co_await options_.may_read(file.key));
     saw_position_deletes_ = saw_position_deletes_ || file.adds_position_deletes;
     pinned.push_back({std::move(file.key)});
   }

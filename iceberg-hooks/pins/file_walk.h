@@ -30,7 +30,7 @@ class FileWalk {
   using Sink = std::function<Task<>(std::vector<metadata::PinnedFile>)>;
   struct Options {
     /// Called for each file before it is read or reported. May be empty.
-    std::function<Result<>(std::string_view key)> may_read;
+    std::function<Task<>(std::string_view key)> may_read;
     /// Continues past missing and malformed files, and keeps the first such error in `damage()`.
     bool tolerate_damage = false;
   };
@@ -53,7 +53,6 @@ class FileWalk {
   using Kind = WarehouseFiles::Kind;
 
   bool first_visit(Kind kind, std::string_view key);
-  Result<> check_right(std::string_view key) const;
   Result<> tolerate(Error failure);
   Task<> visit_manifest(const NamedFile& manifest);
   Task<> report(std::string key, std::optional<VersionOrder> order);

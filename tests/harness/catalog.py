@@ -23,7 +23,12 @@ def oauth_settings(server):
 
 
 def s3_keys(server):
-    return {"s3.access-key-id": server.access_key, "s3.secret-access-key": server.secret_key}
+    """Without the header, PyIceberg asks for vended credentials and prefers them."""
+    return {
+        "s3.access-key-id": server.access_key,
+        "s3.secret-access-key": server.secret_key,
+        "header.X-Iceberg-Access-Delegation": "none",
+    }
 
 
 def pyiceberg_catalog(server, warehouse, settings=None):
@@ -89,21 +94,26 @@ def failure(response):
 class Rest:
     """Requests to one warehouse with a bearer token, and without retries. Not for several threads."""
 
-    def __init__(self, server, warehouse):
+    def __init__(self, server, warehouse, caller=None):
+        """`caller` is a bearer token or has an access key. The default is the server's root key."""
         self.warehouse = warehouse
         self.base = f"{catalog_uri(server)}/v1"
         self.session = requests.Session()
         self.session.trust_env = False
+        token = caller if isinstance(caller, str) else self.token_for(caller or server)
+        self.session.headers["Authorization"] = f"Bearer {token}"
+
+    def token_for(self, caller):
         granted = self.session.post(
             f"{self.base}/oauth/tokens",
             timeout=60,
             data={
                 "grant_type": "client_credentials",
-                "client_id": server.access_key,
-                "client_secret": server.secret_key,
+                "client_id": caller.access_key,
+                "client_secret": caller.secret_key,
             },
         )
-        self.session.headers["Authorization"] = f"Bearer {granted.json()['access_token']}"
+        return granted.json()["access_token"]
 
     def send(self, method, path, body=None, **options):
         return self.session.request(method, f"{self.base}/{self.warehouse}/{path}", json=body, timeout=90, **options)

@@ -4,12 +4,44 @@
 #include <cctype>
 
 #include "firn/base/try.h"
+#include "firn/identity/decision.h"
 
 namespace firn::iceberg {
 
-Result<> Call::authorize(std::string_view table_action, const metadata::TableName& table) const {
-  const std::string resource = resource_name(table);
-  return request.authorize(table_action, {caller.warehouse.name, resource});
+Task<> Call::authorize(std::string_view table_action, const metadata::TableName& table) const {
+  const std::string path = resource_name(table);
+  const gateway::Resource resource{.bucket = caller.warehouse.name, .name = path};
+  co_return co_await request.access->check(table_action, resource);
+}
+
+Task<bool> Call::is_allowed(std::string_view table_action, const metadata::TableName& table) const {
+  const Result<> allowed = co_await authorize(table_action, table);
+  if (!allowed && allowed.code() != Errc::access_denied) co_return allowed.error();
+  co_return allowed.has_value();
+}
+
+Task<> Call::authorize_key(KeyUse use) const {
+  gateway::TextPairs context;
+  gateway::Resource resource{.bucket = caller.warehouse.name, .name = use.key, .context = &context};
+  if (use.action == "s3:ListBucket") {
+    resource.name = {};
+    context.emplace_back("s3:prefix", use.key);
+  } else if (use.is_prefix) {
+    context.emplace_back(identity::kEveryKeyBelow, "true");
+  }
+  if (use.table) context.emplace_back(identity::kTableOfKey, table_arn(*use.table));
+  // The external authoriser has allowed the commit, and is not asked again for each of the table's own files.
+  if (use.table && !use.is_prefix && request.access->check_policies(use.action, resource)) co_return Unit{};
+  const Result<> allowed = co_await request.access->check(use.action, resource);
+  if (allowed.code() != Errc::access_denied) co_return allowed;
+  co_return client_error(Errc::access_denied, fmt::format("The request needs {} on s3://{}/{}{}", use.action,
+                                                          resource.bucket, use.key, use.is_prefix ? "*" : ""));
+}
+
+std::string Call::table_arn(const metadata::TableName& table) const {
+  std::string arn;
+  identity::append_resource_arn(arn, "s3tables:", caller.warehouse.name, resource_name(table));
+  return arn;
 }
 
 Response json_response(const json::object& body) {
@@ -61,7 +93,8 @@ std::string encode_name(std::string_view name) {
 std::string resource_name(const metadata::TableName& name) {
   std::string resource;
   for (const std::string& level : name.levels) resource += (resource.empty() ? "" : ".") + encode_name(level);
-  return name.name.empty() ? resource : resource + '/' + encode_name(name.name);
+  if (resource.empty()) return resource;
+  return name.name.empty() ? "namespace/" + resource : "table/" + resource + '/' + encode_name(name.name);
 }
 
 }  // namespace firn::iceberg

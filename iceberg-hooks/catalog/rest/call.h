@@ -11,7 +11,7 @@ namespace firn::iceberg {
 
 using Response = gateway::ServiceResponse;
 
-/// One routed, authorised request, as its handler sees it.
+/// One routed request, as its handler sees it.
 struct Call {
   Runtime& runtime;
   metadata::Client& client;
@@ -25,8 +25,12 @@ struct Call {
   metadata::TableName name;  ///< As far as the path has it.
   json::object body;
 
-  /// Checks the caller's right to a table that the body names.
-  Result<> authorize(std::string_view table_action, const metadata::TableName& table) const;
+  /// Checks the caller's right to a table, a namespace, or with an empty name the warehouse.
+  Task<> authorize(std::string_view table_action, const metadata::TableName& table) const;
+  /// The same, with a denial as false.
+  Task<bool> is_allowed(std::string_view table_action, const metadata::TableName& table) const;
+  Task<> authorize_key(KeyUse use) const;
+  std::string table_arn(const metadata::TableName& table) const;
 };
 
 Response json_response(const json::object& body);
@@ -41,7 +45,8 @@ Result<metadata::TableName> identifier_in(const json::object& holder, std::strin
 
 /// Percent-encodes all but letters, digits, '-' and '_'.
 std::string encode_name(std::string_view name);
-/// The name that the authoriser sees: "level.level/table", each part encoded.
+/// The name that the authoriser sees: "namespace/LEVEL.LEVEL", "table/LEVEL.LEVEL/NAME" or nothing. Each level
+/// and name is encoded.
 std::string resource_name(const metadata::TableName& name);
 
 }  // namespace firn::iceberg

@@ -3,6 +3,8 @@
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/iceberg/s3_path.h"
+#include "location_rights.h"
 #include "locations.h"
 #include "rest/handlers.h"
 
@@ -66,13 +68,20 @@ Task<Response> list(Call& call, NameQuery& query, std::string_view member) {
   co_return json_response(body);
 }
 
+/// The tables of a namespace get folders in its location, so only a caller who controls a prefix may direct them there.
+Task<> check_location(const Call& call, const Properties& properties) {
+  const std::string& warehouse = call.caller.warehouse.name;
+  const auto location = properties.find("location");
+  if (location == properties.end() || !key_in(warehouse, location->second)) co_return Unit{};
+  if (location->second == default_namespace_location(warehouse, call.name.levels)) co_return Unit{};
+  CO_TRY_LET(const std::string prefix, key_prefix(warehouse, location->second));
+  co_return co_await check_controls(call.caller, prefix);
+}
+
 }  // namespace
 
 Task<Response> list_namespaces(Call& call) {
-  NameQuery query;
-  if (const std::string* parent = call.request.parameter("parent"); parent && !parent->empty()) {
-    CO_TRY_LET(query.parent, split_namespace(*parent));
-  }
+  NameQuery query{.parent = call.name.levels};
   co_return co_await list(call, query, "namespaces");
 }
 
@@ -81,17 +90,20 @@ Task<Response> list_tables(Call& call) {
   co_return co_await list(call, query, "identifiers");
 }
 
-Task<Response> create_namespace(Call& call) {
+Task<> admit_namespace(Call& call) {
   CO_TRY_LET(call.name.levels, namespace_in(call.body));
-  CO_TRY(call.authorize(call.action, call.name));
+  co_return co_await call.authorize(call.action, call.name);
+}
+
+Task<Response> create_namespace(Call& call) {
   const Properties properties = properties_in(call.body, "properties");
+  CO_TRY(co_await check_location(call, properties));
   CO_TRY(co_await iceberg::create_namespace(call.client, call.caller, call.name.levels, properties));
   co_return namespace_response(call.name.levels, properties);
 }
 
 Task<Response> replay_create_namespace(Call& call, std::string_view) {
-  CO_TRY_LET(const auto levels, namespace_in(call.body));
-  co_return namespace_response(levels, properties_in(call.body, "properties"));
+  co_return namespace_response(call.name.levels, properties_in(call.body, "properties"));
 }
 
 Task<Response> load_namespace(Call& call) {
@@ -109,6 +121,7 @@ Task<Response> namespace_exists(Call& call) {
 Task<Response> update_properties(Call& call) {
   PropertyChanges changes{.updates = properties_in(call.body, "updates")};
   for (const json::value& name : items(call.body, "removals")) changes.removals.emplace_back(name.as_string());
+  CO_TRY(co_await check_location(call, changes.updates));
   CO_TRY_LET(const std::string existed, co_await update_namespace(call.client, call.caller, call.name.levels, changes));
   co_return co_await replay_update_properties(call, existed);
 }

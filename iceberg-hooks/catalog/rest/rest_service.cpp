@@ -48,7 +48,8 @@ struct Route {
   std::string_view action;     ///< Empty for the token route, which checks a secret itself.
   Handler handler;
   Body body = {};
-  Replay replay = nullptr;  ///< Set if the route honours Idempotency-Key.
+  Replay replay = nullptr;           ///< Set if the route honours Idempotency-Key.
+  Task<> (*admit)(Call&) = nullptr;  ///< Set if the body names the resource. It replaces the gateway's check.
 };
 
 Task<Response> get_config(Call& call);
@@ -62,7 +63,8 @@ constexpr auto kRoutes = std::to_array<Route>({
 
     {"GET", "/v1/{prefix}/namespaces", "IcebergListNamespaces", "s3tables:ListNamespaces", list_namespaces},
     {"POST", "/v1/{prefix}/namespaces", "IcebergCreateNamespace",
-     "s3tables:CreateNamespace", create_namespace, {kSmallBytes, kNamespaceMembers}, replay_create_namespace},
+     "s3tables:CreateNamespace", create_namespace, {kSmallBytes, kNamespaceMembers}, replay_create_namespace,
+     admit_namespace},
     {"GET", "/v1/{prefix}/namespaces/{namespace}", "IcebergLoadNamespace", "s3tables:GetNamespace", load_namespace},
     {"HEAD", "/v1/{prefix}/namespaces/{namespace}", "IcebergNamespaceExists", "s3tables:GetNamespace", namespace_exists},
     {"DELETE", "/v1/{prefix}/namespaces/{namespace}", "IcebergDropNamespace",
@@ -72,9 +74,9 @@ constexpr auto kRoutes = std::to_array<Route>({
 
     {"GET", "/v1/{prefix}/namespaces/{namespace}/tables", "IcebergListTables", "s3tables:ListTables", list_tables},
     {"POST", "/v1/{prefix}/namespaces/{namespace}/tables", "IcebergCreateTable",
-     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table},
+     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table, admit_table},
     {"POST", "/v1/{prefix}/namespaces/{namespace}/register", "IcebergRegisterTable",
-     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table},
+     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table, admit_table},
     {"GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergLoadTable",
      "s3tables:GetTableMetadataLocation", load_table},
     {"HEAD", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "IcebergTableExists",
@@ -87,16 +89,19 @@ constexpr auto kRoutes = std::to_array<Route>({
      "s3tables:GetTable", report_metrics, {kSmallBytes, kReportMembers}},
     {"POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", "IcebergSignRequest",
      "s3tables:GetTableData", sign_request, {kSignBytes, kSignMembers}},
+    {"GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials", "IcebergLoadCredentials",
+     "s3tables:GetTableData", load_credentials},
     {"POST", "/v1/{prefix}/tables/rename", "IcebergRenameTable",
-     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content},
+     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content, admit_rename},
     {"POST", "/v1/{prefix}/transactions/commit", "IcebergCommitTransaction",
-     "s3tables:UpdateTableMetadataLocation", commit_transaction, {kLargeBytes, kTransactionMembers}, replay_no_content},
+     "s3tables:UpdateTableMetadataLocation", commit_transaction, {kLargeBytes, kTransactionMembers}, replay_no_content,
+     admit_transaction},
 
     {"GET", "/v1/{prefix}/namespaces/{namespace}/views", "IcebergListViews", "s3tables:ListTables", list_tables},
     {"POST", "/v1/{prefix}/namespaces/{namespace}/views", "IcebergCreateView",
-     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table},
+     "s3tables:CreateTable", create_table, {kLargeBytes, kCreateMembers}, replay_table, admit_table},
     {"POST", "/v1/{prefix}/namespaces/{namespace}/register-view", "IcebergRegisterView",
-     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table},
+     "s3tables:CreateTable", register_table, {kSmallBytes, kRegisterMembers}, replay_table, admit_table},
     {"GET", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergLoadView",
      "s3tables:GetTableMetadataLocation", load_table},
     {"HEAD", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergViewExists", "s3tables:GetTable", table_exists},
@@ -105,7 +110,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"DELETE", "/v1/{prefix}/namespaces/{namespace}/views/{view}", "IcebergDropView",
      "s3tables:DeleteTable", drop_table, {}, replay_no_content},
     {"POST", "/v1/{prefix}/views/rename", "IcebergRenameView",
-     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content},
+     "s3tables:RenameTable", rename_table, {kSmallBytes}, replay_no_content, admit_rename},
 });
 // clang-format on
 
@@ -135,7 +140,10 @@ std::optional<PathValues> match(std::string_view pattern, const std::vector<std:
   return pattern.empty() ? std::optional(values) : std::nullopt;
 }
 
-Result<metadata::TableName> name_in(const PathValues& values) {
+Result<metadata::TableName> name_in(const Route& route, const gateway::ServiceRequest& request) {
+  PathValues values = *match(route.path, request.segments);
+  const std::string* parent = route.handler == list_namespaces ? request.parameter("parent") : nullptr;
+  if (parent && !parent->empty()) values.levels = *parent;
   metadata::TableName name{.name = std::string(values.name.value_or(""))};
   if (!values.levels) return name;
   TRY_LET(name.levels, split_namespace(*values.levels));
@@ -201,8 +209,9 @@ Result<gateway::ServiceRoute> RestService::route(const gateway::ServiceRequest& 
                                 .bucket = std::string(values->warehouse),
                                 .body_bytes_max = route.body.bytes_max,
                                 .is_public = route.action.empty(),
-                                .index = index};
-    TRY_LET(const metadata::TableName name, rest::name_in(*values));
+                                .index = index,
+                                .handler_authorizes = route.admit != nullptr};
+    TRY_LET(const metadata::TableName name, rest::name_in(route, request));
     found.name = resource_name(name);
     if (route.handler == rest::get_config) {
       TRY_LET(found.bucket, rest::requested_warehouse(request));
@@ -222,15 +231,14 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   CO_TRY_LET(call.caller.warehouse, co_await store_.find_bucket(route.bucket));
   // Exactly the routes that change the catalog have a `replay`.
   if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));
-  call.caller.authorize = [&](std::string_view action, std::string_view key) {
-    return request.authorize(action, {route.bucket, key});
-  };
+  call.caller.authorize = [&call](KeyUse use) { return call.authorize_key(use); };
   if (row.path.find("view") != std::string_view::npos) call.kind = metadata::TableKind::view;
-  CO_TRY_LET(call.name, rest::name_in(*rest::match(row.path, request.segments)));
+  CO_TRY_LET(call.name, rest::name_in(row, request));
   if (row.body.bytes_max > 0) {
     const auto parse = [&] { return rest::parse_body(row, request.body); };
     CO_TRY_LET(call.body, co_await offload<json::object>(runtime_, request.body.size(), parse));
   }
+  if (row.admit) CO_TRY(co_await row.admit(call));
   const std::string* key = request.header("idempotency-key");
   if (key && row.replay) co_return co_await rest::run_once(call, *key, row.handler, row.replay);
   co_return co_await row.handler(call);

@@ -1,3 +1,4 @@
+#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/json/serialize.hpp>
 
@@ -8,20 +9,27 @@
 namespace firn::iceberg::rest {
 namespace {
 
+/// A rename must not give its caller any of these.
+constexpr auto kTableActions = std::to_array<std::string_view>(
+    {"s3tables:GetTableData", "s3tables:PutTableData", "s3tables:GetTableMetadataLocation",
+     "s3tables:UpdateTableMetadataLocation", "s3tables:DeleteTable"});
+
 /// Identifies the response body: the version, and the two request options that shape the body.
 std::string entity_tag(const Call& call, metadata::TableId id, metadata::Revision version, bool refs_only) {
   return fmt::format("\"{}-{:x}{}{}\"", to_string(id), version, refs_only ? "-refs" : "",
-                     signing_config(call).empty() ? "" : "-signed");
+                     delegation_of(call) == Delegation::signing ? "-signed" : "");
 }
 
-Task<Response> table_response(Call& call, const Loaded& loaded, bool refs_only = false) {
+Task<Response> table_response(Call& call, const Loaded& loaded, Delegation delegation, bool refs_only = false) {
+  CO_TRY_LET(const json::object access, co_await storage_access(call, loaded, delegation));
   const Document& document = *loaded.document;
   const auto render = [&]() -> Result<std::string> {
-    std::string body = "{";
+    std::string body = json::serialize(access);
+    body.back() = ',';
     if (!loaded.metadata_location.empty()) {
       body += fmt::format("\"metadata-location\":{},", json::serialize(json::string(loaded.metadata_location)));
     }
-    body += fmt::format("\"config\":{},\"metadata\":", json::serialize(signing_config(call)));
+    body += "\"metadata\":";
     if (refs_only) return body + document.table->serialize_referenced() + '}';
     body.reserve(body.size() + document.text.size() + 1);
     body.append(document.text).push_back('}');
@@ -29,7 +37,9 @@ Task<Response> table_response(Call& call, const Loaded& loaded, bool refs_only =
   };
   Response response;
   response.headers.emplace_back("Content-Type", "application/json");
-  if (document.table && loaded.version != metadata::kAbsent) {
+  if (delegation == Delegation::credentials) {
+    response.headers.emplace_back("Cache-Control", "no-store");
+  } else if (document.table && loaded.version != metadata::kAbsent) {
     response.headers.emplace_back("ETag", entity_tag(call, loaded.id, loaded.version, refs_only));
   }
   // A plain copy costs about a fiftieth of serializing.
@@ -38,41 +48,48 @@ Task<Response> table_response(Call& call, const Loaded& loaded, bool refs_only =
   co_return response;
 }
 
-/// Completes `call.name` from the body of a creation or registration.
-Result<> read_new_name(Call& call) {
-  call.name.name = text(call.body, "name");
-  TRY(check_name(call.name));
-  return call.authorize(call.action, call.name);
-}
-
 Result<TableCommit> commit_in(const Call& call, const json::object& request, metadata::TableName name) {
   // A table commit without requirements would overwrite concurrent ones, so they must be stated, even if empty.
   TRY(check_shape(request, "commit",
                   {{"requirements", Shape::object_list, call.kind == metadata::TableKind::table},
                    {"updates", Shape::object_list}}));
-  TableCommit commit{call.kind, std::move(name), &items(request, "requirements"), &items(request, "updates"),
+  return TableCommit{call.kind, std::move(name), &items(request, "requirements"), &items(request, "updates"),
                      call.request.body.size()};
-  TRY(call.authorize(commit.creates() ? "s3tables:CreateTable" : call.action, commit.name));
-  return commit;
+}
+
+Result<std::vector<TableCommit>> transaction_in(const Call& call) {
+  std::vector<TableCommit> commits;
+  for (const json::value& change : items(call.body, "table-changes")) {
+    TRY_LET(metadata::TableName name, identifier_in(change.as_object(), "identifier"));
+    TRY_LET(TableCommit commit, commit_in(call, change.as_object(), std::move(name)));
+    commits.push_back(std::move(commit));
+    if (commits.size() > metadata::kTableChangesMax) break;  // The catalog rejects it.
+  }
+  return commits;
 }
 
 }  // namespace
 
+Task<> admit_table(Call& call) {
+  call.name.name = text(call.body, "name");
+  CO_TRY(check_name(call.name));
+  co_return co_await call.authorize(call.action, call.name);
+}
+
 Task<Response> create_table(Call& call) {
-  CO_TRY(read_new_name(call));
   const TableCreation creation{call.kind, call.name, &call.body, call.request.body.size(),
                                call.kind == metadata::TableKind::table && flag(call.body, "stage-create")};
   CO_TRY_LET(const Loaded created, co_await call.catalog.create(call.caller, creation));
-  co_return co_await table_response(call, created);
+  co_return co_await table_response(call, created, delegation_of(call));
 }
 
 Task<Response> register_table(Call& call) {
-  CO_TRY(read_new_name(call));
-  const TableRegistration registration{call.kind, call.name, std::string(text(call.body, "metadata-location")),
-                                       flag(call.body, "overwrite")};
-  if (registration.overwrite) CO_TRY(call.authorize("s3tables:UpdateTableMetadataLocation", call.name));
+  TableRegistration registration{call.kind, call.name, std::string(text(call.body, "metadata-location")),
+                                 flag(call.body, "overwrite")};
+  if (registration.overwrite) CO_TRY(co_await call.authorize("s3tables:UpdateTableMetadataLocation", call.name));
+  CO_TRY_LET(registration.by_administrator, co_await call.is_allowed("firn:SetTableGuard", call.name));
   CO_TRY_LET(const Loaded registered, co_await call.catalog.register_table(call.caller, registration));
-  co_return co_await table_response(call, registered);
+  co_return co_await table_response(call, registered, delegation_of(call));
 }
 
 Task<Response> load_table(Call& call) {
@@ -81,7 +98,9 @@ Task<Response> load_table(Call& call) {
   if (snapshots && !refs_only && !boost::algorithm::iequals(*snapshots, "all")) {
     co_return invalid("The parameter snapshots must be all or refs");
   }
-  if (const std::string* known = call.request.header("if-none-match")) {
+  const Delegation delegation = delegation_of(call);
+  // A response of 304 would leave the client with credentials that expire.
+  if (const std::string* known = call.request.header("if-none-match"); known && delegation != Delegation::credentials) {
     CO_TRY_LET(const metadata::Table row, co_await call.catalog.find(call.caller, call.kind, call.name));
     const std::string tag = entity_tag(call, row.id, row.version, refs_only);
     if (*known == "*" || known->find(tag) != std::string::npos) {
@@ -91,7 +110,7 @@ Task<Response> load_table(Call& call) {
     }
   }
   CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, call.kind, call.name));
-  co_return co_await table_response(call, loaded, refs_only && loaded.document->table);
+  co_return co_await table_response(call, loaded, delegation, refs_only && loaded.document->table);
 }
 
 Task<Response> table_exists(Call& call) {
@@ -102,36 +121,57 @@ Task<Response> table_exists(Call& call) {
 Task<Response> commit_table(Call& call) {
   std::vector<TableCommit> commits(1);
   CO_TRY_LET(commits.front(), commit_in(call, call.body, call.name));
+  if (commits.front().creates()) CO_TRY(co_await call.authorize("s3tables:CreateTable", call.name));
   CO_TRY_LET(const std::vector<Loaded> committed, co_await call.catalog.commit(call.caller, commits));
-  co_return co_await table_response(call, committed.front());
+  co_return co_await table_response(call, committed.front(), Delegation::none);
 }
 
 /// Returns the table's current state, as the specification allows. The table may have been renamed since.
 Task<Response> replay_table(Call& call, std::string_view detail) {
   metadata::TableId id;
   if (!parse(detail, id)) co_return error(Errc::corrupt, "an idempotency record has no table id");
-  if (call.name.name.empty()) call.name.name = text(call.body, "name");
   CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, id));
-  co_return co_await table_response(call, loaded);
+  const metadata::GetTableById query{call.caller.warehouse.id, id};
+  CO_TRY_LET(const metadata::Table row, co_await call.client.read(query));
+  if (row.name != call.name) CO_TRY(co_await call.authorize("s3tables:GetTableMetadataLocation", row.name));
+  call.name = row.name;
+  const bool created = call.action == "s3tables:CreateTable";
+  co_return co_await table_response(call, loaded, created ? delegation_of(call) : Delegation::none);
+}
+
+Task<> admit_transaction(Call& call) {
+  CO_TRY_LET(const std::vector<TableCommit> commits, transaction_in(call));
+  if (commits.empty()) co_return co_await call.authorize("s3tables:GetTableBucket", call.name);
+  for (const TableCommit& commit : commits) {
+    CO_TRY(co_await call.authorize(call.action, commit.name));
+    if (commit.creates()) CO_TRY(co_await call.authorize("s3tables:CreateTable", commit.name));
+  }
+  co_return Unit{};
 }
 
 Task<Response> commit_transaction(Call& call) {
-  std::vector<TableCommit> commits;
-  for (const json::value& change : items(call.body, "table-changes")) {
-    CO_TRY_LET(metadata::TableName name, identifier_in(change.as_object(), "identifier"));
-    CO_TRY_LET(TableCommit commit, commit_in(call, change.as_object(), std::move(name)));
-    commits.push_back(std::move(commit));
-    if (commits.size() > metadata::kTableChangesMax) break;  // The catalog rejects it.
-  }
+  CO_TRY_LET(const std::vector<TableCommit> commits, transaction_in(call));
   if (!commits.empty()) CO_TRY(co_await call.catalog.commit(call.caller, commits));
   co_return no_content();
+}
+
+Task<> admit_rename(Call& call) {
+  CO_TRY_LET(const metadata::TableName source, identifier_in(call.body, "source"));
+  CO_TRY_LET(const metadata::TableName target, identifier_in(call.body, "destination"));
+  CO_TRY(co_await call.authorize(call.action, source));
+  CO_TRY(co_await call.authorize("s3tables:CreateTable", target));
+  for (const std::string_view action : kTableActions) {
+    CO_TRY_LET(const bool held, co_await call.is_allowed(action, source));
+    if (held) continue;
+    CO_TRY_LET(const bool gained, co_await call.is_allowed(action, target));
+    if (gained) co_return client_error(Errc::access_denied, fmt::format("The rename would give you {}", action));
+  }
+  co_return Unit{};
 }
 
 Task<Response> rename_table(Call& call) {
   CO_TRY_LET(const metadata::TableName source, identifier_in(call.body, "source"));
   CO_TRY_LET(const metadata::TableName target, identifier_in(call.body, "destination"));
-  CO_TRY(call.authorize(call.action, source));
-  CO_TRY(call.authorize("s3tables:CreateTable", target));
   CO_TRY(co_await call.catalog.rename(call.caller, call.kind, source, target));
   co_return no_content();
 }

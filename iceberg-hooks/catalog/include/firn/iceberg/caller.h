@@ -10,12 +10,19 @@
 
 namespace firn::iceberg {
 
+/// An S3 action on a key of the warehouse.
+struct KeyUse {
+  std::string_view action, key;
+  bool is_prefix = false;  ///< The action applies to every key that begins with `key`, which is empty or ends in '/'.
+  /// The table whose location holds the key. Rights to its data then count, unless a statement denies the S3 action.
+  const metadata::TableName* table = nullptr;
+};
+
 /// On whose behalf, and in which warehouse, the catalog acts.
 struct Caller {
   metadata::Bucket warehouse;
-  /// Checks an S3 action on a key of the warehouse: the catalog reads, writes and deletes only what the caller could.
-  /// May be called from any thread. Empty: everything is allowed.
-  std::function<Result<>(std::string_view action, std::string_view key)> authorize;
+  /// The catalog reads, writes and deletes only what the caller could. Empty: everything is allowed.
+  std::function<Task<>(KeyUse)> authorize;
   /// With a key, a change stores `outcome`, followed by a detail that its function documents. If the key is already
   /// stored, nothing changes and the function fails with Errc::already_exists.
   metadata::Idempotency idempotency;
@@ -23,9 +30,7 @@ struct Caller {
   /// with Errc::ambiguous whenever they may have been applied.
   std::optional<metadata::EntryFence> fence;
 
-  Result<> may(std::string_view action, std::string_view key) const {
-    return authorize ? authorize(action, key) : Result<>();
-  }
+  Task<> may(KeyUse use) const;
 };
 
 /// The names joined by dots, as clients show them.

@@ -29,7 +29,7 @@ class Pins {
     const TableMetadata* before = nullptr;  ///< Null if the commit creates the table.
     const TableMetadata* after = nullptr;
     /// Called with the key of each file that the commit adds, before it is read or pinned. May be empty.
-    std::function<Result<>(std::string_view key)> may_read;
+    std::function<Task<>(std::string_view key)> may_read;
   };
   /// Completes `change`, whose `action` and `id` are set: appends to `pins` the files that become reachable, or pins
   /// them ahead if there are more than 100, and sets `unsettle`, `expected_releases` and `settles`. The caller adds

@@ -1,0 +1,134 @@
+#include "location_rights.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "firn/base/digest.h"
+#include "firn/iceberg/namespaces.h"
+#include "firn/metadata/table_locations.h"
+#include "firn/objects/store.h"
+#include "locations.h"
+
+// Reservations and their redemptions are idempotency outcomes, which the first writer sets and which last a day.
+// Their keys contain a line feed, which no client can send in an Idempotency-Key.
+namespace firn::iceberg {
+namespace {
+
+using Claim = LocationRights::Claim;
+
+std::string digest(const std::string& text) { return to_hex(sha256(as_bytes(text))); }
+std::string reservation_key(const Claim& claim) { return "reserved\n" + digest(claim.prefix); }
+std::string redemption_key(const Claim& claim) { return "redeemed\n" + digest(claim.prefix); }
+
+/// The 1 is the format's version.
+std::string reservation_of(const Claim& claim) {
+  return "1 " + digest(fmt::format("{}\n{}\n{}", fmt::join(claim.name.levels, "\x1f"), claim.name.name, claim.uuid));
+}
+
+/// With or without hyphens.
+bool is_uuid(std::string_view text) {
+  return (text.size() == 32 || text.size() == 36) && text.find_first_not_of("0123456789abcdef-") == text.npos;
+}
+
+}  // namespace
+
+Task<> check_controls(const Caller& caller, const std::string& prefix) {
+  for (const std::string_view action : {"s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"}) {
+    const KeyUse use{.action = action, .key = prefix, .is_prefix = true};
+    const Result<> allowed = co_await caller.may(use);
+    if (allowed.code() == Errc::access_denied) {
+      co_return client_error(Errc::access_denied, fmt::format("This location needs {} on all of s3://{}/{}", action,
+                                                              caller.warehouse.name, prefix));
+    }
+    CO_TRY(allowed);
+  }
+  co_return Unit{};
+}
+
+Task<> LocationRights::check_new(const Claim& claim) {
+  const Result<> controls = co_await check_controls(caller_, claim.prefix);
+  if (controls.code() != Errc::access_denied) co_return controls;
+  CO_TRY_LET(const bool usable, co_await is_new(claim));
+  co_return usable ? Result<>() : controls;
+}
+
+Task<> LocationRights::reserve(const Claim& claim) {
+  const Result<> controls = co_await check_controls(caller_, claim.prefix);
+  if (controls.code() != Errc::access_denied) co_return controls;
+  CO_TRY_LET(const bool usable, co_await is_new(claim));
+  if (!usable) co_return controls;
+  CO_TRY_LET(const bool reserved, co_await store_once(reservation_key(claim), reservation_of(claim)));
+  co_return reserved ? Result<>() : controls;
+}
+
+Task<> LocationRights::check_reserved(const Claim& claim) {
+  const Result<> controls = co_await check_controls(caller_, claim.prefix);
+  if (controls.code() != Errc::access_denied) co_return controls;
+  CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
+  if (!reserved) co_return controls;
+  const metadata::GetOutcome query{caller_.warehouse.id, redemption_key(claim)};
+  CO_TRY_LET(const auto redeemed, co_await store_.metadata().read(query));
+  CO_TRY_LET(const bool free, co_await is_free(claim.prefix));
+  co_return !redeemed && free ? Result<>() : controls;
+}
+
+Task<> LocationRights::redeem(const Claim& claim) {
+  const Result<> controls = co_await check_controls(caller_, claim.prefix);
+  if (controls.code() != Errc::access_denied) co_return controls;
+  CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
+  if (!reserved) co_return controls;
+  if (request_.empty()) request_ = "1 " + new_uuid();
+  CO_TRY_LET(const bool first, co_await store_once(redemption_key(claim), request_));
+  co_return first ? Result<>() : controls;
+}
+
+// An empty folder "TABLE-UUID" in the namespace's location. Trino chooses such a folder itself.
+Task<bool> LocationRights::is_new(const Claim& claim) {
+  const std::string& warehouse = caller_.warehouse.name;
+  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, claim.name.levels));
+  const std::string stem = default_location_stem(warehouse, claim.name, inherited);
+  const std::size_t parent_bytes = stem.rfind('/') + 1;
+  CO_TRY_LET(const std::string parent, key_prefix(warehouse, stem.substr(0, parent_bytes)));
+  if (!claim.prefix.starts_with(parent) || claim.prefix == parent) co_return false;
+  const std::string folder = claim.prefix.substr(parent.size(), claim.prefix.size() - parent.size() - 1);
+  const auto is_named = [&](const std::string& start) {
+    return folder.starts_with(start) && is_uuid(std::string_view(folder).substr(start.size()));
+  };
+  if (folder.find('/') != std::string::npos) co_return false;
+  if (!is_named(stem.substr(parent_bytes)) && !is_named(claim.name.name + '-')) co_return false;
+
+  // A nested namespace of that name would put its tables into the folder.
+  metadata::NamespaceName nested = claim.name.levels;
+  nested.push_back(folder);
+  if (check_name(nested)) {
+    const auto found = co_await load_namespace(store_.metadata(), caller_, nested);
+    if (found) co_return false;
+    if (found.code() != Errc::no_such_namespace) co_return found.error();
+  }
+  const metadata::ListQuery query{.bucket = caller_.warehouse.id, .prefix = claim.prefix, .max_keys = 1};
+  CO_TRY_LET(const metadata::ListPage page, co_await store_.list(query));
+  if (!page.entries.empty() || page.truncated) co_return false;
+  co_return co_await is_free(claim.prefix);
+}
+
+Task<bool> LocationRights::is_reserved(const Claim& claim) {
+  const metadata::GetOutcome query{caller_.warehouse.id, reservation_key(claim)};
+  CO_TRY_LET(const auto reservation, co_await store_.metadata().read(query));
+  co_return reservation == reservation_of(claim);
+}
+
+Task<bool> LocationRights::is_free(const std::string& prefix) {
+  const metadata::OverlapsTableLocation query{caller_.warehouse.id, prefix};
+  CO_TRY_LET(const bool overlaps, co_await store_.metadata().read(query));
+  co_return !overlaps;
+}
+
+// Whether the key now has this value.
+Task<bool> LocationRights::store_once(std::string key, std::string value) {
+  metadata::CommitTables record{.bucket = caller_.warehouse.id};
+  record.idempotency = {std::move(key), value};
+  CO_TRY_LET(const metadata::CatalogChange stored, co_await store_.metadata().execute(std::move(record)));
+  co_return stored.replayed.value_or(value) == value;
+}
+
+}  // namespace firn::iceberg

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "firn/iceberg/catalog.h"
+
+namespace firn::iceberg {
+
+/// Decides whether a caller may give a table a location. Rights to a table reach every key in its location, so the
+/// caller must either have all S3 rights to that prefix, or the prefix must be new. See docs/decisions/0062.
+///
+/// Threads: one coroutine. One object serves all attempts of one request. A denial is Errc::access_denied.
+class LocationRights {
+ public:
+  /// A key prefix for a table or view.
+  struct Claim {
+    metadata::TableName name;
+    std::string prefix;
+    std::string uuid;
+  };
+
+  LocationRights(objects::Store& store, const Caller& caller) : store_(store), caller_(caller) {}
+
+  /// For a creation in one step.
+  Task<> check_new(const Claim& claim);
+  /// For a staged creation. Reserves a new prefix for a day, because it will no longer be empty at the commit.
+  Task<> reserve(const Claim& claim);
+  /// For credentials of a staged table.
+  Task<> check_reserved(const Claim& claim);
+  /// For the commit that completes a staged creation. No other request can use the reservation afterwards.
+  Task<> redeem(const Claim& claim);
+
+ private:
+  Task<bool> is_new(const Claim& claim);
+  Task<bool> is_reserved(const Claim& claim);
+  Task<bool> is_free(const std::string& prefix);
+  Task<bool> store_once(std::string key, std::string value);
+
+  objects::Store& store_;
+  const Caller& caller_;
+  std::string request_;  ///< Identifies this request's redemptions.
+};
+
+/// Succeeds if the caller may list, read, write and delete every key below `prefix` through S3.
+Task<> check_controls(const Caller& caller, const std::string& prefix);
+
+}  // namespace firn::iceberg

@@ -1,0 +1,77 @@
+"""Spark and Trino work with the credentials that Firn's catalog vends, and reach nothing else."""
+
+import dataclasses
+
+import pytest
+
+from engines import table_engines
+from engines.rest_catalog import REGION
+from harness.catalog import Rest, catalog_uri, pyiceberg_catalog
+from harness.identities import Identity, make_user
+from harness.server import FirnServer
+from harness.table_admin import wait_for
+from harness.table_rights import READ, table_rights
+from harness.tables import rows
+
+pytestmark = pytest.mark.engines
+DENIED = "(?i)forbidden|access ?denied|status code: 403"
+
+
+@dataclasses.dataclass
+class VendingCatalog:
+    """The engines' settings for a user without S3 keys."""
+
+    name: str
+    server: FirnServer
+    user: Identity
+    warehouse: str
+
+    def java_properties(self):
+        return {"uri": catalog_uri(self.server), "warehouse": self.warehouse, "cache-enabled": "false",
+                "credential": f"{self.user.access_key}:{self.user.secret_key}",
+                "header.X-Iceberg-Access-Delegation": "vended-credentials"}
+
+    def trino_properties(self):
+        rest = {"uri": catalog_uri(self.server), "warehouse": self.warehouse, "security": "OAUTH2",
+                "oauth2.credential": self.java_properties()["credential"], "vended-credentials-enabled": "true"}
+        return {f"iceberg.rest-catalog.{name}": value for name, value in rest.items()} | {
+            "iceberg.catalog.type": "rest", "fs.native-s3.enabled": "true", "s3.endpoint": self.server.endpoint,
+            "s3.region": REGION, "s3.path-style-access": "true"}
+
+
+@pytest.fixture(params=["spark", "trino"])
+def engine(request, server, bucket):
+    """Its user may do everything with the tables my…, and read the table `shared`."""
+    Rest(server, bucket).create_namespace("db")
+    user = make_user(server, table_rights(bucket, "my*") + table_rights(bucket, "shared", READ))
+    catalog = VendingCatalog(user.name.replace("-", "_"), server, user, bucket)
+    if request.param == "spark":
+        return table_engines.Spark(request.getfixturevalue("spark_sql"), catalog)
+    return table_engines.Trino(request.getfixturevalue("trino_server"), catalog)
+
+
+def test_an_engine_needs_no_s3_keys_and_stays_within_its_tables(engine, server, bucket, s3):
+    catalog = pyiceberg_catalog(server, bucket)
+    for name in ("shared", "secret"):
+        catalog.create_table(f"db.{name}", schema=rows(1).schema).append(rows(10))
+    engine.run("create table {db}.mine as select * from {db}.shared")
+    engine.run("insert into {db}.mine select * from {db}.shared where id < 2")
+    engine.run("delete from {db}.mine where id >= 3")
+    assert sorted(engine.read("mine", ["id"])) == [(0,), (0,), (1,), (1,), (2,)]
+
+    # The root makes one table of the user name a file of another, and another write outside its location.
+    [task] = catalog.load_table("db.secret").scan().plan_files()
+    catalog.create_table("db.my_link", schema=rows(1).schema).add_files([task.file.file_path])
+    catalog.create_table("db.my_outside", schema=rows(1).schema, properties={"write.data.path": f"s3://{bucket}/hr"})
+    for statement in ("select note from {db}.secret", "select note from {db}.my_link",
+                      "insert into {db}.shared select * from {db}.mine",
+                      "insert into {db}.my_outside select * from {db}.mine"):
+        with pytest.raises(Exception) as caught:
+            engine.run(statement)
+        assert caught.match(DENIED), statement
+    assert len(catalog.load_table("db.shared").scan().to_arrow()) == 10
+    assert s3.list_objects_v2(Bucket=bucket, Prefix="hr")["KeyCount"] == 0
+
+    engine.run("drop table {db}.mine" + " purge" * isinstance(engine, table_engines.Spark))
+    wait_for(lambda: not any(entry["Key"].endswith(".parquet") for entry in
+                             s3.list_objects_v2(Bucket=bucket, Prefix="db/mine-").get("Contents", [])))
