@@ -218,7 +218,6 @@ Task<LogPage> read_log(const Services& services, const Caller& caller, const Rea
   }
   co_await bodies.embed(page.commands);
   CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
-  CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   co_return page;
 }
 
@@ -272,7 +271,6 @@ Task<VersionsPage> read_versions(const Services& services, const Caller& caller,
     page.versions.push_back({std::move(version), std::move(body)});
   }
   co_await bodies.embed(page.versions);
-  CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   co_return page;
 }

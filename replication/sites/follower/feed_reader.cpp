@@ -102,13 +102,6 @@ class FeedReader {
     co_return response;
   }
 
-  /// Data must not become readable under rights that were revoked before it was written.
-  Task<> await_identities(std::string mark) {
-    CO_TRY(co_await require_identity(resources_.services, pipeline_.plan.source, std::move(mark)));
-    if (pipeline_.aborted()) co_return Errc::cancelled;
-    co_return Unit{};
-  }
-
   /// Data must not arrive before the policies that protect it.
   Task<> reach_identities(const std::string& mark) {
     if (mark.empty() || mark == identity_mark_) co_return Unit{};
@@ -156,7 +149,6 @@ class FeedReader {
       reserved = co_await resources_.memory.acquire(kPageReserveBytes);
     }
     CO_TRY_LET(LogPage page, co_await call(request));
-    CO_TRY(co_await await_identities(std::move(page.identity_mark)));
     CO_TRY(co_await reach_identities(page.identity_mark));
     CO_TRY(push_commands(std::move(page.commands)));
     co_return page.head;
@@ -263,7 +255,6 @@ class FeedReader {
     const ReadVersions request{
         .bucket = pipeline_.bucket_ref(), .after = sync_->scanned, .tokens_only = expects_to_share()};
     CO_TRY_LET(VersionsPage page, co_await call(request));
-    CO_TRY(co_await await_identities(std::move(page.identity_mark)));
     if (page.truncated && page.versions.empty()) co_return error(Errc::bad_digest, "a page of the scan is empty");
     CO_TRY(co_await reach_identities(page.identity_mark));
     CO_TRY(co_await reach(page.position));

@@ -44,7 +44,6 @@ struct LogPage {
   std::vector<FedCommand> commands;  ///< Whole commands, of a few MiB together.
   metadata::Position head;
   std::string identity_mark = {};  ///< The caller must reach it before it commits the page (identities.h).
-  std::string identity_mark = {};  ///< See identities.h.
 };
 /// Errc::site_diverged if `after` is not a position of this log.
 struct ReadLog {
@@ -74,7 +73,6 @@ struct VersionsPage {
   bool truncated = false;
   metadata::Position position;     ///< The snapshot's.
   std::string identity_mark = {};  ///< As in LogPage.
-  std::string identity_mark = {};  ///< See identities.h.
 };
 struct ReadVersions {
   static constexpr std::string_view kCall = "versions";
