@@ -7,6 +7,8 @@ import os
 import re
 import time
 
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 from harness.server import REPOSITORY
 from harness.stopped_state import stopped_state
 
@@ -68,6 +70,22 @@ def mac(key, text):
     return hmac.digest(key, text, "sha256")
 
 
+def stored_entry(state, name):
+    """The struct in the one entry whose kind and key contain `name`."""
+    return decode(state.rows("buckets")[state.only_key("buckets", name)][1 + 16 + 1:-8])
+
+
+def unseal(server, state, sealed):
+    """Opens a sealed value (docs/formats/keys.md) of a single machine that does not use Vault."""
+    key_id = sealed[1:17].hex().encode()
+    stored = stored_entry(state, b"kms-key\0" + key_id)
+    key, master = stored[4][0], decode(stored[3][0])[2][0].decode()
+    if master:
+        masters = dict(each.split(":") for each in server.full_environment()["FIRN_MASTER_KEY"].split(","))
+        key = AESGCM(base64.b64decode(masters[master])).decrypt(key[:12], key[12:], key_id)
+    return AESGCM(key).decrypt(sealed[17:29], sealed[29:], sealed[:17])
+
+
 class CallFailed(Exception):
     """Its text is the reason of an unsigned rejection, or the name and the message of a signed error."""
 
@@ -77,13 +95,13 @@ class SiteClient:
 
     def __init__(self, sender, receiver):
         with stopped_state(sender.server) as state:
-            row = state.rows("buckets")[state.only_key("buckets", b"site-set\0")]
-        stored = decode(row[1 + 16 + 1:-8])
+            stored = stored_entry(state, b"site-set\0")
+            private_key = unseal(sender.server, state, stored[3][0])
         site_set = decode(stored[1][0])
         peer = next(member for member in map(decode, site_set[2]) if member[2] == [receiver.name.encode()])
         self.set, self.sender, self.receiver = site_set[1][0], stored[2][0], peer[1][0]
         info = "firn site key v1" + "".join(sorted([self.sender.hex(), self.receiver.hex()]))
-        self.key = mac(mac(self.set.hex().encode(), x25519(stored[3][0], peer[5][0])), info.encode() + b"\1")
+        self.key = mac(mac(self.set.hex().encode(), x25519(private_key, peer[5][0])), info.encode() + b"\1")
         self.wire = receiver.server.wire()
 
     def headers(self, call, body, **changed):
