@@ -5,9 +5,23 @@
 namespace firn::server {
 namespace {
 
+/// The gateway has already rejected paths with invalid escapes.
+std::string percent_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    auto byte = static_cast<unsigned char>(text[at]);
+    if (byte == '%' && at + 2 < text.size()) {
+      std::from_chars(text.data() + at + 1, text.data() + at + 3, byte, 16);
+      at += 2;
+    }
+    decoded.push_back(static_cast<char>(byte));
+  }
+  return decoded;
+}
+
 bool match_segment(std::string_view pattern, std::string_view segment, PathValues& values) {
   if (pattern == "{name}") {
-    values.name = segment;
+    values.name = percent_decoded(segment);
     return !segment.empty();
   }
   if (pattern != "{id}") return pattern == segment;

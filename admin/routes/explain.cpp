@@ -56,7 +56,8 @@ class GivenContext final : public policy::Context {
       }
       if (values.size() != before) return;
     }
-    if (std::ranges::count(missing_, key) == 0) missing_.emplace_back(key);
+    // Keys that begin with "firn:" are internal.
+    if (!key.starts_with("firn:") && std::ranges::count(missing_, key) == 0) missing_.emplace_back(key);
   }
 
   /// The keys that a statement asked for, and that had no value.

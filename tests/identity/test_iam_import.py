@@ -130,7 +130,7 @@ def test_an_export_of_minio_gives_the_same_rights_as_there(make_server, tmp_path
                       "policy create it careful careful.json", "group add it team bob",
                       "policy attach it readwrite careful --group team", "policy attach it readwrite --user ann",
                       "policy attach it readonly diagnostics --user dan",
-                      f"user svcacct add it ann --access-key ann-all --secret-key {SECRET} --expiry 2100-01-01",
+                      f"accesskey create it ann --access-key ann-all --secret-key {SECRET} --expiry-duration 24h",
                       f"user svcacct add it ann --access-key ann-list --secret-key {SECRET} --policy list.json",
                       f"user svcacct add it ann --access-key ann-off --secret-key {SECRET}",
                       "user svcacct disable it ann-off",
