@@ -26,11 +26,12 @@ from harness.identities import allow, anonymous, deny, document, error_code
 from harness.returned import await_returned, fail_over
 from harness.site_calls import CallFailed, SiteClient, decode, mac
 from harness.site_following import await_problem, counter
-from harness.site_proxy import SiteProxy
+from harness.site_proxy import DROP, SiteProxy
 from harness.sites import eventually, make_site
 
 __all__ = ["make_site"]
 
+FAILURES = "firn_site_replication_failures_total"
 CONTROL = b"plaintext-of-a-plain-object"
 
 
@@ -257,6 +258,33 @@ def test_access_settings_reach_the_replica_before_the_data_that_they_protect(key
     assert error_code(stranger.get_object, Bucket="data", Key="by-acl") == "AccessDenied"
     assert json.loads(west.s3.get_bucket_policy(Bucket="data")["Policy"]) == json.loads(document(public, closed))
     expect_verified(west)
+
+
+def test_data_waits_for_the_user_policy_that_protects_it(keyed_site, record):
+    east, west = keyed_site("east"), keyed_site("west")
+    link = record(east)
+    east.add(west)
+    user = identities.make_user(east.server, allow("s3:GetObject"))
+    reader = user.at(west.server).s3
+    east.s3.create_bucket(Bucket="data")
+    east.s3.put_object(Bucket="data", Key="open", Body=b"open")
+    east.settle()
+    assert error_code(reader.get_object, Bucket="data", Key="open") is None
+
+    link.hook = lambda call, _: DROP if call == "identities" else None
+    closed = document(deny("s3:GetObject", "arn:aws:s3:::data/secret"))
+    identities.iam(east.server).put_user_policy(UserName=user.name, PolicyName="closed", PolicyDocument=closed)
+    failures = counter(west, FAILURES)
+    east.s3.put_object(Bucket="data", Key="secret", Body=b"secret")
+
+    def has_arrived():
+        return error_code(west.s3.head_object, Bucket="data", Key="secret") is None
+
+    eventually(lambda: has_arrived() or counter(west, FAILURES) >= failures + 2)
+    assert not has_arrived()
+    link.hook = lambda *_: None
+    eventually(has_arrived)
+    assert error_code(reader.get_object, Bucket="data", Key="secret") == "AccessDenied"
 
 
 def test_a_bucket_of_returned_writes_is_private_and_keeps_owner_encryption_and_locks(keyed_site, rng):
