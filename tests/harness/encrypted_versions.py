@@ -88,10 +88,12 @@ class EncryptedObjects:
         self.parts[key] = bodies
         return self.remember(key, b"".join(bodies))
 
-    def put_each_shape(self, mode, prefix=""):
+    def put_each_shape(self, mode, prefix="", parts=True):
         """Sizes around the limits of inline bodies, cipher blocks, pages and packs; uneven parts; range copies."""
         for size in (0, 100, 16_380, 65_521, 262_140, MIB - 10):
             self.put(mode, f"{prefix}{size}", size)
+        if not parts:
+            return
         uneven = self.put_parts(mode, f"{prefix}uneven", 5 * MIB + 77, 70_001)
         self.put_parts(mode, f"{prefix}ranges", (uneven, 66_000, 5 * MIB + 1), (uneven, 5, 200))
         self.copy(mode, f"{prefix}copy", uneven)

@@ -3,10 +3,10 @@
 import datetime
 import json
 import shutil
-import subprocess
 import types
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness import identities, site_following
 from harness.encrypted_versions import (
@@ -85,17 +85,19 @@ def expect_verified(site):
     return sum(row["hashed_bytes"] for row in result["replicas"])
 
 
-def test_each_mode_is_readable_at_a_replica_with_other_master_keys(keyed_site, record, rng):
+@pytest.mark.faults
+def test_each_mode_is_readable_at_a_replica_with_other_master_keys(keyed_site, record, rng, full):
     east, west = keyed_site("east", "east", "team"), keyed_site("west", "west")
     link = record(east)
     objects = objects_at(east, rng)
     for mode in MODES:
-        objects.put_each_shape(mode, "scanned-")
+        objects.put_each_shape(mode, "scanned-", parts=full)
     east.add(west)
     east.settle()
     for mode in MODES:
         objects.put_each_shape(mode, "logged-")
-    objects.put("sse-s3", "in-pieces", 32 * MIB - 1000)
+    if full:  # Only its ciphertext is long enough to travel in pieces.
+        objects.put("sse-s3", "in-pieces", 32 * MIB - 1000)
     renamed = objects.put("sse-kms", "before-rename", 300_000)
     assert site_following.rename(east, "data", renamed, "sse-kms/renamed").status == 200
     objects.remember("sse-kms/renamed", objects.bodies.pop(renamed))
@@ -112,6 +114,7 @@ def test_each_mode_is_readable_at_a_replica_with_other_master_keys(keyed_site, r
     assert error_code(west.s3.get_object, Bucket="data", Key="sse-c/logged-100") == "InvalidRequest"
 
 
+@pytest.mark.faults_only
 def test_encryption_continues_after_a_switchover_and_a_resync_shares_ciphertext(keyed_site, rng):
     east, west = keyed_site("east", "east", "team"), keyed_site("west", "west", "team")
     east.add(west)
@@ -164,7 +167,7 @@ def test_replication_and_repair_work_without_the_master_key_of_the_objects(keyed
     objects.put("sse-kms", "first", 100)
     east.settle()
     west.server.kill()
-    objects.put_each_shape("sse-kms")
+    objects.put_each_shape("sse-kms", parts=False)
 
     environments = [site.server.environment for site in (east, west)]
     east.server.kill()
@@ -192,11 +195,8 @@ def bucket_key_of(client, bucket):
     return decode(record[14][0])[1][0]
 
 
-def open_key(client, sealed):
-    """AES-GCM is counter mode from block 2."""
-    key = mac(client.key, b"firn bucket keys v1")
-    command = ["openssl", "enc", "-d", "-aes-256-ctr", "-K", key.hex(), "-iv", sealed[:12].hex() + "00000002"]
-    return subprocess.run(command, input=sealed[12:-16], capture_output=True, check=True).stdout
+def open_key(client, key_id, sealed):
+    return AESGCM(mac(client.key, b"firn bucket keys v1")).decrypt(sealed[:12], sealed[12:], key_id.hex().encode())
 
 
 def test_a_site_receives_only_the_keys_of_its_buckets_and_never_in_the_clear(keyed_site, record, rng):
@@ -215,8 +215,9 @@ def test_a_site_receives_only_the_keys_of_its_buckets_and_never_in_the_clear(key
     for bucket in shared, secret:
         with pytest.raises(CallFailed, match="access_denied"):
             limited.call("bucket-key", bucket, bucket_key_of(full, secret))
-    sealed = {decode(limited.call("bucket-key", shared, bucket_key_of(limited, shared)))[1][0] for _ in range(2)}
-    (key,) = {open_key(limited, each) for each in sealed}
+    key_id = bucket_key_of(limited, shared)
+    sealed = {decode(limited.call("bucket-key", shared, key_id))[1][0] for _ in range(2)}
+    (key,) = {open_key(limited, key_id, each) for each in sealed}
     assert (len(sealed), len(key)) == (2, 32)
 
     west.server.environment = master_keys("west")

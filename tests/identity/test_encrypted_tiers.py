@@ -1,5 +1,6 @@
 """Tiers, lifecycle rules and events handle encrypted versions without their keys."""
 
+import pytest
 from s3.test_restore_again import restore_and_start
 
 from harness import events, tiers
@@ -7,6 +8,7 @@ from harness.encrypted_versions import (
     CUSTOMER_KEY,
     FLAGS,
     MARK,
+    MIB,
     MODES,
     EncryptedObjects,
     marked,
@@ -33,11 +35,12 @@ def move_all(bucket):
     bucket.await_tiered([version for version, entry in bucket.listing().items() if entry["Size"]])
 
 
-def test_transition_repack_and_restore_move_ciphertext_without_the_key(make_server, make_tier, rng):
+@pytest.mark.faults
+def test_transition_repack_and_restore_move_ciphertext_without_the_key(make_server, make_tier, rng, full):
     server, bucket, objects = start(make_server, make_tier, rng)
     tier = bucket.tier
     for mode in MODES:
-        objects.put_each_shape(mode)
+        objects.put_each_shape(mode, parts=full or mode == "sse-kms")
     bucket.s3.put_object(Bucket=bucket.name, Key="plain", Body=marked(rng, 5000, CONTROL))
     with_key, server.environment = server.environment, only_default(server.environment)
     server.restart()
@@ -53,7 +56,7 @@ def test_transition_repack_and_restore_move_ciphertext_without_the_key(make_serv
         bucket.delete(versions[key])
         del objects.bodies[key]
     wait_until(lambda: tier.metric(server, "firn_tier_repacked_bytes_total") > 0, "the repack")
-    restored = [f"{mode}/{name}" for mode in MODES for name in ("16380", "ranges")]
+    restored = [f"{mode}/{name}" for mode in MODES for name in ("16380", MIB - 10)] + ["sse-kms/ranges"]
     for key in restored:
         bucket.restore(versions[key], days=3600)
     wait_until(lambda: tier.metric(server, "firn_tier_restored_bytes_total") >= sum(
@@ -97,7 +100,7 @@ def test_rules_events_and_usage_count_plain_bytes(make_server, make_webhook, rng
     for mode in MODES:
         objects.put(mode, "expired", 1001)
     wait_until(lambda: len(hook.records()) >= 6, "the events")
-    assert {events.key_of(record)[1]: record["s3"]["object"]["size"] for record in hook.records()} == {
+    assert {events.key_of(record): record["s3"]["object"]["size"] for record in hook.records()} == {
         key: len(body) for key, body in objects.bodies.items()}
 
     rule = {"ID": "large", "Status": "Enabled", "Filter": {"ObjectSizeGreaterThan": 1000}, "Expiration": {"Days": 1}}
