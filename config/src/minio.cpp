@@ -144,7 +144,7 @@ Result<> take_default_buckets(const Values& values, Config& config) {
     const auto policy = colon == std::string::npos ? "" : to_lower(entry.substr(colon + 1));
     if (policy.empty() || policy == "none" || policy == "private") continue;
     config.warnings.push_back(name_of(values, Key::default_buckets) + ": the policy in \"" + entry +
-                              "\" is ignored; Firn has no anonymous access, so the bucket is private");
+                              "\" is ignored, so the bucket is private; share it with a bucket policy");
   }
   return {};
 }

@@ -127,6 +127,7 @@ cmd_nightly() {
   FIRN_MODEL_SEEDS=2500 phase "metadata model" run_cases metadata_apply_test 'Apply.AgreesWithItsReferenceOnRandomCommands'
   FIRN_SIMULATION_SEED=$((day * 20000)) FIRN_SIMULATION_SEEDS=20000 FIRN_SIMULATION_GROWING_SEEDS=300 \
     FIRN_SIMULATION_RESTORE_SEEDS=50 phase "simulation" run_cases simulation_test '*UnderFaults:*Grows*:*Zones*:Restore.*'
+  FIRN_POLICY_CASES=1000000 phase "policy model" run_cases policy_test '*'
   phase "table model, streaming" run_python_tests --full tables/test_model.py tables/test_streaming.py
   phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "sites, replication, import" run_python_tests --full --engines sites
