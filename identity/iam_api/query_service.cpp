@@ -46,7 +46,7 @@ constexpr auto kErrors = std::to_array<ErrorRow>({
     {Errc::entity_already_exists, 409, "EntityAlreadyExists", "The entity already exists."},
     {Errc::delete_conflict, 409, "DeleteConflict", "The entity is still in use."},
     {Errc::limit_exceeded, 409, "LimitExceeded", "The request exceeds a limit."},
-    {Errc::revision_mismatch, 409, "ConcurrentModification", "The entity changed during the request. Try again."},
+    {Errc::source_changed, 409, "ConcurrentModification", "The entity changed during the request. Try again."},
 });
 constexpr ErrorRow kExpiredWebToken{Errc::expired_token, 400, "ExpiredTokenException", "The token has expired."};
 constexpr ErrorRow kMissingAction{Errc::invalid_request, 400, "MissingAction", "The parameter Action is missing."};
@@ -100,7 +100,7 @@ ServiceResponse result_response(const Action& action, std::string_view result, s
 /// Runs a change, but only if the transaction's state calls for the very checks that have passed.
 Result<> write_checked(Call& call, Transaction& changes, const std::vector<Check>& passed) {
   TRY_LET(const auto needed, checks_of(call));
-  if (needed != passed) return Errc::revision_mismatch;
+  if (needed != passed) return Errc::source_changed;
   // Any change could leave behind a user, key or role without the caller's limits.
   if (is_limited(changes, call.caller)) {
     return client_error(Errc::access_denied, "Credentials with a session or service account policy cannot change IAM.");
@@ -158,7 +158,7 @@ class QueryService final : public gateway::Service {
     }
     for (int attempt = 1;; ++attempt) {
       auto result = co_await run_iam(request, action, form);
-      if (result.code() != Errc::revision_mismatch || attempt == kAttemptsMax) co_return result;
+      if (result.code() != Errc::source_changed || attempt == kAttemptsMax) co_return result;
     }
   }
 
