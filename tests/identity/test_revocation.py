@@ -9,12 +9,24 @@ import time
 import pytest
 from botocore.exceptions import ClientError
 
+from harness.cluster import Cluster
 from harness.identities import allow, assume_role, document, error_code, make_user, root
 from harness.revocations import all_have_access, can_list, make_victims, with_access
 from harness.server import find_binary
 from harness.sites import eventually
 from upgrade.test_feature_level import machine, raise_level, restart_with  # noqa: F401
 from upgrade.test_rolling import earlier  # noqa: F401
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    shared = Cluster(tmp_path_factory.mktemp("identities"), nodes=3)
+    try:
+        yield shared.start()
+    finally:
+        shared.close()
+        for node in shared.nodes:
+            shutil.rmtree(node.root, ignore_errors=True)
 
 
 def once_led(function):
@@ -42,8 +54,25 @@ def request_across_a_thaw(node, victim, revoke):
         return response.status
 
 
-def test_a_revocation_holds_on_every_node_once_it_is_acknowledged(make_cluster):
-    cluster = make_cluster(nodes=3).start()
+def test_concurrent_changes_through_several_nodes_are_all_kept(cluster):
+    clients = [root(node).iam for node in cluster.nodes]
+    clients[0].create_user(UserName="shared")
+
+    def change(number):
+        iam = clients[number % 3]
+        iam.put_user_policy(UserName="shared", PolicyName=f"p{number}", PolicyDocument=document(allow("s3:*")))
+        return error_code(iam.create_user, UserName=f"raced-{number // 3}", Path="/raced/")
+
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        outcomes = list(pool.map(change, range(30)))
+    for first in range(0, 30, 3):
+        assert sorted(outcomes[first:first + 3], key=str) == ["EntityAlreadyExists", "EntityAlreadyExists", None]
+    for iam in clients:
+        assert len(iam.list_user_policies(UserName="shared")["PolicyNames"]) == 30
+        assert len(iam.list_users(PathPrefix="/raced/")["Users"]) == 10
+
+
+def test_a_revocation_holds_on_every_node_once_it_is_acknowledged(cluster):
     nodes = cluster.nodes
     victims, late, bystander = make_victims(nodes[0]), make_victims(nodes[1]), make_user(nodes[2], allow("s3:*"))
     assert all(all_have_access(victims + late, node) for node in nodes)
@@ -68,25 +97,6 @@ def test_a_revocation_holds_on_every_node_once_it_is_acknowledged(make_cluster):
     for node in nodes:
         assert not once_led(lambda: with_access(victims + late, node))  # noqa: B023
         assert once_led(lambda: can_list(bystander, node))  # noqa: B023
-
-
-def test_concurrent_changes_through_several_nodes_are_all_kept(make_cluster):
-    nodes = make_cluster(nodes=3).start().nodes
-    clients = [root(node).iam for node in nodes]
-    clients[0].create_user(UserName="shared")
-
-    def change(number):
-        iam = clients[number % 3]
-        iam.put_user_policy(UserName="shared", PolicyName=f"p{number}", PolicyDocument=document(allow("s3:*")))
-        return error_code(iam.create_user, UserName=f"user-{number // 3}")
-
-    with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        outcomes = list(pool.map(change, range(30)))
-    for first in range(0, 30, 3):
-        assert sorted(outcomes[first:first + 3], key=str) == ["EntityAlreadyExists", "EntityAlreadyExists", None]
-    for iam in clients:
-        assert len(iam.list_user_policies(UserName="shared")["PolicyNames"]) == 30
-        assert len(iam.list_users()["Users"]) == 11
 
 
 def test_a_restart_keeps_sessions_and_a_restore_ends_them(make_server):
