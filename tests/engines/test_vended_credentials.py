@@ -41,9 +41,9 @@ class VendingCatalog:
 
 @pytest.fixture(params=["spark", "trino"])
 def engine(request, server, bucket):
-    """Its user may do everything with the tables my…, and read the table `shared`."""
+    """Its user may do everything with the tables m…, and read the table `shared`."""
     Rest(server, bucket).create_namespace("db")
-    user = make_user(server, table_rights(bucket, "my*") + table_rights(bucket, "shared", READ))
+    user = make_user(server, table_rights(bucket, "m*") + table_rights(bucket, "shared", READ))
     catalog = VendingCatalog(user.name.replace("-", "_"), server, user, bucket)
     if request.param == "spark":
         return table_engines.Spark(request.getfixturevalue("spark_sql"), catalog)

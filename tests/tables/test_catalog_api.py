@@ -29,7 +29,7 @@ def identifier(name):
 def test_every_listed_endpoint_is_served_and_no_other(rest):
     config = rest.session.get(f"{rest.base}/config", params={"warehouse": f"s3://{rest.warehouse}/"}).json()
     assert config["overrides"] == {"prefix": rest.warehouse}
-    assert len(config["endpoints"]) == 27
+    assert len(config["endpoints"]) == 28
     for endpoint in config["endpoints"]:
         method, path = endpoint.split()
         url = rest.base + path.removeprefix("/v1").format(prefix=rest.warehouse, namespace="n", table="t", view="v")

@@ -54,8 +54,8 @@ def data_file(table):
 
 @pytest.fixture
 def user(server, warehouse):
-    """Has all rights to tables named my…, and all S3 rights below home/."""
-    return catalog_user(server, warehouse, table_rights(warehouse, "my*") + prefix_rights(warehouse, "home/"))
+    """Has all rights to tables named m…, and all S3 rights below home/."""
+    return catalog_user(server, warehouse, table_rights(warehouse, "m*") + prefix_rights(warehouse, "home/"))
 
 
 @pytest.fixture

@@ -60,7 +60,7 @@ def test_every_endpoint_denies_a_user_whose_rights_are_elsewhere(server, rest, w
              "report-type": "scan-report", "method": "GET", "uri": server.endpoint, "region": "r", "headers": {}}
             | rename("t", "t2") | transaction("t") | set_property("x"))
     endpoints = rest.session.get(f"{rest.base}/config?warehouse={warehouse}").json()["endpoints"]
-    assert len(endpoints) >= 27
+    assert len(endpoints) >= 28
     for method, path in (endpoint.split() for endpoint in endpoints if "oauth" not in endpoint):
         url = catalog_uri(server) + path.format(prefix=warehouse, namespace="db", table="t", view="t")
         sent = body | {"updates": {}} if path.endswith("properties") else body
@@ -95,7 +95,7 @@ def test_a_transaction_needs_the_right_to_each_table(server, rest, warehouse):
 
 def test_a_rename_gains_no_right(server, rest, warehouse):
     rest.create_table("secret")
-    user = catalog_user(server, warehouse, [*table_rights(warehouse, "my*"),
+    user = catalog_user(server, warehouse, [*table_rights(warehouse, "m*"),
                                             allow("s3tables:RenameTable", catalog_arn(warehouse, "table/db/*"))])
     assert failure(user.send("POST", "tables/rename", rename("secret", "mine"))) == FORBIDDEN
     user.create_table("mine")
