@@ -29,7 +29,7 @@ class RestCatalog:
         properties = {"uri": self.uri, "warehouse": self.warehouse, "s3.access-key-id": self.storage.access_key,
                       "s3.secret-access-key": self.storage.secret_key}
         if self.oauth:
-            return properties | {"credential": self.credential, "header.X-Iceberg-Access-Delegation": "none"}
+            return properties | {"credential": self.credential}
         return properties | {"client.region": REGION, "s3.endpoint": self.storage.endpoint,
                              "s3.path-style-access": "true"}
 

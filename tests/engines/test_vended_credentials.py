@@ -1,6 +1,7 @@
 """Spark and Trino work with the credentials that Firn's catalog vends, and reach nothing else."""
 
 import dataclasses
+import re
 
 import pytest
 
@@ -68,7 +69,8 @@ def test_an_engine_needs_no_s3_keys_and_stays_within_its_tables(engine, server, 
                       "insert into {db}.my_outside select * from {db}.mine"):
         with pytest.raises(Exception) as caught:
             engine.run(statement)
-        assert caught.match(DENIED), statement
+        causes = getattr(caught.value, "failure_info", "")  # Trino's message leaves them out.
+        assert re.search(DENIED, f"{caught.value} {causes}"), statement
     assert len(catalog.load_table("db.shared").scan().to_arrow()) == 10
     assert s3.list_objects_v2(Bucket=bucket, Prefix="hr")["KeyCount"] == 0
 

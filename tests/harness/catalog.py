@@ -23,12 +23,7 @@ def oauth_settings(server):
 
 
 def s3_keys(server):
-    """Without the header, PyIceberg asks for vended credentials and prefers them."""
-    return {
-        "s3.access-key-id": server.access_key,
-        "s3.secret-access-key": server.secret_key,
-        "header.X-Iceberg-Access-Delegation": "none",
-    }
+    return {"s3.access-key-id": server.access_key, "s3.secret-access-key": server.secret_key}
 
 
 def pyiceberg_catalog(server, warehouse, settings=None):

@@ -119,7 +119,7 @@ def test_vended_credentials_reach_one_table(server, rest, warehouse, s3):
     own, other = (prefix_of(rest.create_table(name, location=f"s3://{warehouse}/{name}")["metadata"])
                   for name in ("t", "t2"))
     s3.put_object(Bucket=warehouse, Key=other + "a", Body=b"secret")
-    response = rest.ok("GET", table_path("t"), headers=VEND)  # Even the root's are limited.
+    response = catalog_user(server, warehouse, allow("*")).ok("GET", table_path("t"), headers=VEND)
     assert response["config"] == response["storage-credentials"][0]["config"]
     holder, where = vended(server, response), {"Bucket": warehouse}
     client = holder.s3
@@ -144,6 +144,15 @@ def test_vended_credentials_reach_one_table(server, rest, warehouse, s3):
         assert error_code(call, **where, **parameters) == "AccessDenied", (call.__name__, parameters)
     assert error_code(holder.iam.list_users) == "AccessDenied"
     assert error_code(assume_role, holder) == "AccessDenied"
+
+
+def test_the_root_key_gets_credentials_only_from_their_endpoint(server, rest, warehouse):
+    created = rest.ok("POST", "namespaces/db/tables", {"name": "t", "schema": SCHEMA}, headers=VEND)
+    for response in (created, rest.ok("GET", table_path("t"), headers=VEND)):
+        assert response["config"] == {} and "storage-credentials" not in response
+    client = vended(server, rest.ok("GET", table_path("t") + "/credentials")).s3
+    client.put_object(Bucket=warehouse, Key=prefix_of(created["metadata"]) + "a")
+    assert error_code(client.put_object, Bucket=warehouse, Key="a") == "AccessDenied"
 
 
 def test_vended_credentials_follow_the_rights_of_their_user(server, rest, warehouse):

@@ -19,6 +19,11 @@ using Credentials = std::optional<identity::TemporaryCredentials>;
 
 constexpr UnixMs kCredentialsLifetimeMs = 3'600'000;
 
+bool is_root_key(const identity::Principal* principal) {
+  return principal != nullptr && principal->subject == identity::Subject::server_root && !principal->is_temporary() &&
+         !principal->is_service_account;
+}
+
 /// A route of the table. That of a staged table also names its location, which the catalog has no row for.
 std::string table_endpoint(const Call& call, const Loaded& loaded, std::string_view route) {
   const std::string levels = fmt::to_string(fmt::join(call.name.levels, "\x1f"));
@@ -128,7 +133,9 @@ Task<gateway::RemoteSignature> sign(Call& call, gateway::RemoteSignRequest reque
 Delegation delegation_of(const Call& call) {
   const std::string* wanted = call.request.header("x-iceberg-access-delegation");
   if (call.kind != metadata::TableKind::table || !wanted) return Delegation::none;
-  if (wanted->find("vended-credentials") != std::string::npos) return Delegation::credentials;
+  // PyIceberg and DuckDB ask by default, and would replace the root key with credentials that expire.
+  const bool vends = !is_root_key(call.request.identity.principal.get());
+  if (vends && wanted->find("vended-credentials") != std::string::npos) return Delegation::credentials;
   return wanted->find("remote-signing") != std::string::npos ? Delegation::signing : Delegation::none;
 }
 
