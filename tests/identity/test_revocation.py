@@ -3,7 +3,6 @@
 import concurrent.futures
 import http.client
 import shutil
-import subprocess
 import time
 
 import pytest
@@ -11,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from harness.cluster import Cluster
 from harness.identities import allow, assume_role, document, error_code, make_user, root
-from harness.revocations import all_have_access, can_list, make_victims, with_access
+from harness.revocations import all_have_access, can_list, make_victims, restore, with_access
 from harness.server import find_binary
 from harness.sites import eventually
 from upgrade.test_feature_level import machine, raise_level, restart_with  # noqa: F401
@@ -107,12 +106,7 @@ def test_a_restart_keeps_sessions_and_a_restore_ends_them(make_server):
     server.restart()
     assert all(can_list(session, server) for session in sessions)
 
-    server.stop()
-    for drive in server.drives:
-        shutil.rmtree(drive / "meta", ignore_errors=True)
-    done = subprocess.run([find_binary("firn"), "metadata", "restore", server.root / "backup", "--drives",
-                           *server.drives], capture_output=True, text=True, check=True)
-    assert "Repeat any revocation" in done.stdout
+    assert "Repeat any revocation" in restore(server, server.root / "backup")
     server.start()
     assert can_list(user, server)
     assert not any(can_list(session, server) for session in sessions)

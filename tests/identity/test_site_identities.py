@@ -5,7 +5,7 @@ from botocore.exceptions import ClientError
 
 from harness import site_proxy, sites
 from harness.identities import allow, assume_role, error_code, make_user, root
-from harness.revocations import Victim, all_have_access, can_list, make_victims, with_access
+from harness.revocations import Victim, all_have_access, can_list, make_victims, restore, with_access
 from harness.site_calls import CallFailed, SiteClient
 from harness.sites import eventually
 
@@ -19,6 +19,13 @@ def states(site):
 def settle(home, *copies):
     wanted = {home.name: "manager"} | {copy.name: "in_sync" for copy in copies}
     eventually(lambda: wanted.items() <= states(home).items(), explain=home.status)
+
+
+def withhold_identities(proxy):
+    """Returns when no call that passed the proxy earlier can still be under way."""
+    proxy.hook = lambda call, _: site_proxy.DROP if call == "identities" else None
+    calls = proxy.calls["identities"]
+    eventually(lambda: proxy.calls["identities"] > calls)
 
 
 def test_revocations_reach_a_site_that_was_down(pair):
@@ -65,12 +72,29 @@ def test_a_returning_home_has_its_revocations_repeated(pair):
         make_user(east.server)
 
 
+@pytest.mark.faults_only
+def test_a_restored_home_gets_its_revocations_back(pair):
+    east, west = pair
+    victims, bystander = make_victims(east.server), Victim(east.server, "delete key")
+    settle(east, west)
+    east.server.run_job("backup", query=[("file", str(east.server.root / "backup"))])
+    for victim in victims:
+        victim.revoke(east.server)
+    settle(east, west)
+    restore(east.server, east.server.root / "backup")
+    east.server.start()
+    eventually(lambda: not with_access(victims, east.server))
+    eventually(lambda: bystander.access(west.server) == (True, False))
+    assert not with_access(victims, west.server)
+    assert can_list(assume_role(bystander.user.at(west.server)), east.server)
+
+
 def test_a_switchover_loses_no_change(make_site, proxy_for):
     east, west = make_site("east"), make_site("west")
     proxy = proxy_for(east)
     east.add(west)
     settle(east, west)
-    proxy.hook = lambda call, _: site_proxy.DROP if call == "identities" else None
+    withhold_identities(proxy)
     last = make_user(east.server, allow("s3:*"))
     assert [(row["state"], row["lag_changes"]) for row in east.status()["identities"]][1] == ("behind", 3)
     command = east.firn.start("site", "switchover", "west")
@@ -95,7 +119,7 @@ def test_data_waits_for_earlier_revocations_and_a_key_can_be_blocked_locally(mak
     east.settle()
     settle(east, west)
 
-    proxy.hook = lambda call, _: site_proxy.DROP if call == "identities" else None
+    withhold_identities(proxy)
     victim.revoke(east.server)
     east.s3.put_object(Bucket="lake", Key="later", Body=b"secret")
     polls = proxy.calls["summary"]
