@@ -150,6 +150,8 @@ def test_no_route_accepts_a_forged_or_missing_signature(scene, forgery):
 def test_every_route_denies_a_user_without_rights(scene, caller):
     user = getattr(scene, caller)
     skipped = OWN_SECRET | OPEN_TO_USERS | {"AssumeRoleWithWebIdentity"}
+    if caller == "nobody":
+        skipped.add("MinioAddServiceAccount")  # Users may make service accounts for themselves, unless denied.
     responses = [(route, send(user.wire(), route)) for route in scene.routes if route.name not in skipped]
     wrong = []
     for route, response in responses:
