@@ -3,6 +3,7 @@
 The base is an earlier firnd with the root key. It is compared with this build for the root key, and for a user whose
 policy has 50 statements, in directories of 10 and 10,000 users. By default the figure is the server's CPU time, as the
 median ratio over interleaved rounds. With --instructions it is callgrind's count, which leaves out the kernel.
+A second server of the base shows the noise.
 
   PYTHONPATH=bench:tests build/venv/bin/python bench/identity/authorization.py BASE_FIRND [--instructions]
 """
@@ -13,6 +14,7 @@ import io
 import json
 import os
 import pathlib
+import random
 import statistics
 import tempfile
 import zipfile
@@ -24,6 +26,7 @@ import instructions
 from harness.server import FirnServer, find_binary
 from lib import generator
 
+BASE = "base, root key"
 BUCKET = "bench"
 OBJECTS = 500
 STATEMENTS = 50
@@ -104,8 +107,8 @@ class Subject:
 def subjects(base: pathlib.Path, work: pathlib.Path) -> Iterator[dict[str, Subject]]:
     cpus = ",".join(map(str, sorted(os.sched_getaffinity(0))))
     load = generator.Generator(generator.build(work), cpus)
-    rows = {"base, root key": (base, 0), "root key": (find_binary(), 0), "10 users": (find_binary(), 10),
-            "10,000 users": (find_binary(), 10_000)}
+    rows = {BASE: (base, 0), "base again": (base, 0), "root key": (find_binary(), 0),
+            "10 users": (find_binary(), 10), "10,000 users": (find_binary(), 10_000)}
     made = {name: Subject(work / str(number), binary, users, load)
             for number, (name, (binary, users)) in enumerate(rows.items())}
     try:
@@ -127,12 +130,12 @@ def main() -> None:
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as work, subjects(arguments.base, arguments.keep or pathlib.Path(work)) as rows:
         measure = Subject.instructions_per_get if arguments.instructions else Subject.microseconds_per_get
-        rounds = [[measure(subject, arguments.count) for subject in rows.values()]
+        rounds = [{name: measure(rows[name], arguments.count) for name in random.sample(list(rows), len(rows))}
                   for _ in range(1 if arguments.instructions else arguments.rounds)]
     unit = "instructions" if arguments.instructions else "µs"
-    for column, name in enumerate(rows):
-        ratios = sorted(each[column] / each[0] - 1 for each in rounds)
-        print(f"{name:16}{statistics.median(each[column] for each in rounds):12,.1f} {unit}"
+    for name in rows:
+        ratios = sorted(each[name] / each[BASE] - 1 for each in rounds)
+        print(f"{name:16}{statistics.median(each[name] for each in rounds):12,.1f} {unit}"
               f"{statistics.median(ratios):+8.1%}  (quartiles {ratios[len(ratios) // 4]:+.1%},"
               f" {ratios[len(ratios) * 3 // 4]:+.1%})")
 

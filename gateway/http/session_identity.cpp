@@ -14,10 +14,14 @@
 namespace firn::gateway {
 namespace {
 
-/// A request that fails after a denial was denied. One that succeeds has only lost an option, such as a bypass.
+/// A denial need not end a request: it may lose only an option, such as a bypass, or be one of several probes.
 const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status) {
-  constexpr unsigned kFirstError = 400;
-  const auto found = std::ranges::find(checks, status < kFirstError, &AuditCheck::allowed);
+  constexpr unsigned kForbidden = 403;
+  constexpr unsigned kUnavailable = 503;
+  if ((status == kForbidden || status == kUnavailable) && !checks.empty() && !checks.back().allowed) {
+    return &checks.back();
+  }
+  const auto found = std::ranges::find(checks, true, &AuditCheck::allowed);
   if (found != checks.end()) return &*found;
   return checks.empty() ? nullptr : &checks.front();
 }
