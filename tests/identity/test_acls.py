@@ -129,6 +129,14 @@ def test_turning_acls_off_suspends_grants_and_owners(server, owner, other, share
     assert reads(anonymous(server), shared)
 
 
+def test_deleting_the_ownership_controls_turns_acls_off(server, owner, shared):
+    owner.s3.put_bucket_acl(Bucket=shared, ACL="public-read")
+    anonymous(server).s3.list_objects_v2(Bucket=shared)
+    owner.s3.delete_bucket_ownership_controls(Bucket=shared)
+    assert error_code(anonymous(server).s3.list_objects_v2, Bucket=shared) == DENIED
+    assert error_code(owner.s3.get_bucket_ownership_controls, Bucket=shared) == "OwnershipControlsNotFoundError"
+
+
 def test_the_public_access_block_rejects_and_ignores_public_acls(server, owner, other, shared):
     named = {"Bucket": shared, "Key": "k"}
     owner.s3.put_object(**named, GrantRead=f"uri={ALL_USERS}, id={other.canonical_id}")
