@@ -6,6 +6,7 @@
 #include <boost/asio/strand.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/json/serialize.hpp>
+#include <limits>
 #include <utility>
 
 #include "firn/base/try.h"
@@ -60,19 +61,23 @@ bool is_own(const Route& route, const Call& call, const identity::View& view) {
   return route.is_own != nullptr && call.caller().subject == identity::Subject::user && route.is_own(call, view);
 }
 
-/// MinIO's condition key for the lifetime of a service account.
-gateway::TextPairs conditions_of(const Call& call) {
-  for (const std::string_view name : {"expiration", "newExpiration"}) {
-    if (const UnixMs expiry = expiry_at(call.body, name).value_or(std::nullopt).value_or(0); expiry != 0) {
-      return {{"svc:durationseconds", std::to_string((expiry - call.http.received_ms) / 1000)}};
-    }
+/// MinIO's condition key for the lifetime of a service account. It is 0 until the body is read.
+gateway::TextPairs conditions_of(const Route& route, const Call& call, bool has_body) {
+  constexpr std::int64_t kEndless = std::numeric_limits<std::int32_t>::max();
+  const bool creates = route.path == "add-service-account";
+  if (!creates && route.path != "update-service-account") return {};
+  std::int64_t seconds = 0;
+  if (has_body) {
+    const auto expiry = expiry_at(call.body, creates ? "expiration" : "newExpiration").value_or(std::nullopt);
+    if (!expiry && !creates) return {};
+    seconds = expiry.value_or(0) == 0 ? kEndless : (*expiry - call.http.received_ms) / 1000;
   }
-  return {};
+  return {{"svc:durationseconds", std::to_string(seconds)}};
 }
 
 /// With the user's own ARN as the resource, only an explicit Deny or a limit stops the action.
-Task<> authorize(const Route& route, const Call& call, bool own) {
-  const gateway::TextPairs conditions = conditions_of(call);
+Task<> authorize(const Route& route, const Call& call, bool own, bool has_body) {
+  const gateway::TextPairs conditions = conditions_of(route, call, has_body);
   gateway::Resource resource{.context = &conditions};
   if (own) resource.arn = call.caller().arn;
   std::string_view action = route.action;
@@ -118,7 +123,7 @@ class AdminService final : public gateway::Service {
     Call call{request};
     CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await backend_.directory.current());
     bool own = is_own(route, call, *snapshot);
-    CO_TRY(co_await authorize(route, call, own));
+    CO_TRY(co_await authorize(route, call, own, false));
     if (route.edit != nullptr) {
       if (auto allowed = identity::check_may_edit(call.caller()); !allowed) co_return explained(allowed.error());
     }
@@ -129,7 +134,7 @@ class AdminService final : public gateway::Service {
       CO_TRY_LET(call.body, parse_object(plain));
       // The body may name another user, or a lifetime.
       own = is_own(route, call, *snapshot);
-      CO_TRY(co_await authorize(route, call, own));
+      CO_TRY(co_await authorize(route, call, own, true));
     }
     if (route.read != nullptr) co_return route.read(call, *snapshot);
     if (route.run != nullptr) co_return co_await route.run(call, backend_);

@@ -1,6 +1,7 @@
 """MinIO's admin API, by the requests that mc sends and by mc itself."""
 
 import json
+import time
 
 import pytest
 
@@ -101,6 +102,9 @@ def test_a_deny_stops_self_service(admin):
     short = MinioAdmin(admin.add_user(admin.add_policy(
         deny("admin:CreateServiceAccount", Condition={"NumericGreaterThan": {"svc:DurationSeconds": "3600"}}))))
     assert short.error("PUT", "add-service-account", {"expiration": "2100-01-01T00:00:00Z"}) == DENIED
+    assert short.error("PUT", "add-service-account", {}) == DENIED  # It would never expire.
+    soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 1800))
+    short.call("PUT", "add-service-account", {"expiration": soon})
 
 
 def test_users_change_their_secret_but_not_their_policies(admin, bucket):
