@@ -42,7 +42,6 @@ def identity_users(server, provider, users):
         "iam": {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]},
         "s3 alt": {"access_key": alt.access_key, "secret_key": alt.secret_key, "user_id": alt.name},
         "iam root": {"user_id": users["iam root"]["tenant"]},
-        "iam alt root": {"user_id": users["iam alt root"]["tenant"]},
     }
     claims = {"azp": oidc.CLIENT_ID}
     tags = {TAGS_CLAIM: {"principal_tags": {"Department": ["Engineering", "Marketing"]}}}
