@@ -1,6 +1,7 @@
 """Master keys, the request parameters of each kind of encryption, and a scan of files for plaintext."""
 
 import base64
+import hashlib
 import mmap
 import os
 import pathlib
@@ -25,7 +26,8 @@ def master_keys(*names: str) -> dict[str, str]:
 
 def customer(key: bytes = CUSTOMER_KEY, prefix: str = "") -> Parameters:
     """With the prefix "CopySource", the parameters of a copy's source."""
-    return {f"{prefix}SSECustomerAlgorithm": "AES256", f"{prefix}SSECustomerKey": key}
+    return {f"{prefix}SSECustomerAlgorithm": "AES256", f"{prefix}SSECustomerKey": base64.b64encode(key).decode(),
+            f"{prefix}SSECustomerKeyMD5": base64.b64encode(hashlib.md5(key).digest()).decode()}
 
 
 def kms(key: str) -> Parameters:

@@ -23,7 +23,7 @@ from harness.encryption import (
     set_default,
 )
 from harness.firn import Firn
-from harness.identities import allow, make_user, unique
+from harness.identities import allow, document, make_user, unique
 from harness.wire import md5_header
 
 MIB = 1 << 20
@@ -268,8 +268,12 @@ def test_invalid_headers_store_nothing_and_no_error_repeats_a_key(server, s3, bu
         response = wire.put(f"/{bucket}/k", b"body", headers=headers)
         assert response.code == code, headers
         assert valid[f"{SSE}-customer-key"][:20].encode() not in response.body
-    assert wire.put(f"/{bucket}/k", b"body", query=[(SSE, "AES256")]).code == "InvalidArgument"
+    public = allow("s3:PutObject", f"arn:aws:s3:::{bucket}/*", Principal="*")
+    s3.put_bucket_policy(Bucket=bucket, Policy=document(public))
+    in_query = {"query": [(SSE, "AES256")], "body": b"body"}
+    assert wire.put(f"/{bucket}/k", **in_query, sign=False).code == "InvalidArgument"
     assert "Contents" not in s3.list_objects_v2(Bucket=bucket)
+    assert wire.put(f"/{bucket}/k", **in_query).headers[SSE] == "AES256"
     context = base64.b64encode(b'{"team":"sales"}').decode()
     put = s3.put_object(Bucket=bucket, Key="k", ServerSideEncryption="aws:kms", SSEKMSEncryptionContext=context,
                         BucketKeyEnabled=True)

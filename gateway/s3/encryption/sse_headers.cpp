@@ -34,8 +34,7 @@ constexpr CustomerHeaders kOfSource{"x-amz-copy-source-server-side-encryption-cu
                                     "x-amz-copy-source-server-side-encryption-customer-key",
                                     "x-amz-copy-source-server-side-encryption-customer-key-MD5"};
 
-/// Only a presigned URL's parameters have been turned into headers. Ignoring one in another request's query would store
-/// plaintext.
+/// Only the parameters of a signed query have been turned into headers. Ignoring another one would store plaintext.
 Result<> reject_in_query(const Request& request) {
   for (const Query::Parameter& parameter : request.query.parameters()) {
     const std::string_view name = parameter.name;
