@@ -300,6 +300,21 @@ def test_without_a_master_key_only_sse_c_works_and_only_over_tls(make_server, tm
     assert content(s3, bucket, "k", "c") == b"over TLS"
 
 
+def test_a_new_default_holds_at_once_on_every_node_and_metadata_group(make_cluster, rng):
+    cluster = make_cluster(flags=["--metadata-groups", "2"])
+    for node in cluster.nodes:
+        node.environment |= master_keys()
+    cluster.start()
+    clients, body = [node.client(retries=3) for node in cluster.nodes], rng.randbytes(2 * BLOCK)
+    buckets = [new_bucket(clients[0]) for _ in range(2)]
+    for bucket in buckets:
+        assert {mode_of(s3.put_object(Bucket=bucket, Key="k", Body=body)) for s3 in clients} == {"plain"}
+        set_default(clients[0], bucket)
+        assert {mode_of(s3.put_object(Bucket=bucket, Key="k", Body=body)) for s3 in reversed(clients)} == {"s3"}
+    clients[1].copy_object(Bucket=buckets[1], Key="copy", CopySource=f"{buckets[0]}/k")
+    assert content(clients[2], buckets[1], "copy", "s3") == body
+
+
 def test_the_tag_count_needs_the_right_to_read_tags(server, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Tagging="a=1&b=2")
     for actions, count in ((["s3:GetObject"], None), (["s3:GetObject", "s3:GetObjectTagging"], 2)):
