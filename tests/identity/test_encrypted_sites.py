@@ -27,7 +27,7 @@ from harness.returned import await_returned, fail_over
 from harness.site_calls import CallFailed, SiteClient, decode, mac
 from harness.site_following import await_problem, counter
 from harness.site_proxy import DROP, SiteProxy
-from harness.sites import eventually, make_site
+from harness.sites import Site, eventually, make_site
 
 __all__ = ["make_site"]
 
@@ -139,6 +139,33 @@ def test_encryption_continues_after_a_switchover_and_a_resync_shares_ciphertext(
     expect_verified(east)
     west.server.kill()
     objects.expect_readable(east.s3)
+
+
+@pytest.mark.faults_only
+def test_a_cluster_with_several_groups_keeps_keys_and_policies_across_a_leader_change(keyed_site, make_cluster, rng):
+    cluster, environment = make_cluster(flags=[*FLAGS, "--metadata-groups", "2"]), master_keys("west")
+    for node in cluster.nodes:
+        node.environment |= environment
+    leader = cluster.start().leader()
+    entry, other = [node for node in cluster.nodes if node is not leader][:2]
+    east = keyed_site("east", "east", "team")
+    east.add(Site("west", entry))
+    buckets = [objects_at(east, rng, f"data-{number}") for number in range(2)]
+    for objects in buckets:
+        public = allow("s3:GetObject", f"arn:aws:s3:::{objects.bucket}/sse-s3/*", Principal="*")
+        east.s3.put_bucket_policy(Bucket=objects.bucket, Policy=document(public))
+        objects.put("sse-s3", "before", 300_000)
+    east.settle()
+    leader.kill()
+    for objects in buckets:
+        for mode in MODES:
+            objects.put(mode, "after", 300_000)
+    east.settle()
+
+    east.server.kill()
+    for objects in buckets:
+        objects.expect_readable(other.client(retries=5))
+        assert error_code(anonymous(other).s3.head_object, **objects.at("sse-s3/after")) is None
 
 
 def test_a_replica_without_a_master_key_stalls_only_the_buckets_that_need_one(keyed_site, rng):
