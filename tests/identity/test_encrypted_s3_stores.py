@@ -1,7 +1,5 @@
 """Bucket replication to, and import from, another S3 store that encrypts."""
 
-import json
-
 import pytest
 
 from harness import imports
@@ -51,10 +49,11 @@ def test_replicas_are_encrypted_again_and_sse_kms_objects_need_a_rule_that_names
     assert not found_on_drives(target, MARK)
 
     customer = objects.put("sse-c", "key", 100)
-    row = link.wait_for(lambda row: row["failures"])
-    assert "SSE-C" in json.dumps(row)
+    link.s3.delete_object(Bucket=link.bucket, Key=selected)
+    link.settle()
+    assert f"skipped {customer}" in source.log_text() and "(SSE-C)" in source.log_text()
     assert link.s3.head_object(**objects.at(customer))["ReplicationStatus"] == "FAILED"
-    assert customer not in link.replicas()
+    assert link.replicas().keys() == set(sent)
 
 
 def test_an_import_keeps_objects_encrypted_and_carries_the_policy_and_the_default(source, target, rng):

@@ -224,10 +224,6 @@ Task<> add_delete_marker(const Link& link, const Delivery& delivery) {
 Task<> deliver(const Link& link, const Delivery& delivery) {
   const Object& version = delivery.version;
   if (version.delete_marker) co_return co_await add_delete_marker(link, delivery);
-  if (version.attributes.encryption.mode == EncryptionMode::sse_c) {
-    co_return client_error(Errc::invalid_object_state,
-                           "it is encrypted with a customer-provided key (SSE-C), which Firn does not store");
-  }
   // Without a mark, an earlier version with the same bytes would pass for this one.
   const bool compare = (delivery.compare_first || delivery.attributes_only || version.size_bytes >= kCompareBytesMin) &&
                        !source_mark(version).empty();

@@ -123,10 +123,19 @@ class Round {
     co_return MaybeObject(std::move(found->object));
   }
 
-  /// Null if the rules do not replicate the version.
-  const Rule* rule_for(std::string_view key, const Object& version) const {
+  /// Null if the version is not replicated. An SSE-C version is skipped, because as a failure it would block the
+  /// bucket's delete markers and commit files for ever.
+  const Rule* rule_for(std::string_view key, const Object& version) {
     const Rule* rule = find_rule(configuration().rules, target_, key, version.attributes.tags);
-    return rule != nullptr && selects(*rule, version) ? rule : nullptr;
+    const bool has_customer_key = version.attributes.encryption.mode == metadata::EncryptionMode::sse_c;
+    if (rule == nullptr || (selects(*rule, version) && !has_customer_key)) return rule;
+    if (!version.delete_marker && !std::exchange(logged_skip_, true)) {
+      log::warn("replication of bucket {} to {}: skipped {}, and maybe others: {}", configuration().bucket, target_,
+                key,
+                has_customer_key ? "it is encrypted with a customer-provided key (SSE-C), which Firn does not store"
+                                 : "it uses SSE-KMS, and the rule does not enable SseKmsEncryptedObjects");
+    }
+    return nullptr;
   }
 
   Item make_item(const std::string& key, const Object& version, const Rule& rule, bool attributes_only) const {
@@ -332,6 +341,7 @@ class Round {
   std::vector<Failure> failures_;
   metadata::Revision failures_revision_ = metadata::kAbsent;
   std::vector<Item> items_;
+  bool logged_skip_ = false;
   std::size_t recorded_ = 0;  ///< The rejected items below this index are in `failures_`.
 };
 

@@ -163,6 +163,7 @@ Task<Status> read_status(metadata::Client& metadata, BucketId bucket, const Conf
   for (const ActiveTarget& target : configuration.targets) {
     const Rule* rule = find_rule(configuration.rules, target.name, key, version.attributes.tags);
     if (rule == nullptr || !selects(*rule, version)) continue;
+    if (version.attributes.encryption.mode == metadata::EncryptionMode::sse_c) co_return Status::failed;
     if (!streams) {
       CO_TRY_LET(streams, co_await list_streams(metadata, bucket));
     }
