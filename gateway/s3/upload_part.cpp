@@ -1,6 +1,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 
 #include "firn/base/digest.h"
+#include "firn/base/try.h"
 #include "firn/objects/store.h"
 #include "s3/access/new_object.h"
 #include "s3/authorization.h"
@@ -34,6 +35,17 @@ Result<> check_algorithm(const metadata::Upload& upload, const objects::Integrit
                           ", actual checksum Type: " + lower(integrity.stated));
 }
 
+/// A part cannot ask for encryption that its upload does not have. Ignoring the header would store plaintext.
+Result<> check_encryption(const Request& request, const metadata::Upload& upload) {
+  if (upload.attributes.encryption.is_on()) return Unit{};
+  metadata::Encryption asked;
+  std::string customer_key;
+  TRY(read_encryption(request, asked, customer_key));
+  if (!asked.is_on()) return Unit{};
+  return client_error(Errc::invalid_request,
+                      "The upload was created without encryption, so its parts cannot have any.");
+}
+
 /// A part's checksum is its own, whatever the object's will be of.
 void write_part_checksum(XmlWriter& xml, const metadata::Part& part) {
   write_checksum(xml, {.algorithm = part.checksum.algorithm, .value = part.checksum.value}, 0, false);
@@ -62,6 +74,7 @@ Task<Reply> upload_part(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
   CO_TRY(check_algorithm(upload, integrity));
+  CO_TRY(check_encryption(request, upload));
   CO_TRY(co_await check_current_object(request, bucket));
   CO_TRY(co_await check_quota(request, length));
   Reply reply;
@@ -94,6 +107,7 @@ Task<Reply> upload_part_copy(Request& request) {
   CO_TRY_LET(std::string source_key, source_customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
+  CO_TRY(check_encryption(request, upload));
   CO_TRY(co_await check_current_object(request, bucket));
   const bool upload_has_algorithm = upload.checksum_asked;
   const metadata::Encryption encryption = upload.attributes.encryption;

@@ -12,6 +12,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/objects/encryption.h"
 #include "manifest_groups.h"
 
 namespace firn::iceberg::compaction {
@@ -84,9 +85,14 @@ std::vector<ManifestEditor::Part> ManifestEditor::divide(const View& view, const
 }
 
 Task<> ManifestEditor::store(const std::string& path, std::string bytes, std::span<const std::string> sources) {
-  CO_TRY_LET(const metadata::Encryption encryption, co_await inherited_encryption(context_.job, sources));
+  // A manifest also names files under other keys, so the bucket's KMS key takes precedence over those of the sources.
+  const TableJob& job = context_.job;
+  CO_TRY_LET(metadata::Encryption encryption, co_await objects::default_encryption(job.store, job.bucket.id));
+  if (encryption.mode != metadata::EncryptionMode::sse_kms) {
+    CO_TRY_LET(encryption, co_await inherited_encryption(job, sources));
+  }
   written_.insert(path);
-  co_return co_await write_file(context_.job, path, std::move(bytes), encryption);
+  co_return co_await write_file(job, path, std::move(bytes), encryption);
 }
 
 Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotChange& change, const Part& part) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "file_names.h"
@@ -10,6 +11,7 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/stitch.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "object_locks.h"
 
@@ -88,13 +90,15 @@ Task<> OutputWriter::skip_unreadable(Bin& bin) {
   if (!view_.delete_files().empty()) CO_TRY(co_await run_charged(context_.job, add_deletes));
   const std::vector<std::string> keys = keys_of(needed);
   CO_TRY_LET(const TableFiles found, co_await find_files(context_.job, keys));
+  CO_TRY_LET(const auto of_bucket, co_await objects::default_encryption(context_.job.store, context_.job.bucket.id));
   Files tiered, with_customer_key;
   kms_keys_.clear();
   for (std::size_t i = 0; i < needed.size(); ++i) {
     const auto& file = found[i];
     if (!file) continue;
     const metadata::EncryptionMode mode = file->encryption.mode;
-    if (mode == metadata::EncryptionMode::sse_kms) kms_keys_[needed[i]] = file->encryption.kms_key;
+    const metadata::Encryption& of_output = mode == metadata::EncryptionMode::sse_kms ? file->encryption : of_bucket;
+    if (of_output.mode == metadata::EncryptionMode::sse_kms) kms_keys_[needed[i]] = of_output.kms_key;
     if (file->tier.empty() && mode != metadata::EncryptionMode::sse_c) continue;
     (file->tier.empty() ? with_customer_key : tiered).push_back(needed[i]);
     leave_out(*needed[i], bin);
@@ -106,15 +110,10 @@ Task<> OutputWriter::skip_unreadable(Bin& bin) {
 }
 
 std::vector<Bin> OutputWriter::split_by_kms_key(const Bin& bin) {
-  // Files without a KMS key join the newest file that has one.
-  std::string newest;
-  for (const Input& input : bin) {
-    if (const auto key = kms_keys_.find(input.file); key != kms_keys_.end()) newest = key->second;
-  }
-  std::map<std::string, Bin> by_key;
+  std::map<std::optional<std::string>, Bin> by_key;
   for (const Input& input : bin) {
     const auto key = kms_keys_.find(input.file);
-    by_key[key == kms_keys_.end() ? newest : key->second].push_back(input);
+    by_key[key == kms_keys_.end() ? std::nullopt : std::optional(key->second)].push_back(input);
   }
   std::vector<Bin> groups;
   for (auto& [key, group] : by_key) {

@@ -61,7 +61,7 @@ class OutputWriter {
   Batch& batch_;
   const View& view_;
   std::string table_json_;
-  std::map<const LiveFile*, std::string> kms_keys_;  // For the SSE-KMS files of the current bin.
+  std::map<const LiveFile*, std::string> kms_keys_;  // The key of each file's output, in the current bin.
 };
 
 }  // namespace firn::iceberg::compaction

@@ -71,11 +71,12 @@ def test_every_file_of_a_table_gets_the_bucket_default_through_all_jobs(server, 
 
 
 @pytest.mark.parametrize(("make", "inputs", "default", "counts", "output"), [
-    (large_files, ("s3", "kms"), None, (2, 0), "sales"),
+    (large_files, ("kms", "kms"), None, (2, 0), "sales"),
+    (large_files, ("s3", "kms"), "sales", (2, 0), "sales"),
     (large_files, ("s3", "plain"), None, (0, 2), "s3"),
     (large_files, ("s3", "s3"), "legal", (2, 0), "legal"),
     (large_files, ("plain", "plain"), "legal", (0, 2), "legal"),
-    (small_files, ("kms", "s3", "plain"), None, (0, 3), "sales"),
+    (small_files, ("kms", "s3", "plain"), "sales", (0, 3), "sales"),
     (small_files, ("kms", "kms"), "legal", (0, 2), "sales"),
 ])
 def test_an_output_is_never_weaker_than_an_input_or_the_default(server, s3, make, inputs, default, counts, output):
@@ -91,17 +92,18 @@ def test_an_output_is_never_weaker_than_an_input_or_the_default(server, s3, make
     assert protection(s3, table, file.path) == output
     written = [snapshot["manifest-list"], *(each["manifest_path"] for each in table.manifests(snapshot)
                                             if each["added_files_count"])]
-    assert "plain" not in {protection(s3, table, path) for path in written}
+    assert {protection(s3, table, path) for path in written} == {default or output}
 
 
 def test_files_under_different_kms_keys_are_not_merged(server, s3):
     table = new_table(server)
     for first, count, key in ((0, 2, "sales"), (100, 3, "legal")):
         table.commit(encrypted(s3, table, small_files(table, count, first), kms(key)))
+    table.commit(small_files(table, 4, 200))
     result = TableAdmin(server).compact(table.full_name)
     assert {protection(s3, table, file.path): file.fields["record_count"] for file in table.files()} == {
-        "sales": 20, "legal": 30}
-    assert result["skipped"] == {"The other small files have another KMS key.": 2}
+        "sales": 20, "legal": 30, "plain": 40}
+    assert result["skipped"] == {"The other small files have another KMS key.": 3}
 
 
 def test_sse_c_files_are_skipped_with_that_reason(server, s3):

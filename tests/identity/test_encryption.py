@@ -248,6 +248,16 @@ def test_the_parts_of_an_sse_c_upload_need_its_key(s3, bucket):
     assert content(s3, bucket, "k", "c") == b"part"
 
 
+def test_a_part_of_a_plain_upload_cannot_ask_for_encryption(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="source", Body=b"secret")
+    upload_id = s3.create_multipart_upload(Bucket=bucket, Key="k")["UploadId"]
+    query = [("partNumber", "1"), ("uploadId", upload_id)]
+    for asked in ({SSE: "AES256"}, {SSE: "aws:kms"}, customer_headers()):
+        for body, source in ((b"secret", {}), (b"", {"x-amz-copy-source": f"{bucket}/source"})):
+            assert server.wire().put(f"/{bucket}/k", body, query=query, headers=asked | source).code == "InvalidRequest"
+    assert "Parts" not in s3.list_parts(Bucket=bucket, Key="k", UploadId=upload_id)
+
+
 def test_invalid_headers_store_nothing_and_no_error_repeats_a_key(server, s3, bucket):
     wire, valid = server.wire(), customer_headers()
     cases = [

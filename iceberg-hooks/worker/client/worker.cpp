@@ -51,12 +51,11 @@ Task<> serve_request(WorkerProcess& process, Exchange& exchange, const WorkerMes
   co_return co_await process.send(Kind::stored, {});
 }
 
-/// The output inherits from the data files and from the delete files. The data files decide the KMS key.
-template <class Request>
-Task<> inherit_encryption(const TableJob& job, const Request& task, TaskOutput& output) {
+/// `sources` are the files whose values the output will hold.
+Task<> inherit_encryption(const TableJob& job, const std::vector<TaskInput>& sources, TaskOutput& output) {
   std::vector<std::string> paths;
-  for (const TaskInput& input : task.deletes) paths.push_back(input.file.path);
-  for (const TaskInput& input : task.inputs) paths.push_back(input.file.path);
+  paths.reserve(sources.size());
+  for (const TaskInput& source : sources) paths.push_back(source.file.path);
   CO_TRY_LET(metadata::Encryption encryption, co_await inherited_encryption(job, paths));
   output.encrypt_with(std::move(encryption));
   co_return Unit{};
@@ -121,7 +120,7 @@ Task<Rewritten> Worker::rewrite(const RewriteTask& task) {
   Exchange exchange(state_->job, Kind::rewrite, task.output_path);
   exchange.allow(task.inputs);
   exchange.allow(task.deletes);
-  CO_TRY(co_await inherit_encryption(state_->job, task, exchange.output));
+  CO_TRY(co_await inherit_encryption(state_->job, task.inputs, exchange.output));
   co_return co_await state_->run<Rewritten>(exchange, task);
 }
 
@@ -129,7 +128,7 @@ Task<Carried> Worker::carry(const CarryTask& task) {
   Exchange exchange(state_->job, Kind::carry, task.output_path);
   exchange.allow(task.deletes);
   exchange.allow(task.applied);
-  CO_TRY(co_await inherit_encryption(state_->job, task, exchange.output));
+  CO_TRY(co_await inherit_encryption(state_->job, task.deletes, exchange.output));
   co_return co_await state_->run<Carried>(exchange, task);
 }
 
