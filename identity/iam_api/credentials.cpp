@@ -16,19 +16,6 @@ using identity::AccessKey;
 /// `user` is null for the account's root.
 std::string id_of(const Entity* user) { return user != nullptr ? user->id : std::string(); }
 
-/// A key that stands in for a user must not turn itself into one that survives it.
-Result<> check_may_enable_keys(const Call& call) {
-  const identity::Principal& caller = call.caller;
-  const bool has_own_rights =
-      caller.subject == identity::Subject::role || caller.subject == identity::Subject::web_identity;
-  if (caller.is_service_account || service_account_of(call.view, caller) != nullptr ||
-      (caller.is_temporary() && !has_own_rights)) {
-    return client_error(Errc::access_denied,
-                        "Service accounts and sessions without a role cannot create or activate access keys.");
-  }
-  return Unit{};
-}
-
 Result<AccessKey> find_key(const Call& call) {
   TRY_LET(const Entity* const user, call.entity_or_root());
   const std::string id = call.form.text("AccessKeyId");
@@ -55,7 +42,6 @@ void write_list(XmlWriter& xml, std::string_view name, const std::vector<std::st
 }  // namespace
 
 Result<> create_access_key(Call& call, Transaction& changes) {
-  TRY(check_may_enable_keys(call));
   TRY_LET(const Entity* const owner, call.entity_or_root());
   AccessKey key;
   key.account = call.caller.account;
@@ -75,7 +61,6 @@ Result<> update_access_key(Call& call, Transaction& changes) {
   }
   TRY_LET(AccessKey key, find_key(call));
   key.active = status == "Active";
-  if (key.active) TRY(check_may_enable_keys(call));
   return store(changes, std::move(key));
 }
 

@@ -97,6 +97,23 @@ ServiceResponse result_response(const Action& action, std::string_view result, s
   return response;
 }
 
+/// A service account or one of its sessions, or a session of a user or root without a role.
+bool stands_in(const identity::View& view, const identity::Principal& caller) {
+  using identity::Subject;
+  const bool has_own_rights = caller.subject == Subject::role || caller.subject == Subject::web_identity;
+  return caller.is_service_account || service_account_of(view, caller) != nullptr ||
+         (caller.is_temporary() && !has_own_rights);
+}
+
+/// Names the server's root key as the parent of its sessions, so that role sessions end when that key changes.
+identity::PrincipalPtr caller_of(const gateway::Identity& sender) {
+  const identity::PrincipalPtr& known = sender.principal;
+  if (!known || known->subject != identity::Subject::server_root || known->is_temporary()) return known;
+  auto root = std::make_shared<identity::Principal>(*known);
+  root->session.parent_key = sender.access_key;
+  return root;
+}
+
 /// Runs a change, but only if the transaction's state calls for the very checks that have passed.
 Result<> write_checked(Call& call, Transaction& changes, const std::vector<Check>& passed) {
   TRY_LET(const auto needed, checks_of(call));
@@ -104,6 +121,9 @@ Result<> write_checked(Call& call, Transaction& changes, const std::vector<Check
   // Any change could leave behind a user, key or role without the caller's limits.
   if (is_limited(changes, call.caller)) {
     return client_error(Errc::access_denied, "Credentials with a session or service account policy cannot change IAM.");
+  }
+  if (stands_in(changes, call.caller)) {
+    return client_error(Errc::access_denied, "Service accounts and sessions without a role cannot change IAM.");
   }
   return std::get<Write>(call.action.handler)(call, changes);
 }
@@ -152,7 +172,7 @@ class QueryService final : public gateway::Service {
     if (request.identity.principal == nullptr && !may_be_unsigned) co_return Errc::unauthenticated;
     CO_TRY(form.restrict_to(action.parameters));
     if (sts != nullptr) {
-      StsCall call{form, request.identity.principal, *request.access, directory_, tokens_, request.received_ms};
+      StsCall call{form, caller_of(request.identity), *request.access, directory_, tokens_, request.received_ms};
       CO_TRY(co_await (*sts)(call));
       co_return call.xml.written();
     }

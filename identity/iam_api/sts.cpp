@@ -278,12 +278,14 @@ Task<> assume_role(StsCall& call) {
   session.limits = caller.session.limits;
   const bool is_chained = caller.subject == identity::Subject::role;
   CO_TRY(set_times(call, session, is_chained ? kHourSeconds : choice.role->max_session_seconds, kHourSeconds));
+  if (!is_chained) end_by(session, caller.session.expires_ms);
   end_with_parent_key(*snapshot, session);
   co_return co_await write_assumed(call, *snapshot, std::move(session));
 }
 
 Task<> assume_role_with_web_identity(StsCall& call) {
-  call.caller = nullptr;  // The token alone counts, even if the request is signed.
+  // The signer's rights would decide in place of the token's.
+  if (call.caller) co_return invalid("AssumeRoleWithWebIdentity must not be signed.");
   CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
   const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
   const std::string token = call.form.text("WebIdentityToken");

@@ -179,8 +179,27 @@ def test_stand_ins_of_a_user_cannot_create_keys_that_survive_them(server):
         assert error_code(caller.iam.create_access_key, UserName=user.name) == "AccessDenied"
         assert error_code(caller.iam.update_access_key, UserName=user.name, AccessKeyId=spare,
                           Status="Active") == "AccessDenied"
+        assert error_code(make_role, caller, EVERYTHING) == "AccessDenied"
+        assert error_code(caller.iam.delete_access_key, UserName=user.name, AccessKeyId=spare) == "AccessDenied"
     administrator = assume_role(user, make_role(server, EVERYTHING))
     assert error_code(administrator.iam.create_access_key, UserName=user.name) is None
+
+
+def test_a_role_session_ends_with_the_session_that_began_it(server):
+    short = assume_role(make_user(server, EVERYTHING), DurationSeconds=900)
+    made = short.sts.assume_role(RoleArn=make_role(server, EVERYTHING), RoleSessionName="test", DurationSeconds=3600)
+    assert made["Credentials"]["Expiration"].timestamp() < time.time() + 1000
+
+
+def test_role_sessions_of_the_root_key_end_when_its_secret_changes(make_server):
+    server = make_server().start()
+    role = make_role(server, EVERYTHING)
+    sessions = [assume_role(server, role), assume_role(assume_role(server), role)]
+    assert [error_code(each.s3.list_buckets) for each in sessions] == [None, None]
+    server.stop()
+    server.secret_key = "another-secret-of-the-root"
+    server.start()
+    assert None not in [error_code(each.s3.list_buckets) for each in sessions]
 
 
 def test_an_invalid_policy_or_token_gets_aws_error_and_changes_nothing(server, rng):

@@ -2,12 +2,14 @@
 
 import hmac
 import time
+import urllib.parse
 
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from harness import oidc
 from harness.identities import allow, anonymous, error_code, iam, make_account, make_role, root, temporary, trust
+from harness.query_api import post
 from harness.tiers import wait_until
 
 
@@ -72,6 +74,13 @@ def test_a_trust_policy_sees_the_subject_and_the_audience(server, provider):
                                                            f"{provider.name}:aud": oidc.CLIENT_ID}})
     assert error_code(sign_in, provider.token()) is None
     assert error_code(sign_in, provider.token(sub="bob")) == "AccessDenied"
+
+
+def test_a_signer_lends_no_rights_to_a_token(server, provider):
+    register(server, provider)
+    form = {"Action": "AssumeRoleWithWebIdentity", "RoleSessionName": "web", "WebIdentityToken": provider.token(),
+            "RoleArn": make_role(server, allow("*"), trust("arn:aws:iam::000000000000:root", "sts:*"))}
+    assert "must not be signed" in str(post(root(server), urllib.parse.urlencode(form), "sts"))
 
 
 def test_an_outage_and_a_new_key_need_no_restart(server, provider):
