@@ -126,7 +126,7 @@ def run_suite(suite, folder, port, users, arguments):
     environment = {n: v for n, v in os.environ.items() if not n.startswith("AWS_")}
     environment |= {"S3TEST_CONF": str(folder / "s3tests.conf"), "AWS_EC2_METADATA_DISABLED": "true",
                     "AWS_DEFAULT_REGION": "us-east-1", "PYTHONWARNINGS": "ignore", "PYTHONPATH": str(HERE),
-                    "SSL_CERT_FILE": str(folder / "tls.pem")}
+                    "SSL_CERT_FILE": str(folder / "tls.pem"), "REQUESTS_CA_BUNDLE": str(folder / "tls.pem")}
     subprocess.run([python, "-m", "pytest", "-q", "--tb=line", "-p", "no:cacheprovider", f"--junitxml={folder / 'report.xml'}",
                     *arguments], cwd=checkout, env=environment)
     return outcomes_in(folder / "report.xml")
