@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 
-from s3_tests import ACLS_ON, FILES, WANTED, certificate, firn_over_tls, firn_users, group_of, listed, outcomes_in
+from s3_tests import PLUGINS, FILES, WANTED, certificate, firn_over_tls, firn_users, group_of, listed, outcomes_in
 from s3_tests import run_suite
 
 from harness.server import ACCESS_KEY, SECRET_KEY, free_port
@@ -129,7 +129,7 @@ def main(checkout, python, binary, folder, *arguments):
         return server, firn_users(server)
 
     minio = run(suite, folder / "minio", start_minio, arguments)
-    firn = run(suite, folder / "firn", start_firn, [*ACLS_ON, *arguments])
+    firn = run(suite, folder / "firn", start_firn, [*PLUGINS, *arguments])
     print(*table(firn, minio), sep="\n")
     for (group, name), outcome in sorted(firn.items()):
         if outcome != "passed" and minio.get((group, name)) == "passed":

@@ -37,7 +37,7 @@ TIERS = ("WARM", "COLD")
 # The suite waits in multiples of its interval. A rule is due up to one day after its days have passed, as on AWS.
 DAY_SECONDS, INTERVAL_SECONDS = 7, 8
 WAITING_PROCESSES = 8
-ACLS_ON = ("-p", "acls_on")
+PLUGINS = ("-p", "acls_on", "-p", "no_tier_writes")
 
 # The first that fits a test's name is its group; what fits none is about objects and nothing more.
 GROUPS = [
@@ -176,9 +176,9 @@ def run_claimed(suite, groups, folder, arguments):
             continue
         inner = folder / ("short-day" if short_day else "real-day")
         with firn_with_tiers(inner, flags) as server:
-            yield from run_suite(suite, inner, server.port, firn_users(server), [*ACLS_ON, *options, *tests, *arguments])
+            yield from run_suite(suite, inner, server.port, firn_users(server), [*PLUGINS, *options, *tests, *arguments])
     if tests := [f"{file}::{name}" for file, name in claimed if group_of(name, file) in IDENTITY_GROUPS]:
-        yield from run_identity_groups(suite, folder / "identity", [*ACLS_ON, *tests, *arguments])
+        yield from run_identity_groups(suite, folder / "identity", [*PLUGINS, *tests, *arguments])
 
 
 def run_identity_groups(suite, folder, arguments):
