@@ -46,7 +46,7 @@ def set_ownership(identity, bucket, mode):
 
 def signed_fields(identity, bucket, fields, conditions=None, seconds=600):
     """`fields` with a policy and its V4 signature. By default the policy allows exactly these fields."""
-    now = datetime.datetime.now(datetime.timezone.utc)
+    now = datetime.datetime.now(datetime.UTC)
     scope = [f"{now:%Y%m%d}", "us-east-1", "s3", "aws4_request"]
     credentials = {"x-amz-algorithm": "AWS4-HMAC-SHA256", "x-amz-date": f"{now:%Y%m%dT%H%M%SZ}",
                    "x-amz-credential": "/".join([identity.access_key, *scope])}
