@@ -43,7 +43,7 @@ def cpu_ms(server: FirnServer, call: Call, mode: str, body: bytes, count: int) -
     before = server.cpu_seconds()
     for _ in range(count):
         call(server, mode, body)
-    return (server.cpu_seconds() - before) / count * 1000
+    return float(server.cpu_seconds() - before) / count * 1000
 
 
 def measure(servers: dict[str, FirnServer], body: bytes, rounds: int, gets: int) -> dict[str, Any]:
