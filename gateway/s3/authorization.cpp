@@ -110,7 +110,7 @@ Task<> load_upload_keys(const Request& request, const Need& need) {
 
 /// Turns the denial of a read into NoSuchKey if the key is missing and the caller may list it.
 Task<> reveal_if_missing(const Request& request, Error denial) {
-  const bool reads_object = request.operation->action == "s3:GetObject" && is_read(*request.operation);
+  const bool reads_object = request.operation->handle == get_object || request.operation->handle == head_object;
   if (denial.code != Errc::access_denied || !reads_object || request.access->was_denied_explicitly()) co_return denial;
   const auto bucket = bucket_id(request);
   if (!bucket || request.query.has("versionId")) co_return denial;

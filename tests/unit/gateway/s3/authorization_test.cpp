@@ -180,14 +180,15 @@ TEST_F(Authorization, CoversSettingAndShowingLocks) {
 }
 
 TEST_F(Authorization, FailsClosedIfTheSettingsAreUnreadable) {
-  ASSERT_TRUE(run(gateway::write_setting(store, bucket, "policy", "not a stored policy")));
-  for (const char* line : {"GET /bucket/key", "DELETE /bucket/key", "GET /bucket"}) {
+  const metadata::InitialEntry damaged{std::string(gateway::kSettingKind), "policy", "not a stored policy"};
+  ASSERT_TRUE(run(store.create_bucket("damaged", "", {damaged})));
+  for (const char* line : {"PUT /damaged/key", "GET /damaged/key", "DELETE /damaged/key", "GET /damaged"}) {
     EXPECT_GE(send(line).status, 500U) << line;
   }
-  ASSERT_EQ(send("PUT /other").status, 200U);
-  EXPECT_GE(send("PUT /other/copy", {{"x-amz-copy-source", "bucket/key"}}).status, 500U);
-  EXPECT_EQ(send("DELETE /bucket?policy").status, 204U);
-  EXPECT_EQ(send("GET /bucket/key").body, "key");
+  EXPECT_GE(send("PUT /bucket/copy", {{"x-amz-copy-source", "damaged/key"}}).status, 500U);
+  EXPECT_GE(send("DELETE /damaged?policy").status, 500U);
+  principal = identity::server_root();
+  EXPECT_EQ(send("DELETE /damaged?policy").status, 204U);
 }
 
 // The external authoriser runs between the decision and the handler's read, so it can play the concurrent writer.

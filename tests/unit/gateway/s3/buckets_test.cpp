@@ -1,3 +1,4 @@
+#include "auth/credentials.h"
 #include "s3_fixture.h"
 
 namespace firn::test {
@@ -83,7 +84,7 @@ TEST_F(Buckets, AnswerWhatToolsAskThem) {
   EXPECT_NE(send("GET /bucket?versioning").body.find("<VersioningConfiguration"), std::string::npos);
   const auto acl = send("GET /bucket?acl");
   EXPECT_EQ(acl.element("Permission"), "FULL_CONTROL");
-  EXPECT_EQ(acl.elements("ID"), (std::vector<std::string>{"0123owner", "0123owner"}));
+  EXPECT_EQ(acl.elements("ID"), (std::vector<std::string>(2, gateway::root_canonical_id())));
   const std::pair<std::string, std::string> unset[] = {{"policy", "NoSuchBucketPolicy"},
                                                        {"cors", "NoSuchCORSConfiguration"},
                                                        {"encryption", "ServerSideEncryptionConfigurationNotFoundError"},

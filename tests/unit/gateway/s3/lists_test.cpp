@@ -1,3 +1,4 @@
+#include "auth/credentials.h"
 #include "s3_fixture.h"
 
 namespace firn::test {
@@ -31,9 +32,9 @@ TEST_F(Lists, NameEveryObject) {
 
 TEST_F(Lists, ShowOwnersAlwaysOrOnRequest) {
   put({"a"});
-  EXPECT_EQ(send("GET /bucket").element("DisplayName"), "firn");
+  EXPECT_EQ(send("GET /bucket").element("DisplayName"), "root");
   EXPECT_EQ(send("GET /bucket?list-type=2").element("DisplayName"), "");
-  EXPECT_EQ(send("GET /bucket?list-type=2&fetch-owner=true").element("ID"), "0123owner");
+  EXPECT_EQ(send("GET /bucket?list-type=2&fetch-owner=true").element("ID"), gateway::root_canonical_id());
 }
 
 TEST_F(Lists, CutAtPrefixAndDelimiter) {

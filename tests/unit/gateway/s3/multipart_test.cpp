@@ -1,3 +1,4 @@
+#include "auth/credentials.h"
 #include "firn/base/digest.h"
 #include "s3_fixture.h"
 
@@ -144,7 +145,7 @@ TEST_F(Multipart, ListsParts) {
   EXPECT_EQ(first.element("ChecksumType"), "COMPOSITE");
   EXPECT_EQ(first.element("StorageClass"), "GLACIER_IR");
   EXPECT_EQ(first.element("ChecksumSHA256"), to_base64(sha256(as_bytes("a"))));
-  EXPECT_EQ(first.element("Initiator").find("0123owner") != std::string::npos, true);
+  EXPECT_EQ(first.element("Initiator").find(gateway::root_canonical_id()) != std::string::npos, true);
   const auto second = send("GET /bucket/k?uploadId=" + id + "&part-number-marker=3");
   EXPECT_EQ(second.elements("PartNumber"), Names{"7"});
   EXPECT_EQ(second.element("IsTruncated"), "false");

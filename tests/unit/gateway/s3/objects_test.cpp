@@ -347,7 +347,10 @@ TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
   put("k", "text");
   for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
   EXPECT_EQ(metadata.finds, 3U);
-  EXPECT_LE(metadata.typed_reads, 2U) << "only the caches of lifecycle and replication rules are filled";
+  EXPECT_LE(metadata.typed_reads, 3U) << "only the caches of settings, lifecycle and replication rules are filled";
+  metadata.typed_reads = 0;
+  send("GET /bucket/k");
+  EXPECT_EQ(metadata.typed_reads, 0U);
 }
 
 TEST_F(Objects, AreDeletedOnlyUnderTheirCondition) {
