@@ -172,6 +172,7 @@ firn_library(gateway
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/audit.h
+    include/firn/gateway/authorized_bucket.h
     include/firn/gateway/authorizer.h
     include/firn/gateway/bucket_access.h
     include/firn/gateway/client_auth.h

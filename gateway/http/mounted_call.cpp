@@ -10,6 +10,7 @@
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
+#include "firn/gateway/authorized_bucket.h"
 #include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
 #include "s3/request_access.h"
@@ -110,6 +111,17 @@ Result<Authenticated> authenticate_by_header(const CredentialSource& credentials
   auto authenticated = SignatureAuthenticator(credentials).authenticate(request, now);
   if (authenticated && authenticated->mechanism != Mechanism::header) return Errc::access_denied;
   return authenticated;
+}
+
+Task<metadata::Bucket> find_authorized_bucket(objects::Store& store, const ServiceRequest& request,
+                                              const ServiceRoute& route) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): MountedCall::respond sets it.
+  const auto* const decided = static_cast<const RequestAccess*>(request.access)->loaded_bucket(route.bucket);
+  if (decided == nullptr) co_return Errc::no_such_bucket;
+  if (!decided->found) co_return decided->found.error();
+  CO_TRY_LET(metadata::Bucket bucket, co_await store.find_bucket(route.bucket));
+  if (bucket.id != decided->found->id) co_return Errc::no_such_bucket;
+  co_return bucket;
 }
 
 MountedCall::MountedCall(Parts parts, std::string peer)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "firn/gateway/authorized_bucket.h"
 #include "firn/objects/store.h"
 #include "s3/bucket_settings.h"
 #include "s3/bucket_tags.h"
@@ -101,7 +102,7 @@ Task<ServiceResponse> ControlTagsService::handle(const ServiceRequest& request, 
   for (const std::string& name : removed) keys.emplace_back("aws:tagkeys", name);
   const Resource resource{.bucket = route.bucket, .context = &keys};
   CO_TRY(co_await request.access->check(route.action, resource));
-  CO_TRY_LET(const auto bucket, co_await store_.find_bucket(route.bucket));
+  CO_TRY_LET(const auto bucket, co_await find_authorized_bucket(store_, request, route));
   if (!added) co_return added.error();
   if (request.method == "GET") {
     CO_TRY_LET(const CurrentTags current, co_await current_tags(store_, bucket.id));

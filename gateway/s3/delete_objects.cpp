@@ -101,7 +101,10 @@ Task<> authorize_item(const Request& request, Item& item) {
   const Need need{item.version_id.empty() ? action : action_on_version(action),
                   {.bucket = request.bucket, .name = item.command.key},
                   item.command.version};
-  const Result<> allowed = co_await request.access->require(need);
+  Result<> allowed = co_await request.access->require(need);
+  // A condition on the entity tag tells the caller about the contents.
+  const std::string& tag = item.command.conditions.if_match;
+  if (allowed && !tag.empty() && tag != "*") allowed = co_await check_access(request, "s3:GetObject", need.resource);
   if (allowed.code() == Errc::access_denied) {
     item.failure = allowed.error();
     co_return Unit{};

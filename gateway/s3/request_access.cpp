@@ -8,6 +8,7 @@
 #include "firn/gateway/explain.h"
 #include "firn/identity/external.h"
 #include "firn/objects/store.h"
+#include "s3/operation.h"
 
 namespace firn::gateway {
 namespace {
@@ -45,11 +46,29 @@ constexpr auto kObjectActions = std::to_array<ObjectAction>({
     {"s3:RestoreObject", false},
 });
 
+bool is_about_every_key(const Resource& resource) {
+  return resource.context != nullptr &&
+         std::ranges::count(*resource.context, identity::kEveryKeyBelow, &TextPairs::value_type::first) > 0;
+}
+
+/// Null unless the question is about one existing object. A folder marker does not stand for the keys below it.
 const ObjectAction* object_action(const Need& need) {
   if (need.on_new_object || need.resource.any_key || need.resource.name.empty()) return nullptr;
   const auto* const row = std::ranges::find(kObjectActions, need.action, &ObjectAction::action);
-  return row == kObjectActions.end() ? nullptr : row;
+  return row == kObjectActions.end() || is_about_every_key(need.resource) ? nullptr : row;
 }
+
+/// Replication and an administrator's registration of a table read any object without a further check. In a table's
+/// location each object is still decided by its own owner, when it is read or committed.
+bool reads_whole_bucket(const Need& need) {
+  if (!need.resource.name.empty() || !is_about_every_key(need.resource)) return false;
+  const auto* const row = std::ranges::find(kObjectActions, need.action, &ObjectAction::action);
+  return row != kObjectActions.end() && row->follows_owner;
+}
+
+/// The operations on an existing object whose handlers call `authorize_document`.
+constexpr auto kDocumentOperations =
+    std::to_array<std::string_view>({"PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold"});
 
 struct MinioAction {
   std::string_view firn, minio;
@@ -280,6 +299,8 @@ RequestAccess::Evaluation RequestAccess::evaluate_on(const Need& need, const Buc
   const identity::Target target = target_of(need, principal, bucket);
   const bool is_root = is_server_root();
   if (is_root && target.policy == nullptr) return {{.allowed = true, .reason = Reason::owner}};
+  // With ACLs on, some objects may belong to other accounts.
+  if (!is_root && bucket != nullptr && bucket->uses_acls() && reads_whole_bucket(need)) return {};
   const std::string_view account = target.account.empty() && principal ? principal->account : target.account;
   const ConditionKeys keys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account);
   Evaluation result{decide_need(principal, need, target, keys)};
@@ -322,7 +343,11 @@ Result<> RequestAccess::require_by_policies(const Need& need) {
 
 bool RequestAccess::needs_late_keys(const Need& need) const {
   const auto result = evaluate(need);
-  return result && result->missed_late_key;
+  if (!result) return false;
+  if (result->missed_late_key) return true;
+  // Without the object, a statement can fail on its tags before it reads a key of the document.
+  return result->depends_on_object && request_.operation != nullptr &&
+         std::ranges::count(kDocumentOperations, request_.operation->name) > 0;
 }
 
 std::optional<Result<>> RequestAccess::decide_now(const Need& need) {

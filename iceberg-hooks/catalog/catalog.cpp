@@ -51,7 +51,6 @@ struct Catalog::State {
 
   Planner planner(const Caller& caller) { return {runtime, store, documents, caller}; }
 
-  /// Plans and publishes until no other node gets in between.
   template <class Request>
   Task<std::vector<Loaded>> change(const Caller& caller, std::span<const Request> requests) {
     std::set<std::string> keys;  // Taken in order, so that two transactions cannot deadlock.
@@ -65,6 +64,17 @@ struct Catalog::State {
       held.push_back(std::move(turn));
     }
     Planner planning = planner(caller);
+    bool maybe_applied = false;
+    auto changed = co_await plan_and_publish(caller, requests, planning, maybe_applied);
+    // If the release fails, the client has to stage the table again.
+    if (!changed && !maybe_applied) (void)co_await planning.release_locations();
+    co_return changed;
+  }
+
+  /// Repeats until no other node gets in between.
+  template <class Request>
+  Task<std::vector<Loaded>> plan_and_publish(const Caller& caller, std::span<const Request> requests, Planner& planning,
+                                             bool& maybe_applied) {
     for (Backoff backoff;;) {
       std::vector<Plan> plans;
       for (const Request& request : requests) {
@@ -73,6 +83,7 @@ struct Catalog::State {
       }
       Publisher publisher(store, pins, documents, caller);
       auto published = co_await publisher.publish(plans);
+      maybe_applied |= publisher.maybe_applied();
       if (published.code() != Errc::revision_mismatch) co_return published;
       CO_TRY(co_await backoff.wait());
     }

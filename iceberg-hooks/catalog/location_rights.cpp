@@ -3,22 +3,32 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "firn/base/digest.h"
 #include "firn/iceberg/namespaces.h"
 #include "firn/metadata/table_locations.h"
 #include "firn/objects/store.h"
 #include "locations.h"
 
-// Reservations and their redemptions are idempotency outcomes, which the first writer sets and which last a day.
+// Reservations, redemptions and releases are idempotency outcomes, which the first writer sets and which last a day.
 // Their keys contain a line feed, which no client can send in an Idempotency-Key.
 namespace firn::iceberg {
 namespace {
 
 using Claim = LocationRights::Claim;
 
+/// The commits that may try one reservation.
+constexpr int kRedemptionsMax = 32;
+
 std::string digest(const std::string& text) { return to_hex(sha256(as_bytes(text))); }
 std::string reservation_key(const Claim& claim) { return "reserved\n" + digest(claim.prefix); }
-std::string redemption_key(const Claim& claim) { return "redeemed\n" + digest(claim.prefix); }
+std::string redemption_key(const Claim& claim, int number) {
+  return fmt::format("redeemed\n{}\n{}", digest(claim.prefix), number);
+}
+std::string release_key(const std::string& prefix, const std::string& request) {
+  return "released\n" + digest(request + '\n' + prefix);
+}
 
 /// The 1 is the format's version.
 std::string reservation_of(const Claim& claim) {
@@ -66,10 +76,9 @@ Task<> LocationRights::check_reserved(const Claim& claim) {
   if (controls.code() != Errc::access_denied) co_return controls;
   CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
   if (!reserved) co_return controls;
-  const metadata::GetOutcome query{caller_.warehouse.id, redemption_key(claim)};
-  CO_TRY_LET(const auto redeemed, co_await store_.metadata().read(query));
+  CO_TRY_LET(const auto key, co_await open_redemption(claim));
   CO_TRY_LET(const bool free, co_await is_free(claim.prefix));
-  co_return !redeemed && free ? Result<>() : controls;
+  co_return key&& free ? Result<>() : controls;
 }
 
 Task<> LocationRights::redeem(const Claim& claim) {
@@ -77,9 +86,33 @@ Task<> LocationRights::redeem(const Claim& claim) {
   if (controls.code() != Errc::access_denied) co_return controls;
   CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
   if (!reserved) co_return controls;
+  if (std::ranges::count(redeemed_, claim.prefix) > 0) co_return Unit{};
+  CO_TRY_LET(const auto key, co_await open_redemption(claim));
+  if (!key) co_return controls;
   if (request_.empty()) request_ = "1 " + new_uuid();
-  CO_TRY_LET(const bool first, co_await store_once(redemption_key(claim), request_));
-  co_return first ? Result<>() : controls;
+  const Result<bool> first = co_await store_once(*key, request_);
+  if (first && !*first) co_return controls;
+  redeemed_.push_back(claim.prefix);  // After an error the redemption may have been stored.
+  if (!first) co_return first.error();
+  co_return Unit{};
+}
+
+Task<> LocationRights::release() {
+  for (const std::string& prefix : redeemed_) CO_TRY(co_await store_once(release_key(prefix, request_), "1"));
+  co_return Unit{};
+}
+
+// The key for the next redemption. Nothing if an earlier one has not been released.
+Task<std::optional<std::string>> LocationRights::open_redemption(const Claim& claim) {
+  for (int number = 0; number < kRedemptionsMax; ++number) {
+    const metadata::GetOutcome redemption{caller_.warehouse.id, redemption_key(claim, number)};
+    CO_TRY_LET(const auto request, co_await store_.metadata().read(redemption));
+    if (!request) co_return std::optional(redemption_key(claim, number));
+    const metadata::GetOutcome its_release{caller_.warehouse.id, release_key(claim.prefix, *request)};
+    CO_TRY_LET(const auto released, co_await store_.metadata().read(its_release));
+    if (!released) break;
+  }
+  co_return std::optional<std::string>();
 }
 
 // An empty folder "TABLE-UUID" in the namespace's location. Trino chooses such a folder itself.

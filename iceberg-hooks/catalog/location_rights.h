@@ -1,7 +1,9 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/iceberg/catalog.h"
 
@@ -28,18 +30,22 @@ class LocationRights {
   Task<> reserve(const Claim& claim);
   /// For credentials of a staged table.
   Task<> check_reserved(const Claim& claim);
-  /// For the commit that completes a staged creation. No other request can use the reservation afterwards.
+  /// For the commit that completes a staged creation. No other request can use the reservation until `release`.
   Task<> redeem(const Claim& claim);
+  /// Returns the reservations that this request has redeemed. Only for a request that certainly changed nothing.
+  Task<> release();
 
  private:
   Task<bool> is_new(const Claim& claim);
   Task<bool> is_reserved(const Claim& claim);
+  Task<std::optional<std::string>> open_redemption(const Claim& claim);
   Task<bool> is_free(const std::string& prefix);
   Task<bool> store_once(std::string key, std::string value);
 
   objects::Store& store_;
   const Caller& caller_;
-  std::string request_;  ///< Identifies this request's redemptions.
+  std::string request_;                ///< Identifies this request's redemptions.
+  std::vector<std::string> redeemed_;  ///< Their prefixes.
 };
 
 /// Succeeds if the caller may list, read, write and delete every key below `prefix` through S3.

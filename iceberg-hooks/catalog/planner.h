@@ -19,6 +19,8 @@ class Planner {
   Task<Plan> plan(const TableCreation& creation);
   Task<Plan> plan(const TableRegistration& registration);
   Task<Plan> plan(const TableCommit& commit);
+  /// After a request that certainly changed nothing, lets another commit complete its staged creations.
+  Task<> release_locations() { return locations_.release(); }
 
   Task<metadata::Table> find(metadata::TableKind kind, const metadata::TableName& name);
   /// The document of `row`. If a later commit has deleted that file, `row` moves on to the current version.

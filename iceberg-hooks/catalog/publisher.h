@@ -34,6 +34,8 @@ class Publisher {
 
   /// Errc::revision_mismatch if a table or a name changed since it was read: plan again.
   Task<std::vector<Loaded>> publish(const std::vector<Plan>& plans);
+  /// Whether a failed `publish` may have changed the tables.
+  bool maybe_applied() const { return maybe_applied_; }
 
  private:
   Task<metadata::Revision> write_and_swap(const std::vector<Plan>& plans);

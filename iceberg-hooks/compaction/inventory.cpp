@@ -60,6 +60,12 @@ SnapshotFiles files_of(const json::object& snapshot) {
   return files;
 }
 
+Error encrypted(const ManifestFile& manifest) {
+  constexpr std::size_t kShownBytesMax = 1200;
+  return client_error(Errc::unprocessable,
+                      fmt::format("The file {} is encrypted.", manifest.path.substr(0, kShownBytesMax)));
+}
+
 std::vector<std::int32_t> key_columns(const Manifests& manifests) {
   std::set<std::int32_t> columns;
   for (const auto& manifest : manifests) {
@@ -167,6 +173,8 @@ void Inventory::adopt(std::shared_ptr<const View> view) {
 Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
   for (std::size_t i = 0; i < scan.list.size(); ++i) {
     if (scan.list[i].content != content) continue;
+    // A commit does not check the files of such a manifest, so a cached index must not stand in for it.
+    if (scan.list[i].key_metadata && !scan.list[i].key_metadata->empty()) co_return encrypted(scan.list[i]);
     const std::string key = index_key(scan.list[i]);
     const std::string shared_key = std::string(scan.table->uuid()) + key;
     const auto own = indexes_.find(key);

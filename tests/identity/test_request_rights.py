@@ -1,5 +1,6 @@
 """The actions and condition keys that follow from a request, and the credentials that may sign it."""
 
+import http.client
 import json
 import re
 import time
@@ -23,6 +24,7 @@ from harness.identities import (
     unique,
 )
 from harness.server import REPOSITORY
+from harness.wire import read_answer
 
 audited = audit.audited
 DENIED = "AccessDenied"
@@ -305,3 +307,77 @@ def test_the_security_page_names_existing_tests():
     names = re.findall(r"`(test_\w+|[A-Z]\w+\.[A-Z]\w+)`", (REPOSITORY / "docs/security.md").read_text())
     assert names and [name for name in names if name != "Suite.Test" and f"def {name}(" not in sources
                       and f"({name.replace('.', ', ')})" not in sources] == []
+
+
+@pytest.mark.parametrize("existed", [False, True])
+@pytest.mark.parametrize(("path", "body"), [
+    ("/_iceberg/v1/{}/namespaces", b'{"namespace": ["db"]}'),
+    ("/v20180820/tags/arn:aws:s3:::{}",
+     b"<TagResourceRequest><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags></TagResourceRequest>"),
+], ids=["catalog", "control"])
+def test_a_late_body_does_not_reach_a_bucket_created_meanwhile(server, s3, path, body, existed):
+    other, name = make_account(server), unique("late")
+    if existed:
+        other.s3.create_bucket(Bucket=name)
+
+    def send_late(method, target, headers, content):
+        fields = headers | {"content-length": len(content), "expect": "100-continue"}
+        head = "".join(f"{field}: {value}\r\n" for field, value in fields.items())
+        with wire.socket() as connection:
+            connection.sendall(f"{method} {target} HTTP/1.1\r\n{head}\r\n".encode())
+            assert connection.recv(4096).startswith(b"HTTP/1.1 100")
+            if existed:
+                other.s3.delete_bucket(Bucket=name)
+            s3.create_bucket(Bucket=name)
+            connection.sendall(content)
+            response = http.client.HTTPResponse(connection)
+            response.begin()
+            return read_answer(response, method)
+
+    wire = other.wire()
+    wire.send = send_late
+    response = wire.post(path.format(name), body, headers={"x-amz-account-id": other.account})
+    assert response.status == 404, str(response)
+    assert error_code(s3.get_bucket_tagging, Bucket=name) == "NoSuchTagSet"
+    assert json.loads(server.wire().get(f"/_iceberg/v1/{name}/namespaces").body)["namespaces"] == []
+
+
+@pytest.mark.parametrize(("call", "key", "values", "request_with"), [
+    ("put_object_tagging", "s3:RequestObjectTag/a", ("b", "c"),
+     lambda value: {"Tagging": {"TagSet": [{"Key": "a", "Value": value}]}}),
+    ("put_object_legal_hold", "s3:object-lock-legal-hold", ("OFF", "ON"),
+     lambda value: {"LegalHold": {"Status": value}}),
+    ("put_object_retention", "s3:object-lock-mode", ("GOVERNANCE", "COMPLIANCE"),
+     lambda value: {"Retention": {"Mode": value, "RetainUntilDate": int(time.time()) + 600}}),
+], ids=["tagging", "legal-hold", "retention"])
+def test_a_statement_reads_both_the_object_and_the_document(server, s3, call, key, values, request_with):
+    bucket = unique("locked")
+    s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    for team in ("red", "blue"):
+        s3.put_object(Bucket=bucket, Key=team, Tagging=f"team={team}")
+    good, bad = values
+    user = make_user(server, allow("s3:Put*", Condition={"StringEquals": {"s3:ExistingObjectTag/team": "red",
+                                                                          key: good}}))
+    for name, value, code in (("red", bad, DENIED), ("blue", good, DENIED), ("missing", good, DENIED),
+                              ("red", good, None)):
+        assert error_code(getattr(user.s3, call), Bucket=bucket, Key=name, **request_with(value)) == code, (name, value)
+
+
+def test_a_batch_deletion_by_entity_tag_needs_the_right_to_read(server, s3, filled):
+    user = make_user(server, [allow("s3:DeleteObject"), allow("s3:GetObject", objects(filled, "open/*"))])
+    items = [{"Key": key, "ETag": s3.head_object(Bucket=filled, Key=key)["ETag"]} for key in ("open/a", "closed/a")]
+    result = user.s3.delete_objects(Bucket=filled, Delete={"Objects": [*items, {"Key": "closed/a", "ETag": "0" * 32}]})
+    assert [each["Key"] for each in result["Deleted"]] == ["open/a"]
+    assert [each["Code"] for each in result["Errors"]] == [DENIED, DENIED]
+    result = user.s3.delete_objects(Bucket=filled, Delete={"Objects": [{"Key": "closed/a", "ETag": "*"}]})
+    assert [each["Key"] for each in result["Deleted"]] == ["closed/a"]
+
+
+def test_only_the_root_replicates_a_bucket_whose_objects_may_have_other_owners(server, s3, bucket):
+    user = make_user(server, allow("*"))
+    rule = {"Status": "Enabled", "Prefix": "", "Destination": {"Bucket": "arn:aws:s3:::none"}}
+    request = {"Bucket": bucket, "ReplicationConfiguration": {"Role": "none", "Rules": [rule]}}
+    assert error_code(user.s3.put_bucket_replication, **request) != DENIED
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
+    assert error_code(user.s3.put_bucket_replication, **request) == DENIED
+    assert error_code(s3.put_bucket_replication, **request) != DENIED

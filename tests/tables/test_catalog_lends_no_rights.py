@@ -5,8 +5,8 @@ import uuid
 import pytest
 
 from harness.catalog import SCHEMA, catalog_uri, failure, pyiceberg_catalog, set_property, table_path
-from harness.identities import allow, deny
-from harness.table_rights import VEND, catalog_arn, catalog_user, prefix_of, prefix_rights, table_rights
+from harness.identities import allow, deny, document, error_code, make_account, root
+from harness.table_rights import VEND, catalog_arn, catalog_user, prefix_of, prefix_rights, table_rights, vended
 from harness.tables import rows
 
 FORBIDDEN = (403, "ForbiddenException")
@@ -120,6 +120,59 @@ def test_a_staged_location_serves_one_name_once(server, user, rest):
     refresh = f"{catalog_uri(server)}/{made['config']['client.refresh-credentials-endpoint']}"
     assert failure(user.session.get(refresh)) == FORBIDDEN
     assert failure(user.send("POST", table_path("mine"), completion(staged))) == FORBIDDEN
+
+
+def test_a_failed_staged_commit_can_be_retried_until_it_succeeds(server, user, rest, warehouse):
+    made = user.ok("POST", TABLES, {"name": "mine", "schema": SCHEMA, "stage-create": True}, headers=VEND)
+    commit = completion(made["metadata"])
+    commit["updates"] += tuple(set_property("write.metadata.path", f"s3://{warehouse}/hr")["updates"])
+    refresh = f"{catalog_uri(server)}/{made['config']['client.refresh-credentials-endpoint']}"
+    for _ in range(2):
+        assert "needs s3:PutObject" in user.send("POST", table_path("mine"), commit).text
+    assert user.session.get(refresh).status_code == 200
+    root(server).iam.put_user_policy(UserName=user.user.name, PolicyName="more",
+                                     PolicyDocument=document(*prefix_rights(warehouse, "hr/")))
+    user.ok("POST", table_path("mine"), commit)
+    rest.ok("DELETE", table_path("mine"))
+    assert failure(user.send("POST", table_path("mine"), commit)) == FORBIDDEN
+    assert failure(user.session.get(refresh)) == FORBIDDEN
+
+
+@pytest.fixture
+def writer(server, warehouse, s3):
+    """Another account. It may use the catalog and write objects, which it then owns, but not read those of others."""
+    other = make_account(server)
+    s3.put_bucket_ownership_controls(Bucket=warehouse,
+                                     OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
+    to_other, arn = {"Principal": {"AWS": other.arn}}, f"arn:aws:s3:::{warehouse}"
+    s3.put_bucket_policy(Bucket=warehouse, Policy=document(
+        allow(["s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], [arn, f"{arn}/*"], **to_other),
+        allow("s3tables:*", [catalog_arn(warehouse), catalog_arn(warehouse, "*")], **to_other)))
+    return other
+
+
+def test_a_folder_marker_gives_no_rights_to_the_folder(server, warehouse, s3, writer):
+    s3.put_object(Bucket=warehouse, Key="hr/salaries", Body=b"secret")
+    user = catalog_user(server, warehouse, allow("*"), writer)
+    user.create_table("usual")
+    writer.s3.put_object(Bucket=warehouse, Key="hr/")
+    assert failure(create(user, "mine", "hr")) == FORBIDDEN
+    s3.put_object(Bucket=warehouse, Key="hr/", ACL="public-read")
+    assert failure(create(user, "mine", "hr")) == FORBIDDEN
+
+
+def test_a_location_does_not_reach_objects_of_other_owners(server, user, warehouse, s3, writer):
+    for key in ("home/a/", "home/a/theirs"):
+        writer.s3.put_object(Bucket=warehouse, Key=key)
+    s3.put_object(Bucket=warehouse, Key="home/a/ours")
+    created = create(user, "mine", "home/a")
+    assert created.status_code == 200, created.text
+    reader = vended(server, created.json()).s3
+    assert error_code(reader.get_object, Bucket=warehouse, Key="home/a/ours") is None
+    assert error_code(reader.get_object, Bucket=warehouse, Key="home/a/theirs") == "AccessDenied"
+    statistics = {"snapshot-id": 1, "statistics-path": f"s3://{warehouse}/home/a/theirs", "file-size-in-bytes": 1}
+    change = update({"action": "set-partition-statistics", "partition-statistics": statistics})
+    assert failure(user.send("POST", table_path("mine"), change)) == FORBIDDEN
 
 
 def test_a_table_moves_only_where_its_reader_has_rights(server, user, warehouse):

@@ -291,3 +291,15 @@ def test_an_encrypted_table_and_an_empty_one_are_left_with_a_reason(server, admi
     table.update({"action": "set-properties", "updates": {"encryption.key-id": "k"}})
     result = admin.compact(table.full_name)
     assert (result["outcome"], result["reason"]) == ("unchanged", "The table is encrypted.")
+
+
+def test_a_manifest_marked_as_encrypted_is_not_taken_from_the_cache(server, admin):
+    table = new_table(server)
+    table.commit(small_files(table, 1))
+    assert admin.compact(table.full_name)["reason"].startswith("No partition has")
+    parent = table.refresh().snapshot()
+    marked = [each | {"key_metadata": b"key"} for each in table.manifests(parent)]
+    table.update({"action": "add-snapshot", "snapshot": table.new_snapshot(7, parent, marked, {"operation": "append"})},
+                 {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 7})
+    result = admin.compact(table.full_name)
+    assert result["reason"] == f"The file {marked[0]['manifest_path']} is encrypted.", result

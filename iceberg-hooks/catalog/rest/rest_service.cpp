@@ -5,6 +5,7 @@
 #include <span>
 
 #include "firn/base/try.h"
+#include "firn/gateway/authorized_bucket.h"
 #include "firn/gateway/client_auth.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/metadata/sites.h"
@@ -228,7 +229,7 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   Call call{runtime_, store_.metadata(), catalog_, region_, request, row.action};
   if (route.is_public) co_return co_await row.handler(call);
 
-  CO_TRY_LET(call.caller.warehouse, co_await store_.find_bucket(route.bucket));
+  CO_TRY_LET(call.caller.warehouse, co_await gateway::find_authorized_bucket(store_, request, route));
   // Exactly the routes that change the catalog have a `replay`.
   if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));
   call.caller.authorize = [&call](KeyUse use) { return call.authorize_key(use); };

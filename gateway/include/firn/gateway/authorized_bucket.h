@@ -1,0 +1,14 @@
+#pragma once
+
+#include "firn/base/result.h"
+#include "firn/gateway/service.h"
+#include "firn/objects/store.h"
+
+namespace firn::gateway {
+
+/// The current record of the route's bucket, for the handler of a route that is not public. Errc::no_such_bucket unless
+/// it is the bucket whose settings decide the request: another account can take the name while the body is read.
+Task<metadata::Bucket> find_authorized_bucket(objects::Store& store, const ServiceRequest& request,
+                                              const ServiceRoute& route);
+
+}  // namespace firn::gateway
