@@ -110,6 +110,9 @@ Task<TypedResponse> FakeMetadata::read_typed(TypedRequest query) {
   if (query.value.type() == typeid(FindVersion) || query.value.type() == typeid(ListVersions)) {
     co_return co_await read_null_versions(std::move(query));
   }
+  // Tests name buckets of other groups without creating them.
+  const auto* entries = std::any_cast<ListEntries>(&query.value);
+  if (entries != nullptr && group_of(entries->scope).value != 0) co_return TypedResponse{Page<Entry>()};
   co_return typed().read(query.value);
 }
 

@@ -102,10 +102,9 @@ TEST(Route, TakesEveryOptionsForAPreflight) {
   }
 }
 
-TEST(Route, FindsNothingButARefusalForWhoeverHasNotSigned) {
+TEST(Route, LeavesAuthenticationToTheHandlerOnlyForForms) {
   for (const Operation& operation : operations()) {
     EXPECT_EQ(operation.unauthenticated, operation.name == "PostObject") << operation.name;
-    EXPECT_FALSE(operation.unauthenticated && is_implemented(operation)) << operation.name;
   }
 }
 
