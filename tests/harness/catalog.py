@@ -33,6 +33,12 @@ def pyiceberg_catalog(server, warehouse, settings=None):
     return RestCatalog("firn", uri=catalog_uri(server), warehouse=warehouse, **settings)
 
 
+def unshare_file_systems(monkeypatch):
+    """For remote signing. Each thread of PyIceberg 0.12 removes and adds the signer of the one cached s3fs client, and
+    another thread's request in between is sent unsigned."""
+    monkeypatch.setattr("s3fs.S3FileSystem.cachable", False)
+
+
 def duckdb_session(server, warehouse):
     """A connection with the warehouse attached as `lake`."""
     db = duckdb.connect(config={"extension_directory": duckdb_ext.get_extension_dir()})

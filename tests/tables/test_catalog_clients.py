@@ -4,7 +4,7 @@ import pytest
 from pyiceberg.transforms import BucketTransform
 from pyiceberg.types import StringType
 
-from harness.catalog import duckdb_session, oauth_settings, pyiceberg_catalog, s3_keys
+from harness.catalog import duckdb_session, oauth_settings, pyiceberg_catalog, s3_keys, unshare_file_systems
 from harness.tables import rows
 
 
@@ -30,7 +30,8 @@ def ids(table):
 @pytest.mark.parametrize(
     "settings", [lambda server: None, sigv4, remote_signing], ids=["oauth2", "sigv4", "remote-signing"]
 )
-def test_pyiceberg_reads_what_it_appended(server, warehouse, settings):
+def test_pyiceberg_reads_what_it_appended(server, warehouse, settings, monkeypatch):
+    unshare_file_systems(monkeypatch)
     catalog = pyiceberg_catalog(server, warehouse, settings(server))
     table = catalog.create_table(("db", "my table+1"), schema=rows(1).schema)
     table.append(rows(100))

@@ -8,7 +8,16 @@ import pytest
 import requests
 
 from harness import oidc, security_programs
-from harness.catalog import SCHEMA, Rest, catalog_uri, failure, pyiceberg_catalog, set_property, table_path
+from harness.catalog import (
+    SCHEMA,
+    Rest,
+    catalog_uri,
+    failure,
+    pyiceberg_catalog,
+    set_property,
+    table_path,
+    unshare_file_systems,
+)
 from harness.identities import allow, assume_role, deny, document, error_code, iam, make_account, unique
 from harness.table_admin import wait_for
 from harness.table_rights import READ, VEND, catalog_arn, catalog_user, prefix_of, table_rights, vended
@@ -31,7 +40,8 @@ def set_policy(server, user, statements):
 
 
 @pytest.mark.parametrize("delegation", ["vended-credentials", "remote-signing"])
-def test_table_rights_alone_create_write_read_and_purge_a_table(server, warehouse, s3, delegation):
+def test_table_rights_alone_create_write_read_and_purge_a_table(server, warehouse, s3, delegation, monkeypatch):
+    unshare_file_systems(monkeypatch)
     user = catalog_user(server, warehouse, table_rights(warehouse)).user
     catalog = pyiceberg_catalog(server, warehouse, {
         "credential": f"{user.access_key}:{user.secret_key}",
