@@ -136,8 +136,11 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
   if (!known) co_return parsed;
   if (document && !configures_something(*document)) document.reset();
   auto entry = documents::access_setting(subresource, destination_.report->name, document);
-  if (entry) parsed = *std::move(entry);
-  if (!parsed) note(fmt::format("The {} is not imported: {}", title, documents::message_of(entry.error())));
+  if (entry) {
+    parsed = *std::move(entry);
+  } else {
+    note(fmt::format("The {} is not imported: {}", title, documents::message_of(entry.error())));
+  }
   co_return parsed;
 }
 

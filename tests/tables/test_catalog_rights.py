@@ -243,7 +243,8 @@ def test_another_account_needs_the_bucket_policy_too(server, rest, warehouse, s3
     assert error_code(client.get_object, Bucket=warehouse, Key=key) == "AccessDenied"
 
 
-def test_an_openid_connect_token_becomes_table_rights(server, rest, warehouse):
+def test_an_openid_connect_token_becomes_table_rights(server, rest, warehouse, monkeypatch):
+    unshare_file_systems(monkeypatch)
     rest.create_table("other")
     policy = unique("own-tables")
     iam(server).create_policy(PolicyName=policy, PolicyDocument=document(*table_rights(warehouse, "${jwt:sub}_*")))
