@@ -23,7 +23,11 @@ SECRET_KEY = "firn-test-root-secret-key"
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 
 # Below the ports that the kernel gives to clients (32768-60999), so that no connection of a test can take them.
-PORTS = range(20_000, 32_000)
+ALL_PORTS = range(20_000, 32_000)
+# A port is chosen long before it is bound, so each pytest worker has its own share.
+WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+PORTS_EACH = len(ALL_PORTS) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+PORTS = ALL_PORTS[WORKER * PORTS_EACH:(WORKER + 1) * PORTS_EACH]
 
 
 def find_binary(name="firnd"):
