@@ -158,7 +158,10 @@ class Bench:
             return {"objects": count, "objects_per_s": round(rate), "lag_at_half": self.lag_at(servers, rate / 2)}
 
     def memory(self) -> Figures:
-        """The peak of both sites, after a restart, while the replica works off a backlog."""
+        """The peak of both sites, after a restart, while the replica works off a backlog.
+
+        The caches are small, so that the smaller backlog already fills them.
+        """
         figures: Figures = {}
         for factor in (1, 4):
             small, large = int(50_000 * factor * self.scale), int(24 * factor * self.scale)
@@ -170,6 +173,7 @@ class Bench:
                 servers[0].wire().put(f"/{BUCKET}/last", body=b"x")
                 servers[0].stop()
                 for server in servers:
+                    server.flags += ["--metadata-cache", "16MiB", "--body-cache", "0"]
                     server.start()
                 await_object(servers[1], "last")
                 figures[f"{small} small and {large} large"] = {"writer_mib": peak_mib(servers[0]),
