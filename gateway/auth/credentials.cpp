@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "firn/base/digest.h"
 #include "firn/base/try.h"
 
 namespace firn::gateway {
@@ -33,7 +32,7 @@ Result<CallerCredential> CredentialSource::of_caller(const Identity& caller) con
   return CallerCredential{std::move(credential)};
 }
 
-std::string root_canonical_id() { return to_hex(sha256(as_bytes("firn root account"))); }
+std::string root_canonical_id() { return identity::server_root()->canonical_id; }
 
 void assign_identity(Identity& identity, std::string_view access_key, identity::PrincipalPtr principal) {
   const bool is_default = principal->account == identity::kDefaultAccount;

@@ -49,7 +49,7 @@ class Snapshot : public View {
   virtual Result<SignerPtr> session_signer(std::string_view access_key, std::string_view token, UnixMs now) const = 0;
   /// The current rights of a session. Errc::access_denied.
   virtual Result<PrincipalPtr> resolve(const Session& session) const = 0;
-  /// Of a user or a role, as if it made a request.
+  /// The principal that a request by this user or role would have.
   virtual PrincipalPtr principal_of(const Entity& entity) const = 0;
   virtual policy::PolicyPtr trust_policy(const Entity& role) const = 0;
 };
