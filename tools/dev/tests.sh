@@ -75,7 +75,7 @@ test_default() {
   # clang-tidy takes half an hour for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
-  phase "S3, clients and tables" run_python_tests "${side_by_side[@]}" -m "not engines" s3 compat tables lifecycle sites identity upgrade
+  phase "S3, clients and tables" run_python_tests "${side_by_side[@]}" -m "not engines" s3 compat tables lifecycle sites identity console monitoring upgrade
   phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" --smoke --engines engines fault cluster
   wait $checks || count_failure "build/compile-checks.log"
   grep -v '^\[[0-9]*/[0-9]*\]' build/compile-checks.log >&2
