@@ -56,6 +56,8 @@ struct Hello {
   std::uint16_t root_digest = 0;      ///< Of the root credential it was given; 0: not said.
   std::uint64_t history = 0;          ///< Of its metadata, as Node has it. Older releases know of none.
   std::uint64_t unix_ms = 0;          ///< The time by its clock; 0: not said, as by nodes of older releases.
+  std::string version;                ///< For display. Empty from older releases, which send no uptime either.
+  std::uint64_t uptime_seconds = 0;
 
   // For joining a cluster whose metadata was restored or forced. Each is left out when it is empty or false.
   std::vector<Drive> formatted;       ///< The drives of a node that has no metadata yet; only index and uuid are set.
