@@ -1,0 +1,5 @@
+import { PageHeader } from "../shared";
+
+export function Overview() {
+  return <PageHeader title="Overview" />;
+}

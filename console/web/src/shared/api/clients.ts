@@ -1,0 +1,50 @@
+import { type Call, send, sendWithProgress } from "./transport";
+import { href, type Query, s3Url } from "./urls";
+import { parseXml } from "./xml";
+
+async function callJson<T>(url: string, call: Call): Promise<T> {
+  const text = await (await send(url, call)).text();
+  return (text ? JSON.parse(text) : null) as T;
+}
+
+function jsonClient(base: string) {
+  const withBody =
+    (method: string) =>
+    <T = unknown>(path: string, query?: Query, body?: unknown) =>
+      callJson<T>(
+        href(base + path, query),
+        body === undefined
+          ? { method }
+          : { method, body: JSON.stringify(body), headers: { "Content-Type": "application/json" } },
+      );
+  return {
+    get: <T>(path: string, query?: Query, signal?: AbortSignal) => callJson<T>(href(base + path, query), { signal }),
+    post: withBody("POST"),
+    put: withBody("PUT"),
+    delete: withBody("DELETE"),
+  };
+}
+
+export const admin = jsonClient("/api/firn/admin/v1/");
+export const catalog = jsonClient("/api/_iceberg/v1/");
+export const consoleApi = jsonClient("/console/v1/");
+
+export interface S3Request extends Call {
+  bucket?: string;
+  key?: string;
+  query?: Query;
+}
+
+export function s3({ bucket, key, query, ...call }: S3Request): Promise<Response> {
+  return send(s3Url(bucket, key, query), call);
+}
+
+/** The root element of the response. */
+export async function s3Xml(request: S3Request): Promise<Element> {
+  return parseXml(await (await s3(request)).text());
+}
+
+export function s3Upload(request: S3Request & { onProgress: (bytes: number) => void }): Promise<Response> {
+  const { bucket, key, query, onProgress, ...call } = request;
+  return sendWithProgress(s3Url(bucket, key, query), { method: "PUT", ...call }, onProgress);
+}

@@ -1,0 +1,26 @@
+// Everything that the pages share.
+export * from "./api/clients";
+export { ApiError, errorMessage, isDenied, isNotFound } from "./api/errors";
+export * from "./api/urls";
+export * from "./api/useAdmin";
+export * from "./api/xml";
+export * from "./charts/BarChart";
+export * from "./charts/TimeSeriesChart";
+export * from "./router";
+export { type Session, useSession } from "./session";
+export * from "./text/format";
+export * from "./text/Time";
+export * from "./text/UserText";
+export * from "./ui/copy";
+export * from "./ui/DataTable";
+export * from "./ui/dialogs";
+export * from "./ui/Notice";
+export * from "./ui/PageHeader";
+export * from "./ui/Panel";
+export * from "./ui/ProgressBar";
+export * from "./ui/QueryState";
+export * from "./ui/ScrollBox";
+export * from "./ui/StatusBadge";
+export * from "./ui/TextLink";
+export { notify } from "./ui/toasts";
+export * from "./ui/tone";

@@ -1,0 +1,5 @@
+import { PageHeader } from "../shared";
+
+export default function TiersApp() {
+  return <PageHeader title="Tiers" />;
+}
