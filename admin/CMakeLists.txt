@@ -53,6 +53,7 @@ firn_library(admin
     status/status.h
     status_metrics.cpp
     status_watch.cpp
+    traffic_history.cpp
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
@@ -60,6 +61,7 @@ firn_library(admin
     include/firn/admin/mounted_services.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
+    include/firn/admin/traffic_history.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
        iceberg_scheduler events identity import kms lifecycle minio_admin policy push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json

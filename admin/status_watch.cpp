@@ -12,7 +12,7 @@ namespace firn::server {
 namespace {
 
 /// Prometheus asks every 15 to 60 seconds.
-constexpr std::chrono::seconds kPause{10};
+constexpr std::chrono::seconds kPause = TrafficHistory::kInterval;
 /// Repair's list may have millions; that it is long is all an operator needs to know.
 constexpr std::size_t kQueuedCountedMax = 10'000;
 
@@ -43,6 +43,7 @@ boost::asio::awaitable<void> StatusWatch::run() {
   if (!gate_.enter()) co_return;
   const Gate::Pass pass(gate_);
   while (!node_.state().closing()) {
+    traffic_.sample(system_clock_source().now_unix_ms(), Clock::now());
     look();
     boost::system::error_code ignored;
     pause_.expires_after(kPause);

@@ -65,6 +65,7 @@ firn_library(gateway
     http/request_metrics.h
     http/response_head.cpp
     http/response_head.h
+    http/s3_traffic.cpp
     http/server.cpp
     http/server_context.h
     http/service.cpp
@@ -180,6 +181,7 @@ firn_library(gateway
     include/firn/gateway/explain.h
     include/firn/gateway/line_log.h
     include/firn/gateway/request_signer.h
+    include/firn/gateway/s3_traffic.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client policy push_rules

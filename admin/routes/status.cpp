@@ -1,14 +1,56 @@
 #include "status/status.h"
 
+#include <boost/json/array.hpp>
+#include <cmath>
+
+#include "firn/admin/traffic_history.h"
 #include "firn/cluster/recovery/status.h"
+#include "firn/node/cluster.h"
 #include "firn/node/node.h"
+#include "route.h"
 
 namespace firn::server {
+namespace {
+
+boost::json::object to_json(const TrafficHistory::Sample& sample) {
+  boost::json::object json{{"end_ms", sample.end_ms},
+                           {"duration_ms", sample.duration.count()},
+                           {"requests", sample.requests},
+                           {"client_errors", sample.client_errors},
+                           {"server_errors", sample.server_errors},
+                           {"received_bytes", sample.received_bytes},
+                           {"sent_bytes", sample.sent_bytes},
+                           {"latency_ms", nullptr}};
+  if (const auto& latency = sample.latency) {
+    const auto ms = [](double seconds) { return std::round(seconds * 1e6) / 1e3; };
+    json["latency_ms"] = boost::json::object{
+        {"p50", ms(latency->p50_seconds)}, {"p90", ms(latency->p90_seconds)}, {"p99", ms(latency->p99_seconds)}};
+  }
+  return json;
+}
+
+}  // namespace
 
 Task<boost::json::object> get_status(Node& node) {
   CO_TRY_LET(auto status, co_await node_status(node));
   co_await add_reconciliation(status, node.services().metadata, node.services().keeper.current());
   co_return status;
+}
+
+Task<boost::json::object> get_traffic(const RouteRequest& request, const TrafficHistory& history, Cluster* cluster) {
+  std::uint64_t after_ms = 0;
+  if (const std::string given = request.http.parameter("after_ms"); !given.empty()) {
+    CO_TRY_LET(after_ms, parse_number(given, "after_ms"));
+  }
+  boost::json::array samples;
+  for (const auto& sample : history.samples()) {
+    if (static_cast<std::uint64_t>(sample.end_ms) > after_ms) samples.push_back(to_json(sample));
+  }
+  boost::json::object json{{"node", nullptr},
+                           {"interval_ms", std::chrono::milliseconds(TrafficHistory::kInterval).count()},
+                           {"samples", std::move(samples)}};
+  if (cluster != nullptr) json["node"] = cluster->own().value;
+  co_return json;
 }
 
 }  // namespace firn::server

@@ -1,10 +1,14 @@
 #include "http/request_metrics.h"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <memory>
 #include <string>
 #include <unordered_map>
+
+#include "firn/gateway/s3_traffic.h"
+#include "s3/operations.h"
 
 namespace firn::gateway {
 namespace {
@@ -28,9 +32,11 @@ struct RequestMetrics::Row {
           &registry.counter("firn_s3_requests_total", "Completed requests",
                             {{"operation", std::string(operation)}, {"status", std::to_string(i + 1) + "xx"}});
     }
+    if (std::ranges::count(operations(), operation, &Operation::name) > 0) s3 = &s3_traffic().counters(operation);
   }
   std::array<Counter*, kStatusClasses> requests{};
   Histogram& duration;
+  S3Traffic::OperationCounters* s3 = nullptr;  // Null for the operations of mounted services.
 };
 
 RequestMetrics::RequestMetrics(MetricRegistry& registry)
@@ -69,9 +75,13 @@ void RequestMetrics::count(const Outcome& outcome) {
   Row& counted = row(outcome.operation);
   const std::size_t status_class = outcome.status / 100;
   if (status_class >= 1 && status_class <= kStatusClasses) counted.requests[status_class - 1]->add();
-  counted.duration.observe(std::chrono::duration<double>(outcome.duration).count());
+  const double seconds = std::chrono::duration<double>(outcome.duration).count();
+  counted.duration.observe(seconds);
   if (outcome.received_bytes > 0) received_bytes_.add(outcome.received_bytes);
   if (outcome.sent_bytes > 0) sent_bytes_.add(outcome.sent_bytes);
+  if (counted.s3 != nullptr) {
+    s3_traffic().count(*counted.s3, {outcome.status, outcome.received_bytes, outcome.sent_bytes, seconds});
+  }
 }
 
 }  // namespace firn::gateway

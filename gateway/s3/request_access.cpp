@@ -75,6 +75,7 @@ struct MinioAction {
 };
 constexpr auto kMinioActions = std::to_array<MinioAction>({
     {"firn:GetStatus", "admin:ServerInfo"},
+    {"firn:GetTraffic", "admin:Prometheus"},
     {"firn:GetUsage", "admin:DataUsageInfo"},
     {"firn:ListJobs", "admin:Heal"},
     {"firn:GetJob", "admin:Heal"},

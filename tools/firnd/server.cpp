@@ -230,7 +230,7 @@ Result<> Process::open() {
   mount_catalog();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
                 buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
-                &security_.directory(), &security_.keys()});
+                &security_.directory(), &security_.keys(), &watch_.traffic()});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   node_.set_serving();
   watch_.start();

@@ -34,6 +34,8 @@ class RemoteTiers;
 
 namespace firn::server {
 
+class TrafficHistory;
+
 /// The services above the node that the admin API reaches. They must outlive its requests.
 struct MountedServices {
   iceberg::RemoteCatalogs& catalogs;
@@ -47,6 +49,7 @@ struct MountedServices {
   importing::Importer& importer;
   identity::Directory* directory = nullptr;
   kms::Keys* keys = nullptr;
+  const TrafficHistory* traffic = nullptr;
 };
 
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 
 #include "firn/admin/count_schedule.h"
 #include "firn/admin/status_metrics.h"
+#include "firn/admin/traffic_history.h"
 #include "firn/base/gate.h"
 #include "firn/node/node.h"
 
@@ -26,6 +27,8 @@ class StatusWatch {
   /// After the node has closed, which ends what was asked.
   boost::asio::awaitable<void> close();
 
+  const TrafficHistory& traffic() const { return traffic_; }
+
  private:
   using Clock = CountSchedule::Clock;
   boost::asio::awaitable<void> run();
@@ -37,6 +40,7 @@ class StatusWatch {
 
   Node& node_;
   StatusMetrics metrics_;
+  TrafficHistory traffic_{gateway::s3_traffic()};
   Gate gate_;
   boost::asio::steady_timer pause_;
   std::set<const volume::Drive*> asked_;  // Those that have not answered yet.
