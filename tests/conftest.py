@@ -19,7 +19,7 @@ from harness.cluster import Cluster  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
 from harness.server import REPOSITORY, FirnServer, find_binary  # noqa: E402
 
-pytest_plugins = ["tiers"]
+pytest_plugins = ["tiers", "harness.console"]
 
 EARLIER = REPOSITORY / "build" / "earlier" / "build" / "release" / "bin" / "firnd"
 GB = 10**9

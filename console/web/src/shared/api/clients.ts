@@ -2,9 +2,17 @@ import { type Call, send, sendWithProgress } from "./transport";
 import { href, type Query, s3Url } from "./urls";
 import { parseXml } from "./xml";
 
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Integers that a JavaScript number cannot hold, such as Iceberg's snapshot ids, become strings. */
+function parseJson(text: string): unknown {
+  const isUnsafe = (token: string) => /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token));
+  return JSON.parse(text.replace(stringOrNumber, (token) => (isUnsafe(token) ? `"${token}"` : token)));
+}
+
 async function callJson<T>(url: string, call: Call): Promise<T> {
   const text = await (await send(url, call)).text();
-  return (text ? JSON.parse(text) : null) as T;
+  return (text ? parseJson(text) : null) as T;
 }
 
 function jsonClient(base: string) {
