@@ -12,6 +12,7 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 import urllib.parse
 
 import pytest
@@ -78,14 +79,18 @@ def serve_files(context, console_url, directory):
     context.route(re.compile(f"^{re.escape(console_url)}/(?!api/|console/|THIRD)"), serve)
 
 
+def launch(playwright):
+    program = shutil.which("chromium") or shutil.which("chromium-browser")
+    assert program, "the console's tests need chromium on PATH"
+    return playwright.chromium.launch(executable_path=program, args=CHROMIUM_FLAGS, timeout=3 * TIMEOUT_MS)
+
+
 @pytest.fixture(scope="module")
 def browser():
     """Chromium. It ends with the test file, because Playwright's event loop would break `asyncio.run` in others."""
-    program = shutil.which("chromium") or shutil.which("chromium-browser")
-    assert program, "the console's tests need chromium on PATH"
     expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
-        launched = playwright.chromium.launch(executable_path=program, args=CHROMIUM_FLAGS, timeout=3 * TIMEOUT_MS)
+        launched = launch(playwright)
         yield launched
         launched.close()
 
@@ -158,6 +163,7 @@ def use_scheme(page, scheme):
 
 @functools.cache
 def axe_source():
+    subprocess.run([REPOSITORY / "console/web/install.sh"], check=True)
     return (REPOSITORY / "console/web/node_modules/axe-core/axe.min.js").read_text()
 
 

@@ -1,4 +1,7 @@
-"""Runs ruff, mypy, shellcheck and clippy on the files that lint-exempt.txt does not list. mypy skips tests."""
+"""Runs ruff, mypy, shellcheck and clippy on the files that lint-exempt.txt does not list. mypy skips tests.
+
+The console is checked by tsc, ESLint and Prettier.
+"""
 
 import json
 import os
@@ -9,6 +12,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CRATE = "metadata/raft"
+CONSOLE = ROOT / "console/web"
 RUFF = [sys.executable, "-m", "ruff", "check", "--quiet", "--no-cache", "--config", "tools/dev/ruff.toml"]
 MYPY = [sys.executable, "-m", "mypy", "--strict", "--follow-imports=silent", "--allow-untyped-calls",
         "--ignore-missing-imports", "--no-error-summary", "--cache-dir=build/mypy"]
@@ -47,15 +51,22 @@ def clippy_passes(paths: list[str]) -> bool:
     return run.returncode == 0 and not findings
 
 
+def console_passes() -> bool:
+    commands = [[str(CONSOLE / "install.sh")], ["npm", "run", "--silent", "lint"]]
+    return all(subprocess.run(command, cwd=CONSOLE).returncode == 0 for command in commands)
+
+
 def main() -> int:
     paths = checked_files()
     python = [path for path in paths if path.endswith(".py")]
     sources = [path for path in python if "tests" not in pathlib.PurePath(path).parts]
     shell = [path for path in paths if is_shell(path)]
     rust = [path for path in paths if path.endswith(".rs")]
-    results = [passes(RUFF, python), passes(MYPY, sources), passes(SHELLCHECK, shell), clippy_passes(rust)]
-    print(f"files checked by ruff: {len(python)}, mypy: {len(sources)}, shellcheck: {len(shell)}, clippy: {len(rust)};"
-          f" {'passed' if all(results) else 'failed'}")
+    typescript = [path for path in paths if path.endswith((".ts", ".tsx"))]
+    results = [passes(RUFF, python), passes(MYPY, sources), passes(SHELLCHECK, shell), clippy_passes(rust),
+               console_passes()]
+    print(f"files checked by ruff: {len(python)}, mypy: {len(sources)}, shellcheck: {len(shell)}, clippy: {len(rust)},"
+          f" ESLint: {len(typescript)}; {'passed' if all(results) else 'failed'}")
     return 0 if all(results) else 1
 
 

@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { createContext, type ReactNode, useCallback, useEffect, useState } from "react";
 
-import { ApiError, consoleApi, ErrorNotice, Loading } from "../shared";
+import { ApiError, consoleApi, ErrorNotice, isDenied, Loading } from "../shared";
 import { setAuthentication } from "../shared/api/transport";
 import { type Session, SessionContext } from "../shared/session";
 import classes from "./app.module.css";
@@ -25,7 +25,11 @@ function newCache(): QueryClient {
   return new QueryClient({
     defaultOptions: {
       // A browser without internet access may call itself offline, and still reach the server.
-      queries: { networkMode: "always", retry: (failures, error) => failures < 1 && isTransient(error) },
+      queries: {
+        networkMode: "always",
+        retry: (failures, error) => failures < 1 && isTransient(error),
+        refetchOnWindowFocus: (query) => !isDenied(query.state.error),
+      },
       mutations: { networkMode: "always" },
     },
   });

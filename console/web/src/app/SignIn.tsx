@@ -11,6 +11,18 @@ interface Provider {
   name: string;
 }
 
+/** By the code in `sign_in_error`. The code itself is never shown, because anyone can put it into a link. */
+const providerErrors = new Map([
+  ["unknown_provider", "This identity provider is no longer configured."],
+  ["provider_unavailable", "The identity provider did not respond, or rejected the server's request."],
+  ["invalid_state", "The sign-in took too long, or began in another browser. Try again."],
+  ["provider_denied", "The identity provider denied the sign-in."],
+  ["invalid_token", "The identity provider's token is not valid for this server."],
+  ["access_denied", "You have no rights on this server. Ask an administrator for a policy."],
+  ["session_too_large", "Your token names too many groups or policies for a session."],
+  ["unavailable", "The server cannot sign you in now. Try again later."],
+]);
+
 function KeyForm({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>();
@@ -89,7 +101,11 @@ export function SignIn({ expired, onSignedIn }: { expired: boolean; onSignedIn: 
       <Stack className={classes.card} gap="sm">
         <h1>Sign in</h1>
         {expired && <Notice tone="info">Your session has ended. Sign in again to continue.</Notice>}
-        {providerError !== null && <Notice tone="bad">Sign-in with the identity provider failed.</Notice>}
+        {providerError !== null && (
+          <Notice tone="bad">
+            {providerErrors.get(providerError) ?? "Sign-in with the identity provider failed."}
+          </Notice>
+        )}
         <KeyForm onSignedIn={signedIn} />
         <Providers />
       </Stack>

@@ -1,5 +1,48 @@
-import { PageHeader } from "../shared";
+import { ErrorNotice, isDenied, PageHeader, QueryState } from "../shared";
+import { Drives, Nodes } from "./Hardware";
+import { Jobs, useJobs } from "./Jobs";
+import { Recovery } from "./Recovery";
+import { Start } from "./Start";
+import { useStatus } from "./status";
+import { HealthNotice, Totals, useUsage } from "./Summary";
+import { Traffic, useTraffic } from "./Traffic";
+
+function Sections() {
+  const [statusQuery, usage, traffic, jobs] = [useStatus(), useUsage(), useTraffic(), useJobs()] as const;
+  if (isDenied(statusQuery.error)) {
+    return (
+      <>
+        <Start />
+        <ErrorNotice error={statusQuery.error} right="firn:GetStatus" subject="The server's health" />
+        {usage.data && <Totals usage={usage} />}
+        {traffic.data && <Traffic query={traffic} />}
+        {jobs.data && <Jobs query={jobs} />}
+      </>
+    );
+  }
+  return (
+    <QueryState query={statusQuery}>
+      {(status) => (
+        <>
+          {/* An old "all is well" must not stay on the screen while the server is down. */}
+          {!statusQuery.error && <HealthNotice status={status} />}
+          <Totals status={status} usage={usage} />
+          <Traffic query={traffic} />
+          <Recovery status={status} />
+          {status.nodes && <Nodes nodes={status.nodes} />}
+          <Drives drives={status.drives} inCluster={!!status.nodes} />
+          <Jobs query={jobs} />
+        </>
+      )}
+    </QueryState>
+  );
+}
 
 export function Overview() {
-  return <PageHeader title="Overview" />;
+  return (
+    <>
+      <PageHeader title="Overview" />
+      <Sections />
+    </>
+  );
 }

@@ -1,6 +1,7 @@
 // Everything that the pages share.
 export * from "./api/clients";
 export { ApiError, errorMessage, isDenied, isNotFound } from "./api/errors";
+export { sessionSignal } from "./api/transport";
 export * from "./api/urls";
 export * from "./api/useAdmin";
 export * from "./api/xml";

@@ -46,6 +46,12 @@ export function isDenied(error: unknown): boolean {
   return error instanceof ApiError && error.status === 403;
 }
 
+/** A 403 may have another reason, such as a quota or an object lock, which its message then gives. */
+export function isMissingRight(error: unknown, right: string): boolean {
+  if (!(error instanceof ApiError) || error.status !== 403) return false;
+  return error.code === "" || /^access denied\.?$/i.test(error.message) || error.message.includes(right);
+}
+
 export function isNotFound(error: unknown): boolean {
   return error instanceof ApiError && error.status === 404;
 }

@@ -15,7 +15,16 @@ interface Authentication {
 
 let authentication: Authentication | undefined;
 
+let sessionEnd = new AbortController();
+
+/** Aborts when the current session ends, so that queued work does not continue as the next user. */
+export function sessionSignal(): AbortSignal {
+  return sessionEnd.signal;
+}
+
 export function setAuthentication(next: Authentication | undefined): void {
+  sessionEnd.abort();
+  sessionEnd = new AbortController();
   authentication = next;
 }
 

@@ -2,7 +2,7 @@ import { Alert } from "@mantine/core";
 import { CircleAlert, CircleCheck, Info, Lock, TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
 
-import { errorMessage, isDenied } from "../api/errors";
+import { errorMessage, isMissingRight } from "../api/errors";
 import { UserText } from "../text/UserText";
 import { type Tone, toneColors } from "./tone";
 
@@ -30,13 +30,22 @@ export function Notice({ tone, title, icon, children }: NoticeProps) {
   );
 }
 
-/** Nothing without an error. `right` is the action that the request needs, which is named if it was denied. */
-export function ErrorNotice({ error, right, action }: { error: unknown; right?: string; action?: ReactNode }) {
+interface ErrorNoticeProps {
+  error: unknown;
+  /** The action that the request needs, which is named if it was denied. */
+  right?: string;
+  /** The thing that needs the right. */
+  subject?: string;
+  action?: ReactNode;
+}
+
+/** Nothing without an error. */
+export function ErrorNotice({ error, right, subject = "This", action }: ErrorNoticeProps) {
   if (error == null) return null;
-  if (isDenied(error) && right) {
+  if (right && isMissingRight(error, right)) {
     return (
       <Notice tone="neutral" icon={<Lock size={18} />} title="Access denied">
-        This needs the right <code>{right}</code>. An administrator can grant it in a policy.
+        {subject} needs the right <code>{right}</code>. An administrator can grant it in a policy.
       </Notice>
     );
   }

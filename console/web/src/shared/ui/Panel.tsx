@@ -34,8 +34,13 @@ export function Panel({ title, description, actions, children }: PanelProps) {
 }
 
 /** Panels side by side, or stacked where they would be too narrow. */
-export function PanelGrid({ children }: { children: ReactNode }) {
-  return <div className={classes.panels}>{children}</div>;
+export function PanelGrid({ columnWidthMin = 360, children }: { columnWidthMin?: number; children: ReactNode }) {
+  const gridTemplateColumns = `repeat(auto-fit, minmax(min(100%, ${columnWidthMin}px), 1fr))`;
+  return (
+    <div className={classes.panels} style={{ gridTemplateColumns }}>
+      {children}
+    </div>
+  );
 }
 
 export function StatGrid({ children }: { children: ReactNode }) {
@@ -53,7 +58,7 @@ export function Stat({ label, value, hint }: { label: string; value: ReactNode; 
 }
 
 /** Names and values. Items that are false, null or undefined are left out. */
-export function Facts({ items }: { items: (readonly [string, ReactNode] | false | null | undefined)[] }) {
+export function Facts({ items }: { items: (readonly [ReactNode, ReactNode] | false | null | undefined)[] }) {
   return (
     <dl className={classes.facts}>
       {items.map(

@@ -1,0 +1,128 @@
+import { Group, Text } from "@mantine/core";
+
+import {
+  type Column,
+  DataTable,
+  formatBytes,
+  formatCount,
+  formatPercent,
+  Panel,
+  ProgressBar,
+  StatusBadge,
+  UserText,
+} from "../shared";
+import type { ClusterNode, Drive } from "./status";
+import { fillTone } from "./Summary";
+
+const tableHeightMax = 460;
+
+function Located({ place, why }: { place: string; why?: string }) {
+  return (
+    <>
+      {place ? <UserText text={place} mono /> : "–"}
+      {why && (
+        <Text size="xs" c="dimmed">
+          <UserText text={why} />
+        </Text>
+      )}
+    </>
+  );
+}
+
+const nodeColumns: Column<ClusterNode>[] = [
+  { header: "Node", cell: (node) => (node.state === "here" ? `${node.node} (this node)` : node.node) },
+  {
+    header: "State",
+    cell: ({ state }) =>
+      state === "lost" ? <StatusBadge tone="bad">unreachable</StatusBadge> : <StatusBadge tone="good">up</StatusBadge>,
+  },
+  { header: "Drives in", cell: (node) => `${node.drives_in} of ${node.drives}` },
+  { header: "Metadata", cell: (node) => (node.leads ? "leader" : node.votes ? "voter" : "non-voter") },
+  { header: "Zone", wide: true, cell: (node) => <UserText text={node.zone || "–"} /> },
+  { header: "Address", wide: true, cell: (node) => <Located place={node.address} why={node.why} /> },
+];
+
+export function Nodes({ nodes }: { nodes: ClusterNode[] }) {
+  const up = nodes.filter((node) => node.state !== "lost");
+  const downFirst = [...nodes.filter((node) => node.state === "lost"), ...up];
+  return (
+    <Panel title="Nodes" description={`${up.length} of ${nodes.length} up`}>
+      <DataTable
+        label="Nodes"
+        rows={downFirst}
+        rowKey={(node) => node.node}
+        columns={nodeColumns}
+        maxHeight={tableHeightMax}
+      />
+    </Panel>
+  );
+}
+
+function DriveState({ drive }: { drive: Drive }) {
+  return (
+    <Group gap={4}>
+      <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{drive.state}</StatusBadge>
+      {drive.leaving && <StatusBadge tone="info">draining</StatusBadge>}
+    </Group>
+  );
+}
+
+function DriveFill({ drive: { drive, allocated_bytes: used = 0, capacity_bytes: capacity } }: { drive: Drive }) {
+  if (!capacity) return "–";
+  return (
+    <Group gap="xs" wrap="nowrap">
+      <div style={{ flex: 1 }}>
+        <ProgressBar
+          bare
+          label={`Space used on drive ${drive}`}
+          value={used}
+          max={capacity}
+          tone={fillTone(used / capacity)}
+        />
+      </div>
+      <Text w={38} ta="right">
+        {formatPercent(used / capacity)}
+      </Text>
+    </Group>
+  );
+}
+
+const size = (bytes?: number) => (bytes === undefined ? "–" : formatBytes(bytes));
+const count = (value?: number) => (value === undefined ? "–" : formatCount(value));
+
+function driveColumns(inCluster: boolean): Column<Drive>[] {
+  const nodeColumn: Column<Drive> = { header: "Node", cell: (drive) => drive.node };
+  return [
+    { header: "Drive", cell: (drive) => drive.drive },
+    ...(inCluster ? [nodeColumn] : []),
+    { header: "State", cell: (drive) => <DriveState drive={drive} /> },
+    { header: "Fill", width: 160, cell: (drive) => <DriveFill drive={drive} /> },
+    { header: "Used", align: "right", wide: inCluster, cell: (drive) => size(drive.allocated_bytes) },
+    { header: "Capacity", align: "right", wide: true, cell: (drive) => size(drive.capacity_bytes) },
+    { header: "Missing shards", align: "right", wide: true, cell: (drive) => count(drive.missing_shards) },
+    { header: "Damaged", align: "right", wide: true, cell: (drive) => count(drive.damaged_records) },
+    { header: "Directory", wide: true, cell: (drive) => <Located place={drive.path} why={drive.why} /> },
+  ];
+}
+
+export function Drives({ drives, inCluster }: { drives: Drive[]; inCluster: boolean }) {
+  const working = drives.filter((drive) => drive.state === "in");
+  const outFirst = [...drives.filter((drive) => drive.state !== "in"), ...working];
+  const fileSystems = drives.flatMap((drive) => drive.file_system ?? []);
+  const notes = [
+    `${working.length} of ${drives.length} in`,
+    ...(new Set(fileSystems).size < fileSystems.length ? ["Drives on one file system share its free space"] : []),
+    ...(inCluster ? ["Only a drive's own node knows its directory and its damaged records"] : []),
+  ];
+  return (
+    <Panel title="Drives" description={notes.length > 1 ? `${notes.join(". ")}.` : notes[0]}>
+      <DataTable
+        label="Drives"
+        rows={outFirst}
+        rowKey={(drive) => drive.drive}
+        columns={driveColumns(inCluster)}
+        maxHeight={tableHeightMax}
+      />
+    </Panel>
+  );
+}
