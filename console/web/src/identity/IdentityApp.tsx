@@ -1,5 +1,62 @@
-import { PageHeader } from "../shared";
+import type { ReactNode } from "react";
+import { Redirect, useLocation } from "wouter";
+
+import { EmptyState, isDenied, Loading, PageHeader, PageTabs, useAdmin, useQueryParams } from "../shared";
+import type { Kind } from "./api";
+import { EntityList } from "./EntityList";
+import { EntityPage } from "./EntityPage";
+import { Explain } from "./Explain";
+import { KeyList } from "./KeyTable";
+import { MyKeys } from "./MyKeys";
+import { PolicyList } from "./PolicyList";
+import { PolicyPage } from "./PolicyPage";
+
+interface Section {
+  label: string;
+  content: ReactNode;
+  /** The page of the record that the query names. */
+  record?: (name: string) => ReactNode;
+}
+
+function entities(kind: Kind, label: string): Section {
+  return {
+    label,
+    content: <EntityList key={kind} kind={kind} />,
+    record: (name) => <EntityPage key={`${kind}/${name}`} kind={kind} name={name} />,
+  };
+}
+
+const sections = new Map<string, Section>([
+  ["users", entities("user", "Users")],
+  ["groups", entities("group", "Groups")],
+  ["roles", entities("role", "Roles")],
+  ["keys", { label: "Access keys", content: <KeyList /> }],
+  ["policies", { label: "Policies", content: <PolicyList />, record: (name) => <PolicyPage key={name} name={name} /> }],
+  ["explain", { label: "Explain", content: <Explain /> }],
+  ["my-keys", { label: "My keys", content: <MyKeys /> }],
+]);
+
+/** Administrators start at the users, and everyone else at their own keys. */
+function Start() {
+  const { isPending, error } = useAdmin("users");
+  return isPending ? <Loading /> : <Redirect replace to={isDenied(error) ? "/identity/my-keys" : "/identity/users"} />;
+}
 
 export default function IdentityApp() {
-  return <PageHeader title="Identity" />;
+  const current = useLocation()[0].split("/")[2] ?? "";
+  const name = useQueryParams().get("name");
+  const section = sections.get(current);
+  if (name && section?.record) return section.record(name);
+  const tabs = [...sections].map(([path, { label }]) => ({
+    label,
+    href: `/identity/${path}`,
+    active: path === current,
+  }));
+  return (
+    <>
+      <PageHeader title="Identity" />
+      <PageTabs label="Identity" tabs={tabs} />
+      {section?.content ?? (current === "" ? <Start /> : <EmptyState title="There is no such page." />)}
+    </>
+  );
 }

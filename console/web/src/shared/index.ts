@@ -15,6 +15,7 @@ export * from "./text/UserText";
 export * from "./ui/copy";
 export * from "./ui/DataTable";
 export * from "./ui/dialogs";
+export * from "./ui/FilteredTable";
 export * from "./ui/Notice";
 export * from "./ui/PageHeader";
 export * from "./ui/Panel";

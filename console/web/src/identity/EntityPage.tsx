@@ -1,0 +1,169 @@
+import { Button } from "@mantine/core";
+import { Link } from "wouter";
+
+import {
+  admin,
+  CodeBlock,
+  Facts,
+  formatDuration,
+  href,
+  navigate,
+  PageHeader,
+  Panel,
+  PanelGrid,
+  QueryState,
+  Time,
+  useAdmin,
+  UserText,
+  visibleText,
+} from "../shared";
+import { AddKeyDialog } from "./AddKeyDialog";
+import { capitalised, type EntityDetails, type Kind, pageOf, pathOf, useChanged } from "./api";
+import { ConfirmButton, EnabledBadge } from "./buttons";
+import { DocumentPanel } from "./DocumentPanel";
+import { KeyTable } from "./KeyTable";
+import { readablePolicy } from "./policyText";
+import { AttachedPolicies, GroupsOfUser, MembersOfGroup } from "./Relations";
+import { CreateButton } from "./SecretDialog";
+
+const consequences: Record<Kind, { disable: string; enable: string; remove: string }> = {
+  user: {
+    disable: "All keys and sessions of the user are rejected until you enable it again.",
+    enable: "The user's keys are accepted again.",
+    remove: "The user's access keys and service accounts are removed with it. This cannot be undone.",
+  },
+  group: {
+    disable: "The group's policies stop applying to its members, including their Deny statements.",
+    enable: "The group's policies apply to its members again.",
+    remove: "The group's policies stop applying to its members. The users stay. This cannot be undone.",
+  },
+  role: {
+    disable: "Nobody can assume the role, and its sessions are rejected until you enable it again.",
+    enable: "The role can be assumed again.",
+    remove: "All sessions of the role end. This cannot be undone.",
+  },
+};
+
+interface EntityProps {
+  kind: Kind;
+  entity: EntityDetails;
+}
+
+function Actions({ kind, entity: { name, enabled } }: EntityProps) {
+  const changed = useChanged();
+  const path = pathOf(`${kind}s`, name);
+  const toggle = async () => {
+    await admin.post(path, undefined, { enabled: !enabled });
+    await changed(`${enabled ? "Disabled" : "Enabled"} the ${kind} ${name}.`);
+  };
+  const remove = async () => {
+    await admin.delete(path);
+    navigate(pageOf(`${kind}s`), { replace: true });
+    await changed(`Removed the ${kind} ${name}.`);
+  };
+  return (
+    <>
+      {kind !== "group" && (
+        <Button variant="default" component={Link} href={href("/identity/explain", { [kind]: name })}>
+          Explain a request
+        </Button>
+      )}
+      <ConfirmButton
+        label={enabled ? "Disable" : "Enable"}
+        subject={name}
+        danger={enabled}
+        right={`firn:Change${capitalised(kind)}`}
+        onConfirm={toggle}
+      >
+        {consequences[kind][enabled ? "disable" : "enable"]}
+      </ConfirmButton>
+      <ConfirmButton
+        label="Remove"
+        subject={name}
+        variant="light"
+        color="red"
+        typeToConfirm={name}
+        right={`firn:Remove${capitalised(kind)}`}
+        onConfirm={remove}
+      >
+        {consequences[kind].remove}
+      </ConfirmButton>
+    </>
+  );
+}
+
+function InlinePolicies({ policies }: { policies: [string, string][] }) {
+  if (policies.length === 0) return null;
+  return (
+    <Panel title="Inline policies" description="These apply too. Change them through the IAM API.">
+      {policies.map(([name, document]) => (
+        <div key={name}>
+          <UserText text={name} />
+          <CodeBlock label={`inline policy ${visibleText(name)}`} code={readablePolicy(document)} />
+        </div>
+      ))}
+    </Panel>
+  );
+}
+
+function Details({ kind, entity }: EntityProps) {
+  const saveTrust = (trust_policy: string) => admin.post(pathOf("roles", entity.name), undefined, { trust_policy });
+  return (
+    <>
+      <Panel>
+        <Facts
+          items={[
+            ["Status", <EnabledBadge enabled={entity.enabled} />],
+            ["ARN", <UserText text={entity.arn} mono />],
+            ["Created", <Time ms={entity.created_unix_ms} />],
+            !!entity.max_session_seconds && ["Longest session", formatDuration(entity.max_session_seconds * 1000)],
+            !!entity.boundary && ["Permissions boundary", <UserText text={entity.boundary} mono />],
+          ]}
+        />
+      </Panel>
+      <PanelGrid>
+        <AttachedPolicies kind={kind} entity={entity} />
+        {kind === "user" && <GroupsOfUser user={entity} />}
+        {kind === "group" && <MembersOfGroup group={entity} />}
+        {kind === "role" && (
+          <DocumentPanel
+            title="Trust policy"
+            description="Says who may assume the role."
+            document={entity.trust_policy ?? ""}
+            edit={{ right: "firn:ChangeRole", save: saveTrust }}
+          />
+        )}
+      </PanelGrid>
+      {entity.keys && (
+        <Panel
+          title="Access keys"
+          actions={
+            <CreateButton label="Create key" dialog={(props) => <AddKeyDialog user={entity.name} {...props} />} />
+          }
+        >
+          <KeyTable keys={entity.keys} />
+        </Panel>
+      )}
+      <InlinePolicies policies={Object.entries(entity.inline_policies)} />
+    </>
+  );
+}
+
+export function EntityPage({ kind, name }: { kind: Kind; name: string }) {
+  const query = useAdmin<EntityDetails>(pathOf(`${kind}s`, name));
+  return (
+    <>
+      <PageHeader
+        title={name}
+        crumbs={[
+          { label: "Identity", href: "/identity" },
+          { label: `${capitalised(kind)}s`, href: pageOf(`${kind}s`) },
+        ]}
+        actions={query.isSuccess && <Actions kind={kind} entity={query.data} />}
+      />
+      <QueryState query={query} right={`firn:Get${capitalised(kind)}`}>
+        {(entity) => <Details kind={kind} entity={entity} />}
+      </QueryState>
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+import { Button, type ButtonProps } from "@mantine/core";
+import { type ReactNode, useState } from "react";
+
+import { ConfirmDialog, StatusBadge, UserText, visibleText } from "../shared";
+
+/** The look of a button in a table's row. */
+export const inRow = { variant: "subtle", size: "compact-sm" } as const;
+
+interface DialogButtonProps extends ButtonProps {
+  label: string;
+  /** The record that the button acts on. It tells the buttons of a table apart for screen readers. */
+  subject?: string;
+  /** Called when the dialog opens, so a reload of the page's data does not change an open dialog. */
+  dialog: (close: () => void) => ReactNode;
+}
+
+export function DialogButton({ label, subject, dialog, ...look }: DialogButtonProps) {
+  const [opened, setOpened] = useState<ReactNode>();
+  return (
+    <>
+      <Button
+        variant="default"
+        {...look}
+        aria-label={subject && `${label} ${visibleText(subject)}`}
+        onClick={() => setOpened(dialog(() => setOpened(undefined)))}
+      >
+        {label}
+      </Button>
+      {opened}
+    </>
+  );
+}
+
+interface ConfirmButtonProps extends ButtonProps {
+  label: string;
+  subject: string;
+  right: string;
+  onConfirm: () => Promise<void>;
+  danger?: boolean;
+  typeToConfirm?: string;
+  /** The consequences. */
+  children: ReactNode;
+}
+
+export function ConfirmButton(props: ConfirmButtonProps) {
+  const { label, subject, right, onConfirm, danger = true, typeToConfirm, children, ...look } = props;
+  const dialog = (close: () => void) => (
+    <ConfirmDialog
+      opened
+      onClose={close}
+      title={
+        <>
+          {label} <UserText text={subject} />?
+        </>
+      }
+      confirmLabel={label}
+      {...{ right, onConfirm, danger, typeToConfirm }}
+    >
+      {children}
+    </ConfirmDialog>
+  );
+  return <DialogButton {...look} label={label} subject={subject} dialog={dialog} />;
+}
+
+export function EnabledBadge({ enabled }: { enabled: boolean }) {
+  return <StatusBadge tone={enabled ? "good" : "neutral"}>{enabled ? "Enabled" : "Disabled"}</StatusBadge>;
+}
