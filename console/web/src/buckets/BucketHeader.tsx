@@ -1,0 +1,34 @@
+import type { ReactNode } from "react";
+
+import { formatBytes, PageHeader, PageTabs, plural } from "../shared";
+import { bucketHref } from "./links";
+import { UploadPanel } from "./uploads/UploadPanel";
+import { useUsage } from "./usage";
+
+interface BucketHeaderProps {
+  bucket: string;
+  tab: "Objects" | "Lifecycle" | "Settings";
+  actions?: ReactNode;
+}
+
+export function BucketHeader({ bucket, tab, actions }: BucketHeaderProps) {
+  const usage = useUsage(bucket).data?.buckets[0];
+  const base = bucketHref(bucket);
+  const tabs = [
+    { label: "Objects", href: base },
+    { label: "Lifecycle", href: `${base}/lifecycle` },
+    { label: "Settings", href: `${base}/settings` },
+  ];
+  return (
+    <>
+      <PageHeader
+        title={bucket}
+        crumbs={[{ label: "Buckets", href: "/buckets" }]}
+        description={usage && `${plural(usage.objects, "object")}, ${formatBytes(usage.bytes)}`}
+        actions={actions}
+      />
+      <PageTabs label="Bucket" tabs={tabs.map((each) => ({ ...each, active: each.label === tab }))} />
+      <UploadPanel />
+    </>
+  );
+}

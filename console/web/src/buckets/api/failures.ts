@@ -1,0 +1,11 @@
+import { ApiError, errorMessage } from "../../shared";
+
+/** The server's reason, such as a lock or a quota. A denial without a reason names the right that is missing. */
+export function describeFailure(error: unknown, right: string): string {
+  const message = errorMessage(error);
+  return /^Access Denied\.?$/.test(message) ? `Access denied. This needs the right ${right}.` : message;
+}
+
+export function hasStatus(error: unknown, ...statuses: number[]): boolean {
+  return error instanceof ApiError && statuses.includes(error.status);
+}

@@ -1,0 +1,93 @@
+import { s3Xml, xmlChildren, xmlText } from "../../shared";
+
+export interface Entry {
+  kind: "folder" | "object" | "marker";
+  key: string;
+  versionId?: string;
+  isLatest?: boolean;
+  size?: number;
+  modifiedMs?: number;
+  storageClass?: string;
+}
+
+/** A continuation token, or the markers of a listing of versions. */
+export interface Cursor {
+  page: string;
+  pageVersion: string;
+}
+
+export interface Listing {
+  entries: Entry[];
+  next?: Cursor;
+}
+
+export interface ListOptions {
+  prefix: string;
+  /** Groups keys by the delimiter "/". */
+  folders: boolean;
+  versions: boolean;
+  limit: number;
+  from?: Cursor;
+}
+
+export interface BucketEntry {
+  name: string;
+  createdMs: number;
+}
+
+const BUCKETS_MAX = 10_000;
+
+export async function listBuckets(signal: AbortSignal): Promise<BucketEntry[]> {
+  const root = await s3Xml({ query: { "max-buckets": BUCKETS_MAX }, signal });
+  return xmlChildren(xmlChildren(root, "Buckets")[0], "Bucket").map((bucket) => ({
+    name: xmlText(bucket, "Name") ?? "",
+    createdMs: Date.parse(xmlText(bucket, "CreationDate") ?? ""),
+  }));
+}
+
+function decodedText(parent: Element, name: string): string {
+  return decodeURIComponent(xmlText(parent, name) ?? "");
+}
+
+function entryOf(element: Element): Entry {
+  const isMarker = element.localName === "DeleteMarker";
+  return {
+    kind: isMarker ? "marker" : "object",
+    key: decodedText(element, "Key"),
+    versionId: xmlText(element, "VersionId"),
+    isLatest: xmlText(element, "IsLatest") !== "false",
+    size: isMarker ? undefined : Number(xmlText(element, "Size")),
+    modifiedMs: Date.parse(xmlText(element, "LastModified") ?? ""),
+    storageClass: xmlText(element, "StorageClass"),
+  };
+}
+
+/** One page, with its folders first. XML cannot carry control characters, so the keys are URL-encoded. */
+export async function listPage(bucket: string, options: ListOptions, signal?: AbortSignal): Promise<Listing> {
+  const { prefix, folders, versions, limit, from } = options;
+  const page = from?.page || undefined;
+  const query = {
+    ...(versions
+      ? { versions: "", "key-marker": page, "version-id-marker": from?.pageVersion || undefined }
+      : { "list-type": 2, "continuation-token": page }),
+    prefix,
+    delimiter: folders ? "/" : undefined,
+    "max-keys": limit,
+    "encoding-type": "url",
+  };
+  const root = await s3Xml({ bucket, query, signal });
+  const entries: Entry[] = [
+    ...xmlChildren(root, "CommonPrefixes").map((each): Entry => ({ kind: "folder", key: decodedText(each, "Prefix") })),
+    ...[...root.children].filter((each) => /^(Contents|Version|DeleteMarker)$/.test(each.localName)).map(entryOf),
+  ];
+  if (xmlText(root, "IsTruncated") !== "true") return { entries };
+  const next = {
+    page: versions ? decodedText(root, "NextKeyMarker") : (xmlText(root, "NextContinuationToken") ?? ""),
+    pageVersion: xmlText(root, "NextVersionIdMarker") ?? "",
+  };
+  return { entries, next };
+}
+
+export function entryId({ kind, key, versionId }: Entry): string {
+  return JSON.stringify([kind, key, versionId]);
+}

@@ -1,0 +1,113 @@
+import { Button, Group } from "@mantine/core";
+import { Pencil, Plus, Trash2 } from "lucide-react";
+import { useState } from "react";
+
+import {
+  type Column,
+  ConfirmDialog,
+  DataTable,
+  EmptyState,
+  Panel,
+  QueryState,
+  StatusBadge,
+  UserText,
+  visibleText,
+} from "../../shared";
+import { useBucketQuery, useRefresh } from "../api/queries";
+import { BucketHeader } from "../BucketHeader";
+import { IconButton } from "../IconButton";
+import { changeRule, readConfiguration } from "./configuration";
+import { describeActions, describeFilter } from "./describe";
+import { Forecast } from "./Forecast";
+import { RuleDialog } from "./RuleDialog";
+import { type Rule, ruleOf } from "./rules";
+
+type Row = Rule & { stored: Element };
+
+function Lines({ lines }: { lines: string[] }) {
+  return lines.map((line, index) => (
+    <div key={index}>
+      <UserText text={line} />
+    </div>
+  ));
+}
+
+function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Column<Row>[] {
+  const name = ({ id, enabled }: Row) => (
+    <>
+      <UserText text={id} /> {!enabled && <StatusBadge tone="neutral">Disabled</StatusBadge>}
+    </>
+  );
+  const buttons = (row: Row) => (
+    <Group gap={2} justify="flex-end" wrap="nowrap">
+      <IconButton icon={Pencil} label={`Edit ${visibleText(row.id)}`} onClick={() => onEdit(row)} />
+      <IconButton icon={Trash2} label={`Remove ${visibleText(row.id)}`} onClick={() => onRemove(row)} />
+    </Group>
+  );
+  return [
+    { header: "Name", cell: name, width: "24%" },
+    { header: "Applies to", cell: ({ filter }) => <Lines lines={describeFilter(filter)} />, width: "26%" },
+    { header: "Actions", cell: (row) => <Lines lines={describeActions(row)} /> },
+    { header: "Edit or remove", hiddenHeader: true, cell: buttons },
+  ];
+}
+
+function Rules({ bucket, rows }: { bucket: string; rows: Row[] }) {
+  const refresh = useRefresh(bucket);
+  const [editing, setEditing] = useState<Row>();
+  const [removing, setRemoving] = useState<Row>();
+  const empty = (
+    <EmptyState title="No lifecycle rules">
+      Rules expire objects, delete older versions, abort abandoned uploads and move data to tiers.
+    </EmptyState>
+  );
+  return (
+    <>
+      <DataTable
+        label="Rules"
+        rows={rows}
+        rowKey={({ id }) => id}
+        columns={columnsOf(setEditing, setRemoving)}
+        empty={empty}
+      />
+      {editing && <RuleDialog bucket={bucket} stored={editing.stored} onClose={() => setEditing(undefined)} />}
+      {removing && (
+        <ConfirmDialog
+          opened
+          onClose={() => setRemoving(undefined)}
+          title={`Remove the rule ${visibleText(removing.id)}?`}
+          confirmLabel="Remove"
+          onConfirm={() => changeRule(bucket, removing.stored, undefined).then(refresh)}
+          right="s3:PutLifecycleConfiguration"
+        >
+          Objects that the rule has already moved or deleted stay as they are.
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+export function LifecyclePage({ bucket }: { bucket: string }) {
+  const [isAdding, setIsAdding] = useState(false);
+  const query = useBucketQuery(bucket, ["lifecycle"], async (signal) =>
+    (await readConfiguration(bucket, signal)).rules.map((stored): Row => ({ ...ruleOf(stored), stored })),
+  );
+  const add = (
+    <Button leftSection={<Plus size={16} />} onClick={() => setIsAdding(true)}>
+      Add rule
+    </Button>
+  );
+  return (
+    <>
+      <BucketHeader bucket={bucket} tab="Lifecycle" actions={query.isSuccess && add} />
+      <Panel title="Rules">
+        <QueryState query={query} right="s3:GetLifecycleConfiguration">
+          {(rows) => <Rules bucket={bucket} rows={rows} />}
+        </QueryState>
+      </Panel>
+      {/* The key discards a result when the rules change. */}
+      {!!query.data?.length && <Forecast key={JSON.stringify(query.data)} bucket={bucket} />}
+      {isAdding && <RuleDialog bucket={bucket} onClose={() => setIsAdding(false)} />}
+    </>
+  );
+}

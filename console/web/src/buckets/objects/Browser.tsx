@@ -1,0 +1,182 @@
+import { ActionIcon, Button, Checkbox, Group, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { FolderPlus, RefreshCw, Search, Trash2 } from "lucide-react";
+import { type ReactNode, useEffect, useRef, useState } from "react";
+
+import { EmptyState, Loading, navigate, Panel, plural, QueryState, useQueryParams } from "../../shared";
+import { type Entry, entryId, type Listing, listPage } from "../api/listing";
+import { useRefresh } from "../api/queries";
+import { BucketHeader } from "../BucketHeader";
+import classes from "../buckets.module.css";
+import { bucketHref, type Place, placeOf } from "../links";
+import { Pager } from "../Pager";
+import { DropTarget, UploadButtons } from "../uploads/UploadControls";
+import { DeleteDialog } from "./DeleteDialog";
+import { FolderPath } from "./FolderPath";
+import { NewFolder } from "./NewFolder";
+import { ObjectTable } from "./ObjectTable";
+import { pagerHandlers } from "./paging";
+
+const PAGE_ROWS = 100;
+
+interface At {
+  bucket: string;
+  place: Required<Place>;
+}
+
+/** Only the page on the screen is kept, so a bucket of any size takes the same memory. */
+function useListing({ bucket, place }: At) {
+  const { prefix, search, versions, page, pageVersion } = place;
+  const options = { prefix: prefix + search, folders: true, versions, limit: PAGE_ROWS, from: { page, pageVersion } };
+  return useQuery({
+    queryKey: ["s3", bucket, "list", options],
+    queryFn: ({ signal }) => listPage(bucket, options, signal),
+    placeholderData: keepPreviousData,
+    gcTime: 0,
+  });
+}
+
+function SearchBox({ bucket, place: { prefix, search, versions } }: At) {
+  const [typed, setTyped] = useState<string>();
+  const [settled] = useDebouncedValue(typed, 250);
+  useEffect(() => {
+    if (settled === undefined || settled !== typed) return;
+    navigate(bucketHref(bucket, { prefix, search: settled, versions }), { replace: true });
+    setTyped(undefined);
+  }, [settled, typed, bucket, prefix, versions]);
+  return (
+    <TextInput
+      type="search"
+      aria-label="Search by prefix"
+      placeholder="Search by prefix"
+      leftSection={<Search size={16} />}
+      className={classes.search}
+      value={typed ?? search}
+      onChange={(event) => setTyped(event.currentTarget.value)}
+    />
+  );
+}
+
+function Toolbar({ bucket, place, children }: At & { children: ReactNode }) {
+  const refresh = useRefresh(bucket);
+  const { prefix, search, versions } = place;
+  return (
+    <Group gap="sm">
+      <SearchBox bucket={bucket} place={place} />
+      <Checkbox
+        label="Show versions"
+        checked={versions}
+        onChange={() => navigate(bucketHref(bucket, { prefix, search, versions: !versions }))}
+      />
+      <Group gap="xs" ml="auto">
+        {children}
+        <ActionIcon variant="default" size="lg" aria-label="Refresh" title="Refresh" onClick={() => void refresh()}>
+          <RefreshCw size={16} />
+        </ActionIcon>
+      </Group>
+    </Group>
+  );
+}
+
+function Nothing({ place, listing }: { place: Place; listing: Listing }) {
+  if (place.page || listing.next) return <EmptyState title="Nothing on this page" />;
+  if (place.search) {
+    return <EmptyState title="No name begins with this text">The search is case-sensitive.</EmptyState>;
+  }
+  return (
+    <EmptyState title={place.prefix ? "This folder is empty" : "This bucket is empty"}>
+      Drop files or folders here to upload them.
+    </EmptyState>
+  );
+}
+
+/** The empty object that only marks the folder is not part of its contents. */
+function rowsOf({ entries }: Listing, { prefix, versions }: Place): Entry[] {
+  return entries.filter(({ key, size }) => versions || key !== prefix || size !== 0);
+}
+
+/** The selection belongs to one page, so that nothing out of sight is deleted. */
+function useSelection(page: string) {
+  const [state, setState] = useState({ page, ids: new Set<string>() });
+  if (state.page !== page) setState({ page, ids: new Set() });
+  return [state.ids, (ids: Set<string>) => setState({ page, ids })] as const;
+}
+
+function Folder({ bucket, place }: At) {
+  const listing = useListing({ bucket, place });
+  const [selected, setSelected] = useSelection(bucketHref(bucket, place));
+  const [deleting, setDeleting] = useState<Entry[]>();
+  const top = useRef<HTMLDivElement>(null);
+  const isStale = listing.isPlaceholderData;
+  const rows = listing.data ? rowsOf(listing.data, place) : [];
+  const chosen = isStale ? [] : rows.filter((entry) => selected.has(entryId(entry)));
+  const listingId = bucketHref(bucket, { ...place, page: "", pageVersion: "" });
+  const handlers = pagerHandlers(listingId, place, listing.data?.next, (cursor) => {
+    if (isStale) return;
+    navigate(bucketHref(bucket, { ...place, ...cursor }));
+    top.current?.scrollIntoView({ block: "center" });
+  });
+  return (
+    <>
+      <div ref={top}>
+        <Toolbar bucket={bucket} place={place}>
+          {chosen.length > 0 && (
+            <Button color="red" variant="light" leftSection={<Trash2 size={16} />} onClick={() => setDeleting(chosen)}>
+              Delete {chosen.length} selected
+            </Button>
+          )}
+        </Toolbar>
+      </div>
+      <QueryState query={listing} right={place.versions ? "s3:ListBucketVersions" : "s3:ListBucket"}>
+        {(data) => (
+          <>
+            {isStale && <Loading />}
+            {!isStale && rows.length === 0 && <Nothing place={place} listing={data} />}
+            {!isStale && rows.length > 0 && (
+              <ObjectTable {...{ bucket, place, rows, selected }} onSelect={setSelected} onDelete={setDeleting} />
+            )}
+            {(rows.length > 0 || place.page || data.next) && (
+              <Pager
+                summary={plural(rows.length, "item") + (place.page || data.next ? " on this page" : "")}
+                {...handlers}
+              />
+            )}
+          </>
+        )}
+      </QueryState>
+      {deleting && (
+        <DeleteDialog
+          bucket={bucket}
+          targets={deleting}
+          versions={place.versions}
+          onClose={() => setDeleting(undefined)}
+        />
+      )}
+    </>
+  );
+}
+
+export function Browser({ bucket }: { bucket: string }) {
+  const place = placeOf(useQueryParams());
+  const [isNaming, setIsNaming] = useState(false);
+  const actions = (
+    <>
+      <Button variant="default" leftSection={<FolderPlus size={16} />} onClick={() => setIsNaming(true)}>
+        New folder
+      </Button>
+      <UploadButtons bucket={bucket} prefix={place.prefix} />
+    </>
+  );
+  return (
+    <>
+      <BucketHeader bucket={bucket} tab="Objects" actions={actions} />
+      <Panel>
+        <FolderPath bucket={bucket} place={place} />
+        <Folder key={place.prefix} bucket={bucket} place={place} />
+      </Panel>
+      <DropTarget bucket={bucket} prefix={place.prefix} />
+      {isNaming && <NewFolder bucket={bucket} prefix={place.prefix} onClose={() => setIsNaming(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,44 @@
+import { Button, Group } from "@mantine/core";
+import { useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
+
+import { ConfirmDialog, navigate, notify, Panel, s3 } from "../../shared";
+import { DeleteDialog } from "../objects/DeleteDialog";
+
+export function DeleteBucketPanel({ bucket }: { bucket: string }) {
+  const client = useQueryClient();
+  const [dialog, setDialog] = useState<"empty" | "delete">();
+  const close = () => setDialog(undefined);
+  async function remove() {
+    await s3({ method: "DELETE", bucket });
+    client.removeQueries({ queryKey: ["buckets"] });
+    notify(`Deleted the bucket ${bucket}.`);
+    navigate("/buckets");
+  }
+  return (
+    <Panel title="Delete" description="Only a bucket without objects, versions and namespaces can be deleted.">
+      <Group gap="xs">
+        <Button variant="light" color="red" onClick={() => setDialog("empty")}>
+          Empty bucket
+        </Button>
+        <Button variant="light" color="red" onClick={() => setDialog("delete")}>
+          Delete bucket
+        </Button>
+      </Group>
+      {dialog === "empty" && (
+        <DeleteDialog bucket={bucket} targets={[{ kind: "folder", key: "" }]} versions onClose={close} />
+      )}
+      <ConfirmDialog
+        opened={dialog === "delete"}
+        onClose={close}
+        title={`Delete ${bucket}?`}
+        confirmLabel="Delete bucket"
+        typeToConfirm={bucket}
+        onConfirm={remove}
+        right="s3:DeleteBucket"
+      >
+        The bucket and its settings are deleted. This cannot be undone.
+      </ConfirmDialog>
+    </Panel>
+  );
+}

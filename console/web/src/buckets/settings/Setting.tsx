@@ -1,0 +1,69 @@
+import { Button } from "@mantine/core";
+import type { UseQueryResult } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+
+import { FormDialog, notify, Panel, QueryState } from "../../shared";
+import { useRefresh } from "../api/queries";
+
+export interface EditorProps<T> {
+  value: T;
+  onClose: () => void;
+}
+
+interface SettingPanelProps<T> {
+  title: string;
+  description?: string;
+  query: UseQueryResult<T>;
+  /** The action that reading needs. */
+  right: string;
+  editor: (props: EditorProps<T>) => ReactNode;
+  children: (value: T) => ReactNode;
+}
+
+/** Shows one setting, with a button that opens its editor. */
+export function SettingPanel<T>({ title, description, query, right, editor, children }: SettingPanelProps<T>) {
+  const [edited, setEdited] = useState<{ value: T }>();
+  // The editor starts from the stored value, which another client may have changed since the page was loaded.
+  const edit = async () => {
+    const fresh = await query.refetch();
+    if (fresh.isSuccess) setEdited({ value: fresh.data });
+  };
+  const button = (
+    <Button variant="default" size="xs" aria-label={`Edit ${title.toLowerCase()}`} onClick={() => void edit()}>
+      Edit
+    </Button>
+  );
+  return (
+    <Panel title={title} description={description} actions={query.isSuccess && button}>
+      <QueryState query={query} right={right}>
+        {(value) => <div>{children(value)}</div>}
+      </QueryState>
+      {edited && editor({ value: edited.value, onClose: () => setEdited(undefined) })}
+    </Panel>
+  );
+}
+
+interface SettingDialogProps {
+  bucket: string;
+  title: string;
+  /** The action that saving needs. */
+  right: string;
+  size?: string;
+  onSave: () => Promise<unknown>;
+  onClose: () => void;
+  children: ReactNode;
+}
+
+export function SettingDialog({ bucket, title, right, size, onSave, onClose, children }: SettingDialogProps) {
+  const refresh = useRefresh(bucket);
+  async function submit() {
+    await onSave();
+    await refresh();
+    notify("Saved.");
+  }
+  return (
+    <FormDialog opened submitLabel="Save" onSubmit={submit} {...{ title, right, size, onClose }}>
+      {children}
+    </FormDialog>
+  );
+}
