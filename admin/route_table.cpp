@@ -25,6 +25,7 @@ JsonTask list_tables(const RouteRequest&, iceberg::TableCommands&);
 JsonTask show_table(const RouteRequest&, iceberg::TableCommands&);
 JsonTask get_table_history(const RouteRequest&, iceberg::TableCommands&);
 JsonTask get_table_trash(const RouteRequest&, iceberg::TableCommands&);
+JsonTask get_table_contents(const RouteRequest&, iceberg::TableCommands&);
 JsonTask get_table_policy(const RouteRequest&, iceberg::TableCommands&);
 JsonTask set_table_policy(const RouteRequest&, iceberg::TableCommands&);
 JsonTask request_table_job(const RouteRequest&, iceberg::TableCommands&);
@@ -152,6 +153,7 @@ constexpr Route kRoutes[]{
     {"GET", "tables/show", "firn:GetTable", respond<show_table>},
     {"GET", "tables/history", "firn:GetTableHistory", respond<get_table_history>},
     {"GET", "tables/trash", "firn:GetTableTrash", respond<get_table_trash>},
+    {"GET", "tables/contents", "firn:GetTableContents", respond<get_table_contents>},
     {"GET", "tables/policy", "firn:GetTablePolicy", respond<get_table_policy>},
     {"POST", "tables/policy", "firn:SetTablePolicy", respond<set_table_policy>},
     {"GET", "tables/requests/{name}", "firn:GetTableRequest", respond<get_table_request>},

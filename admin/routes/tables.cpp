@@ -36,6 +36,10 @@ JsonTask get_table_trash(const RouteRequest& request, TableCommands& tables) {
   return tables.trash(request.http.parameter("table"));
 }
 
+JsonTask get_table_contents(const RouteRequest& request, TableCommands& tables) {
+  return tables.contents(request.http.parameter("table"), parameters_except(request, "table"));
+}
+
 JsonTask get_table_policy(const RouteRequest& request, TableCommands& tables) {
   return tables.policy(request.http.parameter("target"), {});
 }

@@ -2,10 +2,15 @@
 firn_library(iceberg_scheduler
   SOURCES
     commands/configure.cpp
+    commands/contents.cpp
     commands/list.cpp
     commands/requests.cpp
     commands/running_job.h
     commands/show.cpp
+    contents/file_statistics.cpp
+    contents/file_statistics.h
+    contents/partition_fields.cpp
+    contents/partition_fields.h
     context.h
     dispatcher.cpp
     dispatcher.h

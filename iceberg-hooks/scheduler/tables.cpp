@@ -158,6 +158,10 @@ Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::
   co_return open;
 }
 
+TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobControl& control) {
+  return {context.runtime, context.store, context.clock, *table.access, control, table.bucket, true};
+}
+
 std::string uuid_or_empty(const Result<OpenTable>& table) {
   return table ? std::string(table->version.metadata->uuid()) : std::string();
 }

@@ -7,6 +7,7 @@
 #include "context.h"
 #include "firn/iceberg/remote_catalogs.h"
 #include "firn/iceberg/table_access.h"
+#include "firn/iceberg/table_job.h"
 #include "policy.h"
 #include "table_key.h"
 
@@ -38,6 +39,9 @@ struct OpenTable {
 /// Commits through the result fail with Errc::stale_attempt once `fence` is invalid.
 /// Errc::no_such_table if the table or its catalog is gone, and unprocessable if Firn must not maintain it.
 Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::optional<metadata::EntryFence> fence);
+
+/// A job that only reads.
+TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobControl& control);
 
 /// Empty if the table could not be opened.
 std::string uuid_or_empty(const Result<OpenTable>& table);

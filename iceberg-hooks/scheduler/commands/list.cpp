@@ -29,8 +29,10 @@ void add_schedule(json::object& row, const TableSchedule& schedule) {
   if (!schedule.obstacle.empty()) row["obstacle"] = schedule.obstacle;
 }
 
-json::object new_row(const std::string& name, bool guard) {
-  return {{"table", name}, {"guard", guard}, {"last", nullptr}, {"due_unix_ms", nullptr}, {"obstacle", nullptr}};
+/// `row` is null for a table of a remote catalog.
+json::object new_row(const std::string& name, const metadata::Table* row) {
+  return {{"table", name},   {"built_in", row != nullptr}, {"guard", row != nullptr && !row->guard_off},
+          {"last", nullptr}, {"due_unix_ms", nullptr},     {"obstacle", nullptr}};
 }
 
 /// `start_after` sorts just before the first row.
@@ -58,8 +60,7 @@ Task<json::object> built_in_page(SchedulerContext& context, BucketId scope, cons
   CO_TRY_LET(const auto listed, co_await context.metadata.read(query));
   Rows rows;
   for (const metadata::Table& row : listed.rows) {
-    rows[metadata::table_key(row.bucket, row.id)] =
-        new_row(qualified_name(warehouse_of(row), row.name), !row.guard_off);
+    rows[metadata::table_key(row.bucket, row.id)] = new_row(qualified_name(warehouse_of(row), row.name), &row);
   }
   const std::string last = rows.empty() ? std::string() : rows.rbegin()->first;
   const BucketId group = metadata::group_scope(metadata::group_of(scope));
@@ -72,7 +73,8 @@ Task<json::object> catalog_page(SchedulerContext& context, const RemoteCatalog& 
   CO_TRY_LET(const auto names, co_await context.remotes.list_tables(catalog.name));
   Rows rows;
   for (const metadata::TableName& name : names) {
-    rows[TableKey{.catalog_id = catalog.id, .name = name}.text()] = new_row(qualified_name(catalog.name, name), false);
+    rows[TableKey{.catalog_id = catalog.id, .name = name}.text()] =
+        new_row(qualified_name(catalog.name, name), nullptr);
   }
   co_return co_await make_page(context, metadata::kClusterScope, catalog_key(catalog.id), std::move(rows));
 }

@@ -24,11 +24,6 @@ json::value value_or_error(Result<json::object> described) {
   return *std::move(described);
 }
 
-/// A job that only reads.
-TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobControl& control) {
-  return {context.runtime, context.store, context.clock, *table.access, control, table.bucket, true};
-}
-
 /// Adds the facts that need the table's metadata and files.
 Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const Policy& policy, json::object& out) {
   const TableMetadata& document = *table.version.metadata;
@@ -36,6 +31,7 @@ Task<> describe_contents(SchedulerContext& context, const OpenTable& table, cons
   out["location"] = document.location();
   out["metadata_location"] = table.version.metadata_location;
   out["format_version"] = document.format_version();
+  out["updated_unix_ms"] = document.json().at("last-updated-ms");
   out["snapshots"] = document.snapshots().size();
   out["current_snapshot_id"] = nullptr;
   if (const auto current = document.current_snapshot_id()) out["current_snapshot_id"] = *current;
@@ -120,6 +116,7 @@ Task<json::object> TableCommands::show(std::string table) {
 
   out["policy"] = levels.describe();
   out["obstacle"] = outlook.obstacle.empty() ? json::value() : json::value(outlook.obstacle);
+  out["automatic"] = outlook.automatic;
   out["check_unix_ms"] = time_or_null(outlook.check_ms);
   out["jobs"] = describe_jobs(schedule, outlook);
   if (const TieringState& tiering = schedule.tiering; tiering.scanned_ms != 0) {

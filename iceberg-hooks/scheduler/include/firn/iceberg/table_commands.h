@@ -34,6 +34,8 @@ class TableCommands {
   Task<Json> show(std::string table);
   Task<Json> trash(std::string table);
   Task<Json> history(std::string table);
+  /// The table's metadata, or the statistics of its files. docs/tables/contents.md lists the options and the fields.
+  Task<Json> contents(std::string table, Settings options);
 
   /// Changes the policy of a table, warehouse or catalog, and returns the effective one. The value "default" resets a
   /// setting.
