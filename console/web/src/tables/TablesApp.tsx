@@ -1,5 +1,13 @@
-import { PageHeader } from "../shared";
+import { useMemo } from "react";
+
+import { useQueryParams } from "../shared";
+import { parseTableName } from "./data/names";
+import { TableList } from "./list/TableList";
+import { TablePage } from "./table/TablePage";
 
 export default function TablesApp() {
-  return <PageHeader title="Tables" />;
+  const params = useQueryParams();
+  const name = params.get("table") ?? "";
+  const table = useMemo(() => parseTableName(name), [name]);
+  return table ? <TablePage key={name} table={table} tab={params.get("tab") ?? ""} /> : <TableList />;
 }

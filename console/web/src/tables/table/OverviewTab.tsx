@@ -1,0 +1,123 @@
+import { Text } from "@mantine/core";
+
+import {
+  Facts,
+  formatBytes,
+  formatCount,
+  Panel,
+  PanelGrid,
+  plural,
+  QueryState,
+  Stat,
+  StatGrid,
+  TextLink,
+  Time,
+} from "../../shared";
+import { SizeHistogram } from "../charts/SizeHistogram";
+import { SnapshotChart } from "../charts/SnapshotChart";
+import { tableHref } from "../data/names";
+import { CONTENTS_RIGHT, STATUS_RIGHT, useTableFiles } from "../data/queries";
+import { summaryTotals } from "../data/snapshots";
+import type { CompactionPlan, LoadedTable, TableFiles, TableStatus } from "../data/types";
+import { HotAndCold } from "./HotAndCold";
+import { JobResult } from "./JobResult";
+import { NextRun } from "./MaintenanceTab";
+import type { TabProps } from "./tab";
+
+interface FiguresProps {
+  loaded: LoadedTable;
+  files: TableFiles | undefined;
+  plan: CompactionPlan | undefined;
+}
+
+/** Prefers the manifests' figures to those that the last writer stated. */
+function Figures({ loaded, files, plan }: FiguresProps) {
+  const stated = summaryTotals(loaded.metadata);
+  const count = files?.data_files ?? plan?.data_files ?? stated.files;
+  const bytes = files?.data_bytes ?? plan?.data_bytes ?? stated.bytes;
+  const records = files?.records ?? plan?.records ?? stated.records;
+  const deletes = files?.delete_files;
+  return (
+    <StatGrid>
+      <Stat
+        label="Data files"
+        value={count === undefined ? "–" : formatCount(count)}
+        hint={plan?.small_files !== undefined && `${formatCount(plan.small_files)} small`}
+      />
+      <Stat
+        label="Size"
+        value={bytes === undefined ? "–" : formatBytes(bytes)}
+        hint={bytes !== undefined && count ? `${formatBytes(bytes / count)} per file` : undefined}
+      />
+      <Stat
+        label="Rows"
+        value={records === undefined ? "–" : formatCount(Number(records))}
+        hint={deletes ? `before ${plural(deletes, "delete file")}` : undefined}
+      />
+      {files?.partitions.count !== undefined && <Stat label="Partitions" value={formatCount(files.partitions.count)} />}
+      <Stat
+        label="Snapshots"
+        value={formatCount(loaded.snapshots)}
+        hint={
+          <>
+            changed <Time ms={loaded.metadata["last-updated-ms"]} relative />
+          </>
+        }
+      />
+    </StatGrid>
+  );
+}
+
+function CompactionFacts({ status }: { status: TableStatus }) {
+  const job = status.jobs.compact;
+  const last = job?.last;
+  const plan = status.files;
+  return (
+    <Facts
+      items={[
+        plan?.reason !== undefined && ["Now", <JobResult reason={plan.reason} skipped={plan.skipped} />],
+        ["Next run", <NextRun status={status} job="compact" explained />],
+        last && [
+          "Last run",
+          <>
+            <Time ms={last.finished_unix_ms} relative />
+            <Text component="div" c="dimmed">
+              <JobResult reason={last.reason} />
+            </Text>
+          </>,
+        ],
+      ]}
+    />
+  );
+}
+
+export function OverviewTab({ table, status, loaded }: TabProps) {
+  const files = useTableFiles(table);
+  const plan = status.data?.files;
+  const link = (tab: string, text: string) => <TextLink href={tableHref(table, tab)}>{text}</TextLink>;
+  return (
+    <>
+      <Figures loaded={loaded} files={files.error ? undefined : files.data} plan={plan} />
+      <Panel title="Data files by snapshot" actions={link("snapshots", "All snapshots")}>
+        <SnapshotChart metadata={loaded.metadata} />
+      </Panel>
+      <PanelGrid>
+        <Panel title="File sizes">
+          <QueryState query={files} right={CONTENTS_RIGHT}>
+            {({ sizes }) => <SizeHistogram sizes={sizes} targetBytes={plan?.target_file_bytes} />}
+          </QueryState>
+        </Panel>
+        <Panel title="Hot and cold data">
+          <QueryState query={files} right={CONTENTS_RIGHT}>
+            {(data) => <HotAndCold files={data} status={status.data} />}
+          </QueryState>
+        </Panel>
+        <Panel title="Compaction" actions={link("maintenance", "All maintenance")}>
+          <QueryState query={status} right={STATUS_RIGHT}>
+            {(data) => <CompactionFacts status={data} />}
+          </QueryState>
+        </Panel>
+      </PanelGrid>
+    </>
+  );
+}

@@ -1,0 +1,178 @@
+import { Button, NativeSelect, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+
+import { admin, type Column, DataTable, FormDialog, Notice, notify, Panel, QueryState, UserText } from "../../shared";
+import { qualifiedName, type TableName } from "../data/names";
+import { STATUS_RIGHT, useReload } from "../data/queries";
+import type { Policy } from "../data/types";
+import type { TabProps } from "./tab";
+
+interface Setting {
+  name: string;
+  label: string;
+  help: string;
+  /** A valid value. A setting without one is a switch. */
+  example?: string;
+}
+
+// The server checks the values, and its errors use these names.
+const SETTINGS: Setting[] = [
+  { name: "compaction", label: "Automatic compaction", help: "Merges small files and applies deletes." },
+  { name: "target_file_size", label: "Target file size", help: "The size of compacted files.", example: "256MiB" },
+  {
+    name: "min_input_files",
+    label: "Minimum input files",
+    help: "Small files in a partition that start a compaction.",
+    example: "10",
+  },
+  {
+    name: "quiet_period",
+    label: "Quiet period",
+    help: "The pause after position deletes or overwrites.",
+    example: "15m",
+  },
+  { name: "expire", label: "Automatic snapshot expiry", help: "Removes old snapshots, and frees their files." },
+  { name: "expire_older_than", label: "Expire snapshots after", help: "Setting it switches expiry on.", example: "7d" },
+  {
+    name: "expire_retain_last",
+    label: "Snapshots to keep",
+    help: "On each branch. Setting it switches expiry on.",
+    example: "10",
+  },
+  {
+    name: "trash_retention",
+    label: "Trash retention",
+    help: "Files in the trash are deleted after this time.",
+    example: "7d",
+  },
+  { name: "orphans", label: "Automatic orphan removal", help: "Removes files that no snapshot reaches." },
+  {
+    name: "orphans_older_than",
+    label: "Remove orphans after",
+    help: "Setting it switches orphan removal on.",
+    example: "3d",
+  },
+  { name: "cold_tier", label: "Cold tier", help: "The tier for old partitions, or off.", example: "COLD" },
+  {
+    name: "cold_after",
+    label: "Partitions go cold after",
+    help: "Counted from the end of the partition's period.",
+    example: "365d",
+  },
+  {
+    name: "exclusive_location",
+    label: "Exclusive location",
+    help: "No other table has files in this table's location.",
+  },
+];
+
+const SOURCES: Record<string, string> = {
+  default: "Default",
+  table: "This table",
+  warehouse: "Warehouse",
+  catalog: "Catalog",
+  "table property": "Table property",
+};
+
+/** The settings whose changes can make the table lose snapshots or files. */
+const REMOVING = /^(expire|orphans|trash_retention|exclusive_location)/;
+
+function SettingInput(props: { setting: Setting; policy: Policy; value: string; onChange: (value: string) => void }) {
+  const { setting, policy, value, onChange } = props;
+  const { value: effective, source } = policy[setting.name] ?? {};
+  const inherited = source !== "table" && effective ? `Inherited: ${effective}` : undefined;
+  const common = {
+    label: setting.label,
+    description: setting.help,
+    value,
+    onChange: (event: { currentTarget: { value: string } }) => onChange(event.currentTarget.value),
+    "data-autofocus": setting === SETTINGS[0] || undefined,
+  };
+  if (setting.example) return <TextInput {...common} placeholder={inherited ?? `Such as ${setting.example}`} />;
+  return <NativeSelect {...common} data={[{ value: "", label: inherited ?? "Inherit" }, "on", "off"]} />;
+}
+
+function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Policy; onClose: () => void }) {
+  const reload = useReload(table);
+  const [edits, setEdits] = useState<Record<string, string>>({});
+  const stored = (name: string) => (policy[name]?.source === "table" ? (policy[name].value ?? "") : "");
+  const changes = SETTINGS.flatMap(({ name }) => {
+    const text = edits[name]?.trim();
+    return text === undefined || text === stored(name) ? [] : [[name, text || "default"] as const];
+  });
+  const save = async () => {
+    await admin.post("tables/policy", { target: qualifiedName(table), ...Object.fromEntries(changes) });
+    await reload();
+    notify("The policy is saved.");
+  };
+  return (
+    <FormDialog
+      opened
+      onClose={onClose}
+      title="Edit the maintenance policy"
+      submitLabel="Save"
+      onSubmit={save}
+      right="firn:SetTablePolicy"
+      size="xl"
+      disabled={changes.length === 0}
+    >
+      <Text size="sm" c="dimmed">
+        An empty setting is inherited. A duration needs a unit: 90s, 12h or 7d.
+      </Text>
+      <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+        {SETTINGS.map((setting) => (
+          <SettingInput
+            key={setting.name}
+            setting={setting}
+            policy={policy}
+            value={edits[setting.name] ?? stored(setting.name)}
+            onChange={(value) => setEdits({ ...edits, [setting.name]: value })}
+          />
+        ))}
+      </SimpleGrid>
+      {changes.some(([name, value]) => REMOVING.test(name) && value !== "off") && (
+        <Notice tone="warning">
+          Firn may remove snapshots or files soon after you save. Queries cannot read an expired snapshot.
+        </Notice>
+      )}
+    </FormDialog>
+  );
+}
+
+function PolicyTable({ policy }: { policy: Policy }) {
+  const source = ({ name }: Setting) => policy[name]?.source ?? "";
+  const columns: Column<Setting>[] = [
+    { header: "Setting", cell: (setting) => setting.label },
+    { header: "Value", cell: ({ name }) => <UserText text={policy[name]?.value ?? "–"} /> },
+    { header: "Source", cell: (setting) => SOURCES[source(setting)] ?? source(setting) },
+    {
+      header: "Meaning",
+      cell: (setting) => (
+        <Text inherit c="dimmed">
+          {setting.help}
+        </Text>
+      ),
+      wide: true,
+      width: "50%",
+    },
+  ];
+  return <DataTable label="Policy" rows={SETTINGS} rowKey={({ name }) => name} columns={columns} />;
+}
+
+export function PolicyPanel({ table, status }: Omit<TabProps, "loaded">) {
+  const [isEditing, setEditing] = useState(false);
+  const policy = status.data?.policy;
+  const edit = policy && (
+    <Button variant="default" size="xs" onClick={() => setEditing(true)}>
+      Edit policy
+    </Button>
+  );
+  return (
+    <Panel title="Policy" actions={edit}>
+      <QueryState query={status} right={STATUS_RIGHT}>
+        {(data) => <PolicyTable policy={data.policy} />}
+      </QueryState>
+      {isEditing && policy && <PolicyDialog table={table} policy={policy} onClose={() => setEditing(false)} />}
+    </Panel>
+  );
+}

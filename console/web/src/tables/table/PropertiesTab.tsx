@@ -1,0 +1,61 @@
+import { Group } from "@mantine/core";
+
+import { type Column, CopyButton, DataTable, Facts, Panel, Time, UserText } from "../../shared";
+import { qualifiedName } from "../data/names";
+import { currentSnapshot, idOf } from "../data/snapshots";
+import { Paged } from "../Paged";
+import type { TabProps } from "./tab";
+
+function copyable(label: string, value: string) {
+  const shown = (
+    <Group gap={4} wrap="nowrap">
+      <UserText text={value} mono />
+      <CopyButton value={value} label={label.toLowerCase()} />
+    </Group>
+  );
+  return [label, shown] as const;
+}
+
+const COLUMNS: Column<[string, string]>[] = [
+  { header: "Property", cell: ([name]) => <UserText text={name} mono />, width: "40%" },
+  { header: "Value", cell: ([, value]) => <UserText text={value} mono /> },
+];
+
+export function PropertiesTab({ table, status, loaded }: TabProps) {
+  const { metadata } = loaded;
+  const current = currentSnapshot(metadata);
+  const guard = loaded.built_in ? status.data?.guard : undefined;
+  const properties = Object.entries(metadata.properties ?? {}).sort(([a], [b]) => a.localeCompare(b));
+  return (
+    <>
+      <Panel title="Details">
+        <Facts
+          items={[
+            copyable("Full name", qualifiedName(table)),
+            ["Catalog", loaded.built_in ? "Firn's catalog" : "Another catalog"],
+            ["Format version", metadata["format-version"]],
+            ["Last change", <Time ms={metadata["last-updated-ms"]} />],
+            guard !== undefined && ["Guard", guard ? "On: S3 requests cannot delete or overwrite live files." : "Off"],
+            current && copyable("Current snapshot", idOf(current)),
+            metadata["table-uuid"] ? copyable("UUID", metadata["table-uuid"]) : null,
+            copyable("Location", metadata.location),
+            copyable("Metadata file", loaded.metadata_location),
+          ]}
+        />
+      </Panel>
+      <Panel title="Table properties">
+        <Paged label="properties" rows={properties} size={100}>
+          {(rows) => (
+            <DataTable
+              label="Table properties"
+              rows={rows}
+              rowKey={([name]) => name}
+              columns={COLUMNS}
+              empty="The table has no properties."
+            />
+          )}
+        </Paged>
+      </Panel>
+    </>
+  );
+}

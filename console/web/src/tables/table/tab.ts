@@ -1,0 +1,11 @@
+import type { UseQueryResult } from "@tanstack/react-query";
+
+import type { TableName } from "../data/names";
+import type { LoadedTable, TableStatus } from "../data/types";
+
+export interface TabProps {
+  table: TableName;
+  /** Fails for a user who has only catalog rights. */
+  status: UseQueryResult<TableStatus>;
+  loaded: LoadedTable;
+}
