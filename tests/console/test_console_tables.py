@@ -41,6 +41,7 @@ def orders(console_server):
         console_server.client().create_bucket(Bucket="shop")
         table = create_orders(console_server, "shop", sort_order=NEWEST_FIRST,
                               properties={"write.target-file-size-bytes": str(128 << 10), "owner": "checkout"})
+        TableAdmin(console_server).policy(NAME, target_file_size="64KiB")
         for count in (30, 300):
             append_orders(table, 0, count)
         tagged = table.current_snapshot().snapshot_id
@@ -65,7 +66,7 @@ def sizes_of(table):
     return table.inspect.data_files()["file_size_in_bytes"].to_pylist()
 
 
-def check_overview(page, table):
+def check_summary(page, table):
     sizes = sizes_of(table)
     expect(stat(page, "Data files")).to_have_text(str(len(sizes)))
     expect(stat(page, "Size")).to_have_text(size_text(sum(sizes)))
@@ -121,15 +122,16 @@ def check_snapshots(page, table):
     assert cells(page, "Branches and tags") == [[name, kind, str(target)] for kind, name, target in refs]
 
 
-def test_the_overview_and_the_schema_agree_with_pyiceberg(console_server, open_console, orders):
+def test_the_summary_and_the_schema_agree_with_pyiceberg(console_server, open_console, orders):
     page = open_console(console_server, table_path(NAME))
-    check_overview(page, orders)
-    expect(region(page, "File sizes")).to_contain_text("Target size 128 KiB")
-    small = sum(size < 64 << 10 for size in sizes_of(orders))
+    check_summary(page, orders)
+    expect(region(page, "File sizes")).to_contain_text("Target size 64 KiB")
+    small = sum(size < 32 << 10 for size in sizes_of(orders))
+    assert 0 < small < len(sizes_of(orders))
     expect(page.get_by_role("group", name="Data files", exact=True)).to_contain_text(f"{small} small")
     expect(page.get_by_role("group", name="Health")).to_contain_text("Healthy No partition has 10 small files")
     expect(page.get_by_role("img", name=re.compile("^7 snapshots .* 1 compaction by Firn"))).to_be_visible()
-    check_page(page, "table-overview")
+    check_page(page, "table-summary")
     press(page, "link", "Schema")
     check_schema(page)
     check_page(page, "table-schema")
@@ -193,7 +195,7 @@ def test_compact_now_lowers_the_file_count_without_a_reload(console_server, open
     expect(page.get_by_role("group", name="Health")).to_have_text("Compaction due 12 files can be compacted into 3.")
     expect(rows_of(page, "Schedule").first).to_contain_text(re.compile("Not scheduled.*Automatic jobs are off"))
 
-    press(page, "link", "Overview")
+    press(page, "link", "Summary")
     expect(stat(page, "Data files")).to_have_text("12")
     held = []
     page.route("**/tables/requests/*", lambda route: held.append(route))
@@ -204,7 +206,7 @@ def test_compact_now_lowers_the_file_count_without_a_reload(console_server, open
     expect(page.get_by_role("status").filter(has_text="Compaction finished")).to_contain_text("12 files into 3.")
     expect(page.get_by_role("button", name="Compact now")).to_be_focused()
     expect(stat(page, "Data files")).to_have_text("3")
-    check_overview(page, table.refresh())
+    check_summary(page, table.refresh())
     expect(page.get_by_role("group", name="Health")).to_contain_text("Healthy")
 
     press(page, "link", "Maintenance")
@@ -215,7 +217,7 @@ def test_compact_now_lowers_the_file_count_without_a_reload(console_server, open
 
 def test_hot_and_cold_bytes_agree_with_the_storage_classes(make_server, open_console):
     server = make_server(flags=["--lifecycle-day", "1s"]).with_console().start()
-    tiers.Tier(make_server(credentials=tiers.CREDENTIALS).start()).add(server)
+    tiers.Tier(make_server("remote", credentials=tiers.CREDENTIALS).start()).add(server)
     s3, admin = server.client(), TableAdmin(server)
     s3.create_bucket(Bucket="shop")
     table = create_orders(server, "shop")

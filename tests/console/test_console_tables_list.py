@@ -1,6 +1,7 @@
 """The list of tables, names that are not plain, and the settings for engines."""
 
 import contextlib
+import io
 import json
 import re
 import types
@@ -24,6 +25,7 @@ from harness.small_catalog import SmallCatalog
 from harness.table_admin import wait_for
 from harness.table_rights import table_rights
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*missing the OAuth2 server URI")
 ENGINES = ["PyIceberg", "Spark", "Trino", "Flink", "DuckDB", "ClickHouse"]
 HTML = "<img src=x onerror=alert(1)>"
 
@@ -67,7 +69,8 @@ def with_key(code, caller):
 
 def run_python(code, caller):
     variables = {}
-    exec(with_key(code, caller), variables)
+    with contextlib.redirect_stdout(io.StringIO()):
+        exec(with_key(code, caller), variables)
     return variables
 
 

@@ -33,13 +33,18 @@ export function SizeHistogram(props: SizeHistogramProps) {
   const { sizes, targetBytes } = props;
   if (sizes.length === 0) return <EmptyState title="The table has no data files." />;
   const { columns, targetAt } = layout(props);
+  const target = `${100 * (targetAt ?? 0)}%`;
   const most = Math.max(...sizes.map((size) => size.files));
   const labelEvery = Math.ceil(columns.length / AXIS_LABELS_MAX);
   const smallBelow = (targetBytes ?? 0) / 2;
   return (
     <>
       <div className={classes.histogram}>
-        {targetBytes !== undefined && <div className={classes.targetLabel}>Target size {formatBytes(targetBytes)}</div>}
+        {targetBytes !== undefined && (
+          <div className={classes.targetLabel} style={{ left: target, transform: `translateX(-${target})` }}>
+            Target size {formatBytes(targetBytes)}
+          </div>
+        )}
         <ol aria-label="Files by size">
           {columns.map(({ from, to, files, bytes }, index) => {
             const text = `${formatBytes(from)} to ${formatBytes(to)}: ${plural(files, "file")}, ${formatBytes(bytes)}`;
@@ -62,7 +67,7 @@ export function SizeHistogram(props: SizeHistogramProps) {
             );
           })}
         </ol>
-        {targetAt !== undefined && <div className={classes.target} style={{ left: `${100 * targetAt}%` }} />}
+        {targetBytes !== undefined && <div className={classes.target} style={{ left: target }} />}
       </div>
       {targetBytes !== undefined && (
         <Legend

@@ -1,11 +1,11 @@
 import { Text } from "@mantine/core";
 
-import { plural, Time, visibleText } from "../../shared";
+import { plural, Time, toneFill, visibleText } from "../../shared";
 import { ShareBar } from "../charts/ShareBar";
 import type { TableFiles, TableStatus } from "../data/types";
 
-const HOT = "var(--firn-second)";
-const COLD = "var(--firn-info)";
+const HOT = toneFill("info");
+const COLD = toneFill("neutral");
 
 export function HotAndCold({ files, status }: { files: TableFiles; status: TableStatus | undefined }) {
   const coldFiles = files.tiers.reduce((sum, tier) => sum + tier.files, 0);

@@ -9,15 +9,15 @@ import type { LoadedTable, TableStatus } from "../data/types";
 import { CompactButton, JobProgress, useCompaction } from "./Compaction";
 import { ConnectTab } from "./ConnectTab";
 import { MaintenanceTab } from "./MaintenanceTab";
-import { OverviewTab } from "./OverviewTab";
 import { PartitionsTab } from "./PartitionsTab";
 import { PropertiesTab } from "./PropertiesTab";
 import { SchemaTab } from "./SchemaTab";
 import { SnapshotsTab } from "./SnapshotsTab";
+import { SummaryTab } from "./SummaryTab";
 import type { TabProps } from "./tab";
 
 const TABS = new Map<string, { label: string; Tab: ComponentType<TabProps> }>([
-  ["", { label: "Overview", Tab: OverviewTab }],
+  ["", { label: "Summary", Tab: SummaryTab }],
   ["schema", { label: "Schema", Tab: SchemaTab }],
   ["partitions", { label: "Partitions", Tab: PartitionsTab }],
   ["snapshots", { label: "Snapshots", Tab: SnapshotsTab }],
@@ -45,7 +45,7 @@ interface ContentProps {
 function Content({ table, tab, status, loaded }: ContentProps) {
   // Its schedule and policy are worth showing even if the table cannot be loaded.
   if (tab === "maintenance") return <MaintenanceTab table={table} status={status} />;
-  const Tab = TABS.get(tab)?.Tab ?? OverviewTab;
+  const Tab = TABS.get(tab)?.Tab ?? SummaryTab;
   return (
     <QueryState query={loaded} right="s3tables:GetTableMetadataLocation">
       {(data) => <Tab table={table} status={status} loaded={data} />}

@@ -91,7 +91,7 @@ function CompactionFacts({ status }: { status: TableStatus }) {
   );
 }
 
-export function OverviewTab({ table, status, loaded }: TabProps) {
+export function SummaryTab({ table, status, loaded }: TabProps) {
   const files = useTableFiles(table);
   const plan = status.data?.files;
   const link = (tab: string, text: string) => <TextLink href={tableHref(table, tab)}>{text}</TextLink>;
