@@ -1,4 +1,6 @@
-import { ErrorNotice, isDenied, PageHeader, QueryState } from "../shared";
+import { Text } from "@mantine/core";
+
+import { isDenied, PageHeader, QueryState } from "../shared";
 import { Drives, Nodes } from "./Hardware";
 import { Jobs, useJobs } from "./Jobs";
 import { Recovery } from "./Recovery";
@@ -13,7 +15,9 @@ function Sections() {
     return (
       <>
         <Start />
-        <ErrorNotice error={statusQuery.error} right="firn:GetStatus" subject="The server's health" />
+        <Text c="dimmed">
+          The server's health and capacity are not shown. That needs the right <code>firn:GetStatus</code>.
+        </Text>
         {usage.data && <Totals usage={usage} />}
         {traffic.data && <Traffic query={traffic} />}
         {jobs.data && <Jobs query={jobs} />}

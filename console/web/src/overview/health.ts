@@ -73,7 +73,7 @@ function warnings(status: Status): (string | false)[] {
 }
 
 function allIsWell({ nodes, drives }: Status): string {
-  const inService = drives.length === 1 ? "the drive is in" : `all ${formatCount(drives.length)} drives are in`;
+  const inService = drives.length === 1 ? "the drive is online" : `all ${formatCount(drives.length)} drives are online`;
   const up = nodes ? [`all ${formatCount(nodes.length)} nodes are up`] : [];
   return list([...up, inService, "every object has full redundancy"]);
 }

@@ -34,18 +34,16 @@ interface ErrorNoticeProps {
   error: unknown;
   /** The action that the request needs, which is named if it was denied. */
   right?: string;
-  /** The thing that needs the right. */
-  subject?: string;
   action?: ReactNode;
 }
 
 /** Nothing without an error. */
-export function ErrorNotice({ error, right, subject = "This", action }: ErrorNoticeProps) {
+export function ErrorNotice({ error, right, action }: ErrorNoticeProps) {
   if (error == null) return null;
   if (right && isMissingRight(error, right)) {
     return (
       <Notice tone="neutral" icon={<Lock size={18} />} title="Access denied">
-        {subject} needs the right <code>{right}</code>. An administrator can grant it in a policy.
+        This needs the right <code>{right}</code>. An administrator can grant it in a policy.
       </Notice>
     );
   }
