@@ -26,7 +26,7 @@ endif()
 
 # A module joins the build by having a CMakeLists.txt. The order is the order of the layers: lowest first.
 foreach(module base outbound erasure config volume metadata gateway jobs cluster/placement maintenance cluster changelog
-               identity kms tiers lifecycle events audit replication iceberg-hooks node admin tools tests bench)
+               identity kms tiers lifecycle events audit replication iceberg-hooks node admin console tools tests bench)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

@@ -25,6 +25,7 @@ set(ALLOW_identity           metadata_client policy)
 set(ALLOW_federation         identity outbound policy)
 set(ALLOW_iam_api            gateway identity policy)
 set(ALLOW_minio_admin        gateway identity metadata_client objects policy)
+set(ALLOW_console            federation gateway iam_api identity)
 set(ALLOW_kms                jobs metadata_client objects outbound)
 set(ALLOW_audit              event_rules events gateway)
 
@@ -80,7 +81,7 @@ set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config iceberg_catalog iceberg_cleanu
                              iceberg_tiering jobs)
 
 # The programs without their `main`.
-set(ALLOW_server             ${ALLOW_admin} admin audit changelog federation iam_api iceberg_catalog iceberg_pins
+set(ALLOW_server             ${ALLOW_admin} admin audit changelog console federation iam_api iceberg_catalog iceberg_pins
                              iceberg_tiering)  # tools/firnd
 set(ALLOW_cli                config gateway node)   # tools/firn
 

@@ -3,6 +3,8 @@ firn_library(config
   SOURCES
     src/command_line.cpp
     src/config.cpp
+    src/console_settings.cpp
+    src/console_settings.h
     src/ellipses.cpp
     src/env_file.cpp
     src/env_file.h
@@ -32,6 +34,7 @@ firn_library(config
     src/yaml_file.cpp
   HEADERS
     include/firn/config/config.h
+    include/firn/config/console.h
     include/firn/config/ellipses.h
     include/firn/config/quantities.h
     include/firn/config/settings.h

@@ -15,12 +15,15 @@ firn_library(gateway
     auth/credentials.cpp
     auth/credentials.h
     auth/failed_sign_ins.h
+    auth/guess_limit.h
     auth/hoisted_headers.cpp
     auth/hoisted_headers.h
     auth/remote_signing.cpp
     auth/request_credentials.cpp
     auth/request_credentials.h
     auth/request_signer.cpp
+    auth/session_cookie.cpp
+    auth/session_cookie.h
     auth/signature_v2.cpp
     auth/signature_v2.h
     auth/signature_v4.cpp
@@ -42,6 +45,8 @@ firn_library(gateway
     http/body_reader.h
     http/connection.cpp
     http/connection.h
+    http/console_call.cpp
+    http/console_call.h
     http/early_answer.cpp
     http/early_answer.h
     http/header_lines.cpp
@@ -73,6 +78,7 @@ firn_library(gateway
     http/service_endpoints.h
     http/session.cpp
     http/session.h
+    http/session_console.cpp
     http/session_identity.cpp
     http/target.cpp
     http/target.h
@@ -177,6 +183,7 @@ firn_library(gateway
     include/firn/gateway/authorizer.h
     include/firn/gateway/bucket_access.h
     include/firn/gateway/client_auth.h
+    include/firn/gateway/console.h
     include/firn/gateway/documents.h
     include/firn/gateway/explain.h
     include/firn/gateway/line_log.h

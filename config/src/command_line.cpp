@@ -21,7 +21,6 @@ struct IgnoredFlag {
   std::string_view why = "Firn has no such setting";
 };
 constexpr auto kIgnoredFlags = std::to_array<IgnoredFlag>({
-    {"console-address", true, "Firn has no web console"},
     {"ftp", true, "Firn has no FTP server"},
     {"sftp", true, "Firn has no SFTP server"},
     {"log-dir", true, "Firn logs to standard error"},
@@ -74,7 +73,8 @@ void declare(CLI::App& app, Slots& slots) {
     const std::string names = row.key == Key::certs_dir ? "-S," + flag : flag;
     auto* option = app.add_option(names, slots.words[at], help_of(row))->type_name(std::string(row.placeholder));
     option->expected(1, row.kind == Kind::words ? CLI::detail::expected_max_vector_size : 1);
-    option->allow_extra_args(row.kind == Kind::words);  // Or it would swallow the directories that follow.
+    option->allow_extra_args(row.kind == Kind::words);         // Or it would swallow the directories that follow.
+    if (row.key == Key::console_address) option->take_last();  // As --address.
     slots.options[at] = option;
   }
   app.add_option("--config", slots.config_path, "Read settings from this YAML file. Flags and variables override it.")

@@ -91,7 +91,7 @@ std::vector<Key> keys_to_keep(const LiteralSettings& literal, const Values& norm
   const auto config = understand(values);
   if (!literal.complete || !config) return keys;
   // A MINIO_ variable that 0.1.0 ignored must not open a port or the metrics, or replace the stored credential.
-  for (const Key key : {Key::listen, Key::metrics_public, Key::root_user, Key::root_password}) {
+  for (const Key key : {Key::listen, Key::console_address, Key::metrics_public, Key::root_user, Key::root_password}) {
     if (given(normalised, key) && given(normalised, key)->source == Source::minio) keys.push_back(key);
   }
   // Clients, and the nodes that are not upgraded yet, expect TLS to stay as it is.
@@ -117,7 +117,8 @@ LiteralSettings read_literally(const CommandLine& line, const std::string& yaml,
     const std::string name(row.variable);
     if (row.kind == Kind::secret) literal.new_variables |= !variables.text(name + "_FILE").empty();
     if (!known_to_first_release(row.key)) {
-      literal.new_variables |= !variables.text(name).empty();
+      // The package and the image set the console's address without the operator.
+      literal.new_variables |= !variables.text(name).empty() && row.key != Key::console_address;
       // `firn` always passes allow_default_credentials, and must read the settings as its server does.
       literal.complete &= !given(line.values, row.key) || row.key == Key::allow_default_credentials;
       continue;

@@ -3,7 +3,10 @@
 #include <system_error>
 #include <utility>
 
+#include "console_settings.h"
+#include "firn/base/try.h"
 #include "firn/config/config.h"
+#include "firn/config/console.h"
 #include "literal.h"
 #include "paths.h"
 #include "sources.h"
@@ -39,7 +42,8 @@ Result<std::string> read_config_file(const std::string& path, const Environment&
   return bytes;
 }
 
-Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal) {
+Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal,
+                                   std::optional<Console>& console) {
   if (!settings) return std::move(settings).error();
   if (settings->server && !given(settings->values, Key::data) && !given(settings->values, Key::drives)) {
     return client_error(Errc::invalid_argument, "`firnd server` needs directories, as arguments or in MINIO_VOLUMES");
@@ -48,6 +52,7 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   auto config = understand(settings->values);
   if (!config) return config;
   config->literal_settings = kept;
+  TRY_LET(console, understand_console(settings->values, config->warnings));
   append_new(config->warnings, settings->warnings);
   append_new(config->unsupported, settings->unsupported);
   if (settings->server && !config->cluster && !given(settings->values, Key::listen)) {
@@ -104,6 +109,13 @@ Result<> check_data_directory(Config& config, bool first_start) {
 
 Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
                                            const std::vector<std::string>& variable_names) {
+  std::optional<Console> unused;
+  return load(argc, argv, environment, variable_names, unused);
+}
+
+Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
+                                           const std::vector<std::string>& variable_names,
+                                           std::optional<Console>& console) {
   auto line = read_command_line(argc, argv);
   if (!line) return std::move(line).error();
   if (line->printed) return std::variant<Config, Printed>(Printed{*std::move(line->printed)});
@@ -111,7 +123,7 @@ Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, co
   if (!yaml) return yaml.error();
   Variables variables(environment), literal_variables(environment);
   const auto literal = read_literally(*line, *yaml, literal_variables);
-  auto config = understand_settings(read_settings(*line, *yaml, variables), literal);
+  auto config = understand_settings(read_settings(*line, *yaml, variables), literal, console);
   const bool understood = config.has_value();
   if (!understood) config = fall_back(literal, config.error());
   if (!config) return std::move(config).error();

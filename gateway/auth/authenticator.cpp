@@ -92,6 +92,10 @@ Error mismatch(const RequestToSign& request, const SignatureClaim& claim, const 
   if (append_canonical_request(canonical, request, claim.signed_headers, payload.text, PathSpelling::reencoded)) {
     append_string_to_sign(to_sign, claim.time, claim.scope.text, canonical);
   }
+  // A page on the S3 port could name Cookie as a signed header, and read the console's session from the response.
+  if (request.headers.count(boost::beast::http::field::cookie) > 0) {
+    return mismatch(claim.access_key, claim.signature, to_sign);
+  }
   return with_elements(mismatch(claim.access_key, claim.signature, to_sign),
                        {{"CanonicalRequest", canonical}, {"CanonicalRequestBytes", spaced_hex(canonical)}});
 }

@@ -50,10 +50,11 @@ void for_each(Sessions& sessions, Act act) {
 
 }  // namespace
 
-Listener::Listener(asio::io_context& io, ServerContext& context, TlsContext* tls)
+Listener::Listener(asio::io_context& io, ServerContext& context, TlsContext* tls, ConsolePort* console)
     : io_(io),
       context_(context),
       tls_(tls),
+      console_(console),
       acceptor_(io.get_executor()),
       sweep_timer_(io),
       pause_timer_(io),
@@ -83,7 +84,9 @@ Result<> Listener::open(const Endpoint& endpoint) {
   if (failure) return done("socket");
   acceptor_.set_option(asio::socket_base::reuse_address(true), failure);
   const int on = 1;
-  if (!failure && ::setsockopt(acceptor_.native_handle(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) {
+  const bool shares_port = console_ == nullptr;
+  if (!failure && shares_port &&
+      ::setsockopt(acceptor_.native_handle(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) {
     failure.assign(errno, boost::system::system_category());
   }
   // Accepted sockets inherit it, which saves a system call for each.
@@ -156,7 +159,7 @@ bool Listener::make_room() {
 asio::awaitable<void> Listener::serve(Transport::Socket socket) {
   auto transport = make_transport(std::move(socket));
   if (!transport) co_return;
-  Session session(context_, sessions_, std::move(transport));
+  Session session(context_, sessions_, std::move(transport), console_);
   sweep_soon();
   if (stopping_) session.finish_soon();
   co_await session.run();

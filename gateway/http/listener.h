@@ -24,8 +24,8 @@ class Listener {
  public:
   using Endpoint = boost::asio::ip::tcp::endpoint;
 
-  /// `tls` is null for plain HTTP. All must outlive the listener.
-  Listener(boost::asio::io_context& io, ServerContext& context, TlsContext* tls);
+  /// `tls` is null for plain HTTP. With `console`, this is the only listener of that port. All must outlive it.
+  Listener(boost::asio::io_context& io, ServerContext& context, TlsContext* tls, ConsolePort* console = nullptr);
   ~Listener();
 
   /// Fails while another process listens there. Asked once before the first `open`: listeners share their port, and
@@ -56,6 +56,7 @@ class Listener {
   boost::asio::io_context& io_;
   ServerContext& context_;
   TlsContext* tls_;
+  ConsolePort* console_;
   Acceptor acceptor_;
   boost::asio::steady_timer sweep_timer_;
   boost::asio::steady_timer pause_timer_;

@@ -130,6 +130,12 @@ MountedCall::MountedCall(Parts parts, std::string peer)
 }
 
 Task<> MountedCall::authenticate() {
+  if (const Identity& known = parts_.request.identity; !known.anonymous()) {  // By the console's cookie.
+    CO_TRY_LET(const CallerCredential caller, request_.credentials->of_caller(known));
+    signer_ = caller.credential;
+    request_.secret_key = signer_->secret_key;
+    co_return Unit{};
+  }
   if (route_ && route_->is_public) co_return Unit{};
   const Authentication kind = parts_.mount.authentication;
   const std::string_view authorization = parts_.request.header("Authorization");

@@ -17,6 +17,7 @@
 #include "firn/base/wait_on.h"
 #include "http/access_log.h"
 #include "http/admin_endpoint.h"
+#include "http/console_call.h"
 #include "http/listener.h"
 #include "http/request_metrics.h"
 #include "http/server_context.h"
@@ -69,13 +70,8 @@ class HttpServer final : public Server {
       access_log_ = std::move(*log);
       context_.access_log = access_log_.get();
     }
-    boost::system::error_code failure;
-    boost::asio::ip::tcp::resolver resolver(runtime_.io(0));
-    const auto found = resolver.resolve(options.listen_host, std::to_string(options.listen_port), failure);
-    if (failure || found.empty()) {
-      return error(Errc::invalid_argument, "listen: " + options.listen_host + ": " + failure.message());
-    }
-    return open_listeners(found.begin()->endpoint().address());
+    TRY_LET(const auto address, resolve(options.listen_host));
+    return open_listeners(address);
   }
 
   std::uint16_t port() const override { return port_; }
@@ -99,6 +95,19 @@ class HttpServer final : public Server {
     context_.serving = true;
   }
 
+  Result<std::uint16_t> serve_console(const ConsoleOptions& options, ConsoleHandler& handler) override {
+    FIRN_ASSERT(context_.serving.load() && !console_listener_);
+    TRY_LET(const auto address, resolve(options.host));
+    console_ = std::make_unique<ConsolePort>(options, handler, port_);
+    auto listener = std::make_unique<Listener>(console_io(), context_, tls_.get(), console_.get());
+    TRY(listener->open({address, options.port}));
+    console_->options.port = listener->port();
+    console_listener_ = std::move(listener);
+    context_.console = console_.get();
+    boost::asio::post(console_io(), [this] { console_listener_->start(); });
+    return console_->options.port;
+  }
+
   void reopen_access_log() override {
     if (access_log_) access_log_->reopen();
   }
@@ -108,11 +117,24 @@ class HttpServer final : public Server {
     for (std::size_t i = 0; i < listeners_.size(); ++i) {
       ends.push_back(begin_on(runtime_.io(i), listeners_[i]->stop(grace)));
     }
+    if (console_listener_) ends.push_back(begin_on(console_io(), console_listener_->stop(grace)));
     for (auto& end : ends) end.get();
     listeners_.clear();
+    console_listener_.reset();
   }
 
  private:
+  /// The first thread also runs the background jobs.
+  boost::asio::io_context& console_io() { return runtime_.io(runtime_.io_threads() - 1); }
+
+  Result<boost::asio::ip::address> resolve(const std::string& host) {
+    boost::system::error_code failure;
+    boost::asio::ip::tcp::resolver resolver(runtime_.io(0));
+    const auto found = resolver.resolve(host, "0", failure);
+    if (failure || found.empty()) return error(Errc::invalid_argument, "listen: " + host + ": " + failure.message());
+    return found.begin()->endpoint().address();
+  }
+
   Result<> open_listeners(const boost::asio::ip::address& address) {
     port_ = context_.options.listen_port;
     if (auto free = Listener::check_free({address, port_}); !free) return free;
@@ -139,6 +161,8 @@ class HttpServer final : public Server {
   std::optional<ControlTagsService> control_tags_;
   ServerContext context_;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  std::unique_ptr<ConsolePort> console_;
+  std::unique_ptr<Listener> console_listener_;
   std::uint16_t port_ = 0;
 };
 

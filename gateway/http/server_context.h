@@ -19,6 +19,8 @@
 
 namespace firn::gateway {
 
+struct ConsolePort;
+
 /// What the session needs of S3. Two functions, so that tests can serve operations of their own.
 struct S3Protocol {
   const Operation& (*route)(Verb, Scope, const Query&, const Fields&);
@@ -50,6 +52,7 @@ struct ServerContext {
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
   std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.
   bool root_known = true;           ///< Before `serving`, too: whoever administrates is told what is waited for.
+  std::atomic<const ConsolePort*> console{nullptr};  ///< Set once the console listens.
   MountTable mounts = MountTable(*this);
 };
 

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::string_view kMalformed = "Malformed";  // The operation of what is no request.
 constexpr std::string_view kUnrouted = "Unknown";
+constexpr std::string_view kConsoleApi = "/api/";
 constexpr unsigned kFirstError = 400;
 constexpr unsigned kFirstServerError = 500;
 constexpr unsigned kNotImplemented = 501;  // Says something of the request, not of the server.
@@ -54,9 +55,10 @@ Error thrown_error(const std::exception& thrown) {
 
 }  // namespace
 
-Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport)
+Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport, ConsolePort* console)
     : context_(context),
       sessions_(sessions),
+      console_(console),
       connection_(std::move(transport), context.clock),
       access_(request_, context.root),
       peer_(connection_.transport().peer()),
@@ -193,6 +195,7 @@ void Session::name_request() {
   request_.headers = &MessageHead::no_fields();
   hoisted_.reset();
   mount_ = nullptr;
+  is_console_api_ = false;
   cors_headers_.clear();
   host_bucket_ = {};
   request_.identity.access_key.clear();
@@ -225,10 +228,13 @@ Result<> Session::begin_request() {
   if (!target) return target.error();
   request_.raw_path = target->raw_path;
   raw_query_ = target->raw_query;
-  host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
+  if (console_ == nullptr) host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
+  is_console_api_ = console_ != nullptr && request_.raw_path.starts_with(kConsoleApi);
+  if (is_console_api_) request_.raw_path.remove_prefix(kConsoleApi.size() - 1);
   auto query = parse_query(raw_query_);
   if (!query) return std::move(query).error();
   request_.query = std::move(*query);
+  if (console_ != nullptr && !is_console_api_) return {};
   return decode_path(request_.raw_path, host_bucket_, request_.bucket, request_.key);
 }
 
@@ -236,11 +242,21 @@ boost::asio::awaitable<Reply> Session::reply_to_request() {
   const auto begun = begin_request();
   const bool serving = context_.serving.load();
   note_arrival(serving);
-  mount_ = context_.mounts.find(request_, !host_bucket_.empty(), serving);
+  const Mount* const mount = context_.mounts.find(request_, !host_bucket_.empty(), serving);
+  if (console_ != nullptr && begun) {
+    if (!is_console_api_) co_return co_await reply_from_console();
+    // Before `mount_` is set: a service's own error format may not have the status 401.
+    const auto admitted = co_await admit_by_cookie(mount);
+    if (!admitted) co_return failure_reply(admitted.error());
+  }
+  mount_ = mount;
   if (!begun) co_return failure_reply(begun.error());
   if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Everybody is told so until the start is done: that is not worth a line of the log each time.
   if (!serving) co_return context_.protocol.error_reply(not_serving_yet(), request_);
+  if (request_.bucket.empty() && console_ == nullptr) {
+    if (auto redirect = redirect_to_console()) co_return *std::move(redirect);
+  }
   try {
     const Operation& unverified = routed();
     if (unverified.scope != Scope::service) {
@@ -254,7 +270,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request() {
       operation = loaded ? admit(unverified) : Result<const Operation*>(loaded.error());
     }
     if (operation && !request_.identity.anonymous()) move_to_end_of(sessions_.busy);
-    if (is_cross_origin(request_)) {
+    if (console_ == nullptr && is_cross_origin(request_)) {
       // If the rules cannot be read, the response has no CORS headers and a browser blocks it.
       auto headers = co_await cors_headers(request_);
       if (headers) cors_headers_ = *std::move(headers);
@@ -307,7 +323,8 @@ void Session::log_refusal(const Error& failure) {
             more);
 }
 
-void Session::write_head(const Reply& reply, std::optional<std::uint64_t> content_length) {
+void Session::write_head(Reply& reply, std::optional<std::uint64_t> content_length) {
+  if (console_ != nullptr) guard_console_reply(reply);
   out_.clear();
   append_response_head(out_, reply,
                        {.request_id = request_.request_id,

@@ -37,8 +37,8 @@ struct Sessions {
 /// Memory: the read buffer (limits::kHeadBytesMax at most) and what the operation under way holds.
 class Session : public SessionHook {
  public:
-  /// Puts itself into `sessions`. All must outlive it.
-  Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport);
+  /// Puts itself into `sessions`. `console` is null on the S3 port. All must outlive it.
+  Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport, ConsolePort* console);
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
@@ -65,6 +65,14 @@ class Session : public SessionHook {
   /// What the request comes to; never fails.
   boost::asio::awaitable<Reply> reply_to_request();
   boost::asio::awaitable<Reply> reply_from_mount();
+  /// For the console's paths outside /api/.
+  boost::asio::awaitable<Reply> reply_from_console();
+  /// Authenticates a request below /api/. `mount` is null for an S3 request.
+  Task<> admit_by_cookie(const Mount* mount);
+  /// Adds the headers that keep a response from running or being read in a browser.
+  void guard_console_reply(Reply& reply) const;
+  /// For a browser that opens the root of the S3 port.
+  std::optional<Reply> redirect_to_console();
   Result<> begin_request();
   RequestToSign signed_parts() const;
   /// Sets the source address, and how the request arrived.
@@ -81,7 +89,7 @@ class Session : public SessionHook {
   /// Whether another request may follow the one under way.
   bool reusable() const;
   /// Puts the response's head into `out_`.
-  void write_head(const Reply& reply, std::optional<std::uint64_t> content_length);
+  void write_head(Reply& reply, std::optional<std::uint64_t> content_length);
   boost::asio::awaitable<bool> send(Reply reply);
   boost::asio::awaitable<bool> send_rest(ReplyBody& stream);
   boost::asio::awaitable<void> linger();
@@ -92,6 +100,7 @@ class Session : public SessionHook {
 
   ServerContext& context_;
   Sessions& sessions_;
+  ConsolePort* const console_;
   Connection connection_;
   HeadScanner scanner_;
   MessageHead head_;
@@ -114,6 +123,7 @@ class Session : public SessionHook {
   SteadyTime begun_;
   unsigned status_ = 0;
   std::uint64_t sent_bytes_ = 0;
+  bool is_console_api_ = false;  // The path began with /api/, which `request_` no longer shows.
   bool keep_alive_ = true;
   bool idle_ = false;  // Between requests: nothing is lost if the connection goes.
   bool finishing_ = false;

@@ -56,7 +56,7 @@ const Operation& Session::routed() {
 }
 
 Result<const Operation*> Session::admit(const Operation& operation) {
-  if (operation.unauthenticated) return &operation;
+  if (operation.unauthenticated || is_console_api_) return &operation;  // See admit_by_cookie.
   TRY(authenticate());
   return hoisted_ ? &routed() : &operation;  // A header from the query may have made it another.
 }

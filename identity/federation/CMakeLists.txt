@@ -1,6 +1,7 @@
 # OpenID Connect providers and Open Policy Agent.
 firn_library(federation
   SOURCES
+    code_flow.cpp
     issuer_keys.cpp
     issuer_keys.h
     jwt.cpp
@@ -8,6 +9,7 @@ firn_library(federation
     opa.cpp
     web_tokens.cpp
   HEADERS
+    include/firn/federation/code_flow.h
     include/firn/federation/federation.h
   DEPS base identity outbound policy
   LINKS Boost::json Cjose::cjose

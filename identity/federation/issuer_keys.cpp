@@ -25,37 +25,49 @@ constexpr unsigned kOk = 200;
 
 Error unavailable(std::string why) { return error(Errc::identity_provider_unavailable, std::move(why)); }
 
-Task<std::string> download(std::string text, std::string ca_pem) {
-  // Some issuers name a query in their jwks_uri.
-  const std::size_t query = std::min(text.find('?'), text.size());
-  const auto url = outbound::parse_url(std::string_view(text).substr(0, query));
-  if (!url) co_return unavailable(url.error().message);
-  const outbound::Target target{
-      .origin = url->origin, .ca_pem = std::move(ca_pem), .stall_timeout = kTimeout, .timeout = kTimeout};
-  const auto executor = co_await boost::asio::this_coro::executor;
-  outbound::Client client(executor, target);
-  const outbound::Request request{.path = url->path + text.substr(query)};
-  Result<outbound::Response> response = co_await client.send(request);
-  if (!response) co_return unavailable(response.error().detail);
-  if (response->status != kOk)
-    co_return unavailable(fmt::format("{} returned {}", url->origin.text(), response->status));
-  co_return std::move(response->body);
+Task<std::string> download(std::string url, std::string ca_pem) {
+  const outbound::Request get;
+  CO_TRY_LET(outbound::Response response, co_await ask_issuer(url, std::move(ca_pem), get));
+  if (response.status != kOk) {
+    co_return unavailable(fmt::format("{} returned {}", url.substr(0, url.find('?')), response.status));
+  }
+  co_return std::move(response.body);
 }
 
 Task<KeySet> fetch_keys(identity::OidcProvider provider) {
-  const std::string issuer = issuer_url(provider.url);
-  CO_TRY_LET(const std::string text, co_await download(issuer + "/.well-known/openid-configuration", provider.ca_pem));
-  const boost::json::object discovery = parse_object(text);
-  if (issuer_url(text_of(discovery, "issuer")) != issuer)
-    co_return unavailable("its configuration names another issuer");
+  CO_TRY_LET(const boost::json::object discovery, co_await discover(provider));
   const std::string keys_url(text_of(discovery, "jwks_uri"));
-  if (issuer.starts_with("https:") && !keys_url.starts_with("https:"))
+  if (issuer_url(provider.url).starts_with("https:") && !keys_url.starts_with("https:"))
     co_return unavailable("its jwks_uri is not https");
   CO_TRY_LET(const std::string document, co_await download(keys_url, provider.ca_pem));
   co_return parse_key_set(document);
 }
 
 }  // namespace
+
+Task<outbound::Response> ask_issuer(std::string url, std::string ca_pem, outbound::Request request) {
+  // Some issuers name a query in their jwks_uri.
+  const std::size_t query = std::min(url.find('?'), url.size());
+  const auto parsed = outbound::parse_url(std::string_view(url).substr(0, query));
+  if (!parsed) co_return unavailable(parsed.error().message);
+  const outbound::Target target{
+      .origin = parsed->origin, .ca_pem = std::move(ca_pem), .stall_timeout = kTimeout, .timeout = kTimeout};
+  const auto executor = co_await boost::asio::this_coro::executor;
+  outbound::Client client(executor, target);
+  request.path = parsed->path + url.substr(query);
+  Result<outbound::Response> response = co_await client.send(request);
+  if (!response) co_return unavailable(response.error().detail);
+  co_return response;
+}
+
+Task<boost::json::object> discover(identity::OidcProvider provider) {
+  const std::string issuer = issuer_url(provider.url);
+  CO_TRY_LET(const std::string text, co_await download(issuer + "/.well-known/openid-configuration", provider.ca_pem));
+  boost::json::object discovery = parse_object(text);
+  if (issuer_url(text_of(discovery, "issuer")) != issuer)
+    co_return unavailable("its configuration names another issuer");
+  co_return discovery;
+}
 
 std::string issuer_url(std::string_view url) {
   return fmt::format("{}://{}", url.starts_with("http://") ? "http" : "https", issuer_name(url));

@@ -6,6 +6,8 @@
 #include <mutex>
 #include <string>
 
+#include "firn/federation/code_flow.h"
+#include "firn/outbound/client.h"
 #include "jwt.h"
 
 namespace firn::federation {
@@ -34,7 +36,9 @@ class IssuerKeys {
   std::map<std::string, Issuer> issuers_;  // By URL and CA.
 };
 
-/// The provider's URL with its scheme, which is https if it has none, and without a trailing slash.
-std::string issuer_url(std::string_view url);
+/// Sends `request` to a URL of an issuer, which replaces its path. Errc::identity_provider_unavailable.
+Task<outbound::Response> ask_issuer(std::string url, std::string ca_pem, outbound::Request request);
+/// The provider's configuration document, if it names the provider as its issuer.
+Task<boost::json::object> discover(identity::OidcProvider provider);
 
 }  // namespace firn::federation

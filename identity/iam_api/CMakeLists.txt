@@ -19,5 +19,6 @@ firn_library(iam_api
     xml_writer.h
   HEADERS
     include/firn/iam_api/query_service.h
+    include/firn/iam_api/web_sign_in.h
   DEPS base gateway identity policy
   PCH_FROM services)

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "checks.h"
+#include "firn/iam_api/web_sign_in.h"
 #include "firn/identity/sessions.h"
 #include "handlers.h"
 
@@ -255,6 +256,16 @@ Task<Session> web_session_without_role(StsCall& call, const View& view, const id
   co_return session;
 }
 
+Task<Session> web_session(StsCall& call, const identity::Snapshot& snapshot, const RoleChoice& choice,
+                          const identity::WebIdentity& web) {
+  Check check{"sts:AssumeRoleWithWebIdentity", "*", web.context};
+  if (value_of(check.context, "aws:federatedprovider").empty()) {
+    check.context.emplace_back("aws:federatedprovider", arn_of(web.provider));
+  }
+  if (choice.names_role) co_return co_await web_session_with_role(call, snapshot, choice.role, web, check);
+  co_return co_await web_session_without_role(call, snapshot, web, check);
+}
+
 }  // namespace
 
 Task<> assume_role(StsCall& call) {
@@ -290,22 +301,29 @@ Task<> assume_role_with_web_identity(StsCall& call) {
   const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
   const std::string token = call.form.text("WebIdentityToken");
   CO_TRY_LET(const identity::WebIdentity web, co_await call.tokens.verify(snapshot, choice.account, token));
-
-  Check check{"sts:AssumeRoleWithWebIdentity", "*", web.context};
-  if (value_of(check.context, "aws:federatedprovider").empty()) {
-    check.context.emplace_back("aws:federatedprovider", arn_of(web.provider));
-  }
-  Session session;
-  if (choice.names_role) {
-    CO_TRY_LET(session, co_await web_session_with_role(call, *snapshot, choice.role, web, check));
-  } else {
-    CO_TRY_LET(session, co_await web_session_without_role(call, *snapshot, web, check));
-  }
+  CO_TRY_LET(Session session, co_await web_session(call, *snapshot, choice, web));
   CO_TRY(co_await write_assumed(call, *snapshot, std::move(session)));
   call.xml.text("SubjectFromWebIdentityToken", web.subject);
   call.xml.text("Audience", web.audience);
   call.xml.text("Provider", arn_of(web.provider));
   co_return Unit{};
+}
+
+Task<identity::TemporaryCredentials> sign_in_with_web_token(identity::Directory& directory, identity::WebTokens& tokens,
+                                                            gateway::Access& access, WebSignIn sign_in) {
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await directory.current());
+  const RoleChoice choice = choose_role(*snapshot, sign_in.role_arn, identity::kDefaultAccount);
+  if (!sign_in.role_arn.empty() && choice.role == nullptr) {
+    co_return error(Errc::access_denied, "the role " + sign_in.role_arn + " does not exist");
+  }
+  Pairs parameters;
+  parameters.emplace_back("RoleSessionName", sign_in.session_name);
+  if (choice.names_role) parameters.emplace_back("DurationSeconds", std::to_string(choice.role->max_session_seconds));
+  CO_TRY_LET(const Form form, Form::parse({}, parameters));
+  StsCall call{form, nullptr, access, directory, tokens, sign_in.now};
+  CO_TRY_LET(const identity::WebIdentity web, co_await tokens.verify(snapshot, choice.account, sign_in.token));
+  CO_TRY_LET(const Session session, co_await web_session(call, *snapshot, choice, web));
+  co_return co_await directory.issue(session);
 }
 
 Task<> get_session_token(StsCall& call) {

@@ -98,10 +98,19 @@ class FirnServer:
         self.binary = find_binary()
         self.log_path = self.root / "firnd.log"
         self.process = None
+        self.console_url = None
 
     @property
     def endpoint(self):
         return f"{self.scheme}://{self.host}:{self.port}"
+
+    def with_console(self):
+        """From its next start on, it serves the web console at `console_url`."""
+        while (port := free_port()) == self.port:
+            pass
+        self.console_url = f"{self.scheme}://{self.host}:{port}"
+        self.environment = self.environment | {"FIRN_CONSOLE_ADDRESS": f"{self.host}:{port}"}
+        return self
 
     def command(self):
         return [str(self.binary), "--listen", f"{self.host}:{self.port}", "--drives", *map(str, self.drives), *self.flags]

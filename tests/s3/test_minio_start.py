@@ -42,12 +42,12 @@ def remove_marks(directory):
 
 
 def test_server_with_one_directory_stores_objects(make_server):
-    server = as_minio(make_server(), "data", "--console-address", ":9001").start()
+    server = as_minio(make_server(), "data", "--console-address", "127.0.0.1:0").start()
     server.client().create_bucket(Bucket="lake")
     server.client().put_object(Bucket="lake", Key="k", Body=b"x" * 100_000)
     assert server.stop() == 0
     assert "does not survive the loss of that disk" in server.log_text()
-    assert "--console-address is ignored" in server.log_text()
+    assert "  console   http://127.0.0.1:" in server.log_text()
     started_with(server, "--data", "data", "--listen", f"127.0.0.1:{server.port}").start()
     assert server.client().get_object(Bucket="lake", Key="k")["Body"].read() == b"x" * 100_000
 

@@ -5,6 +5,8 @@ firn_library(server
     banner.h
     bucket_services.cpp
     bucket_services.h
+    console_service.cpp
+    console_service.h
     replication_services.cpp
     replication_services.h
     security_services.cpp
@@ -12,10 +14,10 @@ firn_library(server
     server.cpp
     server.h
   DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_tiering
-       audit changelog events federation iam_api identity import kms lifecycle minio_admin push replication tier_mover tier_store
+       console audit changelog events federation iam_api identity import kms lifecycle minio_admin push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
-set_source_files_properties(banner.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
+set_source_files_properties(banner.cpp console_service.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firnd
   SOURCES main.cpp

@@ -25,6 +25,7 @@ std::string json_banner(const config::Config& config, const Started& started, co
                            {"drives_in", started.drives_in},
                            {"erasure", config::to_string(started.shape)},
                            {"first_start", started.first_start}};
+  if (!started.console_url.empty()) line["console"] = started.console_url;
   if (!config.anonymous) line["access_key"] = started.access_key;
   if (!started.root_file.empty()) line["credentials_file"] = started.root_file;
   if (const auto note = one_directory_note(config); !note.empty()) line["note"] = note;
@@ -51,6 +52,7 @@ std::string banner(const config::Config& config, const Started& started) {
   const std::string access_key = config.anonymous ? "..." : started.access_key;
   std::string text = fmt::format("Firn {}{}\n", FIRN_VERSION, started.first_start ? ", first start" : "");
   text += fmt::format("  S3        {}   region {}\n", url, config.region);
+  if (!started.console_url.empty()) text += fmt::format("  console   {}\n", started.console_url);
   text += fmt::format("  drives    {} of {} in, erasure coding {}, first drive {}\n", started.drives_in, started.drives,
                       config::to_string(started.shape), config.drives.front().string());
   if (const auto note = one_directory_note(config); !note.empty()) text += fmt::format("  note      {}\n", note);

@@ -18,6 +18,7 @@ struct Started {
   std::string access_key;
   std::string root_file;  ///< Where the secret was written; empty if it was shown, given, or is known already.
   std::uint16_t port = 0;
+  std::string console_url = {};  ///< Empty without a console.
 };
 
 /// Printed once to standard output when requests are answered; the last line is one to paste. Follows the

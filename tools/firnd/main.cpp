@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -17,6 +18,7 @@
 #include "firn/base/log.h"
 #include "firn/base/log_format.h"
 #include "firn/config/config.h"
+#include "firn/config/console.h"
 #include "server.h"
 
 namespace {
@@ -103,9 +105,11 @@ class Signals {
 
 /// A new node may be joining a cluster that Firn 0.1.0 created with the literal spelling of its key. If every node that
 /// responds rejects the normalised key, it tries the literal one, and then waits with the normalised one.
-firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config config, const Signals& signals) {
-  const auto attempt = [&signals](const firn::config::Config& with) {
-    return firn::server::Server::start(with, [&signals] { return signals.ending(); });
+firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config config,
+                                                          const std::optional<firn::config::Console>& console,
+                                                          const Signals& signals) {
+  const auto attempt = [&console, &signals](const firn::config::Config& with) {
+    return firn::server::Server::start(with, console, [&signals] { return signals.ending(); });
   };
   if (!config.cluster || !config.cluster->other_secrets) return attempt(config);
   if (auto server = attempt(config); server.code() != firn::Errc::access_denied) return server;
@@ -119,7 +123,7 @@ firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config c
   return attempt(config);
 }
 
-int serve(firn::config::Config config) {
+int serve(firn::config::Config config, const std::optional<firn::config::Console>& console) {
   const bool json = config.log_json;
   if (json) firn::log::use_json();
   firn::log::set_level(config.log_level);
@@ -127,7 +131,7 @@ int serve(firn::config::Config config) {
   for (const auto& warning : std::exchange(config.warnings, {})) firn::log::warn("{}", warning);
   raise_descriptor_limit();
   Signals signals(block_answered_signals());
-  auto server = start(std::move(config), signals);
+  auto server = start(std::move(config), console, signals);
   if (!server) {
     const auto& failure = server.error();
     if (failure.code == firn::Errc::cancelled && signals.ending()) return EXIT_SUCCESS;
@@ -151,8 +155,9 @@ int serve(firn::config::Config config) {
 int main(int argc, char** argv) {
   mallopt(M_ARENA_MAX, kMallocArenas);
   mallopt(M_MMAP_THRESHOLD, kKeptByMallocMax);
+  std::optional<firn::config::Console> console;
   auto loaded = firn::config::load(
-      argc, argv, [](const char* name) -> const char* { return std::getenv(name); }, variable_names());
+      argc, argv, [](const char* name) -> const char* { return std::getenv(name); }, variable_names(), console);
   if (!loaded) {
     warn_of_unknown_variables();  // One of them may be why.
     fmt::print(stderr, "firnd: {}\n", loaded.error().message);
@@ -162,5 +167,5 @@ int main(int argc, char** argv) {
     fmt::print("{}", printed->text);
     return EXIT_SUCCESS;
   }
-  return serve(std::get<firn::config::Config>(*std::move(loaded)));
+  return serve(std::get<firn::config::Config>(*std::move(loaded)), console);
 }

@@ -33,6 +33,7 @@ class SecurityServices {
 
   kms::Keys& keys() { return *keys_; }
   identity::Directory& directory() { return *directory_; }
+  identity::WebTokens& web_tokens() { return *web_tokens_; }
 
  private:
   Node& node_;

@@ -11,6 +11,7 @@
 
 #include "banner.h"
 #include "bucket_services.h"
+#include "console_service.h"
 #include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
 #include "firn/admin/status_watch.h"
@@ -167,7 +168,7 @@ class Process final : public Server {
         watch_(node_, metrics()) {}
   ~Process() override { stop(); }
 
-  Result<> open();
+  Result<> open(const std::optional<config::Console>& console);
   std::uint16_t port() const override { return gateway_->port(); }
   void reopen_access_log() override {
     gateway_->reopen_access_log();
@@ -201,12 +202,13 @@ class Process final : public Server {
   std::optional<iceberg::RestService> catalog_service_;
   std::optional<iceberg::RemoteCatalogs> remotes_;
   std::optional<iceberg::Scheduler> scheduler_;
+  std::optional<ConsoleService> console_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
   bool stopped_ = false;
 };
 
-Result<> Process::open() {
+Result<> Process::open(const std::optional<config::Console>& console) {
   runtime_.start();
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
@@ -232,6 +234,7 @@ Result<> Process::open() {
                 buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
                 &security_.directory(), &security_.keys(), &watch_.traffic()});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
+  if (console) console_.emplace(*gateway_, security_.directory(), security_.web_tokens(), config_, *console);
   node_.set_serving();
   watch_.start();
   say_started();
@@ -300,7 +303,8 @@ void Process::say_started() {
                                     .drives_in = drives_in(*node_.services().volumes.map()),
                                     .access_key = root_.user,
                                     .root_file = root_file_,
-                                    .port = gateway_->port()}));
+                                    .port = gateway_->port(),
+                                    .console_url = console_ ? console_->url() : std::string()}));
   std::fflush(stdout);
 }
 
@@ -333,7 +337,8 @@ void Process::stop() {
 
 }  // namespace
 
-Result<std::unique_ptr<Server>> Server::start(config::Config config, std::function<bool()> stopping) {
+Result<std::unique_ptr<Server>> Server::start(config::Config config, std::optional<config::Console> console,
+                                              std::function<bool()> stopping) {
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
   }
@@ -348,7 +353,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, std::functi
               config.connections_max, limit);
   }
   auto process = std::make_unique<Process>(std::move(config), *files, *resources, std::move(stopping));
-  if (auto opened = process->open(); !opened) return std::move(opened).error();
+  if (auto opened = process->open(console); !opened) return std::move(opened).error();
   return std::unique_ptr<Server>(std::move(process));
 }
 

@@ -3,9 +3,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "firn/base/result.h"
 #include "firn/config/config.h"
+#include "firn/config/console.h"
 
 namespace firn::server {
 
@@ -17,7 +19,8 @@ class Server {
  public:
   /// Returns when requests are answered, which in a cluster may wait for other nodes; Errc::cancelled when `stopping`
   /// begins to hold before that. A failure has undone all it began; its message is for people.
-  static Result<std::unique_ptr<Server>> start(config::Config config, std::function<bool()> stopping);
+  static Result<std::unique_ptr<Server>> start(config::Config config, std::optional<config::Console> console,
+                                               std::function<bool()> stopping);
   virtual ~Server() = default;
   virtual std::uint16_t port() const = 0;
   /// After its file was renamed: what is written from now on is in a new one.

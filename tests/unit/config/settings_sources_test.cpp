@@ -78,7 +78,7 @@ TEST_F(SettingsSources, ServerWithOneDirectoryMeansData) {
   EXPECT_EQ(config.drives.back(), here_ / "data/drive6");
   EXPECT_EQ(config.listen_port, 9100);
   EXPECT_TRUE(config.listen_everywhere && config.quiet);
-  EXPECT_THAT(config.warnings, ElementsAre(HasSubstr("--console-address is ignored")));
+  EXPECT_TRUE(config.warnings.empty());
   EXPECT_EQ(start({}, {{"MINIO_VOLUMES", "data"}}).drives, config.drives);
 }
 
@@ -152,7 +152,7 @@ TEST_F(SettingsSources, CertsDirSuppliesTheCertificate) {
 
 TEST_F(SettingsSources, EnvFileOverridesTheEnvironment) {
   const auto file = write("minio.env",
-                          "\xEF\xBB\xBFMINIO_VOLUMES=\"d{1...4}\"\r\nMINIO_SITE_REGION=eu-1\r\nMINIO_BROWSER=off\r\n"
+                          "\xEF\xBB\xBFMINIO_VOLUMES=\"d{1...4}\"\r\nMINIO_SITE_REGION=eu-1\r\nMINIO_UPDATE=off\r\n"
                           "MINIO_PROMETHEUS_AUTH_TYPE=Public\r\nMINIO_SERVER_URL=https://s3.example.com/\r\n"
                           "MINIO_DEFAULT_BUCKETS=one,two:public\r\n");
   const auto config = start({"server"}, {{"MINIO_CONFIG_ENV_FILE", file}, {"MINIO_SITE_REGION", "us-1"}});
@@ -161,7 +161,7 @@ TEST_F(SettingsSources, EnvFileOverridesTheEnvironment) {
   EXPECT_TRUE(config.metrics_public);
   EXPECT_EQ(config.server_url, "https://s3.example.com");
   EXPECT_THAT(config.default_buckets, ElementsAre("one", "two"));
-  EXPECT_THAT(config.warnings, ElementsAre(HasSubstr("two:public"), HasSubstr("MINIO_BROWSER is ignored")));
+  EXPECT_THAT(config.warnings, ElementsAre(HasSubstr("two:public"), HasSubstr("MINIO_UPDATE is ignored")));
   EXPECT_THAT(rejection({}, {{"MINIO_CONFIG_ENV_FILE", "/nowhere"}}), HasSubstr("MINIO_CONFIG_ENV_FILE: cannot read"));
 }
 
@@ -315,6 +315,7 @@ TEST_F(SettingsSources, StartsThatWorkedOnOldDrivesStillWork) {
 TEST_F(SettingsSources, MinioVariablesThatWereIgnoredDoNotOpenOldDrivesWider) {
   make_old_drive("firn-data/drive1");
   const Variables variables{{"MINIO_OPTS", "--address :9100"},
+                            {"MINIO_CONSOLE_ADDRESS", ":9101"},
                             {"MINIO_PROMETHEUS_AUTH_TYPE", "public"},
                             {"MINIO_ACCESS_KEY", "a-client"},
                             {"MINIO_SECRET_KEY", "a-client-secret"}};
@@ -322,7 +323,7 @@ TEST_F(SettingsSources, MinioVariablesThatWereIgnoredDoNotOpenOldDrivesWider) {
   EXPECT_EQ(old.listen_host + ":" + std::to_string(old.listen_port), "127.0.0.1:9000");
   EXPECT_FALSE(old.metrics_public);
   EXPECT_FALSE(old.root);
-  for (const char* name : {"MINIO_OPTS", "MINIO_PROMETHEUS_AUTH_TYPE", "MINIO_ACCESS_KEY"}) {
+  for (const char* name : {"MINIO_OPTS", "MINIO_CONSOLE_ADDRESS", "MINIO_PROMETHEUS_AUTH_TYPE", "MINIO_ACCESS_KEY"}) {
     EXPECT_THAT(old.warnings, Contains(AllOf(HasSubstr(name), HasSubstr("is ignored"))));
   }
   const auto as_minio = start({"server", "firn-data"}, variables);

@@ -20,8 +20,7 @@ enum class Kind : std::uint8_t {
   seconds,  ///< 600, 30s, 1h30m, 90d.
 };
 
-/// Settings in the order of `kSettings`.
-enum class Key : std::uint8_t {
+enum class Key : std::uint8_t {  // In the order of `kSettings`.
   data,
   drives,
   erasure,
@@ -93,6 +92,14 @@ enum class Key : std::uint8_t {
   trusted_proxies,
   audit_log,
   audit_target,
+  console_address,
+  console,
+  console_url,
+  console_oidc_provider,
+  console_oidc_client_id,
+  console_oidc_client_secret,
+  console_oidc_scopes,
+  console_oidc_role,
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
@@ -191,7 +198,7 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
     {Key::certs_dir, Kind::path, "certs-dir", "FIRN_CERTS_DIR", "", "certs_dir", "DIR", "",
      "Serve HTTPS with DIR/public.crt and DIR/private.key. A single file in DIR/CAs is the default for peer-tls-ca."},
     {Key::server_url, Kind::text, "server-url", "FIRN_SERVER_URL", "MINIO_SERVER_URL", "server_url", "URL", "",
-     "The URL that clients use, such as that of a load balancer. The startup banner shows it."},
+     "The URL that clients use, such as that of a load balancer. The banner and the console's links show it."},
     {Key::default_buckets, Kind::words, "default-buckets", "FIRN_DEFAULT_BUCKETS", "MINIO_DEFAULT_BUCKETS",
      "default_buckets", "NAME...", "", "Create these buckets at every start if they do not exist."},
     {Key::allow_default_credentials, Kind::boolean, "allow-default-credentials", "FIRN_ALLOW_DEFAULT_CREDENTIALS", "",
@@ -257,6 +264,22 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Write one audit record per request to FILE, or to standard output for -. SIGHUP reopens FILE."},
     {Key::audit_target, Kind::text, "audit-target", "FIRN_AUDIT_TARGET", "", "audit_target", "NAME", "",
      "Send the audit records to this event target, a webhook or a Kafka topic."},
+    {Key::console_address, Kind::text, "console-address", "FIRN_CONSOLE_ADDRESS", "MINIO_CONSOLE_ADDRESS",
+     "console_address", "[HOST:]PORT", "", "Serve the web console here. 9001 uses the host of listen, :9001 all."},
+    {Key::console, Kind::text, "console", "FIRN_CONSOLE", "MINIO_BROWSER", "console", "on|off", "on",
+     "With off, there is no console even if console-address is set."},
+    {Key::console_url, Kind::text, "console-url", "FIRN_CONSOLE_URL", "MINIO_BROWSER_REDIRECT_URL", "console_url",
+     "URL", "", "The console's URL behind a proxy, without a path. By default it is taken from each request."},
+    {Key::console_oidc_provider, Kind::text, "console-oidc-provider", "FIRN_CONSOLE_OIDC_PROVIDER", "",
+     "console_oidc_provider", "URL", "", "The console offers only this one of the providers in firn oidc list."},
+    {Key::console_oidc_client_id, Kind::text, "console-oidc-client-id", "FIRN_CONSOLE_OIDC_CLIENT_ID", "",
+     "console_oidc_client_id", "ID", "", "The console's client id. By default it is the provider's first."},
+    {Key::console_oidc_client_secret, Kind::secret, "", "FIRN_CONSOLE_OIDC_CLIENT_SECRET", "",
+     "console_oidc_client_secret", "SECRET", "", "The console's client secret, if any. Needs console-oidc-provider."},
+    {Key::console_oidc_scopes, Kind::words, "console-oidc-scopes", "FIRN_CONSOLE_OIDC_SCOPES", "",
+     "console_oidc_scopes", "SCOPE...", "", "Scopes that the console requests besides openid."},
+    {Key::console_oidc_role, Kind::text, "console-oidc-role", "FIRN_CONSOLE_OIDC_ROLE", "", "console_oidc_role", "ARN",
+     "", "OIDC users of the console assume this role. By default the provider's policy claim gives their rights."},
 }};
 
 namespace detail {

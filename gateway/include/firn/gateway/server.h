@@ -26,6 +26,8 @@ namespace firn::gateway {
 
 class AdminHandler;
 class AuditSink;
+class ConsoleHandler;
+struct ConsoleOptions;
 struct Mount;
 
 /// The services behind authentication and authorisation. Null ones are absent. They must outlive the server.
@@ -113,6 +115,9 @@ class Server {
   /// Requests are answered from now on. `admin` answers /firn/admin/v1/…; null: there is no such path. Both must
   /// outlive the server. Once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;
+  /// Opens the web console's port (console.h) with the same TLS, and returns its number. A failure leaves S3 as it is.
+  /// `handler` must outlive the server. Once, from the main thread, after `serve`.
+  virtual Result<std::uint16_t> serve_console(const ConsoleOptions& options, ConsoleHandler& handler) = 0;
   virtual std::uint16_t port() const = 0;
   /// The access log goes on in the file that has its path now: the one so far may have been renamed. Any thread.
   virtual void reopen_access_log() = 0;

@@ -1,0 +1,31 @@
+# The web console. bundle.py builds the program in web/ and writes a source file that embeds it.
+set(bundle_dir ${CMAKE_CURRENT_BINARY_DIR}/bundle)
+add_custom_command(
+  OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp
+  COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bundle.py ${CMAKE_CURRENT_SOURCE_DIR}/web ${bundle_dir}
+          ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp
+  DEPENDS bundle.py
+  DEPFILE ${bundle_dir}/inputs.d
+  COMMENT "Bundling the web console"
+  VERBATIM)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+
+firn_library(console
+  SOURCES
+    ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp
+    server/embedded_files.h
+    server/files.cpp
+    server/files.h
+    server/handler.cpp
+    server/oidc_sign_in.cpp
+    server/oidc_sign_in.h
+  HEADERS
+    server/include/firn/console/handler.h
+  INCLUDE_DIR server/include
+  PRIVATE_DIRS server
+  DEPS base federation gateway iam_api identity
+  LINKS Boost::json
+  PCH_FROM services)
+
+include(GNUInstallDirs)
+install(FILES ${bundle_dir}/files/THIRD-PARTY.txt DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME console-third-party.txt)

@@ -1,0 +1,179 @@
+#include "firn/console/handler.h"
+
+#include <algorithm>
+#include <array>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <boost/json/value.hpp>
+#include <string_view>
+#include <utility>
+
+#include "files.h"
+#include "oidc_sign_in.h"
+
+namespace firn::console {
+namespace {
+
+namespace json = boost::json;
+using gateway::ConsoleRequest;
+using gateway::ConsoleSession;
+using gateway::ServiceResponse;
+
+/// Holds the longest object key with every byte escaped.
+constexpr std::size_t kBodyBytesMax = 8 * 1024;
+constexpr unsigned kNoContent = 204;
+
+/// The state that the routes share.
+struct Console {
+  std::string version, region;
+  OidcSignIn oidc;
+};
+
+Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+ServiceResponse json_response(const json::object& body) {
+  return {.headers = {{"Content-Type", "application/json"}}, .body = json::serialize(body)};
+}
+
+/// A page of another origin cannot send this content type without a preflight, which never succeeds.
+Task<json::object> read_object(ConsoleRequest& request) {
+  if (!request.header("Content-Type").starts_with("application/json")) {
+    co_return invalid("The content type must be application/json.");
+  }
+  CO_TRY_LET(const std::string text, co_await request.read_body(kBodyBytesMax));
+  boost::system::error_code failure;
+  json::value body = json::parse(text, failure);
+  if (!body.is_object()) co_return invalid("The body must be a JSON object.");
+  co_return std::move(body.get_object());
+}
+
+Result<std::string> text_member(const json::object& body, const std::string& name, bool is_optional = false) {
+  const json::value* const value = body.if_contains(name);
+  if (is_optional && (value == nullptr || value->is_null())) return std::string();
+  if (value == nullptr || !value->is_string()) return invalid("The member " + name + " must be a string.");
+  return std::string(value->get_string());
+}
+
+/// The subject of an OIDC token is often a random id.
+std::string_view display_name(const identity::Principal& principal) {
+  for (const std::string_view claim : {"jwt:preferred_username", "jwt:email", "jwt:sub"}) {
+    const auto found = std::ranges::find(principal.context, claim, &identity::NameValues::value_type::first);
+    if (found != principal.context.end()) return found->second;
+  }
+  return principal.name;
+}
+
+ServiceResponse session_response(const Console& console, const ConsoleRequest& request, const ConsoleSession& session) {
+  return json_response({{"name", display_name(*session.principal)},
+                        {"arn", session.principal->arn},
+                        {"account", session.principal->account},
+                        {"expires_ms", session.expires_ms},
+                        {"csrf_token", session.csrf_token},
+                        {"s3_endpoint", request.s3_url()},
+                        {"region", console.region},
+                        {"version", console.version}});
+}
+
+Task<ServiceResponse> list_providers(Console& console, ConsoleRequest& /*request*/) {
+  CO_TRY_LET(const auto providers, co_await console.oidc.providers());
+  json::array listed;
+  for (const identity::OidcProvider& provider : providers) {
+    const std::string url = federation::issuer_url(provider.url);
+    json::object& row = listed.emplace_back(json::object()).get_object();
+    row["id"] = provider.id;
+    row["name"] = url.substr(url.find("//") + 2);
+  }
+  json::object body;
+  body["providers"] = std::move(listed);
+  co_return json_response(body);
+}
+
+Task<ServiceResponse> start_oidc(Console& console, ConsoleRequest& request) { return console.oidc.start(request); }
+Task<ServiceResponse> finish_oidc(Console& console, ConsoleRequest& request) { return console.oidc.finish(request); }
+
+Task<ServiceResponse> sign_in(Console& console, ConsoleRequest& request) {
+  CO_TRY_LET(const json::object body, co_await read_object(request));
+  CO_TRY_LET(const std::string access_key, text_member(body, "access_key"));
+  CO_TRY_LET(const std::string secret_key, text_member(body, "secret_key"));
+  CO_TRY_LET(const ConsoleSession session, co_await request.sign_in(access_key, secret_key));
+  co_return session_response(console, request, session);
+}
+
+Task<ServiceResponse> show_session(Console& console, ConsoleRequest& request) {
+  CO_TRY_LET(const ConsoleSession session, co_await request.authenticate());
+  co_return session_response(console, request, session);
+}
+
+/// A browser can sign out while the directory is unreachable, or after its session has ended.
+Task<ServiceResponse> sign_out(Console& /*console*/, ConsoleRequest& request) {
+  const auto session = co_await request.authenticate();
+  if (session.code() == Errc::access_denied) co_return session.error();
+  request.delete_session_cookie();
+  co_return ServiceResponse{.status = kNoContent};
+}
+
+Task<ServiceResponse> share(Console& /*console*/, ConsoleRequest& request) {
+  CO_TRY(co_await request.authenticate());
+  CO_TRY_LET(const json::object body, co_await read_object(request));
+  gateway::LinkRequest asked;
+  CO_TRY_LET(asked.bucket, text_member(body, "bucket"));
+  CO_TRY_LET(asked.key, text_member(body, "key"));
+  CO_TRY_LET(asked.version_id, text_member(body, "version_id", true));
+  const json::value* const seconds = body.if_contains("expires_seconds");
+  if (seconds == nullptr || !seconds->is_int64()) co_return invalid("The member expires_seconds must be an integer.");
+  asked.lifetime = std::chrono::seconds(seconds->get_int64());
+  CO_TRY_LET(const gateway::SharedLink link, co_await request.share(asked));
+  json::object shared;
+  shared["url"] = link.url;
+  shared["expires_ms"] = link.expires_ms;
+  co_return json_response(shared);
+}
+
+struct Route {
+  std::string_view method, path, operation;
+  Task<ServiceResponse> (*handle)(Console&, ConsoleRequest&);
+};
+constexpr auto kRoutes = std::to_array<Route>({
+    {"GET", "/console/v1/sign-in", "ConsoleListProviders", list_providers},
+    {"GET", "/console/v1/oidc/start", "ConsoleStartOidc", start_oidc},
+    {"GET", "/console/v1/oidc/callback", "ConsoleOidcSignIn", finish_oidc},
+    {"POST", "/console/v1/session", "ConsoleSignIn", sign_in},
+    {"GET", "/console/v1/session", "ConsoleGetSession", show_session},
+    {"DELETE", "/console/v1/session", "ConsoleSignOut", sign_out},
+    {"POST", "/console/v1/share", "ConsoleShare", share},
+});
+
+class Handler final : public gateway::ConsoleHandler {
+ public:
+  Handler(identity::Directory& directory, identity::WebTokens& tokens, Options options)
+      : console_{std::move(options.version), std::move(options.region),
+                 OidcSignIn(directory, tokens, std::move(options.oidc))} {}
+
+  Task<ServiceResponse> handle(ConsoleRequest& request) override {
+    if (!request.raw_path().starts_with("/console/")) {
+      request.set_operation("ConsoleFile");
+      co_return file_response(request);
+    }
+    const auto* const route = std::ranges::find_if(kRoutes, [&request](const Route& row) {
+      return row.path == request.raw_path() && row.method == request.method();
+    });
+    if (route == kRoutes.end()) {
+      if (std::ranges::count(kRoutes, request.raw_path(), &Route::path) != 0) co_return Errc::method_not_allowed;
+      co_return client_error(Errc::no_such_key, "The console has no such route.");
+    }
+    request.set_operation(route->operation);
+    co_return co_await route->handle(console_, request);
+  }
+
+ private:
+  Console console_;
+};
+
+}  // namespace
+
+std::unique_ptr<gateway::ConsoleHandler> make_handler(identity::Directory& directory, identity::WebTokens& tokens,
+                                                      Options options) {
+  return std::make_unique<Handler>(directory, tokens, std::move(options));
+}
+
+}  // namespace firn::console

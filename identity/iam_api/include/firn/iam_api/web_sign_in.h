@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "firn/gateway/authorizer.h"
+#include "firn/identity/directory.h"
+#include "firn/identity/external.h"
+
+namespace firn::iam_api {
+
+struct WebSignIn {
+  std::string token;
+  std::string role_arn;  ///< Empty: the provider's policy claim gives the rights.
+  std::string session_name;
+  UnixMs now = 0;
+};
+
+/// AssumeRoleWithWebIdentity for a caller inside the server. `access` is that of an anonymous request. A role's session
+/// lasts as long as the role allows.
+Task<identity::TemporaryCredentials> sign_in_with_web_token(identity::Directory& directory, identity::WebTokens& tokens,
+                                                            gateway::Access& access, WebSignIn sign_in);
+
+}  // namespace firn::iam_api

@@ -1,0 +1,45 @@
+#include "console_service.h"
+
+#include "firn/base/log.h"
+#include "firn/console/handler.h"
+#include "firn/node/local_machine.h"
+#include "firn/node/offline/access.h"
+
+namespace firn::server {
+namespace {
+
+std::string listen_host(const config::Config& config, const config::Console& settings) {
+  if (settings.where == config::Console::Host::all) return local_machine().all_addresses;
+  return settings.where == config::Console::Host::as_s3 ? config.listen_host : settings.host;
+}
+
+console::Options handler_options(const config::Config& config, const config::Console& settings) {
+  return {.version = FIRN_VERSION,
+          .region = config.region,
+          .oidc = {.provider = settings.oidc_provider,
+                   .client_id = settings.oidc_client_id,
+                   .client_secret = settings.oidc_client_secret,
+                   .scopes = settings.oidc_scopes,
+                   .role_arn = settings.oidc_role}};
+}
+
+}  // namespace
+
+ConsoleService::ConsoleService(gateway::Server& gateway, identity::Directory& directory, identity::WebTokens& tokens,
+                               const config::Config& config, const config::Console& settings)
+    : handler_(console::make_handler(directory, tokens, handler_options(config, settings))) {
+  const gateway::ConsoleOptions options{
+      .host = listen_host(config, settings), .port = settings.port, .url = settings.url, .s3_url = config.server_url};
+  const auto port = gateway.serve_console(options, *handler_);
+  if (!port) {
+    log::error("the console is off, and S3 is not affected: cannot open port {} on {}: {}", options.port, options.host,
+               port.error().detail);
+    return;
+  }
+  const config::Config listener{.listen_host = options.host, .tls_certificate_path = config.tls_certificate_path};
+  url_ = settings.url.empty() ? endpoint(listener, *port) : settings.url;
+}
+
+ConsoleService::~ConsoleService() = default;
+
+}  // namespace firn::server

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "firn/config/console.h"
+#include "firn/gateway/server.h"
+
+namespace firn::server {
+
+/// The web console of a running server. Must outlive the gateway's requests.
+///
+/// Threads: the main thread.
+class ConsoleService {
+ public:
+  /// Once the gateway serves. If the port cannot be opened, that is logged and S3 goes on.
+  ConsoleService(gateway::Server& gateway, identity::Directory& directory, identity::WebTokens& tokens,
+                 const config::Config& config, const config::Console& settings);
+  ~ConsoleService();
+
+  /// For the banner. Empty if the port could not be opened.
+  const std::string& url() const { return url_; }
+
+ private:
+  std::unique_ptr<gateway::ConsoleHandler> handler_;
+  std::string url_;
+};
+
+}  // namespace firn::server
