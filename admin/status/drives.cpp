@@ -1,8 +1,14 @@
 #include "status/drives.h"
 
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <boost/json/object.hpp>
+#include <functional>
+#include <string>
 
+#include "firn/base/runtime.h"
 #include "firn/config/config.h"
 #include "firn/node/services.h"
 #include "firn/placement/map_change.h"
@@ -27,6 +33,17 @@ void add_stats(boost::json::object& json, const volume::DriveStats& stats) {
                                       {"damaged", scrub.damaged}};
 }
 
+/// Equal for directories that share their free space. Under project quotas they have one device, but their own sizes.
+Task<std::string> file_system_of(Runtime& runtime, std::string directory) {
+  std::function<Result<std::string>()> measure = [directory = std::move(directory)]() -> Result<std::string> {
+    struct stat status{};
+    struct statvfs space{};
+    if (::stat(directory.c_str(), &status) != 0 || ::statvfs(directory.c_str(), &space) != 0) return Errc::io_error;
+    return std::to_string(status.st_dev) + "-" + std::to_string(space.f_blocks);
+  };
+  co_return co_await run_blocking<std::string>(runtime, std::move(measure));
+}
+
 Task<boost::json::object> drive_status(const NodeServices& node, DrivePlan::Place place, bool in, std::string uuid) {
   const auto drive = node.drives.find(place.index);
   boost::json::object json{{"drive", drive_number(place.index)},
@@ -44,6 +61,10 @@ Task<boost::json::object> drive_status(const NodeServices& node, DrivePlan::Plac
     json["capacity_bytes"] = usage->capacity_bytes;
     json["allocated_bytes"] = usage->allocated_bytes;
     json["live_bytes"] = usage->live_bytes;
+    // A drive that is out may hang, and would hold a thread of the pool.
+    if (in) {
+      if (const auto id = co_await file_system_of(node.runtime, drive->directory())) json["file_system"] = *id;
+    }
   }
   add_stats(json, drive->stats());
   co_return json;
