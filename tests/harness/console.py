@@ -230,6 +230,7 @@ def screenshots(page, name):
         page.set_viewport_size(size)
         for scheme in ("dark", "light"):
             use_scheme(page, scheme)
+            page.evaluate("scrollTo(0, 0)")
             page.screenshot(path=pathlib.Path(directory) / f"{name}-{size_name}-{scheme}.png", full_page=True)
     page.set_viewport_size(before)
 

@@ -62,6 +62,11 @@ export const cssVariables: CSSVariablesResolver = () => ({
   variables: {},
   light: {
     ...readableColors("light"),
+    // Translucent tints look muddy on the grey page.
+    "--mantine-color-green-light": "#e3f6e7",
+    "--mantine-color-yellow-light": "#fff3cd",
+    "--mantine-color-red-light": "#fde8e8",
+    "--mantine-color-gray-light": "#eaeef2",
     "--mantine-color-dimmed": "#58636f",
     "--mantine-color-placeholder": "#6b7581",
     "--mantine-color-anchor": shades.blue[0],

@@ -47,6 +47,12 @@ const tones: Record<Job["state"], Tone> = {
 
 const isFailing = (job: Job) => job.state === "backoff" || job.last_run?.result === "failed";
 
+/** Some jobs check for work twice a second. Catching one of them at that is no news. */
+function isBusy({ state, progress, last_run: last }: Job, now: number): boolean {
+  const isChecking = last?.result === "idle" && progress.total === 0 && now - last.finished_unix_ms < 10_000;
+  return state === "running" && !isChecking;
+}
+
 function Result({ job: { name, state, progress, last_run: last } }: { job: Job }) {
   if (state === "running" && progress.total > 0) {
     const detail = `${formatCount(progress.done)} of ${formatCount(progress.total)}`;
@@ -72,14 +78,14 @@ function columns({ jobs, now_unix_ms: now }: JobList): Column<Job>[] {
 }
 
 function JobTable({ list, showsAll }: { list: JobList; showsAll: boolean }) {
-  const busy = list.jobs.filter((job) => job.state === "running" && !isFailing(job));
+  const busy = list.jobs.filter((job) => !isFailing(job) && isBusy(job, list.now_unix_ms));
   return (
     <DataTable
       label="Background jobs"
       rows={showsAll ? list.jobs : [...list.jobs.filter(isFailing), ...busy]}
       rowKey={(job) => `${job.name} ${job.group}`}
       columns={columns(list)}
-      empty={<Text>No job is running or failing.</Text>}
+      empty={<Text>No job is busy or failing.</Text>}
     />
   );
 }

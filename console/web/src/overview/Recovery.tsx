@@ -76,17 +76,17 @@ function rebuildForecast(growth: Growth): string {
   return `A drive that stays out for ${formatDuration(growth.gives_up_after_seconds * 1000)} is rebuilt on other drives.`;
 }
 
+function rebalanceState(growth: Growth, waitsForDrives: boolean): [string, Tone] {
+  if (growth.moving > 0) return ["moving", "info"];
+  if (waitsForDrives) return ["waiting for a drive", "warning"];
+  if (growth.waiting > 0) return ["queued", "info"];
+  return growth.sets_on_a_node > 0 ? ["blocked", "warning"] : ["idle", "good"];
+}
+
 function RebalancePanel({ status, growth }: { status: Status; growth: Growth }) {
   const slots = growth.moving + growth.waiting;
   const waitsForDrives = status.drives.some((drive) => drive.state !== "in" && !!drive.places);
-  const [state, tone]: [string, Tone] =
-    slots > 0
-      ? ["moving", "info"]
-      : waitsForDrives
-        ? ["waiting for a drive", "warning"]
-        : growth.sets_on_a_node > 0
-          ? ["blocked", "warning"]
-          : ["idle", "good"];
+  const [state, tone] = rebalanceState(growth, waitsForDrives);
   const bytes = growth.bytes_left > 0 ? ` (${formatBytes(growth.bytes_left)})` : "";
   const detail = `${plural(slots, "shard slot")}${bytes} left${pace(growth.bytes_left, growth.bytes_per_second)}`;
   return (

@@ -74,11 +74,11 @@ function Charts({ history }: { history: History }) {
     { label: "Sent", values: rate("sent_bytes") },
     { label: "Received", values: rate("received_bytes") },
   ];
-  const requests = [
-    { label: "All", values: rate("requests") },
+  const errors = [
     { label: "4xx", values: rate("client_errors"), tone: "warning" as const },
     { label: "5xx", values: rate("server_errors"), tone: "bad" as const },
   ];
+  const requests = [{ label: "All", values: rate("requests") }, ...errors.filter(({ values }) => values.some(Boolean))];
   const latencies = (["p50", "p90", "p99"] as const).map((name) => ({ label: name, values: latency(name) }));
   const charts = [
     { label: "Throughput", series: throughput, format: bytesPerSecond, binary: true },

@@ -13,7 +13,6 @@ export interface PlotStyle {
   integers: boolean;
 }
 
-const font = "12px system-ui, sans-serif";
 const powersOfTwo = Array.from({ length: 60 }, (_, power) => 2 ** power);
 const roundCounts = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
@@ -30,7 +29,13 @@ function timeLabel(ms: number, stepMs: number, spanMs: number): string {
   return spanMs > 86_400_000 ? `${day} ${clock}` : clock;
 }
 
+/** Centres points that are too close together to span an axis. */
+function timeRange(first: number, last: number): uPlot.Range.MinMax {
+  return last - first < 1000 ? [first - 5000, last + 5000] : [first, last];
+}
+
 function axes(style: PlotStyle): uPlot.Axis[] {
+  const font = `12px ${getComputedStyle(document.body).fontFamily}`;
   const common = { font, stroke: () => resolve("var(--mantine-color-dimmed)"), ticks: { show: false } };
   const time: uPlot.Axis = {
     ...common,
@@ -70,7 +75,7 @@ export function plotOptions(style: PlotStyle, onCursor: (index: number | undefin
     padding: [10, 20, 0, 0],
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
-      x: { range: (_plot, min, max) => (max - min < 5000 ? [min - 5000, max + 5000] : [min, max]) },
+      x: { range: ({ data: [times] }) => timeRange(times?.[0] ?? 0, times?.[times.length - 1] ?? 0) },
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.1 : style.binary ? 1024 : 1] },
     },
     axes: axes(style),
