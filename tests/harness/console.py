@@ -74,7 +74,10 @@ def serve_files(context, console_url, directory):
     def serve(route):
         path = urllib.parse.urlsplit(route.request.url).path
         file = directory / (path[1:] if path.startswith("/assets/") else "index.html")
-        route.fulfill(path=file, headers={"Content-Security-Policy": policy})
+        if file.exists():
+            route.fulfill(path=file, headers={"Content-Security-Policy": policy})
+        else:  # Playwright does not intercept the target of a redirect, so that page is firnd's own.
+            route.fallback()
 
     context.route(re.compile(f"^{re.escape(console_url)}/(?!api/|console/|THIRD)"), serve)
 

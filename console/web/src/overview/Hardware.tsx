@@ -11,7 +11,7 @@ import {
   StatusBadge,
   UserText,
 } from "../shared";
-import type { ClusterNode, Drive } from "./status";
+import type { ClusterNode, Drive, Status } from "./status";
 import { fillTone } from "./Summary";
 
 const tableHeightMax = 460;
@@ -58,16 +58,26 @@ export function Nodes({ nodes }: { nodes: ClusterNode[] }) {
   );
 }
 
-function DriveState({ drive }: { drive: Drive }) {
+type DriveRow = Omit<Drive, "state"> & { state: Drive["state"] | "unreachable" };
+
+/** Without a metadata leader, nobody marks the drives of an unreachable node out. */
+function driveRows({ drives, nodes = [] }: Status): DriveRow[] {
+  const lost = new Set(nodes.filter((node) => node.state === "lost").map((node) => node.node));
+  return drives.map((drive) =>
+    drive.state === "in" && lost.has(drive.node ?? 0) ? { ...drive, state: "unreachable" } : drive,
+  );
+}
+
+function DriveState({ drive }: { drive: DriveRow }) {
   return (
-    <Group gap={4}>
+    <Group gap={4} wrap="nowrap">
       <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{drive.state}</StatusBadge>
       {drive.leaving && <StatusBadge tone="info">draining</StatusBadge>}
     </Group>
   );
 }
 
-function DriveFill({ drive: { drive, allocated_bytes: used = 0, capacity_bytes: capacity } }: { drive: Drive }) {
+function DriveFill({ drive: { drive, allocated_bytes: used = 0, capacity_bytes: capacity } }: { drive: DriveRow }) {
   if (!capacity) return "–";
   return (
     <Group gap="xs" wrap="nowrap">
@@ -90,8 +100,8 @@ function DriveFill({ drive: { drive, allocated_bytes: used = 0, capacity_bytes: 
 const size = (bytes?: number) => (bytes === undefined ? "–" : formatBytes(bytes));
 const count = (value?: number) => (value === undefined ? "–" : formatCount(value));
 
-function driveColumns(inCluster: boolean): Column<Drive>[] {
-  const nodeColumn: Column<Drive> = { header: "Node", cell: (drive) => drive.node };
+function driveColumns(inCluster: boolean): Column<DriveRow>[] {
+  const nodeColumn: Column<DriveRow> = { header: "Node", cell: (drive) => drive.node };
   return [
     { header: "Drive", cell: (drive) => drive.drive },
     ...(inCluster ? [nodeColumn] : []),
@@ -105,7 +115,9 @@ function driveColumns(inCluster: boolean): Column<Drive>[] {
   ];
 }
 
-export function Drives({ drives, inCluster }: { drives: Drive[]; inCluster: boolean }) {
+export function Drives({ status }: { status: Status }) {
+  const drives = driveRows(status);
+  const inCluster = !!status.nodes;
   const working = drives.filter((drive) => drive.state === "in");
   const outFirst = [...drives.filter((drive) => drive.state !== "in"), ...working];
   const fileSystems = drives.flatMap((drive) => drive.file_system ?? []);

@@ -45,7 +45,7 @@ const tones: Record<Job["state"], Tone> = {
   stopped: "neutral",
 };
 
-const isFailing = (job: Job) => job.state === "backoff" || job.last_run?.result === "failed";
+const isFailing = (job: Job) => job.state !== "standby" && job.last_run?.result === "failed";
 
 /** Some jobs check for work twice a second. Catching one of them at that is no news. */
 function isBusy({ state, progress, last_run: last }: Job, now: number): boolean {
@@ -65,7 +65,10 @@ function columns({ jobs, now_unix_ms: now }: JobList): Column<Job>[] {
   const hasGroups = jobs.some((job) => !!job.group);
   return [
     { header: "Job", cell: (job) => (hasGroups && job.group !== null ? `${job.name} (group ${job.group})` : job.name) },
-    { header: "State", cell: (job) => <StatusBadge tone={tones[job.state]}>{job.state}</StatusBadge> },
+    {
+      header: "State",
+      cell: (job) => <StatusBadge tone={isFailing(job) ? "bad" : tones[job.state]}>{job.state}</StatusBadge>,
+    },
     { header: "Runs", align: "right", wide: true, cell: (job) => formatCount(job.runs) },
     { header: "Failures", align: "right", wide: true, cell: (job) => formatCount(job.failures) },
     {

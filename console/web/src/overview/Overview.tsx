@@ -34,7 +34,7 @@ function Sections() {
           <Traffic query={traffic} />
           <Recovery status={status} />
           {status.nodes && <Nodes nodes={status.nodes} />}
-          <Drives drives={status.drives} inCluster={!!status.nodes} />
+          <Drives status={status} />
           <Jobs query={jobs} />
         </>
       )}

@@ -90,11 +90,13 @@ export interface Status {
 
 /** The server walks the repair queue for each status, so a long queue is polled less often. */
 const longQueue = 10_000;
+/** A frozen server must not keep its last health. Without a metadata leader, a response takes 10 seconds. */
+const timeoutMs = 20_000;
 
 export function useStatus() {
   return useQuery({
     queryKey: ["admin", "status"],
-    queryFn: ({ signal }) => admin.get<Status>("status", undefined, signal),
+    queryFn: () => admin.get<Status>("status", undefined, AbortSignal.timeout(timeoutMs)),
     refetchInterval: ({ state }) =>
       !isDenied(state.error) && ((state.data?.repair.extents_owed ?? 0) > longQueue ? 30_000 : 5_000),
   });

@@ -41,13 +41,14 @@ async function checked(response: Response, sentWith: Authentication | undefined)
   throw await errorOf(response);
 }
 
-/** Throws ApiError unless the status is 2xx, and the signal's reason if it is aborted. */
+/** Throws ApiError unless the status is 2xx, and the signal's reason if it is cancelled. */
 export async function send(url: string, call: Call = {}): Promise<Response> {
   const sentWith = authentication;
   // Objects must not stay in the browser's cache after sign-out.
   const request = new Request(url, { ...call, headers: headersOf(call), cache: "no-store" });
-  const response = await fetch(request).catch(() => {
-    call.signal?.throwIfAborted();
+  const response = await fetch(request).catch((error: unknown) => {
+    const timedOut = error instanceof DOMException && error.name === "TimeoutError";
+    if (!timedOut) call.signal?.throwIfAborted();
     throw unreachable();
   });
   return checked(response, sentWith);

@@ -1,0 +1,165 @@
+"""The console's Overview page, on one machine and on a cluster."""
+
+import re
+import shutil
+
+import pytest
+from playwright.sync_api import expect
+
+from harness.console import check_accessibility, check_page, press, screenshots
+from harness.firn import Firn
+from harness.identities import allow, error_code, make_user, unique
+from harness.server import lose
+
+MIB = 1 << 20
+UNITS = {"B": 1, "KiB": 1 << 10, "MiB": MIB, "GiB": 1 << 30, "TiB": 1 << 40}
+
+
+def region(page, name):
+    return page.get_by_role("region", name=name, exact=True)
+
+
+def stat(page, name):
+    return page.get_by_role("group", name=name, exact=True)
+
+
+def rows(page, table):
+    return page.get_by_role("table", name=table, exact=True).locator("tbody tr")
+
+
+def sizes_in(text):
+    return [float(number) * UNITS[unit] for number, unit in re.findall(r"([\d.]+) ([KMGT]iB|B)\b", text)]
+
+
+def fill(server, rng, names):
+    s3 = server.client()
+    s3.create_bucket(Bucket="data")
+    for name in names:
+        s3.put_object(Bucket="data", Key=name, Body=rng.randbytes(MIB))
+    return s3
+
+
+def poll_now(page):
+    """The console refreshes its data when its tab is shown again."""
+    page.evaluate("dispatchEvent(new Event('visibilitychange'))")
+
+
+def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server, open_console, rng):
+    server = make_server().with_console().start()
+    s3, firn = fill(server, rng, "abcde"), Firn(server)
+    page = open_console(server)
+    health, repair = region(page, "Health"), region(page, "Repair")
+    expect(health).to_have_text("All 6 drives are online and every object has full redundancy.")
+    expect(stat(page, "Objects")).to_have_text("Objects5in 1 bucket")
+    expect(stat(page, "Object data")).to_contain_text("5 MiB")
+    expect(rows(page, "Drives")).to_contain_text([str(drive) for drive in server.drives])
+    _, total = sizes_in(stat(page, "Disk space used").inner_text())
+    assert 0 < total <= shutil.disk_usage(server.root).total, "the six drives share one file system"
+    assert sizes_in(stat(page, "Room for objects").inner_text())[0] == pytest.approx(total * 4 / 6, rel=0.1)
+    throughput = page.get_by_role("img", name="Throughput")
+    expect(throughput).to_have_accessible_name(re.compile(r"Received: .* highest [\d.]+ KiB/s"))
+    expect(page.get_by_role("img", name="Latency")).to_have_accessible_name(re.compile(r"p99: latest [\d.]+ m?s"))
+    press(page, page.get_by_role("button", name="Show all"))
+    expect(rows(page, "Background jobs")).to_have_count(len(firn.json("jobs")["jobs"]))
+    check_page(page, "overview")
+
+    lose(server, 1)
+    s3.put_object(Bucket="data", Key="f", Body=rng.randbytes(MIB))
+    firn.status_when(lambda status: status["repair"]["extents_owed"])
+    poll_now(page)
+    expect(health).to_contain_text(
+        "Drive 2 is out and 6 objects are below full redundancy, but reads and writes continue.")
+    expect(rows(page, "Drives").first).to_contain_text("2out")
+    expect(repair).to_contain_text("waiting for a drive")
+    expect(repair.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "0")
+    screenshots(page, "overview-drive-out")
+
+    server.drives[1].mkdir()
+    firn.text("replace-drive", "2")
+    expect(repair).to_contain_text("6 extents (6 MiB) repaired")
+    expect(health).to_have_text("All 6 drives are online and every object has full redundancy.")
+
+    server.kill()
+    poll_now(page)
+    expect(page.get_by_role("alert").first).to_contain_text("The server did not respond")
+    expect(health).to_have_count(0)
+
+
+def test_unreadable_objects_come_first(make_server, open_console, rng):
+    server = make_server().with_console().start()
+    s3, firn = fill(server, rng, "ab"), Firn(server)
+    without_metadata = sorted(set(range(1, 7)) - set(firn.json("status")["metadata"]["drives"]))
+    for drive in without_metadata:
+        lose(server, drive - 1)
+    # This write finds the failures. It is rejected unless the drives are marked out in time.
+    error_code(s3.put_object, Bucket="data", Key="c", Body=rng.randbytes(MIB))
+    page = open_console(server)
+    health = region(page, "Health").get_by_role("alert")
+    expect(health).to_have_text(re.compile(r"^2 objects are unreadable\."))
+    expect(health).to_contain_text("Drives {}, {} and {} are out".format(*without_metadata))
+    expect(health).not_to_contain_text("continue")
+    screenshots(page, "overview-unreadable")
+
+
+@pytest.mark.faults
+def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_console, rng, full):
+    cluster = make_cluster()
+    here = cluster.nodes[0].with_console()
+    leader = cluster.start().leader()
+    stopped, *others = sorted(cluster.nodes[1:], key=lambda node: node is leader)
+    fill(here, rng, "abcdefgh")
+    page = open_console(here)
+    health, rebalance = region(page, "Health"), region(page, "Rebalance")
+    expect(health).to_have_text("All 4 nodes are up, all 8 drives are online and every object has full redundancy.")
+    expect(rows(page, "Nodes").filter(has_text="this node")).to_contain_text(f"{here.host}:{here.port}")
+    expect(rebalance).to_contain_text("The drives are balanced.")
+    expect(region(page, "Traffic")).to_contain_text(f"to node {here.number} only")
+
+    stopped.kill()
+    expect(health).to_contain_text(re.compile(
+        rf"Node {stopped.number} is unreachable and \d+ objects? (is|are) below full redundancy, but reads and writes"))
+    expect(rows(page, "Nodes").first).to_contain_text(f"{stopped.number}unreachable0 of 2")
+    expect(rebalance).to_contain_text("waiting for a drive")
+
+    # No move starts while a drive is out, so the drain stays queued.
+    drives = [drive for drive in here.status()["drives"] if drive["node"] == here.number]
+    Firn(here).text("drain-drive", max(drives, key=lambda drive: drive["live_bytes"])["drive"])
+    poll_now(page)
+    expect(rows(page, "Drives").filter(has_text="draining")).to_have_count(1)
+    expect(rebalance.get_by_role("progressbar")).to_be_visible()
+    expect(rebalance).to_contain_text(re.compile(r"\d+ shard slots?.* left"))
+    check_page(page, "overview-cluster")
+
+    if full:  # Without a leader, the status takes 10 seconds. A frozen node is noticed after 40.
+        for node in others:
+            node.kill()
+        page = open_console(here)
+        expect(region(page, "Health")).to_contain_text("Requests fail because the metadata has no leader.")
+        expect(rows(page, "Drives").filter(has_text="unreachable")).to_have_count(4)
+        screenshots(page, "overview-no-leader")
+        here.freeze()
+        expect(region(page, "Health")).to_have_count(0, timeout=120_000)
+        expect(page.get_by_role("alert").first).to_contain_text("The server did not respond")
+
+
+def test_a_user_with_only_s3_rights_starts_at_its_buckets(console_server, open_console):
+    name = unique("a-first")
+    console_server.client().create_bucket(Bucket=name)
+    page = open_console(console_server, user=make_user(console_server, allow("s3:*")))
+    expect(page.get_by_text("needs the right firn:GetStatus")).to_be_visible()
+    expect(region(page, "Drives")).to_have_count(0)
+    press(page, "button", "Copy the S3 endpoint")
+    expect(page.get_by_text("Copied to the clipboard.")).to_be_visible()
+    assert page.evaluate("navigator.clipboard.readText()") == console_server.endpoint
+    check_page(page, "overview-user")
+    press(page, "link", name)
+    expect(page).to_have_url(f"{console_server.console_url}/buckets/{name}")
+
+
+def test_each_panel_names_its_missing_right_and_the_others_work(console_server, open_console):
+    page = open_console(console_server, user=make_user(console_server, allow("firn:GetStatus")))
+    expect(rows(page, "Drives")).to_have_count(6)
+    expect(stat(page, "Objects")).to_contain_text("firn:GetUsage")
+    expect(region(page, "Traffic")).to_contain_text("firn:GetTraffic")
+    expect(region(page, "Background jobs")).to_contain_text("firn:ListJobs")
+    check_accessibility(page)
