@@ -232,9 +232,9 @@ def test_sign_ins_and_requests_reach_the_audit_log_without_secrets(store):
     hidden = ["a-wrong-secret", user.secret_key, client.session["csrf_token"], *client.cookies.values()]
     responses += [client.get(f"/api/{BUCKET}/{KEY}"), client.share(BUCKET, KEY), client.request("DELETE", SESSION)]
     records = [store.audit.of(response) for response in responses]
-    assert [(each["operation"], each["status"], each["principal"], each.get("access_key")) for each in records] == [
-        ("ConsoleSignIn", 401, "anonymous", user.access_key), ("ConsoleSignIn", 401, "anonymous", None),
-        ("ConsoleApi", 401, "anonymous", None), ("ConsoleSignIn", 200, user.arn, user.access_key),
+    assert [(each["operation"], each["status"], each["principal"], each["access_key"]) for each in records] == [
+        ("ConsoleSignIn", 401, "anonymous", user.access_key), ("ConsoleSignIn", 401, "anonymous", ""),
+        ("ConsoleApi", 401, "anonymous", ""), ("ConsoleSignIn", 200, user.arn, user.access_key),
         ("GetObject", 200, user.arn, user.access_key), ("ConsoleShare", 200, user.arn, user.access_key),
         ("ConsoleSignOut", 204, user.arn, user.access_key)]
     assert records[4]["resource"] == records[5]["resource"] == f"arn:aws:s3:::{BUCKET}/{KEY}"
