@@ -69,8 +69,8 @@ def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server,
     poll_now(page)
     expect(health).to_contain_text(
         "Drive 2 is out and 6 objects are below full redundancy, but reads and writes continue.")
-    expect(rows(page, "Drives").first).to_contain_text("2out")
-    expect(repair).to_contain_text("waiting for a drive")
+    expect(rows(page, "Drives").first).to_contain_text("2Out")
+    expect(repair).to_contain_text("Waiting for a drive")
     expect(repair.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "0")
     screenshots(page, "overview-drive-out")
 
@@ -118,8 +118,8 @@ def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_cons
     stopped.kill()
     expect(health).to_contain_text(re.compile(
         rf"Node {stopped.number} is unreachable and \d+ objects? (is|are) below full redundancy, but reads and writes"))
-    expect(rows(page, "Nodes").first).to_contain_text(f"{stopped.number}unreachable0 of 2")
-    expect(rebalance).to_contain_text("waiting for a drive")
+    expect(rows(page, "Nodes").first).to_contain_text(f"{stopped.number}Unreachable0 of 2")
+    expect(rebalance).to_contain_text("Waiting for a drive")
 
     # No move starts while a drive is out, so the drain stays queued.
     drives = [drive for drive in here.status()["drives"] if drive["node"] == here.number]

@@ -29,6 +29,8 @@ export const theme = createTheme({
     ],
   },
   components: {
+    Alert: { styles: { body: { gap: 2 }, icon: { marginInlineEnd: 10 } } },
+    Checkbox: { defaultProps: { radius: 3 } },
     Modal: { defaultProps: { closeButtonProps: { "aria-label": "Close" } } },
     Drawer: { defaultProps: { closeButtonProps: { "aria-label": "Close" } } },
     // The placeholder that Mantine focuses is not a menu item, which assistive technology rejects.
@@ -63,6 +65,7 @@ export const cssVariables: CSSVariablesResolver = () => ({
   light: {
     ...readableColors("light"),
     // Translucent tints look muddy on the grey page.
+    "--mantine-color-blue-light": "#e1effb",
     "--mantine-color-green-light": "#e3f6e7",
     "--mantine-color-yellow-light": "#fff3cd",
     "--mantine-color-red-light": "#fde8e8",

@@ -1,6 +1,7 @@
 import { Group, Text } from "@mantine/core";
 
 import {
+  capitalize,
   type Column,
   DataTable,
   formatBytes,
@@ -34,7 +35,7 @@ const nodeColumns: Column<ClusterNode>[] = [
   {
     header: "State",
     cell: ({ state }) =>
-      state === "lost" ? <StatusBadge tone="bad">unreachable</StatusBadge> : <StatusBadge tone="good">up</StatusBadge>,
+      state === "lost" ? <StatusBadge tone="bad">Unreachable</StatusBadge> : <StatusBadge tone="good">Up</StatusBadge>,
   },
   { header: "Drives in", cell: (node) => `${node.drives_in} of ${node.drives}` },
   { header: "Metadata", cell: (node) => (node.leads ? "leader" : node.votes ? "voter" : "non-voter") },
@@ -71,8 +72,8 @@ function driveRows({ drives, nodes = [] }: Status): DriveRow[] {
 function DriveState({ drive }: { drive: DriveRow }) {
   return (
     <Group gap={4} wrap="nowrap">
-      <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{drive.state}</StatusBadge>
-      {drive.leaving && <StatusBadge tone="info">draining</StatusBadge>}
+      <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{capitalize(drive.state)}</StatusBadge>
+      {drive.leaving && <StatusBadge tone="info">Draining</StatusBadge>}
     </Group>
   );
 }

@@ -3,6 +3,7 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import { useState } from "react";
 
 import {
+  capitalize,
   type Column,
   DataTable,
   formatAgo,
@@ -67,7 +68,9 @@ function columns({ jobs, now_unix_ms: now }: JobList): Column<Job>[] {
     { header: "Job", cell: (job) => (hasGroups && job.group !== null ? `${job.name} (group ${job.group})` : job.name) },
     {
       header: "State",
-      cell: (job) => <StatusBadge tone={isFailing(job) ? "bad" : tones[job.state]}>{job.state}</StatusBadge>,
+      cell: (job) => (
+        <StatusBadge tone={isFailing(job) ? "bad" : tones[job.state]}>{capitalize(job.state)}</StatusBadge>
+      ),
     },
     { header: "Runs", align: "right", wide: true, cell: (job) => formatCount(job.runs) },
     { header: "Failures", align: "right", wide: true, cell: (job) => formatCount(job.failures) },

@@ -1,7 +1,17 @@
 import { Text } from "@mantine/core";
 import { useState } from "react";
 
-import { formatBytes, formatDuration, Panel, PanelGrid, plural, ProgressBar, StatusBadge, type Tone } from "../shared";
+import {
+  capitalize,
+  formatBytes,
+  formatDuration,
+  Panel,
+  PanelGrid,
+  plural,
+  ProgressBar,
+  StatusBadge,
+  type Tone,
+} from "../shared";
 import type { Growth, Repair, Status } from "./status";
 
 /** The server reports only the work that is left, so the bar starts at the most that this page has seen. */
@@ -55,7 +65,10 @@ function RepairPanel({ status }: { status: Status }) {
     ? `more than ${queue}`
     : queue + pace(repair.bytes_repairable ?? 0, growth?.repair_bytes_per_second);
   return (
-    <Panel title="Repair" actions={<StatusBadge tone={repairTones[repair.state]}>{repair.state}</StatusBadge>}>
+    <Panel
+      title="Repair"
+      actions={<StatusBadge tone={repairTones[repair.state]}>{capitalize(repair.state)}</StatusBadge>}
+    >
       {extents > 0 && <Countdown label="Repair progress" left={extents} detail={detail} />}
       <RepairAdvice status={status} />
       {repair.extents_repaired > 0 && (
@@ -90,7 +103,7 @@ function RebalancePanel({ status, growth }: { status: Status; growth: Growth }) 
   const bytes = growth.bytes_left > 0 ? ` (${formatBytes(growth.bytes_left)})` : "";
   const detail = `${plural(slots, "shard slot")}${bytes} left${pace(growth.bytes_left, growth.bytes_per_second)}`;
   return (
-    <Panel title="Rebalance" actions={<StatusBadge tone={tone}>{state}</StatusBadge>}>
+    <Panel title="Rebalance" actions={<StatusBadge tone={tone}>{capitalize(state)}</StatusBadge>}>
       {slots > 0 && <Countdown label="Rebalance progress" left={slots} detail={detail} />}
       {waitsForDrives && <Text>{rebuildForecast(growth)}</Text>}
       {state === "blocked" && <Text>More nodes are needed to spread the shards.</Text>}

@@ -1,4 +1,4 @@
-import { formatCount, formatPercent, plural } from "../shared";
+import { capitalize, formatCount, formatPercent, plural } from "../shared";
 import { capacityOf } from "./capacity";
 import type { Status } from "./status";
 
@@ -78,7 +78,7 @@ function allIsWell({ nodes, drives }: Status): string {
   return list([...up, inService, "every object has full redundancy"]);
 }
 
-const asSentence = (clause: string) => `${clause[0]!.toUpperCase()}${clause.slice(1)}.`;
+const asSentence = (clause: string) => `${capitalize(clause)}.`;
 
 export function healthOf(status: Status): Health {
   const [failure, ...moreFailures] = failures(status).filter((clause) => clause !== false);

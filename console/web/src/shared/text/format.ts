@@ -63,3 +63,8 @@ export function formatAgo(ms: number, now = Date.now()): string {
   const span = plural(Math.floor(seconds / size), unit);
   return ms > now ? `in ${span}` : `${span} ago`;
 }
+
+/** For the server's own words, such as a state. Never for users' text. */
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
