@@ -16,6 +16,7 @@ firn_library(admin
     routes/background_jobs.cpp
     routes/backup.cpp
     routes/decommission.cpp
+    routes/diagnostics.cpp
     routes/drives.cpp
     routes/entities.cpp
     routes/event_targets.cpp
@@ -66,3 +67,4 @@ firn_library(admin
        iceberg_scheduler events identity import kms lifecycle minio_admin policy push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
+set_source_files_properties(routes/diagnostics.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

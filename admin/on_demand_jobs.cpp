@@ -28,6 +28,7 @@ boost::asio::awaitable<void> OnDemandJobs::carry_out(std::string name, Work work
   const Gate::Pass pass(gate_);
   auto result = co_await std::move(work);
   Job& job = jobs_[name].back();
+  job.progress = nullptr;
   if (result) {
     job.result = *std::move(result);
     job.state = "done";
@@ -40,6 +41,10 @@ boost::asio::awaitable<void> OnDemandJobs::carry_out(std::string name, Work work
   log::warn("{} failed: {}", name, job.error);
 }
 
+void OnDemandJobs::report(const std::string& name, std::function<Progress()> progress) {
+  jobs_.at(name).back().progress = std::move(progress);
+}
+
 boost::json::object OnDemandJobs::state(const std::string& name, std::optional<std::uint64_t> run) const {
   const boost::json::object never{{"job", name}, {"state", "never"}};
   const auto found = jobs_.find(name);
@@ -49,6 +54,11 @@ boost::json::object OnDemandJobs::state(const std::string& name, std::optional<s
   if (run) job = std::find_if(runs.begin(), runs.end(), [&](const Job& each) { return each.run == *run; });
   if (job == runs.end()) return never;
   boost::json::object state{{"job", name}, {"run", job->run}, {"state", job->state}};
+  if (job->progress) {
+    const Progress now = job->progress();
+    state["progress"] =
+        boost::json::object{{"phase", now.phase}, {"done", now.done}, {"total", now.total}, {"unit", now.unit}};
+  }
   if (job->state == "done") state["result"] = job->result;
   if (job->state == "failed") state["error"] = job->error;
   return state;

@@ -3,9 +3,11 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "firn/base/gate.h"
 #include "firn/base/result.h"
@@ -19,13 +21,22 @@ namespace firn::server {
 class OnDemandJobs {
  public:
   using Work = Task<boost::json::object>;
+  struct Progress {
+    std::string_view phase;  ///< This and `unit` have static storage.
+    std::uint64_t done = 0;
+    std::uint64_t total = 0;  ///< 0 if unknown.
+    std::string_view unit = {};
+  };
 
   explicit OnDemandJobs(Runtime& runtime);
   /// Returns the `state` of the new run. Errc::conditional_request_conflict if a job of that name is running; `work` is
   /// then never started.
   Result<boost::json::object> start(const std::string& name, Work work);
-  /// {"state": "never" | "running" | "done" | "failed", "run": …, "result": …, "error": …} of that run, else of the
-  /// last. "never" when there is none, or it is too long ago.
+  /// Called by the running job of that name. `state` calls `progress` until the job has ended, so `progress` must not
+  /// refer to the job's local variables.
+  void report(const std::string& name, std::function<Progress()> progress);
+  /// {"state": "never" | "running" | "done" | "failed", "run": …, "progress": …, "result": …, "error": …} of that run,
+  /// else of the last. "never" when there is none, or it is too long ago.
   boost::json::object state(const std::string& name, std::optional<std::uint64_t> run) const;
   /// Waits for all. Their work must have been told to end.
   boost::asio::awaitable<void> close() { return gate_.close(); }
@@ -38,6 +49,7 @@ class OnDemandJobs {
     std::string state = "running";
     std::string error;
     boost::json::object result;
+    std::function<Progress()> progress;
   };
   boost::asio::awaitable<void> carry_out(std::string name, Work work);
 

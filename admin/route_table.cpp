@@ -14,6 +14,7 @@ namespace firn::server {
 using JsonTask = Task<boost::json::object>;
 JsonTask get_status(Node&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
+JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
 JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
 JsonTask get_job_run(const RouteRequest&, OnDemandJobs&);
@@ -95,12 +96,13 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
                    iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
-                   importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&>
+                   importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
+                   const config::Config&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
             mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
             mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys, node.runtime(),
-            *mounted.traffic);
+            *mounted.traffic, *mounted.config);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -132,6 +134,7 @@ constexpr unsigned kAccepted = 202;
 constexpr Route kRoutes[]{
     {"GET", "status", "firn:GetStatus", respond<get_status>},
     {"GET", "traffic", "firn:GetTraffic", respond<get_traffic>},
+    {"GET", "diagnostics", "firn:GetDiagnostics", respond<get_diagnostics>},
     {"GET", "usage", "firn:GetUsage", respond<get_usage>},
     {"GET", "jobs", "firn:ListJobs", respond<list_background_jobs>},
     {"GET", "jobs/{name}", "firn:GetJob", respond<get_job_run>},

@@ -37,6 +37,7 @@ firn_library(base
     include/firn/base/ids.h
     include/firn/base/log.h
     include/firn/base/log_format.h
+    include/firn/base/log_history.h
     include/firn/base/metrics.h
     include/firn/base/random_bytes.h
     include/firn/base/rate_meter.h

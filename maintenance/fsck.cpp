@@ -1,6 +1,7 @@
 #include "firn/maintenance/fsck.h"
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <deque>
 #include <optional>
@@ -8,11 +9,14 @@
 
 #include "firn/base/spelled.h"
 #include "firn/maintenance/unreadable_objects.h"
+#include "firn/maintenance/verify.h"
 #include "firn/placement/map_lookup.h"
 #include "firn/volume/stripe.h"
 
 namespace firn::server {
 namespace {
+
+std::atomic<std::uint64_t> extents_compared{0};
 
 constexpr ExtentId kLastExtent{LeaseId{~std::uint64_t{0}}, ~std::uint64_t{0}};
 
@@ -105,6 +109,8 @@ void Fsck::tell(std::string line) {
   if (report_.details.size() < kDetailsMax) report_.details.push_back(std::move(line));
 }
 
+std::uint64_t fsck_extents_compared() { return extents_compared; }
+
 Task<FsckReport> Fsck::run() {
   const auto map = parts_.volumes.map();
   std::vector<SetPages> sets;
@@ -134,6 +140,7 @@ Task<FsckReport> Fsck::run() {
       }
     }
     report_.extents += window.extents.size();
+    extents_compared += window.extents.size();
     for (DriveWalk& walk : walks) {
       Result<> compared;
       if (!walk.failed) compared = co_await compare(walk, window);

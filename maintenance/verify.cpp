@@ -66,8 +66,8 @@ Task<> verify_extent(const Clients& clients, metadata::DegradedExtent extent, Ex
 
 }  // namespace
 
-Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client& volumes,
-                                     std::function<bool()> closing) {
+Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client& volumes, std::function<bool()> closing,
+                                     std::function<void(std::uint64_t)> advance) {
   const Clients clients{metadata, volumes};
   ExtentsVerified verified;
   const auto map = volumes.map();
@@ -79,11 +79,29 @@ Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client&
         if (closing()) co_return error(Errc::cancelled, "stopping");
         CO_TRY(co_await verify_extent(clients, extent, verified));
         after = extent.extent;
+        advance(verified.bytes);
       }
       if (extents.size() < kBatch) break;
     }
   }
   co_return verified;
+}
+
+Task<std::uint64_t> count_extent_bytes(metadata::Client& metadata, volume::Client& volumes,
+                                       std::function<bool()> closing) {
+  constexpr std::size_t kPage = 1'000;
+  std::uint64_t bytes = 0;
+  const auto map = volumes.map();
+  for (const auto& [id, set] : map->sets) {
+    for (ExtentId after;;) {
+      if (closing()) co_return error(Errc::cancelled, "stopping");
+      CO_TRY_LET(const auto extents, co_await metadata.list_extents(id, after, kPage));
+      for (const auto& extent : extents) bytes += extent.extent_bytes;
+      if (extents.size() < kPage) break;
+      after = extents.back().extent;
+    }
+  }
+  co_return bytes;
 }
 
 }  // namespace firn::server

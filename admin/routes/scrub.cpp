@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 
@@ -24,7 +25,29 @@ Task<metadata::UnreadableCount> count_after_reports(const NodeServices& node, ob
   co_return co_await metadata::count_unreadable(node.runtime, node.metadata_node);
 }
 
-Task<boost::json::object> scrub(const NodeServices& node, objects::Repair& repair, std::uint64_t bytes_per_second) {
+/// Holds no drive between calls, so that a drive can be replaced during a scrub.
+std::uint64_t scrubbed_bytes(const NodeServices& node) {
+  std::uint64_t bytes = 0;
+  for (const auto& [index, drive] : node.drives.local()) bytes += drive->stats().scrubbed_bytes;
+  return bytes;
+}
+
+/// An estimate: the drives also count the background scrub, and clients add and delete records meanwhile.
+boost::asio::awaitable<void> report_progress(OnDemandJobs& jobs, const NodeServices& node) {
+  std::uint64_t total = 0;
+  const Drives drives = node.drives.local();
+  for (const auto& [index, drive] : drives) {
+    if (const auto usage = co_await drive->usage()) total += usage->live_bytes;
+  }
+  jobs.report("scrub", [&node, total, before = scrubbed_bytes(node)] {
+    const std::uint64_t done = std::max(scrubbed_bytes(node), before) - before;
+    return OnDemandJobs::Progress{"records", done, std::max(done, total), "bytes"};
+  });
+}
+
+Task<boost::json::object> scrub(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair,
+                                std::uint64_t bytes_per_second) {
+  co_await report_progress(jobs, node);
   std::vector<Task<volume::ScrubReport>> tasks;
   std::vector<DriveIndex> scrubbed;
   const Drives drives = node.drives.local();
@@ -59,7 +82,7 @@ Task<boost::json::object> scrub(const NodeServices& node, objects::Repair& repai
 Task<boost::json::object> start_scrub(const RouteRequest& request, OnDemandJobs& jobs, const NodeServices& node,
                                       objects::Repair& repair) {
   CO_TRY_LET(const auto rate, parse_number(request.http.parameter("bytes-per-second", "0"), "bytes-per-second"));
-  co_return jobs.start("scrub", scrub(node, repair, rate));
+  co_return jobs.start("scrub", scrub(jobs, node, repair, rate));
 }
 
 }  // namespace firn::server

@@ -1,7 +1,10 @@
 // The two checks of the whole cluster: verify and fsck.
 #include "firn/maintenance/verify.h"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
+#include <functional>
+#include <memory>
 
 #include "firn/maintenance/maintenance.h"
 #include "firn/maintenance/unreadable_objects.h"
@@ -28,10 +31,18 @@ boost::asio::awaitable<boost::json::object> unreadable_objects(const NodeService
   co_return boost::json::object{{"count", found->count}, {"more", more}, {"names", to_json(found->names)}};
 }
 
-Task<boost::json::object> verify(const NodeServices& node, objects::Repair& repair) {
+Task<boost::json::object> verify(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
+  // Shared, because a request can read it between the end of this coroutine and the end of the job.
+  const auto progress = std::make_shared<OnDemandJobs::Progress>(OnDemandJobs::Progress{.phase = "metadata"});
+  jobs.report("verify", [progress] { return *progress; });
   CO_TRY_LET(const auto metadata, co_await node.metadata_node.verify());
-  CO_TRY_LET(auto extents,
-             co_await verify_extents(node.metadata, node.volumes, [&node] { return node.state.closing(); }));
+  const std::function<bool()> closing = [&node] { return node.state.closing(); };
+  CO_TRY_LET(const std::uint64_t total, co_await count_extent_bytes(node.metadata, node.volumes, closing));
+  const std::function<void(std::uint64_t)> advance = [&now = *progress, total](std::uint64_t done) {
+    now = {"extents", done, std::max(done, total), "bytes"};
+  };
+  advance(0);
+  CO_TRY_LET(auto extents, co_await verify_extents(node.metadata, node.volumes, closing, advance));
   repair.poke();  // Also clears extents that have become readable again.
   auto objects = co_await unreadable_objects(node, std::move(extents.unreadable_extents), extents.unreadable);
   co_return boost::json::object{{"problems", metadata.problems + extents.damaged + extents.unreadable},
@@ -52,7 +63,10 @@ Task<boost::json::object> verify(const NodeServices& node, objects::Repair& repa
                                   {"details", to_json(extents.details)}}}};
 }
 
-Task<boost::json::object> fsck(const NodeServices& node, objects::Repair& repair) {
+Task<boost::json::object> fsck(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
+  jobs.report("fsck", [before = fsck_extents_compared()] {
+    return OnDemandJobs::Progress{"extents", fsck_extents_compared() - before, 0, "extents"};
+  });
   CO_TRY_LET(auto report, co_await run_fsck(node));
   repair.poke();
   auto objects = co_await unreadable_objects(node, std::move(report.unreadable_extents), report.unreadable);
@@ -72,11 +86,11 @@ Task<boost::json::object> fsck(const NodeServices& node, objects::Repair& repair
 }  // namespace
 
 Task<boost::json::object> start_verify(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
-  co_return jobs.start("verify", verify(node, repair));
+  co_return jobs.start("verify", verify(jobs, node, repair));
 }
 
 Task<boost::json::object> start_fsck(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
-  co_return jobs.start("fsck", fsck(node, repair));
+  co_return jobs.start("fsck", fsck(jobs, node, repair));
 }
 
 }  // namespace firn::server

@@ -1,5 +1,7 @@
 #include "firn/base/log.h"
 
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -11,11 +13,18 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "firn/base/log_format.h"
+#include "firn/base/log_history.h"
 
 namespace firn::log {
 namespace {
+
+constexpr const char* kPattern = "%Y-%m-%dT%H:%M:%S.%eZ %l %v";
+/// Together they bound the history to about 1 MiB.
+constexpr std::size_t kHistoryLines = 1'000;
+constexpr std::size_t kHistoryLineBytes = 1'024;
 
 std::atomic<Level> current_level{Level::info};
 std::atomic<bool> json_lines{false};
@@ -42,11 +51,21 @@ spdlog::level::level_enum to_spdlog(Level level) {
 spdlog::logger& logger() {
   static spdlog::logger& instance = [&]() -> spdlog::logger& {
     auto* made = new spdlog::logger("firn", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    made->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
+    made->set_pattern(kPattern, spdlog::pattern_time_type::utc);
     made->set_level(spdlog::level::trace);  // `enabled` has decided already.
     return *made;
   }();
   return instance;
+}
+
+/// Never destroyed, like the logger.
+spdlog::sinks::ringbuffer_sink_mt& history() {
+  static auto* const instance = [] {
+    auto* made = new spdlog::sinks::ringbuffer_sink_mt(kHistoryLines);
+    made->set_formatter(std::make_unique<spdlog::pattern_formatter>(kPattern, spdlog::pattern_time_type::utc, ""));
+    return made;
+  }();
+  return *instance;
 }
 
 /// Of the control character that the text begins with; 0: it begins with another.
@@ -69,6 +88,22 @@ std::string escaped(std::string_view text) {
     text.remove_prefix(std::max<std::size_t>(control, 1));
   }
   return safe;
+}
+
+/// Replaces each byte that is not UTF-8 with U+FFFD.
+std::string valid_utf8(std::string_view text) {
+  namespace utf = boost::locale::utf;
+  std::string valid;
+  for (const char *at = text.data(), *end = at + text.size(); at != end;) {
+    const char* const begin = at;
+    if (utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, end))) {
+      valid.append(begin, at);
+    } else {
+      valid += "\ufffd";
+      at = begin + 1;
+    }
+  }
+  return valid;
 }
 
 /// `text` has no control characters. Bytes that are not UTF-8 become U+FFFD, as JSON requires.
@@ -116,6 +151,14 @@ void write(Level level, std::string_view text) {
   if (!enabled(level)) return;
   const auto line = escaped(text);
   logger().log(to_spdlog(level), json_lines.load(std::memory_order_relaxed) ? json_escaped(line) : line);
+  if (level < Level::info) return;
+  history().log({"firn", to_spdlog(level), {line.data(), std::min(line.size(), kHistoryLineBytes)}});
+}
+
+std::vector<std::string> recent_lines() {
+  auto lines = history().last_formatted();
+  for (std::string& line : lines) line = valid_utf8(line);
+  return lines;
 }
 
 void use_json() {

@@ -232,7 +232,7 @@ Result<> Process::open(const std::optional<config::Console>& console) {
   mount_catalog();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
                 buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
-                &security_.directory(), &security_.keys(), &watch_.traffic()});
+                &security_.directory(), &security_.keys(), &watch_.traffic(), &config_});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   if (console) console_.emplace(*gateway_, security_.directory(), security_.web_tokens(), config_, *console);
   node_.set_serving();

@@ -1,6 +1,9 @@
 #pragma once
 
 namespace firn {
+namespace config {
+struct Config;
+}
 namespace events {
 class Notifier;
 }
@@ -50,6 +53,7 @@ struct MountedServices {
   identity::Directory* directory = nullptr;
   kms::Keys* keys = nullptr;
   const TrafficHistory* traffic = nullptr;
+  const config::Config* config = nullptr;
 };
 
 }  // namespace firn::server

@@ -23,8 +23,16 @@ struct ExtentsVerified {
 /// Reads all shards of every referenced extent and checks the data against the parity. Records damaged shards as
 /// missing, so that repair rebuilds them.
 ///
-/// Threads: one coroutine on an io thread. Returns Errc::cancelled once `closing` returns true.
-Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client& volumes,
-                                     std::function<bool()> closing);
+/// Threads: one coroutine on an io thread. Returns Errc::cancelled once `closing` returns true. `advance` receives the
+/// bytes of the extents that have been checked so far.
+Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client& volumes, std::function<bool()> closing,
+                                     std::function<void(std::uint64_t)> advance);
+
+/// The total for the progress of `verify_extents`. Reads only the metadata.
+Task<std::uint64_t> count_extent_bytes(metadata::Client& metadata, volume::Client& volumes,
+                                       std::function<bool()> closing);
+
+/// The extents that all runs of Fsck in this process have compared. Threads: any.
+std::uint64_t fsck_extents_compared();
 
 }  // namespace firn::server
