@@ -5,6 +5,8 @@ firn_library(cli
     access.h
     admin_client.cpp
     admin_client.h
+    bundle_file.cpp
+    bundle_file.h
     command.cpp
     command.h
     command_line.cpp
@@ -12,6 +14,10 @@ firn_library(cli
     command_table.cpp
     command_table.h
     commands/accounts.cpp
+    commands/await_data.cpp
+    commands/await_data.h
+    commands/await_sync.cpp
+    commands/await_sync.h
     commands/backup.cpp
     commands/become_cluster.cpp
     commands/catalog.cpp
@@ -40,6 +46,7 @@ firn_library(cli
     commands/site_verify.cpp
     commands/status.cpp
     commands/status.h
+    commands/support_bundle.cpp
     commands/table.cpp
     commands/table.h
     commands/table_jobs.cpp
@@ -54,16 +61,26 @@ firn_library(cli
     http_client.h
     identity_commands.cpp
     identity_commands.h
+    job_run.cpp
+    job_run.h
     json_fields.cpp
     json_fields.h
+    peers.cpp
+    peers.h
+    progress.cpp
+    progress.h
     remote_credentials.cpp
     remote_credentials.h
     request.cpp
     request.h
+    terminal.cpp
+    terminal.h
     text.cpp
     text.h
+    watch.cpp
+    watch.h
   DEPS base tls config gateway node
-  LINKS CLI11::CLI11 pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto
+  LINKS CLI11::CLI11 pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(help.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

@@ -1,15 +1,12 @@
 #include "admin_client.h"
 
-#include <algorithm>
 #include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 #include <chrono>
 #include <pugixml.hpp>
-#include <thread>
 
 #include "firn/base/clock.h"
 #include "firn/gateway/request_signer.h"
-#include "json_fields.h"
+#include "progress.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -18,9 +15,12 @@ namespace {
 constexpr std::string_view kPrefix = "/firn/admin/v1/";
 constexpr unsigned kFirstFailure = 300;
 
-/// Between looks at a job: short ones are told at once, long ones are not asked about all the time.
-constexpr std::chrono::milliseconds kLookMin{20};
-constexpr std::chrono::milliseconds kLookMax{1'000};
+Errc code_of(unsigned status) {
+  constexpr unsigned kForbidden = 403, kConflict = 409, kUnavailable = 503;
+  if (status == kForbidden) return Errc::access_denied;
+  if (status == kConflict) return Errc::conditional_request_conflict;
+  return status == kUnavailable ? Errc::slow_down : Errc::invalid_request;
+}
 
 /// What the server says in S3's XML.
 Error refusal(const HttpAnswer& answer) {
@@ -31,7 +31,7 @@ Error refusal(const HttpAnswer& answer) {
     return client_error(Errc::io_error, "unexpected HTTP status " + std::to_string(answer.status) +
                                             "; check that the endpoint is a Firn server");
   }
-  return client_error(Errc::invalid_request,
+  return client_error(code_of(answer.status),
                       printable(root.child_value("Code")) + ": " + printable(root.child_value("Message")));
 }
 
@@ -49,6 +49,9 @@ Result<boost::json::object> parse_answer(const HttpAnswer& answer) {
 
 Result<boost::json::object> AdminClient::call(const std::string& method, const std::string& path, Parameters parameters,
                                               const std::string& body) const {
+  const Progress progress(
+      terminal_, "Waiting for " + url(),
+      method == "GET" ? "Nothing was changed." : "The request may still take effect on the server.");
   auto request =
       gateway::sign_request({.method = method,
                              .host = http_.endpoint().authority(),
@@ -61,21 +64,10 @@ Result<boost::json::object> AdminClient::call(const std::string& method, const s
   return parse_answer(*answer);
 }
 
-Result<boost::json::object> AdminClient::run_job(const std::string& name, Parameters parameters) const {
-  auto state = call("POST", "jobs/" + name, std::move(parameters));
-  if (!state) return state;
-  const auto* number = state->if_contains("run");
-  const std::string run = number != nullptr ? boost::json::serialize(*number) : std::string();
-  for (auto pause = kLookMin; state && text_at(*state, "state") == "running"; pause = std::min(2 * pause, kLookMax)) {
-    std::this_thread::sleep_for(pause);
-    state = call("GET", "jobs/" + name, {{"run", run}});
-  }
-  if (!state) return state;
-  if (const auto* result = state->if_contains("result"); result != nullptr && result->is_object()) {
-    return result->as_object();
-  }
-  const std::string why = text_at(*state, "error");
-  return client_error(Errc::internal, why.empty() ? "the server restarted before " + name + " finished" : why);
+bool Outage::gives_up(const Result<boost::json::object>& response) {
+  const auto now = std::chrono::steady_clock::now();
+  if (response) last_response_ = now;
+  return response.code() == Errc::access_denied || now - last_response_ > limit_;
 }
 
 }  // namespace firn::cli

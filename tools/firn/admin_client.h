@@ -1,12 +1,14 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "firn/base/result.h"
 #include "http_client.h"
+#include "terminal.h"
 
 namespace firn::cli {
 
@@ -22,21 +24,39 @@ class AdminClient {
  public:
   using Parameters = std::vector<std::pair<std::string, std::string>>;
 
-  AdminClient(HttpClient http, Credential credential) : http_(std::move(http)), credential_(std::move(credential)) {}
+  AdminClient(HttpClient http, Credential credential, Terminal terminal)
+      : http_(std::move(http)), credential_(std::move(credential)), terminal_(terminal) {}
 
-  /// `path` is what follows /firn/admin/v1/. A refusal is an Error whose message is the server's.
+  /// `path` is what follows /firn/admin/v1/. A rejection is an Error with the server's message: Errc::access_denied
+  /// for 403, Errc::conditional_request_conflict for 409, Errc::slow_down for 503, and otherwise Errc::invalid_request.
+  /// A slow request shows a spinner, unless the caller has a Progress.
   Result<boost::json::object> call(const std::string& method, const std::string& path, Parameters parameters,
                                    const std::string& body = {}) const;
 
-  /// Starts a job and waits for its end, however long that takes. Its result.
-  Result<boost::json::object> run_job(const std::string& name, Parameters parameters) const;
-
   /// For another node of the same cluster, "host:port".
-  AdminClient at(const std::string& address) const { return {http_.at(address), credential_}; }
+  AdminClient at(const std::string& address) const { return {http_.at(address), credential_, terminal_}; }
+
+  std::string url() const { return http_.endpoint().url(); }
+  const Terminal& terminal() const { return terminal_; }
+  std::chrono::seconds silence_max() const { return http_.options().silence_max; }
 
  private:
   HttpClient http_;
   Credential credential_;
+  Terminal terminal_;
+};
+
+/// Lets a command that polls outlast an election or a restart: four timeouts, which is a minute by default.
+class Outage {
+ public:
+  explicit Outage(const AdminClient& server) : limit_(4 * server.silence_max()) {}
+
+  /// Call it with each poll's result. True if polls have failed for too long, or the caller lacks the right.
+  bool gives_up(const Result<boost::json::object>& response);
+
+ private:
+  std::chrono::seconds limit_;
+  std::chrono::steady_clock::time_point last_response_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace firn::cli

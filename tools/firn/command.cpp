@@ -8,8 +8,9 @@
 namespace firn::cli {
 
 const Arguments::Value& Arguments::at(std::string_view name) const {
-  const auto found = values_.find(name);
-  FIRN_ASSERT(found != values_.end());
+  if (const auto own = values_.find(name); own != values_.end()) return own->second;
+  const auto found = globals_.find(name);
+  FIRN_ASSERT(found != globals_.end());
   return found->second;
 }
 
@@ -21,6 +22,10 @@ std::string_view Command::parent() const {
 std::string_view Command::last_word() const { return parent().empty() ? name : name.substr(parent().size() + 1); }
 
 Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
+
+Error followed_by(const Error& failure, const std::string& sentence) {
+  return client_error(failure.code, failure.message + (failure.message.ends_with('.') ? " " : ". ") + sentence);
+}
 
 Result<Outcome> run(const Command& command, const Arguments& arguments, const Environment& environment) {
   // Boost.JSON throws if a value has the wrong type.

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "firn/base/result.h"
@@ -53,17 +54,19 @@ class Arguments {
 
   /// The reference stays valid while other options are declared.
   Value& declare(std::string_view name) { return values_[name]; }
-  void merge(Arguments other) { values_.merge(other.values_); }
+  /// Adds a command's options to the global ones. One that has the name of a global option hides it.
+  void merge(Arguments own) { globals_ = std::exchange(values_, std::move(own.values_)); }
 
   bool flag(std::string_view name) const { return at(name).flag; }
   std::uint64_t number(std::string_view name) const { return at(name).number; }
   const std::string& text(std::string_view name) const { return at(name).text; }
   const std::vector<std::string>& list(std::string_view name) const { return at(name).list; }
+  std::uint64_t global_number(std::string_view name) const { return globals_.at(name).number; }
 
  private:
   const Value& at(std::string_view name) const;
 
-  std::map<std::string_view, Value> values_;
+  std::map<std::string_view, Value> values_, globals_;
 };
 
 /// Returns null for a variable that is not set.
@@ -98,6 +101,9 @@ struct Command {
 
 /// A mistake on the command line.
 Error usage(std::string message);
+
+/// The same error, with another sentence in its message.
+Error followed_by(const Error& failure, const std::string& sentence);
 
 struct Outcome {
   boost::json::object result;

@@ -21,7 +21,7 @@ extern const Command kSiteSwitchover, kSitePromote, kSiteResume;
 extern const Command kSiteResync, kSiteSkip, kSiteBlock;
 extern const Command kReplicationTargetAdd, kReplicationTargetList, kReplicationTargetResync, kReplicationTargetRemove;
 extern const Command kImport;
-extern const Command kCompletion, kManual;
+extern const Command kSupportBundle, kCompletion, kManual;
 // Each returns whole groups.
 using Commands = std::span<const Command>();
 Commands account_commands, entity_commands, policy_commands, credential_commands, quota_commands, kms_commands;
@@ -116,6 +116,9 @@ constexpr Option kGlobalOptions[]{
     {"--drives", paths, "DIR", "The server's drives, as given to firnd. [FIRN_DRIVES]"},
     {"--config", path, "FILE", "The server's configuration file, as given to firnd."},
     {"--ca-file", existing_file, "FILE", "Trust these PEM certificates instead of the system's CAs."},
+    {"--timeout", number, "SECONDS",
+     "The limit for each request, not for a job. Default: 15 if the node is silent, and 600 while it is alive.", false,
+     1, 86'400},
     {"--json", flag, "", "Print the result, or the error, as JSON on standard output."},
 };
 
@@ -125,7 +128,7 @@ std::vector<const Command*> collect_commands() {
        {account_commands, entity_commands, policy_commands, credential_commands, quota_commands, kms_commands}) {
     for (const Command& command : groups()) all.push_back(&command);
   }
-  all.insert(all.end(), {&kCompletion, &kManual});
+  all.insert(all.end(), {&kSupportBundle, &kCompletion, &kManual});
   return all;
 }
 

@@ -1,7 +1,9 @@
 #include "http_client.h"
 
+#include <fmt/format.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -17,6 +19,7 @@
 #include <boost/beast/http/write.hpp>
 #include <boost/beast/ssl/ssl_stream.hpp>
 #include <charconv>
+#include <future>
 #include <stdexcept>
 
 #include "firn/tls/tls_files.h"
@@ -30,6 +33,22 @@ namespace beast = boost::beast;
 /// A usage report of a hundred thousand buckets is some 10 MiB.
 constexpr std::uint64_t kAnswerBytesMax = 64ULL << 20;
 constexpr int kHttp11 = 11;
+constexpr std::chrono::milliseconds kTick{100};
+
+enum class Phase : std::uint8_t { resolving, connecting, handshake, sending, waiting };
+
+/// One request on its way. It must outlive the io_context that runs it.
+struct Attempt {
+  const Endpoint& endpoint;
+  const std::string& ca_file;
+  const HttpRequest& request;
+  Phase phase = Phase::resolving;
+  std::future<HttpAnswer> answer = {};
+
+  bool has_ended() const {
+    return answer.valid() && answer.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+  }
+};
 
 beast::http::request<beast::http::string_body> to_beast(const HttpRequest& request) {
   beast::http::request<beast::http::string_body> message;
@@ -44,9 +63,11 @@ beast::http::request<beast::http::string_body> to_beast(const HttpRequest& reque
 }
 
 template <class Stream>
-asio::awaitable<HttpAnswer> ask(Stream& stream, const HttpRequest& request) {
-  const auto message = to_beast(request);
+asio::awaitable<HttpAnswer> ask(Stream& stream, Attempt& attempt) {
+  const auto message = to_beast(attempt.request);
+  attempt.phase = Phase::sending;
   co_await beast::http::async_write(stream, message, asio::use_awaitable);
+  attempt.phase = Phase::waiting;
   beast::flat_buffer buffer;
   beast::http::response_parser<beast::http::string_body> parser;
   parser.body_limit(kAnswerBytesMax);
@@ -54,8 +75,10 @@ asio::awaitable<HttpAnswer> ask(Stream& stream, const HttpRequest& request) {
   co_return HttpAnswer{parser.get().result_int(), std::move(parser.get().body())};
 }
 
-asio::awaitable<HttpAnswer> ask_tls(beast::tcp_stream stream, const Endpoint& endpoint, const std::string& ca_file,
-                                    const HttpRequest& request) {
+asio::awaitable<HttpAnswer> ask_tls(beast::tcp_stream stream, Attempt& attempt) {
+  const Endpoint& endpoint = attempt.endpoint;
+  const std::string& ca_file = attempt.ca_file;
+  attempt.phase = Phase::handshake;
   asio::ssl::context context(asio::ssl::context::tls_client);
   if (ca_file.empty()) {
     context.set_default_verify_paths();
@@ -69,22 +92,89 @@ asio::awaitable<HttpAnswer> ask_tls(beast::tcp_stream stream, const Endpoint& en
   tls.set_verify_callback(asio::ssl::host_name_verification(endpoint.host));
   SSL_set_tlsext_host_name(tls.native_handle(), endpoint.host.c_str());
   co_await tls.async_handshake(asio::ssl::stream_base::client, asio::use_awaitable);
-  co_return co_await ask(tls, request);
+  co_return co_await ask(tls, attempt);
 }
 
-// Parameters outlive it: the caller waits.
-asio::awaitable<HttpAnswer> converse(const Endpoint& endpoint, const HttpClient::Options& options,
-                                     const HttpRequest& request) {
+asio::awaitable<HttpAnswer> converse(Attempt& attempt) {
+  const Endpoint& endpoint = attempt.endpoint;
   const auto executor = co_await asio::this_coro::executor;
   asio::ip::tcp::resolver resolver(executor);
   const auto addresses =
       co_await resolver.async_resolve(endpoint.host, std::to_string(endpoint.port), asio::use_awaitable);
   beast::tcp_stream stream(executor);
-  stream.expires_after(options.timeout);
+  attempt.phase = Phase::connecting;
   co_await stream.async_connect(addresses, asio::use_awaitable);
-  stream.expires_after(options.timeout);
-  if (endpoint.tls) co_return co_await ask_tls(std::move(stream), endpoint, options.ca_file, request);
-  co_return co_await ask(stream, request);
+  if (endpoint.tls) co_return co_await ask_tls(std::move(stream), attempt);
+  co_return co_await ask(stream, attempt);
+}
+
+/// Any HTTP response shows that the process is running.
+bool has_responded(Attempt& probe) {
+  try {
+    probe.answer.get();
+    return true;
+  } catch (const std::runtime_error&) {
+    return false;
+  }
+}
+
+std::string describe_timeout(Phase phase, bool is_alive, std::chrono::seconds limit) {
+  const std::string after = fmt::format("timed out after {} s", limit.count());
+  if (phase == Phase::resolving) return after + " looking up the host name. Check the name and the DNS server.";
+  if (phase == Phase::connecting) {
+    return after +
+           " connecting. The machine is down or overloaded, or a firewall drops the packets. Try another node "
+           "with --endpoint.";
+  }
+  const char* const step = phase == Phase::handshake ? "in the TLS handshake"
+                           : phase == Phase::sending ? "sending the request"
+                                                     : "waiting for the response";
+  if (is_alive) {
+    return fmt::format(
+        "{} {}. The node passes its health check, so it is busy or waits for another node. Run 'firn status' to find "
+        "unreachable nodes, or raise --timeout.",
+        after, step);
+  }
+  return fmt::format(
+      "{} {}. The node accepts connections but is silent, so firnd is frozen or overloaded. Check its process, try "
+      "another node with --endpoint, or raise --timeout.",
+      after, step);
+}
+
+Error timed_out(const Attempt& attempt, bool is_alive, std::chrono::seconds limit) {
+  const bool may_change = attempt.phase >= Phase::sending && attempt.request.method != "GET";
+  return client_error(Errc::request_timeout, fmt::format("no response from {}: {}{}", attempt.endpoint.url(),
+                                                         describe_timeout(attempt.phase, is_alive, limit),
+                                                         may_change ? " The request may still take effect." : ""));
+}
+
+/// Throws what Asio throws.
+Result<HttpAnswer> exchange_in_time(const Endpoint& endpoint, const HttpClient::Options& options,
+                                    const HttpRequest& request) {
+  using Clock = std::chrono::steady_clock;
+  const HttpRequest health{"GET", "/firn/health/live", {{"Host", endpoint.authority()}}};
+  Attempt attempt{endpoint, options.ca_file, request}, probe{endpoint, options.ca_file, health};
+  asio::io_context context(1);
+  attempt.answer = asio::co_spawn(context, converse(attempt), asio::use_future);
+  const Clock::duration probe_pause = Clock::duration(options.silence_max) / 3;
+  Clock::duration waited{0}, heard{0}, probed{0};
+  for (auto before = Clock::now(); !attempt.has_ended();) {
+    context.run_one_for(kTick);
+    // The time during which this process was stopped, as by Ctrl-Z, is not the server's.
+    const auto now = Clock::now();
+    waited += std::min<Clock::duration>(now - std::exchange(before, now), 10 * kTick);
+    if (probe.has_ended() && has_responded(probe)) heard = waited;
+    if (attempt.has_ended()) break;
+    if (waited - heard > options.silence_max) return timed_out(attempt, false, options.silence_max);
+    if (waited > options.duration_max) {
+      return timed_out(attempt, waited - heard < 2 * probe_pause, options.duration_max);
+    }
+    if (attempt.phase >= Phase::sending && !probe.answer.valid() && waited - probed > probe_pause) {
+      probed = waited;
+      probe.answer = asio::co_spawn(context, converse(probe), asio::use_future);
+    }
+  }
+  return attempt.answer.get();
 }
 
 Error bad_endpoint(const std::string& url) {
@@ -133,15 +223,11 @@ HttpClient HttpClient::at(const std::string& address) const {
 Result<HttpAnswer> HttpClient::exchange(const HttpRequest& request) const {
   // Asynchronous inside, for that alone has deadlines; Asio's failures end here.
   try {
-    asio::io_context context(1);
-    auto answer = asio::co_spawn(context, converse(endpoint_, options_, request), asio::use_future);
-    context.run();
-    return answer.get();
+    return exchange_in_time(endpoint_, options_, request);
   } catch (const boost::system::system_error& failure) {
-    const bool late = failure.code() == beast::error::timeout;
-    return client_error(Errc::io_error, "no response from " + endpoint_.url() + ": " +
-                                            (late ? "timed out after " + std::to_string(options_.timeout.count()) + " s"
-                                                  : failure.code().message()));
+    const bool refused = failure.code() == asio::error::connection_refused;
+    return client_error(refused ? Errc::drive_unreachable : Errc::io_error,
+                        "no response from " + endpoint_.url() + ": " + failure.code().message());
   } catch (const std::runtime_error& failure) {
     return client_error(Errc::io_error, failure.what());
   }

@@ -34,7 +34,7 @@ struct HttpAnswer {
   std::string body;
 };
 
-/// One request over a connection of its own.
+/// One request over a connection of its own. During a long wait, health probes tell a busy server from a frozen one.
 ///
 /// Threads: blocks the caller. Memory: answers of at most 64 MiB.
 class HttpClient {
@@ -42,20 +42,24 @@ class HttpClient {
   struct Options {
     /// PEM certificates to trust instead of the system's. Empty: the system's.
     std::string ca_file;
-    /// For connecting, and then for the whole exchange.
-    std::chrono::seconds timeout{60};
+    /// The limit while the server responds neither to the request nor to health probes.
+    std::chrono::seconds silence_max{15};
+    /// The limit for the whole exchange.
+    std::chrono::seconds duration_max{600};
   };
   HttpClient(Endpoint endpoint, Options options) : endpoint_(std::move(endpoint)), options_(std::move(options)) {}
 
   const Endpoint& endpoint() const { return endpoint_; }
+  const Options& options() const { return options_; }
   /// The same for another server, "host:port".
   HttpClient at(const std::string& address) const;
-  /// Errc::io_error with a message for people when there is no answer.
+  /// Without a response: Errc::request_timeout, Errc::drive_unreachable if the connection was refused, or
+  /// Errc::io_error. The message is for the user.
   Result<HttpAnswer> exchange(const HttpRequest& request) const;
 
  private:
-  const Endpoint endpoint_;
-  const Options options_;
+  Endpoint endpoint_;
+  Options options_;
 };
 
 }  // namespace firn::cli

@@ -31,6 +31,14 @@ boost::json::array array_at(const boost::json::object& object, std::string_view 
   return value != nullptr && value->is_array() ? value->as_array() : boost::json::array();
 }
 
+boost::json::object find_row(const boost::json::object& object, std::string_view name, std::string_view field,
+                             std::uint64_t number) {
+  for (const auto& row : array_at(object, name)) {
+    if (row.is_object() && number_at(row.as_object(), field) == number) return row.as_object();
+  }
+  return {};
+}
+
 std::string format_numbers(const boost::json::array& values) {
   std::string text;
   for (const auto& value : values) {

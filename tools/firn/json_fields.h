@@ -15,6 +15,9 @@ bool flag_at(const boost::json::object& object, std::string_view name);
 std::string text_at(const boost::json::object& object, std::string_view name);  ///< Escaped by `printable`.
 boost::json::object object_at(const boost::json::object& object, std::string_view name);
 boost::json::array array_at(const boost::json::object& object, std::string_view name);
+/// The first element of the array `name` whose `field` is `number`.
+boost::json::object find_row(const boost::json::object& object, std::string_view name, std::string_view field,
+                             std::uint64_t number);
 
 /// "1, 2, 3". Throws if a value is not a number.
 std::string format_numbers(const boost::json::array& values);

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <boost/json/serialize.hpp>
 #include <cstdio>
@@ -8,16 +9,27 @@
 #include "command.h"
 #include "command_line.h"
 #include "firn/base/log.h"
+#include "watch.h"
 
 namespace {
 
 using namespace firn;
 
+/// Advice for a person at a terminal. Scripts get the message alone.
+const char* advice_for(const Error& failure) {
+  if (failure.code == Errc::drive_unreachable)
+    return "Check that firnd is running, or select a server with --endpoint.\n";
+  if (failure.message.starts_with("InvalidAccessKeyId") || failure.message.starts_with("SignatureDoesNotMatch")) {
+    return "Check the credential. 'firn --help' lists where it comes from.\n";
+  }
+  return "";
+}
+
 int fail(const Error& failure, bool json) {
   const std::string why =
       failure.message.empty() ? std::string(to_string(failure.code)) + " " + failure.detail : failure.message;
   if (json) fmt::print("{}\n", boost::json::serialize(boost::json::object{{"error", why}}));
-  fmt::print(stderr, "firn: {}\n", why);
+  fmt::print(stderr, "firn: {}\n{}", why, isatty(STDERR_FILENO) == 1 ? advice_for(failure) : "");
   return static_cast<int>(failure.code == Errc::invalid_argument ? cli::ExitCode::usage : cli::ExitCode::failure);
 }
 
@@ -33,7 +45,9 @@ int main(int argc, char** argv) {
   }
   const auto& [command, arguments] = std::get<cli::Invocation>(*line);
   const bool json = arguments.flag("--json");
-  const auto outcome = cli::run(*command, arguments, [](const char* name) -> const char* { return std::getenv(name); });
+  const cli::Environment environment = [](const char* name) -> const char* { return std::getenv(name); };
+  if (cli::is_watched(*command, arguments)) return fail(cli::watch(*command, arguments, environment), json);
+  const auto outcome = cli::run(*command, arguments, environment);
   if (!outcome) return fail(outcome.error(), json);
   fmt::print("{}", json ? boost::json::serialize(outcome->result) + "\n" : outcome->report.text);
   return static_cast<int>(outcome->report.exit_code);

@@ -1,5 +1,6 @@
 #include "request.h"
 
+#include <chrono>
 #include <filesystem>
 #include <utility>
 
@@ -15,8 +16,12 @@ Result<AdminClient> connect(const Arguments& arguments, const Environment& envir
   if (!endpoint) return std::move(endpoint).error();
   auto credential = find_credential(*server, environment);
   if (!credential) return std::move(credential).error();
-  return AdminClient(HttpClient(*std::move(endpoint), {.ca_file = arguments.text("--ca-file")}),
-                     *std::move(credential));
+  HttpClient::Options options{.ca_file = arguments.text("--ca-file")};
+  if (const auto seconds = arguments.global_number("--timeout"); seconds != 0) {
+    options.silence_max = options.duration_max = std::chrono::seconds(seconds);
+  }
+  return AdminClient(HttpClient(*std::move(endpoint), std::move(options)), *std::move(credential),
+                     detect_terminal(arguments, environment));
 }
 
 Result<boost::json::object> call(const Arguments& arguments, const Environment& environment, const std::string& method,
@@ -24,13 +29,6 @@ Result<boost::json::object> call(const Arguments& arguments, const Environment& 
   const auto server = connect(arguments, environment);
   if (!server) return server.error();
   return server->call(method, path, std::move(parameters));
-}
-
-Result<boost::json::object> run_job(const Arguments& arguments, const Environment& environment, const std::string& name,
-                                    AdminClient::Parameters parameters) {
-  const auto server = connect(arguments, environment);
-  if (!server) return server.error();
-  return server->run_job(name, std::move(parameters));
 }
 
 std::string server_path(const std::string& path) {

@@ -18,10 +18,6 @@ Result<AdminClient> connect(const Arguments& arguments, const Environment& envir
 Result<boost::json::object> call(const Arguments& arguments, const Environment& environment, const std::string& method,
                                  const std::string& path, AdminClient::Parameters parameters = {});
 
-/// `connect`, then AdminClient::run_job.
-Result<boost::json::object> run_job(const Arguments& arguments, const Environment& environment, const std::string& name,
-                                    AdminClient::Parameters parameters = {});
-
 /// Makes a path on the server absolute. A relative path is resolved locally, which is correct on the server's machine.
 std::string server_path(const std::string& path);
 

@@ -151,6 +151,14 @@ TEST(TheCommandLine, TakesOptionsBeforeAndBehindTheCommand) {
   EXPECT_TRUE(arguments.flag("--json"));
 }
 
+TEST(TheCommandLine, KeepsTheTimeoutOfACommandApartFromTheGlobalOne) {
+  const auto both = invocation({"--timeout", "5", "import", "--timeout", "7"}).arguments;
+  EXPECT_EQ(both.global_number("--timeout"), 5U);
+  EXPECT_EQ(both.number("--timeout"), 7U);
+  EXPECT_EQ(invocation({"--timeout", "5", "import"}).arguments.number("--timeout"), 0U);
+  EXPECT_EQ(invocation({"status", "--timeout", "5"}).arguments.global_number("--timeout"), 5U);
+}
+
 TEST(TheCommandLine, AcceptsALossOnlyWhereItIsSaid) {
   EXPECT_FALSE(invocation({"retire-node", "2"}).arguments.flag("--accept-loss"));
   const auto arguments = invocation({"retire-node", "2", "--accept-loss"}).arguments;
@@ -204,6 +212,7 @@ TEST(TheCommandTable, HasCompleteRowsWithGroupsBeforeTheirMembers) {
     EXPECT_TRUE(command->summary.ends_with('.'));
     for (const Option& option : command->options) {
       EXPECT_FALSE(option.help.empty()) << option.name;
+      if (option.name == "--timeout") continue;  // Three commands had their own before the global one existed.
       EXPECT_EQ(std::ranges::count(global_options(), option.name, &Option::name), 0) << option.name;
     }
   }

@@ -3,8 +3,11 @@
 
 #include "access.h"
 #include "command.h"
+#include "firn/base/try.h"
 #include "firn/node/offline/restore.h"
+#include "job_run.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -17,7 +20,12 @@ constexpr Option kBackupOptions[]{
     {.name = "FILE", .kind = path, .help = "A path on the server. The file must not exist.", .required = true}};
 
 Result<boost::json::object> request_backup(const Arguments& arguments, const Environment& environment) {
-  return run_job(arguments, environment, "backup", {{"file", server_path(arguments.text("FILE"))}});
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const std::string title = "Backing up the metadata";
+  Progress progress(server.terminal(), title,
+                    "The backup continues on the server. The file is incomplete until the backup has ended.");
+  return run_job(server, {"backup", {{"file", server_path(arguments.text("FILE"))}}},
+                 [&](const boost::json::object& now) { progress.update(activity_of(title, now)); });
 }
 
 Report render_backup(const boost::json::object& backup, const Arguments&) {
@@ -44,6 +52,8 @@ Result<boost::json::object> request_restore(const Arguments& arguments, const En
   if (!settings) return settings.error();
   const NodeId node{static_cast<std::uint32_t>(arguments.number("--node"))};
   const auto groups = static_cast<std::uint16_t>(std::max<std::uint64_t>(1, arguments.number("--metadata-groups")));
+  const Progress progress(detect_terminal(arguments, environment), "Restoring the metadata",
+                          "The restore has stopped. Move `meta` away on each drive, and repeat the command.");
   const auto restored =
       server::restore_metadata(settings->drives, arguments.text("FILE"), {.node = node, .metadata_groups = groups});
   if (!restored) return restored.error();

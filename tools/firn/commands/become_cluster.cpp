@@ -4,6 +4,7 @@
 #include "command.h"
 #include "firn/node/offline/become_cluster.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -33,6 +34,8 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   flags.metadata_groups = static_cast<std::uint16_t>(arguments.number("--metadata-groups"));
   auto settings = offline_config(flags, environment);
   if (!settings) return settings.error();
+  const Progress progress(detect_terminal(arguments, environment), "Converting the metadata",
+                          "The conversion has stopped. Repeat the command before you start firnd.");
   if (arguments.flag("--undo")) {
     if (auto done = server::remain_single(settings->drives); !done) return std::move(done).error();
     return boost::json::object{{"undone", true}};

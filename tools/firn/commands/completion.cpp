@@ -1,6 +1,7 @@
 // Each script finds the command typed so far, then offers its members or its options. Other words are file names.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,7 +32,9 @@ Position position_after(std::string_view command, std::span<const Option> option
     }
     for (const auto& choice : choices_of(option)) position.words.push_back({choice, ""});
   }
-  position.options.insert(position.options.end(), global_options().begin(), global_options().end());
+  for (const Option& global : global_options()) {
+    if (std::ranges::count(options, global.name, &Option::name) == 0) position.options.push_back(global);
+  }
   position.options.push_back({.name = "--help", .help = "Print the help and exit."});
   if (command.empty()) position.options.push_back({.name = "--version", .help = "Print the version and exit."});
   return position;

@@ -1,9 +1,14 @@
 // firn replace-drive and firn add-drive.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "command.h"
+#include "commands/await_data.h"
 #include "commands/status.h"
+#include "firn/base/try.h"
 #include "json_fields.h"
+#include "peers.h"
 #include "request.h"
 #include "text.h"
 
@@ -20,27 +25,34 @@ constexpr Option kReplaceOptions[]{
      .min = 1,
      .max = UINT16_MAX},
     {"PATH", path, "", "The new directory on the server. Default: the drive's current directory."},
+    kWait,
+    kStallTimeout,
 };
 
 Result<boost::json::object> request_replace(const Arguments& arguments, const Environment& environment) {
   AdminClient::Parameters parameters;
   if (!arguments.text("PATH").empty()) parameters.emplace_back("path", server_path(arguments.text("PATH")));
-  return call(arguments, environment, "POST", fmt::format("drives/{}/take", arguments.number("DRIVE")),
-              std::move(parameters));
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const auto drive = arguments.number("DRIVE");
+  auto status = server.call("POST", fmt::format("drives/{}/take", drive), std::move(parameters));
+  if (status.code() == Errc::invalid_request) {
+    const std::string owner = describe_owner(server, drive);
+    if (!owner.empty()) return followed_by(status.error(), owner);
+  }
+  if (!status || !arguments.flag("--wait")) return status;
+  return await_data(server, arguments, {DataGoal::Kind::rebuilt, drive}, *std::move(status));
 }
 
 Report render_replace(const boost::json::object& status, const Arguments& arguments) {
   const auto drive = arguments.number("DRIVE");
-  std::string directory;
-  for (const auto& each : array_at(status, "drives")) {
-    if (number_at(each.as_object(), "drive") == drive) directory = text_at(each.as_object(), "path");
-  }
+  // After --wait the status may come from another node, which does not know the directory.
+  const std::string directory = text_at(find_row(status, "drives", "drive", drive), "path");
   const std::string unknown = text_at(status, "why_unknown");
   const std::string degraded = unknown.empty() ? std::to_string(number_at(status, "objects_below_full_redundancy"))
                                                : "unknown (" + unknown + ")";
-  std::string lines =
-      fmt::format("Drive {} is now {}. Objects below full redundancy: {}.\nRun 'firn status' to follow the repair.\n",
-                  drive, directory, degraded);
+  std::string lines = fmt::format(
+      "Drive {} is now {}. Objects below full redundancy: {}.\n{}\n", drive, directory.empty() ? "replaced" : directory,
+      degraded, arguments.flag("--wait") ? "Its shards are rebuilt." : "Run 'firn status' to follow the repair.");
   if (const auto unreadable = unreadable_summary(status); !unreadable.empty())
     lines += "Objects: " + unreadable + ".\n";
   if (!arguments.text("PATH").empty()) lines += "Replace the old directory in --drives before you restart firnd.\n";
@@ -48,17 +60,28 @@ Report render_replace(const boost::json::object& status, const Arguments& argume
 }
 
 constexpr Option kAddOptions[]{
-    {.name = "PATH", .kind = path, .help = "An empty directory on the server.", .required = true}};
+    {.name = "PATH", .kind = path, .help = "An empty directory on the server.", .required = true},
+    kWait,
+    kStallTimeout};
 
 Result<boost::json::object> request_add(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "POST", "drives", {{"path", server_path(arguments.text("PATH"))}});
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  auto status = server.call("POST", "drives", {{"path", server_path(arguments.text("PATH"))}});
+  if (!status || !arguments.flag("--wait")) return status;
+  // The new drive has the highest number of this node. The status has no path for the drives of other nodes.
+  std::uint64_t added = 0;
+  for (const auto& drive : array_at(*status, "drives")) {
+    if (!text_at(drive.as_object(), "path").empty()) added = std::max(added, number_at(drive.as_object(), "drive"));
+  }
+  return await_data(server, arguments, {DataGoal::Kind::balanced, added}, *std::move(status));
 }
 
 Report render_add(const boost::json::object& status, const Arguments& arguments) {
-  return {
-      fmt::format("Added {}. The cluster now has {}. Run 'firn status' to follow the rebalance.\n"
-                  "Add this directory to --drives before you restart firnd.\n",
-                  arguments.text("PATH"), format_count(array_at(status, "drives").size(), "drive"))};
+  return {fmt::format(
+      "Added {}. The cluster now has {}. {}\n"
+      "Add this directory to --drives before you restart firnd.\n",
+      arguments.text("PATH"), format_count(array_at(status, "drives").size(), "drive"),
+      arguments.flag("--wait") ? "The rebalance is finished." : "Run 'firn status' to follow the rebalance.")};
 }
 
 }  // namespace

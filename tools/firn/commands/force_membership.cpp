@@ -4,6 +4,7 @@
 #include "command.h"
 #include "firn/node/offline/force_membership.h"
 #include "json_fields.h"
+#include "progress.h"
 
 namespace firn::cli {
 namespace {
@@ -15,6 +16,9 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   const auto settings = offline_config(access_flags(arguments), environment);
   if (!settings) return settings.error();
   const bool force = arguments.flag("--accept-loss");
+  const Progress progress(
+      detect_terminal(arguments, environment), "Reading the metadata",
+      force ? "The change has stopped. Repeat the command before you start firnd." : "Nothing was changed.");
   const auto found = server::force_membership(settings->drives, force);
   if (!found) return found.error();
   boost::json::array groups, renamed;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <chrono>
-#include <cstdio>
 #include <string>
 #include <thread>
 #include <utility>
@@ -12,6 +11,8 @@
 #include "firn/base/try.h"
 #include "firn/tls/tls_files.h"
 #include "json_fields.h"
+#include "peers.h"
+#include "progress.h"
 #include "remote_credentials.h"
 #include "request.h"
 #include "text.h"
@@ -90,18 +91,39 @@ std::string progress_of(const object& status) {
   return "checking the buckets";
 }
 
-Result<object> await_end(const AdminClient& server, object status) {
+/// The source is listed while it is copied, so only the comparison has a total.
+Activity import_activity(const object& status) {
+  const auto buckets = array_at(status, "buckets");
+  for (std::size_t i = 0; i < buckets.size(); ++i) {
+    const object& bucket = buckets[i].as_object();
+    const std::string state = text_at(bucket, "state");
+    const std::string where = fmt::format("{} ({} of {})", text_at(bucket, "name"), i + 1, buckets.size());
+    if (state == "comparing") {
+      return {"Comparing " + where, number_at(bucket, "compared_versions"), number_at(bucket, "listed_versions"),
+              "versions"};
+    }
+    if (state != "copying") continue;
+    return {"Copying " + where, number_at(bucket, "copied_bytes"), 0, "bytes",
+            fmt::format("{} copied, {} failed", format_count(number_at(bucket, "copied_versions"), "version"),
+                        number_at(bucket, "failures"))};
+  }
+  return {"Checking the buckets"};
+}
+
+Result<object> await_end(const AdminClient& server, object status, std::string on_interrupt) {
+  Progress progress(server.terminal(), "Importing", std::move(on_interrupt));
   const std::string id = text_at(status, "id");
   auto shown_at = SteadyClock::now();
   for (auto pause = kPollMin; text_at(status, "state") == "running"; pause = std::min(pause + pause / 2, kPollMax)) {
     if (SteadyClock::now() - shown_at >= kProgressInterval) {
-      fmt::print(stderr, "{}\n", progress_of(status));
+      progress.log(progress_of(status));
       shown_at = SteadyClock::now();
     }
     std::this_thread::sleep_for(pause);
     auto next = server.call("GET", "imports", {});
-    if (!next) return client_error(Errc::io_error, next.error().message + ". Repeat the command to continue.");
+    if (!next) return followed_by(next.error(), "Repeat the command to continue.");
     status = *std::move(next);
+    progress.update(import_activity(status));
     if (text_at(status, "id") == id) continue;
     return client_error(Errc::io_error,
                         "the server has restarted, or --endpoint leads to several nodes. Repeat the command with the "
@@ -110,19 +132,30 @@ Result<object> await_end(const AdminClient& server, object status) {
   return status;
 }
 
+/// An import runs on the node that started it.
+Result<object> show_or_cancel(const AdminClient& server, bool cancels) {
+  TRY_LET(object status, server.call(cancels ? "DELETE" : "GET", "imports", {}));
+  const std::string state = text_at(status, "state");
+  if (state == "running") return cancels ? await_end(server, std::move(status), "The import is stopping.") : status;
+  if (!cancels && state != "none") return status;
+  const object elsewhere = find_job_elsewhere(server, "imports", "none");
+  if (cancels && text_at(elsewhere, "state") == "running") {
+    return client_error(Errc::not_found, "no import is running on this node. " + describe_elsewhere(elsewhere));
+  }
+  if (state == "none" && !elsewhere.empty()) status["other_node"] = elsewhere;
+  return status;
+}
+
 Result<object> request(const Arguments& arguments, const Environment& environment) {
   const bool shows = arguments.flag("--status"), cancels = arguments.flag("--cancel");
   const bool starts = !arguments.text("--url").empty();
   if (int{shows} + int{cancels} + int{starts} != 1) return usage("give exactly one of --url, --status and --cancel");
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  if (shows) return server.call("GET", "imports", {});
-  if (cancels) {
-    TRY_LET(object status, server.call("DELETE", "imports", {}));
-    return await_end(server, std::move(status));
-  }
+  if (!starts) return show_or_cancel(server, cancels);
   TRY_LET(const object body, start_body(arguments, environment));
   TRY_LET(object started, server.call("POST", "imports", {}, boost::json::serialize(body)));
-  TRY_LET(object status, await_end(server, std::move(started)));
+  TRY_LET(object status, await_end(server, std::move(started),
+                                   "The import continues on the server. To stop it, run: firn import --cancel"));
   if (text_at(status, "state") == "finished") return status;
   return client_error(Errc::io_error, text_at(status, "error"));
 }
@@ -152,7 +185,11 @@ std::string notes(const object& result) {
 
 Report render(const object& result, const Arguments& arguments) {
   const std::string state = text_at(result, "state");
-  if (state == "none") return {"No import has run on this node since it started.\n"};
+  if (state == "none") {
+    const object elsewhere = object_at(result, "other_node");
+    return {"No import has run on this node since it started.\n" +
+            (elsewhere.empty() ? "" : describe_elsewhere(elsewhere) + "\n")};
+  }
   Table table({"BUCKET", "STATE", "VERSIONS", "COPIED", "BYTES", "UPDATED", "REMOVED", "FAILED", "DIFFERENT"},
               {2, 3, 4, 5, 6, 7, 8});
   std::uint64_t failures = 0, differences = 0;

@@ -1,12 +1,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <future>
 #include <utility>
 #include <vector>
 
 #include "command.h"
 #include "json_fields.h"
+#include "peers.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -17,21 +18,13 @@ constexpr Option kOptions[]{{.name = "--local", .help = "Query only the node at 
 
 /// Queries all peers in parallel, and adds their jobs to `result`.
 void add_peers(const AdminClient& server, boost::json::object& result) {
-  const auto peers = array_at(result, "peers");
-  std::vector<std::future<Result<boost::json::object>>> responses;
-  for (const auto& peer : peers) {
-    responses.push_back(std::async(std::launch::async, [client = server.at(text_at(peer.as_object(), "address"))] {
-      return client.call("GET", "jobs", {});
-    }));
-  }
+  const Progress progress(server.terminal(), "Querying the other nodes", "Nothing was changed.");
   boost::json::array jobs = array_at(result, "jobs"), failed;
-  for (std::size_t i = 0; i < peers.size(); ++i) {
-    const auto response = responses[i].get();
-    if (response) {
-      for (auto& job : array_at(*response, "jobs")) jobs.push_back(std::move(job));
+  for (const PeerResponse& peer : ask_peers(server, result, "jobs")) {
+    if (peer.response) {
+      for (auto& job : array_at(*peer.response, "jobs")) jobs.push_back(std::move(job));
     } else {
-      failed.push_back(
-          boost::json::object{{"node", number_at(peers[i].as_object(), "node")}, {"error", response.error().message}});
+      failed.push_back(boost::json::object{{"node", peer.node}, {"error", peer.response.error().message}});
     }
   }
   result["jobs"] = std::move(jobs);

@@ -2,6 +2,7 @@
 
 #include "identity_commands.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -35,6 +36,8 @@ Report render_status(const object& result, const Arguments&) {
 }
 
 Result<object> request_rotate(const Arguments& arguments, const Environment& environment) {
+  const Progress progress(detect_terminal(arguments, environment), "Rewrapping the keys",
+                          "The rotation continues on the server. It is safe to repeat the command.");
   return call(arguments, environment, "POST", "kms/rotate",
               {{"from", arguments.text("--from")}, {"to", arguments.text("--to")}});
 }

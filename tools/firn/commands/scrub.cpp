@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <future>
+#include <map>
+#include <mutex>
 #include <utility>
 
 #include "command.h"
 #include "commands/status.h"
+#include "job_run.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -24,6 +28,38 @@ std::pair<std::uint64_t, bool> unreadable_rank(const boost::json::object& scrub)
 
 constexpr Option kOptions[]{
     {"--rate", Option::Kind::bytes, "BYTES", "Read limit per drive and second, such as 50MiB. Default: unlimited."},
+    kAttach,
+};
+
+/// Adds up the progress of the nodes. Threads: any.
+class ScrubProgress {
+ public:
+  explicit ScrubProgress(const Terminal& terminal) : progress_(terminal, "Scrubbing", continues_on_server("scrub")) {}
+
+  Result<boost::json::object> run(const AdminClient& server, std::uint64_t node, const JobRequest& job) {
+    auto result = run_job(server, job, [this, node](const auto& progress) { update(node, activity_of({}, progress)); });
+    std::uint64_t bytes = 0;
+    for (const auto& drive : array_at(result.value_or({}), "drives")) bytes += number_at(drive.as_object(), "bytes");
+    update(node, {.done = bytes, .total = bytes});
+    return result;
+  }
+
+ private:
+  void update(std::uint64_t node, Activity activity) {
+    const std::scoped_lock lock(mutex_);
+    nodes_[node] = std::move(activity);
+    Activity sum{.title = "Scrubbing"};
+    for (const auto& [number, each] : nodes_) {
+      sum.done += each.done;
+      sum.total += each.total;
+    }
+    if (sum.total > 0) sum.unit = "bytes";
+    progress_.update(std::move(sum));
+  }
+
+  Progress progress_;
+  std::mutex mutex_;
+  std::map<std::uint64_t, Activity> nodes_;
 };
 
 Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
@@ -31,11 +67,13 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   if (!server) return server.error();
   const auto status = server->call("GET", "status", {});
   if (!status) return status.error();
-  const AdminClient::Parameters parameters{{"bytes-per-second", std::to_string(arguments.number("--rate"))}};
+  const JobRequest job{
+      "scrub", {{"bytes-per-second", std::to_string(arguments.number("--rate"))}}, arguments.flag("--attach")};
+  ScrubProgress progress(server->terminal());
   auto nodes = nodes_to_scrub(*status);
-  if (nodes.empty()) return server->run_job("scrub", parameters);
+  if (nodes.empty()) return progress.run(*server, 0, job);
   scrub_each(nodes, [&](const NodeScrub& node) {
-    return (node.address.empty() ? *server : server->at(node.address)).run_job("scrub", parameters);
+    return progress.run(node.address.empty() ? *server : server->at(node.address), node.node, job);
   });
   return merge_scrubs(nodes);
 }

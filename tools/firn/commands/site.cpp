@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "command.h"
+#include "commands/await_data.h"
+#include "commands/await_sync.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
 #include "firn/tls/tls_files.h"
@@ -37,6 +39,8 @@ constexpr Option kAddOptions[]{
     kBandwidth,
     kSiteCa,
     {"--own-ca-file", Kind::existing_file, "FILE", "The PEM certificates that other sites trust for this one."},
+    kWait,
+    kStallTimeout,
 };
 constexpr Option kSetOptions[]{
     kName,
@@ -106,12 +110,17 @@ Result<object> request_add(const Arguments& arguments, const Environment& enviro
   body["own_url"] = arguments.text("--own-url");
   body["access_key"] = given.access_key;
   body["secret_key"] = given.secret_key;
-  return server.call("PUT", path, {}, boost::json::serialize(body));
+  TRY_LET(object added, server.call("PUT", path, {}, boost::json::serialize(body)));
+  if (!arguments.flag("--wait")) return added;
+  const auto synced = await_sync(server, arguments, arguments.text("NAME"), {});
+  if (!synced) return followed_by(synced.error(), "The site was added.");
+  return added;
 }
 
-Report render_add(const object& result, const Arguments&) {
-  return {describe_site(result) + fmt::format("This site is {}. To follow the first sync, run: firn site status\n",
-                                              text_at(result, "own_name"))};
+Report render_add(const object& result, const Arguments& arguments) {
+  const char* const next =
+      arguments.flag("--wait") ? "The first sync is finished." : "To follow the first sync, run: firn site status";
+  return {describe_site(result) + fmt::format("This site is {}. {}\n", text_at(result, "own_name"), next)};
 }
 
 Result<object> request_set(const Arguments& arguments, const Environment& environment) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <string>
 #include <thread>
 #include <utility>
@@ -11,6 +10,7 @@
 
 #include "commands/table.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -66,6 +66,9 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
   if (!server) return server.error();
   AdminClient::Parameters parameters{{"site", arguments.text("NAME")}, {"bucket", arguments.text("--bucket")}};
   if (arguments.flag("--now")) parameters.emplace_back("now", "true");
+  Progress progress(server->terminal(), "Switching over",
+                    "The switchover does not continue by itself, and writes may be paused. Repeat the command.");
+  Outage outage(*server);
   std::string line, state;
   bool handed_over = false;
   auto changed = Clock::now(), next_report = changed + 1s;
@@ -73,6 +76,7 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
     auto step = server->call("POST", "site/switchover", parameters);
     if (!step && state.empty()) return step;
     if (!step && step.error().message.starts_with("SiteConflict")) return unfinished(step.error().message, handed_over);
+    if (outage.gives_up(step)) return unfinished(step.error().message, handed_over);
     if (step) state = text_at(*step, "state");
     if (state == "done") return step;
     handed_over = handed_over || state == "handed_over";
@@ -83,8 +87,9 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
     if (!may_wait && Clock::now() - changed > (step && state == "syncing" ? kSyncWaitMax : kStallMax)) {
       return unfinished(line, handed_over);
     }
+    progress.update({.title = "Switching over", .detail = line});
     if (Clock::now() >= next_report) {
-      std::fputs((line + "\n").c_str(), stderr);
+      progress.log(line);
       next_report = Clock::now() + 5s;
     }
     std::this_thread::sleep_for(pause);

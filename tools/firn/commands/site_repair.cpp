@@ -3,6 +3,9 @@
 #include <string>
 
 #include "command.h"
+#include "commands/await_data.h"
+#include "commands/await_sync.h"
+#include "firn/base/try.h"
 #include "json_fields.h"
 #include "request.h"
 
@@ -15,6 +18,8 @@ constexpr Option kBucket{"--bucket", Option::Kind::text, "BUCKET", "A bucket tha
 constexpr Option kResyncOptions[]{
     kBucket,
     {"--refetch", Option::Kind::flag, "", "Transfer all bytes again. Use it when the replica's bytes are damaged."},
+    kWait,
+    kStallTimeout,
 };
 constexpr Option kSkipOptions[]{kBucket};
 constexpr Option kBlockOptions[]{
@@ -23,14 +28,20 @@ constexpr Option kBlockOptions[]{
 };
 
 Result<object> request_resync(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "POST", "site/resync",
-              {{"bucket", arguments.text("--bucket")}, {"refetch", arguments.flag("--refetch") ? "true" : "false"}});
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const std::string& bucket = arguments.text("--bucket");
+  auto started = server.call("POST", "site/resync",
+                             {{"bucket", bucket}, {"refetch", arguments.flag("--refetch") ? "true" : "false"}});
+  if (started && arguments.flag("--wait")) TRY(await_sync(server, arguments, {}, bucket));
+  return started;
 }
 
-Report render_resync(const object& result, const Arguments&) {
+Report render_resync(const object& result, const Arguments& arguments) {
   const std::string bucket = text_at(result, "bucket");
-  std::string text = fmt::format("Started a resync of bucket {} from site {}. To follow it, run: firn site status\n",
-                                 bucket, text_at(result, "source"));
+  const std::string subject = fmt::format("bucket {} from site {}", bucket, text_at(result, "source"));
+  std::string text = arguments.flag("--wait")
+                         ? fmt::format("Finished the resync of {}.\n", subject)
+                         : fmt::format("Started a resync of {}. To follow it, run: firn site status\n", subject);
   if (flag_at(result, "keeps_own_changes")) {
     text += fmt::format("Versions that only this site has will be kept in a bucket {}-returned-N.\n", bucket);
   }

@@ -11,6 +11,7 @@
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
+#include "watch.h"
 
 namespace firn::cli {
 namespace {
@@ -141,7 +142,7 @@ std::string identities_text(const object& status, std::string& notes) {
           fmt::format("Site {} keeps users, keys or policies of its own; delete them there to get the home's\n", site);
     }
     for (const auto& key : array_at(row, "blocked_keys")) {
-      notes += fmt::format("Site {} blocks the access key {}\n", site, std::string_view(key.as_string()));
+      notes += fmt::format("Site {} blocks the access key {}\n", site, printable(key.as_string()));
     }
   }
   return "\n" + table.text();
@@ -165,6 +166,7 @@ Report render_status(const object& status, const Arguments&) {
 extern const Command kSiteStatus{
     .name = "site status",
     .summary = "Show the sites, and the state and lag of each replica.",
+    .options = kWatchOptions,
     .request = request_status,
     .render = render_status,
     .details =

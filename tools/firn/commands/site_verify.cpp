@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <chrono>
-#include <cstdio>
 #include <set>
 #include <string>
 #include <thread>
@@ -10,6 +9,7 @@
 #include "command.h"
 #include "firn/base/try.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -53,7 +53,8 @@ Result<object> request_step(const AdminClient& server, const std::string& cursor
 }
 
 /// Runs all steps, and adds their results to `replica`. `error` is set unless the comparison reached its end.
-void verify_replica(const AdminClient& server, const Arguments& arguments, object& replica) {
+void verify_replica(const AdminClient& server, const Arguments& arguments, Progress& progress, const std::string& title,
+                    object& replica) {
   constexpr std::string_view kCounts[]{"versions", "settings", "hashed_bytes", "unhashed_versions"};
   for (const std::string_view name : kCounts) replica[name] = 0;
   replica["error"] = nullptr;
@@ -76,9 +77,11 @@ void verify_replica(const AdminClient& server, const Arguments& arguments, objec
       const std::string name = text_at(hole.as_object(), "version") + " " + text_at(hole.as_object(), "key");
       if (known_holes.insert(name).second) holes.push_back(hole);
     }
+    progress.update({title, number_at(replica, "versions"), 0, "versions", format_count(count, "difference")});
     if (std::chrono::steady_clock::now() - shown < kProgressInterval || arguments.flag("--json")) continue;
     shown = std::chrono::steady_clock::now();
-    fmt::print(stderr, "{}: {} so far, {}\n", title_of(replica), counts_of(replica), format_count(count, "difference"));
+    progress.log(
+        fmt::format("{}: {} so far, {}", title_of(replica), counts_of(replica), format_count(count, "difference")));
   }
   replica.erase("cursor");
   replica["difference_count"] = count;
@@ -93,9 +96,11 @@ Result<object> request(const Arguments& arguments, const Environment& environmen
   std::uint64_t differences = 0;
   bool complete = array_at(result, "problems").empty();
   boost::json::array replicas = array_at(result, "replicas");
-  for (auto& each : replicas) {
-    object& replica = each.as_object();
-    verify_replica(server, arguments, replica);
+  Progress progress(server.terminal(), "Verifying", "The verification has stopped. It changed nothing.");
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    object& replica = replicas[i].as_object();
+    const std::string title = fmt::format("Verifying {} ({} of {})", title_of(replica), i + 1, replicas.size());
+    verify_replica(server, arguments, progress, title, replica);
     differences += number_at(replica, "difference_count");
     complete = complete && replica["error"].is_null();
   }

@@ -10,6 +10,7 @@
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
+#include "watch.h"
 
 namespace firn::cli {
 namespace {
@@ -305,6 +306,7 @@ std::string unreadable_summary(const boost::json::object& counts) {
 
 extern const Command kStatus{.name = "status",
                              .summary = "Show nodes, drives, capacity, degraded objects and repair progress.",
+                             .options = kWatchOptions,
                              .request = request,
                              .render = render};
 

@@ -1,14 +1,14 @@
 // The commands that run a maintenance job and wait for it.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <thread>
 
 #include "commands/table.h"
+#include "job_run.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -20,37 +20,20 @@ using Json = boost::json::object;
 using Clock = std::chrono::steady_clock;
 using enum Option::Kind;
 
-/// The job outlives a restart of the server or an election, so the wait does too.
-constexpr auto kOutageMax = 60s;
-
-/// Writes to standard error: one line that is updated on a terminal, and otherwise a line now and then.
-class ProgressLine {
- public:
-  ProgressLine() = default;
-  ProgressLine(const ProgressLine&) = delete;
-  ProgressLine& operator=(const ProgressLine&) = delete;
-  ~ProgressLine() {
-    if (terminal_ && !shown_.empty()) std::fputs("\r\033[K", stderr);
-  }
-
-  void show(const std::string& line) {
-    if (line == shown_ || Clock::now() < next_) return;
-    shown_ = line;
-    std::fputs((terminal_ ? "\r\033[K" + line : line + "\n").c_str(), stderr);
-    if (!terminal_) next_ = Clock::now() + 5s;
-  }
-
- private:
-  const bool terminal_ = isatty(STDERR_FILENO) == 1;
-  std::string shown_;
-  Clock::time_point next_ = Clock::now() + 1s;
-};
+constexpr auto kLogInterval = 5s;
 
 std::string describe_state(const Json& state) {
   if (text_at(state, "state") != "running") return "Waiting for another job to finish";
   const std::string progress = format_progress(state);
   const std::uint64_t node = number_at(state, "node");
   return "Running" + (node == 0 ? "" : fmt::format(" on node {}", node)) + (progress.empty() ? "" : ": " + progress);
+}
+
+Activity table_activity(const std::string& job, const Json& state) {
+  if (text_at(state, "state") != "running") return {describe_state(state)};
+  const std::uint64_t node = number_at(state, "node");
+  return activity_of("Running " + job + (node == 0 ? "" : fmt::format(" on node {}", node)),
+                     object_at(state, "progress"));
 }
 
 Result<Json> run_table_job(const Arguments& arguments, const Environment& environment, const std::string& job,
@@ -63,17 +46,24 @@ Result<Json> run_table_job(const Arguments& arguments, const Environment& enviro
   if (!accepted) return accepted.error();
   const std::string path = "tables/requests/" + text_at(*accepted, "request");
 
-  ProgressLine progress;
-  auto last_response = Clock::now();
+  Progress progress(server->terminal(), "Starting " + job,
+                    "The job continues on the server. To follow it, run: firn table show " + arguments.text("TABLE"));
+  Outage outage(*server);  // The job outlives a restart of the server or an election.
+  std::string logged;
+  auto next_log = Clock::now() + 1s;
   for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 500ms)) {
     std::this_thread::sleep_for(pause);
     const auto state = server->call("GET", path, {});
     if (state && state->contains("result")) return state->at("result").as_object();
-    if (state) last_response = Clock::now();
-    progress.show(state ? describe_state(*state) : "Waiting for the server");
-    if (!state && Clock::now() - last_response > kOutageMax) {
+    if (outage.gives_up(state)) {
       return client_error(Errc::io_error, state.error().message + "; the job may continue: see firn table show");
     }
+    if (state) progress.update(table_activity(job, *state));
+    const std::string line = state ? describe_state(*state) : "Waiting for the server";
+    if (line == logged || Clock::now() < next_log) continue;
+    progress.log(line);
+    logged = line;
+    next_log = Clock::now() + kLogInterval;
   }
 }
 

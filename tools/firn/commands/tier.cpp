@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <chrono>
-#include <cstdio>
 #include <string>
 #include <thread>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "firn/base/try.h"
 #include "firn/tls/tls_files.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "remote_credentials.h"
 #include "request.h"
 #include "text.h"
@@ -134,10 +134,17 @@ Result<object> request_recover(const Arguments& arguments, const Environment& en
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::string path = tier + "/recovery";
   TRY_LET(object status, server.call("POST", path, {}));
+  Progress progress(server.terminal(), "Recovering", "The recovery continues on the server.");
+  Outage outage(server);
   for (auto pause = kPollMin; flag_at(status, "running"); pause = std::min(2 * pause, kPollMax)) {
-    if (pause == kPollMax) fmt::print(stderr, "{}\n", progress_of(status));
+    if (pause == kPollMax) progress.log(progress_of(status));
     std::this_thread::sleep_for(pause);
-    TRY_LET(status, server.call("GET", path, {}));
+    auto next = server.call("GET", path, {});
+    if (outage.gives_up(next)) return followed_by(next.error(), "The recovery may continue on the server.");
+    if (!next) continue;
+    status = *std::move(next);
+    progress.update({"Recovering", number_at(status, "objects_read"), 0, "tier objects",
+                     format_count(number_at(status, "versions_repointed"), "version") + " repointed"});
   }
   return status;
 }

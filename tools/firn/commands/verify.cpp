@@ -2,7 +2,10 @@
 #include <fmt/format.h>
 
 #include "command.h"
+#include "firn/base/try.h"
+#include "job_run.h"
 #include "json_fields.h"
+#include "progress.h"
 #include "request.h"
 #include "text.h"
 
@@ -39,8 +42,19 @@ Report with_verdict(const std::string& text, const boost::json::object& result) 
   return {text + format_count(problems, "problem") + " found.\n", ExitCode::damage_found};
 }
 
+constexpr Option kOptions[]{kAttach};
+
+Result<boost::json::object> run_check(const Arguments& arguments, const Environment& environment,
+                                      const std::string& name, const std::string& verb) {
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  Progress progress(server.terminal(), verb, continues_on_server(name));
+  return run_job(server, {.name = name, .attach = arguments.flag("--attach")}, [&](const boost::json::object& now) {
+    progress.update(activity_of(text_at(now, "phase") == "metadata" ? verb + " the metadata" : verb, now));
+  });
+}
+
 Result<boost::json::object> request_verify(const Arguments& arguments, const Environment& environment) {
-  return run_job(arguments, environment, "verify");
+  return run_check(arguments, environment, "verify", "Verifying");
 }
 
 Report render_verify(const boost::json::object& verify, const Arguments&) {
@@ -64,7 +78,7 @@ Report render_verify(const boost::json::object& verify, const Arguments&) {
 }
 
 Result<boost::json::object> request_fsck(const Arguments& arguments, const Environment& environment) {
-  return run_job(arguments, environment, "fsck");
+  return run_check(arguments, environment, "fsck", "Comparing");
 }
 
 Report render_fsck(const boost::json::object& fsck, const Arguments&) {
@@ -93,6 +107,7 @@ Report render_fsck(const boost::json::object& fsck, const Arguments&) {
 extern const Command kVerify{
     .name = "verify",
     .summary = "Check the metadata, and check all object data against its parity.",
+    .options = kOptions,
     .request = request_verify,
     .render = render_verify,
     .details =
@@ -102,6 +117,7 @@ extern const Command kVerify{
 extern const Command kFsck{
     .name = "fsck",
     .summary = "Find missing and orphaned shards by comparing the metadata with the drives.",
+    .options = kOptions,
     .request = request_fsck,
     .render = render_fsck,
     .details =

@@ -1,0 +1,204 @@
+#include "commands/await_data.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "commands/status.h"
+#include "json_fields.h"
+#include "progress.h"
+#include "text.h"
+
+namespace firn::cli {
+namespace {
+
+using namespace std::chrono_literals;
+using boost::json::object;
+using Clock = std::chrono::steady_clock;
+using Kind = DataGoal::Kind;
+using Phase = DataState::Phase;
+
+constexpr auto kPollMin = 100ms;
+/// A status counts the repair queue, which is not free.
+constexpr auto kPollMax = 2000ms;
+constexpr auto kStallDefault = 300s;
+
+std::string subject_of(const DataGoal& goal) {
+  return fmt::format("{} {}", goal.kind == Kind::drained_node ? "node" : "drive", goal.number);
+}
+
+std::string work_of(const DataGoal& goal) {
+  if (goal.kind == Kind::balanced) return "rebalance";
+  return (goal.kind == Kind::rebuilt ? "rebuild of " : "drain of ") + subject_of(goal);
+}
+
+std::string drives_out(const object& status) {
+  boost::json::array out;
+  for (const auto& drive : array_at(status, "drives")) {
+    if (text_at(drive.as_object(), "state") != "in") out.emplace_back(number_at(drive.as_object(), "drive"));
+  }
+  return format_numbers(out);
+}
+
+DataState judge_repair(const object& status, std::uint64_t left) {
+  if (const std::string why = text_at(status, "why_unknown"); !why.empty()) return {Phase::repairing, 0, why};
+  const object repair = object_at(status, "repair");
+  if (left == 0) return {Phase::reached};
+  const std::string owed = format_count(number_at(repair, "extents_owed"), "extent") + " with missing shards";
+  if (text_at(repair, "state") == "stuck") {
+    return {Phase::impossible, left, owed + " cannot be rebuilt; run 'firn verify' to list the objects"};
+  }
+  return {Phase::repairing, left, owed + " (repair: " + text_at(repair, "state") + ")"};
+}
+
+DataState judge_drain(const DataGoal& goal, const object& status) {
+  std::uint64_t slots = 0;
+  bool is_present = false;
+  for (const auto& each : array_at(status, "drives")) {
+    const object& drive = each.as_object();
+    if (number_at(drive, goal.kind == Kind::drained_node ? "node" : "drive") != goal.number) continue;
+    if (!flag_at(drive, "leaving")) return {Phase::cancelled, 0, "it was cancelled with --undo"};
+    is_present = true;
+    slots += number_at(drive, "places");
+  }
+  if (!is_present) return {Phase::reached};  // It has been retired.
+  if (slots > 0) return {Phase::moving, slots, format_count(slots, "shard slot") + " left to move"};
+  return judge_repair(status, number_at(object_at(status, "repair"), "extents_owed"));
+}
+
+/// Asks one node until it fails, and then the next.
+class StatusSource {
+ public:
+  StatusSource(const AdminClient& server, const object& first)
+      : cluster_(text_at(first, "cluster")), nodes_{server}, outage_(server) {
+    for (const auto& each : array_at(first, "nodes")) {
+      const object& node = each.as_object();
+      if (text_at(node, "state") == "reached") nodes_.push_back(server.at(text_at(node, "address")));
+    }
+  }
+
+  /// Empty during an outage.
+  Result<object> poll() {
+    auto status = nodes_[current_].call("GET", "status", {});
+    // An address of the cluster's own network may lead elsewhere from here.
+    if (current_ != 0 &&
+        (status.code() == Errc::access_denied || (status && text_at(*status, "cluster") != cluster_))) {
+      status = client_error(Errc::io_error, nodes_[current_].url() + " is not a node of this cluster");
+    }
+    if (outage_.gives_up(status) || status) return status;
+    current_ = (current_ + 1) % nodes_.size();
+    return object();
+  }
+
+ private:
+  const std::string cluster_;
+  std::vector<AdminClient> nodes_;
+  std::size_t current_ = 0;
+  Outage outage_;
+};
+
+/// One slot can take hours, so bytes that are being copied count as progress too.
+bool is_copying(const object& status, Phase phase) {
+  const object growth = object_at(status, "growth");
+  return number_at(growth, "repair_bytes_per_second") > 0 ||
+         (phase == Phase::moving && number_at(growth, "bytes_per_second") > 0);
+}
+
+std::chrono::seconds stall_limit(const Arguments& arguments, const object& status) {
+  if (const auto given = arguments.number("--stall-timeout"); given != 0) return std::chrono::seconds(given);
+  if (drives_out(status).empty()) return kStallDefault;
+  return kStallDefault + std::chrono::seconds(number_at(object_at(status, "growth"), "gives_up_after_seconds"));
+}
+
+Error stalled(const DataGoal& goal, const DataState& state, const object& status, std::chrono::seconds limit) {
+  std::string text = fmt::format("the {} has made no progress for {}: {}", work_of(goal),
+                                 format_duration(static_cast<std::uint64_t>(limit.count())), state.reason);
+  if (const std::string out = drives_out(status); !out.empty()) text += ". Drives that are out: " + out;
+  if (state.phase == Phase::moving) text += ". Rebalance: " + rebalance_summary(status);
+  return client_error(Errc::io_error, text + ". It is not cancelled; run 'firn status' to follow it.");
+}
+
+Activity activity_of(const DataGoal& goal, const DataState& state, std::uint64_t total, const object& status) {
+  const std::string out = drives_out(status);
+  const std::string waits = out.empty() ? "" : "drives out: " + out;
+  if (state.phase != Phase::moving) {
+    // The server counts only the head of a long queue.
+    const bool is_counted = !flag_at(object_at(status, "repair"), "more_are_owed");
+    if (!is_counted) return {.title = "Repairing", .detail = fmt::format("more than {} left", state.left)};
+    return {"Repairing", total - state.left, total, goal.kind == Kind::rebuilt ? "shards" : "extents", waits};
+  }
+  const object growth = object_at(status, "growth");
+  const std::string pace = fmt::format("{}/s, about {} left", format_bytes(number_at(growth, "bytes_per_second")),
+                                       format_duration(number_at(growth, "seconds_left")));
+  return {goal.kind == Kind::balanced ? "Rebalancing" : "Draining " + subject_of(goal),
+          total - state.left,
+          total,
+          "slots",
+          growth.contains("seconds_left") ? pace : waits,
+          false};
+}
+
+}  // namespace
+
+DataState judge(const DataGoal& goal, const object& status) {
+  if (goal.kind == Kind::drained_drive || goal.kind == Kind::drained_node) return judge_drain(goal, status);
+  const object drive = find_row(status, "drives", "drive", goal.number);
+  if (drive.empty()) return {Phase::cancelled, 0, subject_of(goal) + " was retired"};
+  const Phase phase = goal.kind == Kind::balanced ? Phase::moving : Phase::repairing;
+  if (text_at(drive, "state") != "in") return {phase, 0, subject_of(goal) + " is not in"};
+  if (goal.kind == Kind::rebuilt) {
+    const bool more = flag_at(object_at(status, "repair"), "more_are_owed");
+    return judge_repair(status, std::max<std::uint64_t>(number_at(drive, "missing_shards"), more ? 1 : 0));
+  }
+  const object growth = object_at(status, "growth");
+  const std::uint64_t slots = number_at(growth, "moving") + number_at(growth, "waiting");
+  if (slots > 0) return {phase, slots, format_count(slots, "shard slot") + " left to move"};
+  // No move is planned while a drive is out.
+  if (!drives_out(status).empty()) return {phase, 0, "no move starts while a drive is out"};
+  return {Phase::reached};
+}
+
+Result<object> await_data(const AdminClient& server, const Arguments& arguments, const DataGoal& goal, object status) {
+  Progress progress(
+      server.terminal(), "Waiting for the " + work_of(goal),
+      fmt::format("The {} continues on the server. To follow it, run: firn status --watch", work_of(goal)));
+  StatusSource source(server, status);
+  const std::uint64_t first_version = number_at(status, "map_version");
+  DataState before = judge(goal, status);
+  std::uint64_t total = before.left;
+  auto advanced = Clock::now();
+  for (auto pause = kPollMin;; pause = std::min(pause * 3 / 2, kPollMax)) {
+    std::this_thread::sleep_for(pause);
+    auto next = source.poll();
+    if (!next) return followed_by(next.error(), "The " + work_of(goal) + " continues if the cluster is running.");
+    // Another node may not have the newest map yet.
+    const bool is_fresh = !next->empty() && number_at(*next, "map_version") >= number_at(status, "map_version");
+    const bool has_repaired = is_fresh && number_at(object_at(*next, "repair"), "extents_repaired") >
+                                              number_at(object_at(status, "repair"), "extents_repaired");
+    if (is_fresh) status = *std::move(next);
+    const DataState state = judge(goal, status);
+    // The parts of a status are read one after another, so only two in a row are conclusive.
+    if (is_fresh && state.phase == before.phase) {
+      if (state.phase == Phase::reached) return status;
+      const bool is_cancelled = state.phase == Phase::cancelled && number_at(status, "map_version") > first_version;
+      if (is_cancelled || state.phase == Phase::impossible) {
+        return client_error(Errc::io_error, fmt::format("the {} did not finish: {}", work_of(goal), state.reason));
+      }
+    }
+    total = state.phase == before.phase ? std::max(total, state.left) : state.left;
+    const bool has_shrunk = state.phase != before.phase || state.left < before.left;
+    if (has_shrunk || has_repaired || (is_fresh && is_copying(status, state.phase))) advanced = Clock::now();
+    if (const auto limit = stall_limit(arguments, status); Clock::now() - advanced > limit) {
+      return stalled(goal, state, status, limit);
+    }
+    if (state.phase == Phase::reached) pause = kPollMin;
+    if (is_fresh && state.phase != Phase::reached) progress.update(activity_of(goal, state, total, status));
+    before = state;
+  }
+}
+
+}  // namespace firn::cli

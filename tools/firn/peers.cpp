@@ -1,0 +1,56 @@
+#include "peers.h"
+
+#include <fmt/format.h>
+
+#include <future>
+#include <utility>
+
+#include "json_fields.h"
+
+namespace firn::cli {
+
+using boost::json::object;
+
+std::vector<PeerResponse> ask_peers(const AdminClient& server, const object& jobs, const std::string& path) {
+  std::vector<std::future<PeerResponse>> pending;
+  for (const auto& each : array_at(jobs, "peers")) {
+    const object& peer = each.as_object();
+    pending.push_back(std::async(std::launch::async,
+                                 [node = number_at(peer, "node"), client = server.at(text_at(peer, "address")), &path] {
+                                   return PeerResponse{node, client.url(), client.call("GET", path, {})};
+                                 }));
+  }
+  std::vector<PeerResponse> responses;
+  responses.reserve(pending.size());
+  for (auto& each : pending) responses.push_back(each.get());
+  return responses;
+}
+
+object find_job_elsewhere(const AdminClient& server, const std::string& path, const std::string& absent) {
+  const auto jobs = server.call("GET", "jobs", {});
+  object found;
+  if (!jobs) return found;
+  for (const PeerResponse& peer : ask_peers(server, *jobs, path)) {
+    const std::string state = peer.response ? text_at(*peer.response, "state") : absent;
+    if (state == absent || text_at(found, "state") == "running") continue;
+    found = {{"node", peer.node}, {"endpoint", peer.url}, {"state", state}};
+  }
+  return found;
+}
+
+std::string describe_elsewhere(const object& found) {
+  return fmt::format("Node {} {} one: repeat the command with --endpoint {}", number_at(found, "node"),
+                     text_at(found, "state") == "running" ? "is running" : "has run", text_at(found, "endpoint"));
+}
+
+std::string describe_owner(const AdminClient& server, std::uint64_t drive) {
+  const auto status = server.call("GET", "status", {});
+  if (!status) return {};
+  const std::uint64_t owner = number_at(find_row(*status, "drives", "drive", drive), "node");
+  const object node = find_row(*status, "nodes", "node", owner);
+  if (node.empty() || text_at(node, "state") == "here") return {};
+  return fmt::format("Drive {} belongs to node {}: repeat the command with --endpoint {}", drive, owner,
+                     server.at(text_at(node, "address")).url());
+}
+
+}  // namespace firn::cli
