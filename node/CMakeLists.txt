@@ -77,3 +77,4 @@ firn_library(node
        placement jobs maintenance cluster
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
+set_source_files_properties(peers.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

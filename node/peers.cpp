@@ -1,5 +1,6 @@
 #include "peers.h"
 
+#include <chrono>
 #include <utility>
 
 #include "firn/base/log.h"
@@ -8,6 +9,11 @@
 #include "firn/placement/map_lookup.h"
 
 namespace firn::server {
+namespace {
+
+const auto kProcessStart = std::chrono::steady_clock::now();
+
+}  // namespace
 
 Result<> Peers::share_drives() {
   Cluster& cluster = *node_.cluster;
@@ -39,6 +45,8 @@ void Peers::peer_changed(const volume::PeerStatus& peer) {
 
 void Peers::describe(Hello& heartbeat) const {
   auto* const store = store_.load();
+  heartbeat.version = FIRN_VERSION;
+  heartbeat.uptime_seconds = (std::chrono::steady_clock::now() - kProcessStart) / std::chrono::seconds(1);
   heartbeat.serving = store != nullptr;
   heartbeat.leaving = leaving_.load();
   heartbeat.closing = node_.state.departing();

@@ -36,6 +36,7 @@ json::object tier_json(const tiers::Tier& tier) {
           {"region", settings.region},
           {"storage_class", settings.storage_class},
           {"timeout_seconds", settings.timeout_seconds},
+          {"custom_ca", !settings.ca_pem.empty()},
           {"upload_checksum", tier.record.checksum == tiers::UploadChecksum::crc32c ? "CRC32C" : "MD5"},
           {"added_unix_ms", tier.record.added_ms}};
 }

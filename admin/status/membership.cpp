@@ -7,8 +7,18 @@
 #include "status/drives.h"
 
 namespace firn::server {
+namespace {
 
-boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map) {
+void add_process(boost::json::value& node, const Hello& heartbeat) {
+  if (heartbeat.version.empty()) return;
+  node.as_object()["version"] = heartbeat.version;
+  node.as_object()["uptime_seconds"] = heartbeat.uptime_seconds;
+}
+
+}  // namespace
+
+boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map,
+                                const std::map<NodeId, Result<Hello>>& heartbeats) {
   const auto peers = cluster.peers();
   const auto members = metadata.members();
   const auto clocks = cluster.clocks().ahead();
@@ -36,6 +46,9 @@ boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata
                                         {"leads", metadata.leader() == id},
                                         {"drives", drives},
                                         {"drives_in", in}});
+    if (id == cluster.own()) add_process(nodes.back(), cluster.hello(id));
+    const auto heartbeat = heartbeats.find(id);
+    if (heartbeat != heartbeats.end() && heartbeat->second) add_process(nodes.back(), *heartbeat->second);
     const auto clock = clocks.find(id);
     if (clock != clocks.end()) nodes.back().as_object()["clock_ahead_seconds"] = clock->second.count();
   }

@@ -2,7 +2,9 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <map>
 
+#include "firn/cluster/membership/hello.h"
 #include "firn/metadata/node.h"
 #include "firn/volume/cluster_map.h"
 
@@ -12,7 +14,8 @@ namespace firn::server {
 
 class Cluster;
 
-boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map);
+boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map,
+                                const std::map<NodeId, Result<Hello>>& heartbeats);
 boost::json::object metadata_status(const metadata::Node::Status& status);
 boost::json::array groups_status(metadata::Node& node);
 

@@ -60,7 +60,8 @@ Room room_now(const metadata::MapRecord& map, const boost::json::array& drives) 
 
 }  // namespace
 
-Task<boost::json::object> rebalance_status(Node& node, boost::json::array& drives) {
+boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<Hello>>& heartbeats,
+                                     boost::json::array& drives) {
   const metadata::MapRecord map = node.services().keeper.current();
   const auto progress = growth_progress(map);
   for (auto& each : drives) {
@@ -76,7 +77,6 @@ Task<boost::json::object> rebalance_status(Node& node, boost::json::array& drive
   std::uint64_t repair_rate = node.jobs().repair().progress().bytes_per_second;
   std::map<NodeId, std::string> told{{cluster.own(), cluster.zone()}};
   std::uint64_t failing = 0;
-  const auto heartbeats = co_await cluster.ask_all();
   for (const auto& [peer, answer] : heartbeats) {
     if (!answer) continue;
     failing += answer->repairs_failing;
@@ -107,7 +107,7 @@ Task<boost::json::object> rebalance_status(Node& node, boost::json::array& drive
                              {"bytes_per_second", rate},
                              {"repair_bytes_per_second", repair_rate}};
   if (rate > 0) status["seconds_left"] = bytes / rate;
-  co_return status;
+  return status;
 }
 
 }  // namespace firn::server

@@ -2,8 +2,10 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <map>
 
 #include "firn/base/result.h"
+#include "firn/cluster/membership/hello.h"
 
 namespace firn::server {
 
@@ -11,6 +13,7 @@ class Node;
 
 /// The `growth` field of a cluster's status: capacity, zones and rebalance progress. Also adds `leaving` and `places`
 /// to each of `drives`. On io thread 0.
-Task<boost::json::object> rebalance_status(Node& node, boost::json::array& drives);
+boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<Hello>>& heartbeats,
+                                     boost::json::array& drives);
 
 }  // namespace firn::server

@@ -1,6 +1,7 @@
 #include "status/status.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "firn/config/config.h"
@@ -32,8 +33,10 @@ Task<boost::json::object> node_status(Node& node) {
   const auto counted = co_await count_shortfall(services);
   CO_TRY_LET(auto drives, co_await drives_status(services));
   std::optional<boost::json::object> growth;
+  std::map<NodeId, Result<Hello>> heartbeats;
   if (node.cluster() != nullptr) {
-    CO_TRY_LET(growth, co_await rebalance_status(node, drives));
+    heartbeats = co_await node.cluster()->ask_all();
+    growth = rebalance_status(node, heartbeats, drives);
   }
   if (counted) add_missing_shards(drives, counted->owed);
   const bool room = has_room(*map, full_drives(drives));
@@ -57,7 +60,7 @@ Task<boost::json::object> node_status(Node& node) {
   }
   if (growth) {
     status["growth"] = *std::move(growth);
-    status["nodes"] = nodes_status(*node.cluster(), services.metadata_node, *map);
+    status["nodes"] = nodes_status(*node.cluster(), services.metadata_node, *map, heartbeats);
     status["metadata_groups"] = groups_status(services.metadata_node);
   }
   total_failing_repairs(status, counted);

@@ -132,6 +132,8 @@ void read_later(Fields& fields, Hello& hello) {
   if (fields.has(kRoot)) hello.root_digest = static_cast<std::uint16_t>(fields.number(kRoot, UINT16_MAX));
   if (fields.has("history")) hello.history = fields.number("history", UINT64_MAX);
   if (fields.has("unix_ms")) hello.unix_ms = fields.number("unix_ms", INT64_MAX);
+  if (fields.has("version")) hello.version = fields.text("version");
+  if (fields.has("uptime_seconds")) hello.uptime_seconds = fields.number("uptime_seconds", INT64_MAX);
   read_reads_since(fields, hello);
   if (!fields.has(kGroups)) return;
   hello.metadata_groups = static_cast<std::uint16_t>(fields.number(kGroups, UINT16_MAX));
@@ -201,7 +203,9 @@ std::string encode(const Hello& hello) {
                       {"moving_bytes_per_second", hello.moving_bytes_per_second},
                       {"root_digest", hello.root_digest},
                       {"history", hello.history},
-                      {"unix_ms", hello.unix_ms}};
+                      {"unix_ms", hello.unix_ms},
+                      {"version", hello.version},
+                      {"uptime_seconds", hello.uptime_seconds}};
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
   if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
   if (hello.metadata_groups > 1) {

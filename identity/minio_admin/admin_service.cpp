@@ -52,6 +52,12 @@ ServiceResponse format_error(const gateway::ServiceError& error) {
   }
 }
 
+std::string lines_of(const json::array& rows) {
+  std::string text;
+  for (const json::value& row : rows) text += json::serialize(row) + "\n";
+  return text;
+}
+
 Task<std::string> unseal_now(std::string password, std::string sealed) {
   CO_TRY_LET(const BodyKey key, derive_body_key(password, sealed));
   co_return open_body(key, sealed);
@@ -98,6 +104,7 @@ class AdminService final : public gateway::Service {
   Result<ServiceRoute> route(const ServiceRequest& request) const override {
     // Version 4 has the same formats on the routes that are served.
     const std::string_view path = request.path;
+    if (path.starts_with("/v1/")) return unserved(path.substr(4));  // The version of the KMS API.
     const bool versioned = path.starts_with("/v3/") || path.starts_with("/v4/");
     TRY_LET(const std::size_t index, find_route(request.method, versioned ? path.substr(4) : ""));
     const Route& row = route_at(index);
@@ -121,8 +128,12 @@ class AdminService final : public gateway::Service {
  private:
   Task<json::value> execute(const Route& route, const ServiceRequest& request) {
     Call call{request};
-    CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await backend_.directory.current());
-    bool own = is_own(route, call, *snapshot);
+    // Reading the directory needs a metadata leader, and `mc admin info` must work without one.
+    identity::SnapshotPtr snapshot;
+    if (route.run == nullptr) {
+      CO_TRY_LET(snapshot, co_await backend_.directory.current());
+    }
+    bool own = snapshot && is_own(route, call, *snapshot);
     CO_TRY(co_await authorize(route, call, own, false));
     if (route.edit != nullptr) {
       if (auto allowed = identity::check_may_edit(call.caller()); !allowed) co_return explained(allowed.error());
@@ -133,8 +144,11 @@ class AdminService final : public gateway::Service {
       CO_TRY_LET(const std::string plain, co_await unseal(request));
       CO_TRY_LET(call.body, parse_object(plain));
       // The body may name another user, or a lifetime.
-      own = is_own(route, call, *snapshot);
+      own = snapshot && is_own(route, call, *snapshot);
       CO_TRY(co_await authorize(route, call, own, true));
+    } else if (route.body == Route::Body::sealed_list) {
+      CO_TRY_LET(const std::string plain, co_await unseal(request));
+      CO_TRY_LET(call.list, parse_list(plain));
     }
     if (route.read != nullptr) co_return route.read(call, *snapshot);
     if (route.run != nullptr) co_return co_await route.run(call, backend_);
@@ -165,7 +179,7 @@ class AdminService final : public gateway::Service {
   Task<ServiceResponse> respond(const Route& route, const ServiceRequest& request, const json::value& reply) const {
     ServiceResponse response{.status = route.status};
     if (reply.is_null()) co_return response;
-    response.body = json::serialize(reply);
+    response.body = route.sends_lines ? lines_of(reply.as_array()) : json::serialize(reply);
     response.headers = {{"Content-Type", route.seals_response ? "application/octet-stream" : "application/json"}};
     if (route.seals_response) {
       std::function<Result<std::string>()> seal = [&] { return seal_body(request.secret_key, response.body); };
@@ -181,13 +195,17 @@ class AdminService final : public gateway::Service {
 
 }  // namespace
 
-std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store,
-                                               Runtime& runtime) {
-  return std::make_unique<AdminService>(Backend{directory, store, runtime});
+std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store, Runtime& runtime,
+                                               gateway::AdminHandler& admin) {
+  return std::make_unique<AdminService>(Backend{directory, store, runtime, admin});
 }
 
 gateway::Mount mount_of(gateway::Service& service) {
   return {.prefix = "/minio/admin", .service = &service, .error_format = format_error};
+}
+
+gateway::Mount kms_mount_of(gateway::Service& service) {
+  return {.prefix = "/minio/kms", .service = &service, .error_format = format_error};
 }
 
 }  // namespace firn::minio_admin

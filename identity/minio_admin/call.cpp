@@ -30,6 +30,15 @@ Error wrong_type(std::string_view name, std::string_view type) {
   return invalid("\"" + std::string(name) + "\" must be " + std::string(type) + ".");
 }
 
+/// Null if `text` is not JSON.
+Result<json::value> parse_value(std::string_view text) {
+  if (std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }) > kJsonValuesMax) {
+    return invalid("The JSON has too many values.");
+  }
+  boost::system::error_code failure;
+  return json::parse(text, failure);  // At most 32 levels deep.
+}
+
 /// Drops fractions of a second.
 std::optional<UnixMs> parse_time(const std::string& text) {
   std::tm fields{};
@@ -70,13 +79,15 @@ const Failure* failure_of(const Error& error) {
 Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 
 Result<json::object> parse_object(std::string_view text) {
-  if (std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }) > kJsonValuesMax) {
-    return invalid("The JSON has too many values.");
-  }
-  boost::system::error_code failure;
-  json::value value = json::parse(text, failure);  // At most 32 levels deep.
-  if (failure || !value.is_object()) return invalid("Expected a JSON object.");
+  TRY_LET(json::value value, parse_value(text));
+  if (!value.is_object()) return invalid("Expected a JSON object.");
   return std::move(value.get_object());
+}
+
+Result<json::array> parse_list(std::string_view text) {
+  TRY_LET(json::value value, parse_value(text));
+  if (!value.is_array()) return invalid("Expected a JSON array.");
+  return std::move(value.get_array());
 }
 
 Result<std::string> text_at(const json::object& object, std::string_view name) {

@@ -25,6 +25,7 @@ inline const std::string& the_account() {
 struct Call {
   const gateway::ServiceRequest& http;
   json::object body = {};  ///< Decrypted. Empty if the route has no JSON body.
+  json::array list = {};   ///< In place of `body`, if that is a list.
 
   const identity::Principal& caller() const { return *http.identity.principal; }
   /// Empty if absent.
@@ -51,6 +52,8 @@ Error invalid(std::string message);
 
 /// Errc::invalid_argument unless `text` is a JSON object within the limits of depth and number of values.
 Result<json::object> parse_object(std::string_view text);
+/// The same for a JSON array.
+Result<json::array> parse_list(std::string_view text);
 
 // A member that is absent or null is empty. One of another type is Errc::invalid_argument.
 Result<std::string> text_at(const json::object& object, std::string_view name);

@@ -13,6 +13,7 @@ namespace firn::minio_admin {
 
 using Read = Reply(const Call&, const identity::View&);
 using Edit = Reply(const Call&, identity::Transaction&);
+using Run = Task<json::value>(const Call&, const Backend&);
 using Own = bool(const Call&, const identity::View&);
 
 // users.cpp
@@ -26,6 +27,11 @@ Edit add_policy, remove_policy, attach_policies, detach_policies, set_policies;
 Read list_service_accounts, list_access_keys, service_account_info, access_key_info;
 Edit add_service_account, update_service_account, remove_service_account;
 Own targets_own_user, lists_own_keys, names_own_key;
+// server/
+Run server_info, data_usage;
+Run add_tier, list_tiers, check_tier, edit_tier, remove_tier, tier_stats;
+Run set_remote_target, list_remote_targets, remove_remote_target, list_failed_versions;
+Run add_sites, sites_info, sites_status;
 
 namespace {
 
@@ -156,29 +162,46 @@ constexpr Route kRoutes[]{
      .run = import_archive, .body = kRaw},
     {.operation = "MinioImportIam", .method = "PUT", .path = "import-iam-v2", .action = "admin:ImportIAM",
      .run = import_archive, .body = kRaw},
+
+    {.operation = "MinioServerInfo", .method = "GET", .path = "info", .action = "admin:ServerInfo", .run = server_info},
+    {.operation = "MinioDataUsage", .method = "GET", .path = "datausageinfo", .action = "admin:DataUsageInfo",
+     .run = data_usage},
+
+    {.operation = "MinioAddTier", .method = "PUT", .path = "tier", .action = "admin:SetTier", .run = add_tier,
+     .body = kSealed, .status = 204},
+    {.operation = "MinioListTiers", .method = "GET", .path = "tier", .action = "admin:ListTier", .run = list_tiers},
+    {.operation = "MinioCheckTier", .method = "GET", .path = "tier/*", .action = "admin:ListTier", .run = check_tier,
+     .status = 204},
+    {.operation = "MinioEditTier", .method = "POST", .path = "tier/*", .action = "admin:SetTier", .run = edit_tier,
+     .body = kSealed, .status = 204},
+    {.operation = "MinioRemoveTier", .method = "DELETE", .path = "tier/*", .action = "admin:SetTier",
+     .run = remove_tier, .status = 204},
+    {.operation = "MinioTierStats", .method = "GET", .path = "tier-stats", .action = "admin:ListTier",
+     .run = tier_stats},
+
+    {.operation = "MinioSetRemoteTarget", .method = "PUT", .path = "set-remote-target",
+     .action = "admin:SetBucketTarget", .run = set_remote_target, .body = kSealed},
+    {.operation = "MinioListRemoteTargets", .method = "GET", .path = "list-remote-targets",
+     .action = "admin:GetBucketTarget", .run = list_remote_targets},
+    {.operation = "MinioRemoveRemoteTarget", .method = "DELETE", .path = "remove-remote-target",
+     .action = "admin:SetBucketTarget", .run = remove_remote_target, .status = 204},
+    {.operation = "MinioReplicationBacklog", .method = "GET", .path = "replication/mrf",
+     .action = "admin:ReplicationDiff", .run = list_failed_versions, .sends_lines = true},
+
+    {.operation = "MinioAddSites", .method = "PUT", .path = "site-replication/add",
+     .action = "admin:SiteReplicationAdd", .run = add_sites, .body = Route::Body::sealed_list},
+    {.operation = "MinioSitesInfo", .method = "GET", .path = "site-replication/info",
+     .action = "admin:SiteReplicationInfo", .run = sites_info},
+    {.operation = "MinioSitesStatus", .method = "GET", .path = "site-replication/status",
+     .action = "admin:SiteReplicationInfo", .run = sites_status},
 };
 // clang-format on
 
-/// The start of a path that is not served, and the command that does the same.
-constexpr std::pair<std::string_view, std::string_view> kAlternatives[]{
-    {"info", "firn status"},
-    {"storageinfo", "firn status"},
-    {"datausageinfo", "firn usage"},
-    {"accountinfo", "firn usage"},
-    {"tier", "firn tier"},
-    {"site-replication", "firn site"},
-    {"set-remote-target", "firn replication-target"},
-    {"list-remote-targets", "firn replication-target"},
-    {"remove-remote-target", "firn replication-target"},
-    {"heal", "firn scrub"},
-    {"background-heal", "firn status"},
-    {"pools", "firn drain-node"},
-    {"rebalance", "firn status"},
-    {"kms", "firn kms"},
-    {"idp-config/openid", "firn oidc"},
-    {"idp/openid", "firn oidc"},
-    {"export-iam", "firn metadata backup"},
-};
+bool matches(std::string_view pattern, std::string_view path) {
+  if (!pattern.ends_with('*')) return pattern == path;
+  pattern.remove_suffix(1);
+  return path.starts_with(pattern) && path.size() > pattern.size() && path.rfind('/') < pattern.size();
+}
 
 }  // namespace
 
@@ -186,15 +209,9 @@ const Route& route_at(std::size_t index) { return kRoutes[index]; }
 
 Result<std::size_t> find_route(std::string_view method, std::string_view path) {
   for (std::size_t index = 0; index < std::size(kRoutes); ++index) {
-    if (kRoutes[index].method == method && kRoutes[index].path == path) return index;
+    if (kRoutes[index].method == method && matches(kRoutes[index].path, path)) return index;
   }
-  const std::string message = "Firn does not serve this part of MinIO's admin API. ";
-  for (const auto& [start, command] : kAlternatives) {
-    if (path.starts_with(start)) {
-      return client_error(Errc::not_implemented, message + "Use '" + std::string(command) + "'.");
-    }
-  }
-  return client_error(Errc::not_implemented, message + "Run 'firn --help' for its own commands.");
+  return unserved(path);
 }
 
 }  // namespace firn::minio_admin

@@ -6,6 +6,9 @@
 #include "call.h"
 #include "firn/base/runtime.h"
 
+namespace firn::gateway {
+class AdminHandler;
+}
 namespace firn::objects {
 class Store;
 }
@@ -16,6 +19,7 @@ struct Backend {
   identity::Directory& directory;
   objects::Store& store;
   Runtime& runtime;
+  gateway::AdminHandler& admin;
 };
 
 /// A response. Null stands for an empty body.
@@ -23,17 +27,18 @@ using Reply = Result<json::value>;
 
 /// One request of MinIO's admin API. Exactly one of `read`, `edit` and `run` is set.
 struct Route {
-  enum class Body : std::uint8_t { none, json, sealed_json, raw };
+  enum class Body : std::uint8_t { none, json, sealed_json, sealed_list, raw };
 
   std::string_view operation;
   std::string_view method;
-  std::string_view path;  ///< Below the version.
+  std::string_view path;  ///< Below the version. A final "*" stands for a name.
   std::string_view action;
   Reply (*read)(const Call&, const identity::View&) = nullptr;
   Reply (*edit)(const Call&, identity::Transaction&) = nullptr;
   Task<json::value> (*run)(const Call&, const Backend&) = nullptr;
   Body body = Body::none;
   bool seals_response = false;
+  bool sends_lines = false;  ///< The reply is an array, which is sent as one JSON value on each line.
   unsigned status = 200;
   /// Whether the request concerns only the calling user, who then needs no statement that allows the action.
   bool (*is_own)(const Call&, const identity::View&) = nullptr;
@@ -43,5 +48,7 @@ struct Route {
 const Route& route_at(std::size_t index);
 /// Errc::not_implemented, with the `firn` command to use if there is one.
 Result<std::size_t> find_route(std::string_view method, std::string_view path);
+/// The same error for any path.
+Error unserved(std::string_view path);
 
 }  // namespace firn::minio_admin

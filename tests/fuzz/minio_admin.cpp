@@ -9,6 +9,7 @@
 #include "firn/hash/checksum.h"
 #include "iam_export.h"
 #include "sealed_body.h"
+#include "server/settings.h"
 
 namespace {
 
@@ -45,7 +46,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto body = parse_object(input)) {
     (void)expiry_at(*body, "e");
     (void)policy_at(*body, "p");
+    (void)read_tier(*body);
+    (void)read_tier_credentials(*body);
+    (void)read_target(*body);
   }
+  if (const auto list = parse_list(input)) (void)read_sites(*list);
   (void)read_export(input);
   for (const char* name : {"policies", "users", "groups", "svcaccts", "user_mappings"}) {
     const bool valid = read_export(archive_of(std::string("iam-assets/") + name + ".json", input)).has_value();

@@ -75,6 +75,12 @@ class MinioAdmin:
         assert response.status >= 400, str(response)
         return response.status, json.loads(response.body)["Code"]
 
+    def message(self, *arguments, **parameters):
+        """The status and message of a request that must fail."""
+        response = self.send(*arguments, **parameters)
+        assert response.status >= 400, str(response)
+        return response.status, json.loads(response.body)["Message"]
+
     def add_user(self, *policies):
         name, secret = identities.unique("user"), identities.unique("secret")
         self.call("PUT", "add-user", {"secretKey": secret, "status": "enabled"}, accessKey=name)
@@ -99,17 +105,22 @@ class Mc:
 
     def __init__(self, caller, folder):
         self.program = (tiers.find_minio() or pytest.skip(tiers.NO_MINIO)).with_name("mc")
-        caller, self.folder = identities.root(caller), folder
-        url = caller.server.endpoint.replace("://", f"://{caller.access_key}:{caller.secret_key}@")
-        self.environment = {"HOME": str(folder), "MC_UPDATE": "off", "MC_HOST_it": url}
+        self.folder, self.environment = folder, {"HOME": str(folder), "MC_UPDATE": "off"}
+        self.alias("it", caller)
 
-    def run(self, words, *more):
+    def alias(self, name, caller):
+        caller = identities.root(caller)
+        credential = f"://{caller.access_key}:{caller.secret_key}@"
+        self.environment[f"MC_HOST_{name}"] = caller.server.endpoint.replace("://", credential)
+        return self
+
+    def run(self, words, *more, stdin=""):
         return subprocess.run([self.program, "--config-dir", self.folder / "mc", *words.split(), *more],
                               capture_output=True, text=True, env=self.environment, cwd=self.folder, timeout=120,
-                              check=False)
+                              input=stdin, check=False)
 
-    def text(self, *words):
-        done = self.run(*words)
+    def text(self, *words, stdin=""):
+        done = self.run(*words, stdin=stdin)
         assert done.returncode == 0, done
         return done.stdout
 

@@ -62,7 +62,7 @@ def test_errors_have_minios_codes(admin):
         400, "XMinioAdminPolicyChangeAlreadyApplied")
     removal = json.dumps({"group": group, "isRemove": True}).encode()
     assert admin.error("PUT", "update-group-members", body=removal) == (400, "XMinioAdminGroupNotEmpty")
-    response = admin.send("GET", "datausageinfo")
+    response = admin.send("GET", "accountinfo")
     assert response.status == 501 and "firn usage" in json.loads(response.body)["Message"]
     assert group in json.loads(admin.caller.wire().get("/minio/admin/v4/groups").body)
 
@@ -184,7 +184,6 @@ def test_mc_manages_users_groups_and_policies(make_server, tmp_path):
     for words in ("group rm it team ann", "group rm it team", "policy rm it lister", "user rm it ann"):
         mc.text(f"admin {words}")
     assert "does not exist" in mc.refused("admin user info it ann")
-    assert "firn tier" in mc.refused("ilm tier ls it")
 
     mc.text("quota set it/lake --size 1MiB")
     assert mc.json("quota info it/lake")[0]["quota"] == 1 << 20

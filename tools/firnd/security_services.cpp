@@ -45,7 +45,8 @@ Result<> SecurityServices::open_keys() {
   return {};
 }
 
-Result<> SecurityServices::start(gateway::Server& gateway, const config::Config::Credential& root) {
+Result<> SecurityServices::start(gateway::Server& gateway, const config::Config::Credential& root,
+                                 gateway::AdminHandler& admin) {
   if (!config_.opa_url.empty()) {
     federation::OpaOptions options{.url = config_.opa_url, .token = config_.opa_token};
     TRY_LET(options.ca_pem, read_certificates(config_.opa_ca_path, "--opa-ca"));
@@ -58,9 +59,10 @@ Result<> SecurityServices::start(gateway::Server& gateway, const config::Config:
   directory_.emplace(node_.services().metadata, system_clock_source(), root.user, root.password);
   web_tokens_ = federation::make_web_tokens(system_clock_source());
   iam_api_ = iam_api::make_service(*directory_, *web_tokens_);
-  minio_admin_ = minio_admin::make_service(*directory_, node_.store(), node_.runtime());
+  minio_admin_ = minio_admin::make_service(*directory_, node_.store(), node_.runtime(), admin);
   gateway.mount(iam_api::mount_of(*iam_api_));
   gateway.mount(minio_admin::mount_of(*minio_admin_));
+  gateway.mount(minio_admin::kms_mount_of(*minio_admin_));
   gateway.secure(
       {.directory = &*directory_, .web_tokens = web_tokens_.get(), .external = opa_.get(), .audit = audit_.get()});
   return {};

@@ -5,6 +5,7 @@
 
 #include "firn/audit/audit_log.h"
 #include "firn/config/config.h"
+#include "firn/gateway/admin.h"
 #include "firn/gateway/server.h"
 #include "firn/gateway/service.h"
 #include "firn/identity/directory.h"
@@ -25,8 +26,8 @@ class SecurityServices {
 
   /// Once the node is open, and before anything reads a secret. Fails for an invalid setting.
   Result<> open_keys();
-  /// Before the gateway serves requests.
-  Result<> start(gateway::Server& gateway, const config::Config::Credential& root);
+  /// Before the gateway serves requests. MinIO's admin API calls `admin`.
+  Result<> start(gateway::Server& gateway, const config::Config::Credential& root, gateway::AdminHandler& admin);
   void reopen_audit_log();
   /// Aborts the calls to other systems. After the gateway has stopped.
   void stop();

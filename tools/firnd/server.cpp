@@ -225,7 +225,7 @@ Result<> Process::open(const std::optional<config::Console>& console) {
   root_ = *std::move(root);
   if (auto allowed = check_root_in_use(config_, root_); !allowed) return allowed;
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
-  if (auto secured = security_.start(*gateway_, root_); !secured) return secured;
+  if (auto secured = security_.start(*gateway_, root_, admin_); !secured) return secured;
   create_buckets();
   start_replication();
   start_bucket_services();

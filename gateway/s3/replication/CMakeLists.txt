@@ -3,5 +3,6 @@ target_sources(firn_gateway PRIVATE
   document.h
   handlers.cpp
   handlers.h
+  progress.cpp
   status_header.cpp
   status_header.h)

@@ -119,7 +119,12 @@ Result<> read_destination(const XmlElement& parent, Rule& rule) {
 }
 
 Result<> read_options(const XmlElement& element, Rule& rule) {
-  TRY(expect_disabled(element, "DeleteReplication"));
+  TRY_LET(const auto deletes, read_switch(element, "DeleteReplication"));
+  if (deletes.value_or(false)) {
+    return client_error(Errc::not_implemented,
+                        "DeleteReplication is not supported: Firn never deletes a version at the target. With mc, add "
+                        "'--replicate delete-marker,existing-objects'. For an exact copy, use 'firn site add'.");
+  }
   TRY_LET(const auto existing, read_switch(element, "ExistingObjectReplication"));
   rule.existing_objects = existing.value_or(false);
   const auto criteria = element.child("SourceSelectionCriteria");

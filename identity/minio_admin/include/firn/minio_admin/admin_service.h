@@ -4,6 +4,7 @@
 #include <string>
 
 #include "firn/base/runtime.h"
+#include "firn/gateway/admin.h"
 #include "firn/gateway/service.h"
 #include "firn/identity/directory.h"
 #include "firn/objects/store.h"
@@ -11,7 +12,10 @@
 namespace firn::minio_admin {
 
 /// MinIO's admin API at /minio/admin. The references must outlive the service.
-std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store, Runtime& runtime);
+std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store, Runtime& runtime,
+                                               gateway::AdminHandler& admin);
 gateway::Mount mount_of(gateway::Service& service);
+/// /minio/kms, where every request gets an error that names `firn kms`.
+gateway::Mount kms_mount_of(gateway::Service& service);
 
 }  // namespace firn::minio_admin

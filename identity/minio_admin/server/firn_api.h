@@ -1,0 +1,30 @@
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "route_table.h"
+
+// Calls to Firn's own admin API, and the reading of its responses.
+
+namespace firn::minio_admin {
+
+/// Serves one request of Firn's admin API without authorising it: the route has checked MinIO's action instead.
+/// The result is an object.
+Task<json::value> ask_firn(const Call& call, const Backend& backend, std::string_view method, std::string path,
+                           json::object body = json::object());
+
+/// Percent-encodes a name, so that it is one segment of a path.
+std::string segment(std::string_view name);
+
+// A member that is absent or null is empty, 0 or false.
+std::string text_in(const json::value& row, std::string_view name);
+std::uint64_t number_in(const json::value& row, std::string_view name);
+bool flag_in(const json::value& row, std::string_view name);
+const json::array& rows_in(const json::value& row, std::string_view name);
+/// The first row whose member `name` is `value`, or null.
+const json::value* find_row(const json::array& rows, std::string_view name, std::string_view value);
+
+}  // namespace firn::minio_admin
