@@ -4,6 +4,7 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/s3_path.h"
+#include "locations.h"
 #include "offload.h"
 
 namespace firn::iceberg {
@@ -59,7 +60,14 @@ Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const
     co_return client_error(Errc::corrupt,
                            fmt::format("The metadata file {} is invalid. {}", location, document.error().message));
   }
-  if (document) keep({row.id, row.version, location, *document});
+  if (!document) co_return document;
+  // Rights follow the location, so a file that was replaced while the guard was off must not move the table.
+  const auto prefix = key_prefix(warehouse.name, (*document)->location());
+  if (row.pointer.location && (!prefix || *prefix != *row.pointer.location)) {
+    co_return client_error(Errc::corrupt,
+                           fmt::format("The metadata file {} was replaced by one with another location", location));
+  }
+  keep({row.id, row.version, location, *document});
   co_return document;
 }
 

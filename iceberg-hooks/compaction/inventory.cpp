@@ -11,6 +11,7 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/iceberg/table_rights.h"
 #include "node_cache.h"
 
 namespace firn::iceberg::compaction {
@@ -127,6 +128,9 @@ Task<Inventory::Scan> Inventory::scan_head() {
   if (scan.head) {
     const SnapshotFiles files = files_of(*scan.head);
     CO_TRY_LET(scan.list, co_await read_manifest_list(job_, files, Projection::all));
+    std::vector<std::string_view> paths{files.manifest_list};
+    for (const ManifestFile& manifest : scan.list) paths.emplace_back(manifest.path);
+    CO_TRY(co_await check_own_files(job_, table, std::move(paths)));
   }
   scan.indexes.resize(scan.list.size());
   CO_TRY(co_await index_all(scan, ManifestContent::deletes));
@@ -209,7 +213,7 @@ Task<std::shared_ptr<const ManifestIndex>> Inventory::build_index(const Scan& sc
   KeptEntries kept;
   kept.complete = worker_ && !job_.dry_run;
   const std::function<Task<>(std::vector<ManifestEntry>)> add =
-      std::bind_front(&Inventory::add_batch, this, std::ref(indexer), std::ref(kept));
+      std::bind_front(&Inventory::add_batch, this, std::cref(scan), std::ref(indexer), std::ref(kept));
   CO_TRY_LET(ManifestLayout layout, co_await read_manifest(job_, manifest, Projection::all, add));
   CO_TRY(indexer.finish(std::move(layout)));
   CO_TRY(co_await resolve_scopes(indexer, *index));
@@ -218,7 +222,12 @@ Task<std::shared_ptr<const ManifestIndex>> Inventory::build_index(const Scan& sc
   co_return std::shared_ptr<const ManifestIndex>(index);
 }
 
-Task<> Inventory::add_batch(Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch) {
+Task<> Inventory::add_batch(const Scan& scan, Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch) {
+  std::vector<std::string_view> paths;
+  for (const ManifestEntry& entry : batch) {
+    if (entry.live()) paths.emplace_back(entry.file.path);
+  }
+  CO_TRY(co_await check_own_files(job_, *scan.table, std::move(paths)));
   const std::function<Result<>()> work = [&]() -> Result<> {
     for (ManifestEntry& entry : batch) {
       TRY(indexer.add(entry));

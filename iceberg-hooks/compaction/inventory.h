@@ -50,7 +50,7 @@ class Inventory {
   Task<Scan> scan_head();
   Task<> index_all(Scan& scan, ManifestContent content);
   Task<std::shared_ptr<const ManifestIndex>> build_index(const Scan& scan, const ManifestFile& manifest);
-  Task<> add_batch(Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch);
+  Task<> add_batch(const Scan& scan, Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch);
   Task<> resolve_scopes(const Indexer& indexer, ManifestIndex& index);
   void adopt(std::shared_ptr<const View> view);
 

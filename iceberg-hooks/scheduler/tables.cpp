@@ -1,10 +1,12 @@
 #include "tables.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/table_rights.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/table_queue.h"
 #include "records.h"
@@ -32,6 +34,21 @@ TableVersion version_of(Loaded loaded) {
   return {std::move(loaded.metadata_location), {loaded.document, &table}};
 }
 
+std::string_view directory_of(std::string_view key) { return key.substr(0, key.rfind('/') + 1); }
+
+/// The rights of a job's commit. A writer may replace the job's manifests before the commit reads them.
+Task<> authorize_job(metadata::Client& client, const metadata::Table& row, KeyUse use) {
+  if (use.table != nullptr) co_return Unit{};
+  if (use.action == "s3:GetObject") {
+    std::vector<std::string> keys{std::string(use.key)};
+    co_return co_await check_pinned(client, row.bucket, row.id, std::move(keys));
+  }
+  const auto previous = parse_s3_path(row.pointer.metadata_location);
+  if (previous && directory_of(previous->key) == directory_of(use.key)) co_return Unit{};
+  co_return client_error(Errc::unprocessable,
+                         "write.metadata.path is outside the table's location, and no commit has written there.");
+}
+
 /// Bound to the table's id, so it follows a rename and never reaches another table of the same name.
 class BuiltInAccess final : public TableAccess {
  public:
@@ -54,7 +71,9 @@ class BuiltInAccess final : public TableAccess {
     CO_TRY_LET(const metadata::Table row, co_await live_row(context_.metadata, caller_.warehouse.id, id_));
     std::vector<TableCommit> commits;
     commits.push_back({.name = row.name, .requirements = &requirements, .updates = &updates, .id = id_});
-    CO_TRY_LET(std::vector<Loaded> loaded, co_await context_.catalog.commit(caller_, commits));
+    Caller limited = caller_;
+    limited.authorize = std::bind_front(authorize_job, std::ref(context_.metadata), std::cref(row));
+    CO_TRY_LET(std::vector<Loaded> loaded, co_await context_.catalog.commit(limited, commits));
     co_return version_of(std::move(loaded.front()));
   }
 
