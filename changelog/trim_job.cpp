@@ -8,6 +8,7 @@
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/watch.h"
 #include "trim_limits.h"
 
 namespace firn::changelog {
@@ -69,6 +70,8 @@ class Pass {
 
  private:
   Task<> visit(ChangeLogStatus status) {
+    if (is_abandoned(status.oldest_ms) || status.lost_consumers > 0)
+      CO_TRY(co_await end_abandoned_watch(status.bucket));
     for (int i = 0; i < kCommandsPerBucket && (status.trimmable || is_too_old(status)); ++i) {
       const TrimChanges command{.bucket = status.bucket, .lose_below = is_too_old(status) ? status.slowest + 1 : 0};
       CO_TRY_LET(status, co_await trim(command, "its backlog is older than --change-log-age"));
@@ -84,6 +87,26 @@ class Pass {
     }
     row_bytes_.add(status, status.row_bytes);
     held_bytes_.add(status, status.held_bytes);
+    co_return Unit{};
+  }
+
+  bool is_abandoned(UnixMs oldest_ms) const {
+    return oldest_ms != 0 &&
+           run_.context().clock.now_unix_ms() - oldest_ms > milliseconds(metadata::kWatchAbandoned).count();
+  }
+
+  Task<> end_abandoned_watch(BucketId bucket) {
+    const metadata::ListConsumers query{.scope = bucket, .name_prefix = std::string(metadata::kWatchConsumer)};
+    CO_TRY_LET(const auto page, co_await client_.read(query));
+    for (const metadata::ConsumerStatus& watch : page.rows) {
+      if (!watch.consumer.lost && !is_abandoned(watch.oldest_ms)) continue;
+      metadata::ChangeConsumers command{.bucket = bucket};
+      command.consumers.push_back({.action = metadata::ConsumerChange::Action::remove,
+                                   .name = watch.consumer.name,
+                                   .expected = watch.consumer.revision});
+      const auto removed = co_await client_.execute(command);
+      if (!removed && removed.code() != Errc::revision_mismatch) co_return removed.error();
+    }
     co_return Unit{};
   }
 

@@ -125,6 +125,9 @@ firn_library(gateway
     s3/header_value.h
     s3/list_buckets.cpp
     s3/list_objects.cpp
+    s3/listed_metadata.cpp
+    s3/listed_metadata.h
+    s3/open_ended.h
     s3/list_query.cpp
     s3/list_query.h
     s3/list_token.cpp

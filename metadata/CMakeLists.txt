@@ -36,6 +36,7 @@ firn_library(metadata_client
     include/firn/metadata/table_claims.h
     include/firn/metadata/tiers.h
     include/firn/metadata/versions.h
+    include/firn/metadata/watch.h
     include/firn/metadata/wire.h
   DEPS base hash
   LINKS xxHash::headers)

@@ -17,6 +17,7 @@
 #include "s3/authorization.h"
 #include "s3/cors.h"
 #include "s3/error_reply.h"
+#include "s3/open_ended.h"
 #include "s3/s3_errors.h"
 
 namespace firn::gateway {
@@ -346,6 +347,7 @@ boost::asio::awaitable<bool> Session::send(Reply reply) {
     sent_bytes_ = reply.content.size();
     co_return co_await early_.finish(connection_, reply.content);
   }
+  if (reply.stream && reply.stream->length_bytes() == OpenEndedBody::kLength) co_return co_await send_open_ended(reply);
   ByteView first;
   if (reply.stream && request_.method != Verb::head && reply.stream->length_bytes() > 0) {
     // Until the first run is there, a failure still has an answer of its own.
@@ -396,6 +398,20 @@ boost::asio::awaitable<bool> Session::send_rest(ReplyBody& stream) {
     co_await boost::asio::post(boost::asio::use_awaitable);
   }
   co_return true;
+}
+
+boost::asio::awaitable<bool> Session::send_open_ended(const Reply& reply) {
+  status_ = reply.status;
+  keep_alive_ = false;
+  write_head(reply, std::nullopt);
+  bool connected = co_await connection_.write(as_bytes(out_), {});
+  while (connected && !finishing_) {
+    const auto run = co_await reply.stream->next();
+    if (!run) break;
+    if (!run->empty()) connected = co_await connection_.write(*run, {});
+    sent_bytes_ += run->size();
+  }
+  co_return connected;
 }
 
 boost::asio::awaitable<void> Session::linger() {

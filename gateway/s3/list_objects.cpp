@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <span>
+#include <vector>
 
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
@@ -9,6 +11,7 @@
 #include "s3/handlers.h"
 #include "s3/list_query.h"
 #include "s3/list_token.h"
+#include "s3/listed_metadata.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_checks.h"
@@ -82,7 +85,7 @@ void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListPar
 }
 
 void write_version(XmlWriter& xml, const metadata::VersionEntry& entry, const ListParameters& parameters,
-                   const ListedOwners& owners) {
+                   const ListedOwners& owners, std::string_view extra_xml) {
   const std::string_view tag = entry.delete_marker ? "DeleteMarker" : "Version";
   xml.open(tag);
   xml.element("Key", parameters.shown(entry.object.key));
@@ -93,13 +96,15 @@ void write_version(XmlWriter& xml, const metadata::VersionEntry& entry, const Li
     owners.write(xml, entry.object.owner);
   } else {
     write_entry(xml, entry.object, parameters, &owners);
+    xml.raw(extra_xml);
   }
   xml.close(tag);
 }
 
 void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListParameters& parameters,
-                    const ListedOwners* owners) {
-  for (const auto& entry : page.entries) {
+                    const ListedOwners* owners, std::span<const std::string> extra_xml = {}) {
+  for (std::size_t i = 0; i < page.entries.size(); ++i) {
+    const metadata::ListEntry& entry = page.entries[i];
     xml.open("Contents");
     if (parameters.url_encoded) {
       xml.plain("Key", url_encode_listing(entry.key));
@@ -107,6 +112,7 @@ void write_contents(XmlWriter& xml, const metadata::ListPage& page, const ListPa
       xml.element("Key", entry.key);
     }
     write_entry(xml, entry, parameters, owners);
+    if (!extra_xml.empty()) xml.raw(extra_xml[i]);
     xml.close("Contents");
   }
 }
@@ -197,7 +203,11 @@ Task<Reply> list_objects_v2(Request& request) {
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
   const bool with_owner = boost::beast::iequals(parameter(request, "fetch-owner"), "true");
-  write_contents(xml, page, parameters, with_owner ? &owners : nullptr);
+  std::vector<std::string> extra_xml(lists_metadata(request) ? page.entries.size() : 0);
+  for (std::size_t i = 0; i < extra_xml.size(); ++i) {
+    CO_TRY_LET(extra_xml[i], co_await listed_metadata(request, page.entries[i], std::nullopt));
+  }
+  write_contents(xml, page, parameters, with_owner ? &owners : nullptr, extra_xml);
   write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), listing.region);
 }
@@ -233,7 +243,14 @@ Task<Reply> list_object_versions(Request& request) {
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  for (const auto& entry : page.entries) write_version(xml, entry, parameters, owners);
+  const bool with_metadata = lists_metadata(request);
+  for (const auto& entry : page.entries) {
+    std::string extra_xml;
+    if (with_metadata && !entry.delete_marker) {
+      CO_TRY_LET(extra_xml, co_await listed_metadata(request, entry.object, entry.version));
+    }
+    write_version(xml, entry, parameters, owners, extra_xml);
+  }
   write_common_prefixes(xml, page.common_prefixes, parameters);
   co_return listing_reply(std::move(xml), std::string(bucket_region(bucket, request.region)));
 }

@@ -56,6 +56,8 @@ constexpr auto kOperations = std::to_array<Operation>({
      get_notification_configuration},
     {"PutBucketNotificationConfiguration", kPut, kBucket, "notification", "", "s3:PutBucketNotification",
      Body::document, put_notification_configuration, reject_conditions},
+    {"ListenBucketNotification", kGet, kBucket, "events", "", "s3:ListenBucketNotification", Body::none,
+     listen_to_notifications},
     {"GetBucketAcl", kGet, kBucket, "acl", "", "s3:GetBucketAcl", Body::none, get_bucket_acl},
     {"PutBucketAcl", kPut, kBucket, "acl", "", "s3:PutBucketAcl", Body::document, put_bucket_acl,
      validate_put_bucket_acl},

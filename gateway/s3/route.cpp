@@ -69,8 +69,9 @@ const Operation& route(Verb method, Scope scope, const Query& query, const Field
   bool stray = false;
   for (const Query::Parameter& parameter : query.parameters()) {
     if (is_plain(method, parameter.name)) continue;
-    // MinIO's clients listen so for changes. A listing in its place ends their mirroring.
-    if (parameter.name == "events") return not_implemented_operation();
+    // MinIO's clients can also watch all buckets at once. A listing in its place would end their mirroring.
+    if (parameter.name == "events" && (scope != Scope::bucket || method != Verb::get))
+      return not_implemented_operation();
     if (const Operation* row = select(method, scope, parameter.name, query, headers); row && !parameter.name.empty()) {
       if (selected && selected != row)
         return not_implemented_operation();  // Two sub-resources at once: AWS has none such.

@@ -1,5 +1,8 @@
 target_sources(firn_gateway PRIVATE
+  bucket_watch.cpp
+  bucket_watch.h
   document.cpp
   document.h
   handlers.cpp
-  handlers.h)
+  handlers.h
+  listen.cpp)

@@ -126,9 +126,8 @@ TEST_F(Buckets, TakeTheAclTheyHaveAndNoOther) {
 }
 
 TEST_F(Buckets, SayWhatFirnDoesNotOffer) {
-  for (const char* line :
-       {"GET /bucket?logging", "PUT /bucket?website", "PUT /bucket?unknown", "DELETE /bucket?unknown",
-        "GET /bucket?ping=10&events=s3%3AObjectCreated%3A%2A", "GET /?events=s3%3AObjectCreated%3A%2A"}) {
+  for (const char* line : {"GET /bucket?logging", "PUT /bucket?website", "PUT /bucket?unknown",
+                           "DELETE /bucket?unknown", "GET /?events=s3%3AObjectCreated%3A%2A"}) {
     const auto answer = send(line, {}, "<x/>");
     EXPECT_EQ(answer.status, 501U) << line;
     EXPECT_EQ(answer.code(), "NotImplemented") << line;

@@ -1,0 +1,153 @@
+// ListenBucketNotification: one line of JSON for each event, until the client leaves.
+#include <algorithm>
+#include <atomic>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/json/serialize.hpp>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "firn/events/record.h"
+#include "firn/objects/store.h"
+#include "s3/authorization.h"
+#include "s3/error_elements.h"
+#include "s3/notification/bucket_watch.h"
+#include "s3/notification/handlers.h"
+#include "s3/open_ended.h"
+#include "s3/request_access.h"
+
+namespace firn::gateway {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kPollInterval{200};
+/// Keeps proxies from closing an idle response, and finds clients that have left.
+constexpr std::chrono::seconds kPingInterval{5};
+constexpr std::string_view kPing = "{\"Records\":null}\n";
+constexpr int kWatchesMax = 256;
+constexpr std::size_t kPatternsMax = 40;
+
+std::atomic<int> open_watches;
+
+/// Authenticates and decides the request as if it arrived now. Its signature was checked when it did.
+Task<> authorize_again(Request& request) {
+  RequestAccess& access = *request.access;
+  const Arrival arrival = access.arrival();
+  const Security security = access.security();
+  request.received_ms = system_clock_source().now_unix_ms();
+  access.reset(security);
+  access.arrival() = arrival;
+  const RequestAccess::KnownBucket* const known = co_await access.load_bucket(request.bucket);
+  request.found_bucket = &known->found;
+  if (!request.identity.anonymous()) {
+    const std::string* const in_query = request.query.find("X-Amz-Security-Token");
+    const std::string_view token =
+        in_query != nullptr ? std::string_view(*in_query) : request.header("x-amz-security-token");
+    RequestCredentials& credentials = access.credentials();
+    auto signer = credentials.find(request.identity.access_key, token);
+    if (credentials.missed()) {
+      CO_TRY(co_await credentials.load());
+      signer = credentials.find(request.identity.access_key, token);
+    }
+    if (!signer) co_return signer.error();
+    if (!*signer) co_return Errc::access_denied;
+    assign_identity(request.identity, (*signer)->access_key, (*signer)->principal);
+  }
+  const Resource bucket{.bucket = request.bucket};
+  co_return co_await access.check(request.operation->action, bucket);
+}
+
+/// `mc watch` always asks for some events that Firn never sends, such as reads. They are ignored.
+Result<events::Rule> rule_of(const Query& query) {
+  events::Rule rule;
+  for (const Query::Parameter& each : query.parameters()) {
+    if (each.name == "events" && events::is_supported_event(each.value) && rule.events.size() < kPatternsMax) {
+      rule.events.push_back(each.value);
+    }
+  }
+  if (rule.events.empty()) {
+    return invalid_argument("Firn sends none of these events. It reports changes of objects, but not reads.", "events",
+                            *query.find("events"));
+  }
+  return rule;
+}
+
+class EventStream final : public OpenEndedBody {
+ public:
+  EventStream(Request& request, BucketId bucket, events::Rule rule)
+      : request_(request), bucket_(bucket), rule_(std::move(rule)), watch_(request.store->metadata(), bucket) {
+    ++open_watches;
+  }
+  ~EventStream() override { --open_watches; }
+  EventStream(const EventStream&) = delete;
+  EventStream& operator=(const EventStream&) = delete;
+
+  Task<> start() { return watch_.start(); }
+
+  Task<ByteView> next() override {
+    lines_.clear();
+    if (idle_) {
+      boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor, kPollInterval);
+      co_await pause.async_wait(boost::asio::use_awaitable);
+    }
+    CO_TRY_LET(const auto changes, co_await watch_.poll());
+    idle_ = changes.empty();
+    for (const metadata::Change& change : changes) append(change);
+    if (lines_.empty() && SteadyClock::now() - sent_at_ < kPingInterval) co_return ByteView();
+    // After the read, so that no change reaches a client whose rights ended before it.
+    CO_TRY(co_await authorize_again(request_));
+    CO_TRY_LET(const BucketId bucket, bucket_id(request_));
+    if (bucket != bucket_) co_return Errc::no_such_bucket;
+    sent_at_ = SteadyClock::now();
+    co_return as_bytes(lines_.empty() ? kPing : std::string_view(lines_));
+  }
+
+ private:
+  bool passes_filters(std::string_view key) const {
+    const std::string* const prefix = request_.query.find("prefix");
+    const std::string* const suffix = request_.query.find("suffix");
+    return (prefix == nullptr || key.starts_with(*prefix)) && (suffix == nullptr || key.ends_with(*suffix));
+  }
+
+  void append(const metadata::Change& change) {
+    const auto type = events::type_of(change);
+    if (!type || !passes_filters(change.key) || events::find_rule({&rule_, 1}, *type, change.key) == nullptr) return;
+    // MinIO's clients expect a key that is not encoded, and MinIO's form of the name and the source.
+    auto record =
+        events::event_record(change, *type, {.bucket = request_.bucket, .region = request_.region, .key = change.key});
+    record["eventName"] = "s3:" + std::string(events::event_name(*type));
+    record["source"].emplace_object()["host"] = change.cause.source_address;
+    lines_.append("{\"Records\":[").append(boost::json::serialize(record)).append("]}\n");
+  }
+
+  Request& request_;
+  const BucketId bucket_;
+  const events::Rule rule_;
+  BucketWatch watch_;
+  std::string lines_;
+  SteadyClock::time_point sent_at_ = SteadyClock::now();
+  bool idle_ = true;
+};
+
+}  // namespace
+
+Task<Reply> listen_to_notifications(Request& request) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(events::Rule rule, rule_of(request.query));
+  auto stream = std::make_unique<EventStream>(request, bucket, std::move(rule));
+  if (open_watches > kWatchesMax) co_return client_error(Errc::slow_down, "Too many clients watch for events.");
+  CO_TRY(co_await stream->start());
+  Reply reply;
+  reply.add("Content-Type", "text/event-stream");
+  reply.add("Cache-Control", "no-cache");
+  reply.add("X-Accel-Buffering", "no");
+  reply.stream = std::move(stream);
+  co_return reply;
+}
+
+}  // namespace firn::gateway
