@@ -400,7 +400,7 @@ boost::asio::awaitable<bool> Session::send_rest(ReplyBody& stream) {
   co_return true;
 }
 
-boost::asio::awaitable<bool> Session::send_open_ended(const Reply& reply) {
+boost::asio::awaitable<bool> Session::send_open_ended(Reply& reply) {
   status_ = reply.status;
   keep_alive_ = false;
   write_head(reply, std::nullopt);

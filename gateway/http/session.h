@@ -92,7 +92,7 @@ class Session : public SessionHook {
   void write_head(Reply& reply, std::optional<std::uint64_t> content_length);
   boost::asio::awaitable<bool> send(Reply reply);
   boost::asio::awaitable<bool> send_rest(ReplyBody& stream);
-  boost::asio::awaitable<bool> send_open_ended(const Reply& reply);
+  boost::asio::awaitable<bool> send_open_ended(Reply& reply);
   boost::asio::awaitable<void> linger();
   void record();
   void audit(std::uint64_t received_bytes, std::chrono::nanoseconds duration);
