@@ -68,7 +68,7 @@ export function DocumentPanel({ title, description, document, edit }: DocumentPa
   );
   return (
     <Panel title={title} description={description} actions={button}>
-      <CodeBlock label={`${title} JSON`} code={readable} />
+      <CodeBlock label={`${title} JSON`} code={readable} wrap />
     </Panel>
   );
 }

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { Redirect, useLocation } from "wouter";
 
 import { EmptyState, isDenied, Loading, PageHeader, PageTabs, useAdmin, useQueryParams } from "../shared";
-import type { Kind } from "./api";
+import { isAddressable, type Kind } from "./api";
 import { EntityList } from "./EntityList";
 import { EntityPage } from "./EntityPage";
 import { Explain } from "./Explain";
@@ -42,11 +42,22 @@ function Start() {
   return isPending ? <Loading /> : <Redirect replace to={isDenied(error) ? "/identity/my-keys" : "/identity/users"} />;
 }
 
+function Unaddressable({ name }: { name: string }) {
+  return (
+    <>
+      <PageHeader title={name} crumbs={[{ label: "Identity", href: "/identity" }]} />
+      <EmptyState title="A browser cannot send this name">
+        Manage this record with <code>firn</code>.
+      </EmptyState>
+    </>
+  );
+}
+
 export default function IdentityApp() {
   const current = useLocation()[0].split("/")[2] ?? "";
   const name = useQueryParams().get("name");
   const section = sections.get(current);
-  if (name && section?.record) return section.record(name);
+  if (name && section?.record) return isAddressable(name) ? section.record(name) : <Unaddressable name={name} />;
   const tabs = [...sections].map(([path, { label }]) => ({
     label,
     href: `/identity/${path}`,

@@ -12,7 +12,8 @@ function SecretDialog({ created, onClose }: { created: NewKey; onClose: () => vo
   };
   return (
     <Dialog opened onClose={onClose} title="New access key" size="lg">
-      <Stack gap="sm">
+      {/* The focus starts on no button, so that a second Enter from the form does not discard the secret. */}
+      <Stack gap="sm" tabIndex={-1} data-autofocus style={{ outline: "none" }}>
         <Notice tone="warning">Copy the secret key now. It is shown only once.</Notice>
         {Object.entries(fields).map(([label, value]) => (
           <div key={label}>

@@ -58,12 +58,15 @@ export interface PolicyDetails extends Policy {
 
 export const capitalised = (word: string) => word.charAt(0).toUpperCase() + word.slice(1);
 
-/** A browser would remove the names `.` and `..` from the path, unless the slash before them is encoded. */
+/** A browser removes these names from a path, even if they are percent-encoded, and would address another route. */
+export const isAddressable = (name: string) => name !== "." && name !== "..";
+
 export function pathOf(collection: Collection, name: string): string {
-  return `${collection}${name === "." || name === ".." ? "%2F" : "/"}${segment(name)}`;
+  return `${collection}/${segment(name)}`;
 }
 
 export function checkName(name: string): void {
+  if (!isAddressable(name)) throw new Error("The name must not be '.' or '..'.");
   // The server would see another route, and could not name the problem.
   if (name.includes("/")) throw new Error("The name must not contain '/'.");
 }

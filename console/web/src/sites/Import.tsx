@@ -33,8 +33,8 @@ function Progress({ bucket, isRunning }: { bucket: ImportedBucket; isRunning: bo
           max={bucket.listed_versions}
         />
       )}
-      {plural(bucket.listed_versions, "version")} listed, {formatCount(bucket.copied_versions)} copied,{" "}
-      {formatBytes(bucket.copied_bytes)}
+      {plural(bucket.listed_versions, "version")} checked, {formatCount(bucket.copied_versions)} copied,{" "}
+      {formatBytes(bucket.copied_bytes)} transferred
       {bucket.failures + bucket.differences > 0 && (
         <Remark>
           {plural(bucket.failures, "failure")} and {plural(bucket.differences, "difference")}.{" "}

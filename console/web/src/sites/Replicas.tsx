@@ -70,7 +70,7 @@ function State({ row }: { row: Row }) {
   return (
     <>
       <StateBadge state={row.state} />
-      {/* The row of the site already explains a missing contact. */}
+      {/* The list of sites already explains a missing contact. */}
       {row.problem && row.state !== "unknown" && (
         <Remark>
           <UserText text={row.problem} />

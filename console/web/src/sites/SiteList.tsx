@@ -36,11 +36,6 @@ function Contact({ site, isOwn }: { site: Site; isOwn: boolean }) {
           </Remark>
         </>
       )}
-      {site.problem && (
-        <Remark>
-          <UserText text={site.problem} />
-        </Remark>
-      )}
     </>
   );
 }
@@ -65,17 +60,8 @@ function Identities({ copy }: { copy: IdentityCopy | undefined }) {
 
 export function SiteList({ status }: { status: SiteStatus }) {
   const columns: Column<Site>[] = [
-    {
-      header: "Site",
-      cell: (site) => (
-        <>
-          <UserText text={site.name} />
-          <Remark>
-            <UserText text={site.url} />
-          </Remark>
-        </>
-      ),
-    },
+    { header: "Site", cell: (site) => <UserText text={site.name} /> },
+    { header: "URL", cell: (site) => <UserText text={site.url} />, wide: true },
     { header: "Role", cell: (site) => <Role site={site} status={status} /> },
     { header: "State", cell: (site) => <Contact site={site} isOwn={site.name === status.site} /> },
     {
@@ -94,6 +80,14 @@ export function SiteList({ status }: { status: SiteStatus }) {
       }
     >
       <DataTable label="Sites" rows={status.sites} rowKey={(site) => site.name} columns={columns} />
+      {status.sites.map(
+        ({ name, problem }) =>
+          problem && (
+            <Remark key={name}>
+              Site <UserText text={name} />: <UserText text={problem} />
+            </Remark>
+          ),
+      )}
     </Panel>
   );
 }

@@ -12,11 +12,11 @@ const addCommand = `firn site add west --url https://west.example.com:9000 \\
 function NoSites() {
   return (
     <Panel>
-      <EmptyState title="This site replicates with no other">
-        Another Firn site can keep a copy of your buckets, tables and users. Run this command here. It asks for the
+      <EmptyState title="No other sites">
+        Another Firn site can keep a copy of your buckets, tables and users. Add one with this command. It asks for the
         other site's administrator key.
       </EmptyState>
-      <CodeBlock code={addCommand} label="command" />
+      <CodeBlock code={addCommand} label="command" wrap />
     </Panel>
   );
 }

@@ -51,22 +51,15 @@ function lagOf(source: TargetBucket): string {
 }
 
 const columns: Column<Row>[] = [
+  { header: "Target", cell: ({ target }) => <UserText text={target.name} /> },
   {
-    header: "Target",
-    cell: ({ target }) => (
-      <>
-        <UserText text={target.name} />
-        {target.url && (
-          <Remark>
-            <UserText text={`${target.url}/${target.bucket}`} />
-          </Remark>
-        )}
-      </>
-    ),
+    header: "Destination",
+    cell: ({ target }) => target.url && <UserText text={`${target.url}/${target.bucket}`} />,
+    wide: true,
   },
   { header: "Source bucket", cell: ({ source }) => source && <UserText text={source.bucket} /> },
   { header: "State", cell: (row) => <State row={row} /> },
-  { header: "Lag", cell: ({ source }) => source && lagOf(source), width: "35%" },
+  { header: "Lag", cell: ({ source }) => source && lagOf(source) },
 ];
 
 function rowsOf(target: Target): Row[] {
