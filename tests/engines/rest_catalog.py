@@ -2,6 +2,7 @@
 
 import dataclasses
 
+from harness import example_stack
 from harness.catalog import catalog_uri
 from harness.server import FirnServer
 
@@ -39,19 +40,13 @@ class RestCatalog:
         return self.client_properties() | file_io | {"cache-enabled": "false"}
 
     def trino_properties(self) -> dict[str, str]:
-        properties = {
-            "iceberg.catalog.type": "rest",
-            "iceberg.rest-catalog.uri": self.uri,
-            "iceberg.rest-catalog.warehouse": self.warehouse,
-            "fs.native-s3.enabled": "true",
-            "s3.endpoint": self.storage.endpoint,
-            "s3.region": REGION,
-            "s3.path-style-access": "true",
-            "s3.aws-access-key": self.storage.access_key,
-            "s3.aws-secret-key": self.storage.secret_key,
-        }
-        oauth = {"iceberg.rest-catalog.security": "OAUTH2", "iceberg.rest-catalog.oauth2.credential": self.credential}
-        return properties | (oauth if self.oauth else {})
+        """The settings of deploy/examples, with S3 keys in place of vended credentials."""
+        properties = example_stack.trino_catalog(self.storage.endpoint, self.warehouse, self.credential)
+        del properties["iceberg.rest-catalog.vended-credentials-enabled"]
+        if not self.oauth:
+            del properties["iceberg.rest-catalog.security"], properties["iceberg.rest-catalog.oauth2.credential"]
+        return properties | {"iceberg.rest-catalog.uri": self.uri, "s3.aws-access-key": self.storage.access_key,
+                             "s3.aws-secret-key": self.storage.secret_key}
 
 
 def firn_catalog(server: FirnServer, bucket: str) -> RestCatalog:

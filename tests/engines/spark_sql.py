@@ -9,8 +9,10 @@ from unittest import mock
 
 from engines import downloads, jars, jvm
 from engines.rest_catalog import RestCatalog
+from harness import example_stack
 
-JARS = [coordinate for coordinate in jars.SPARK if coordinate.startswith("org.apache.iceberg:")]
+EXAMPLE = example_stack.read_settings(example_stack.SPARK_FILE)
+JARS = EXAMPLE["spark.jars.packages"].split(",")
 SETTINGS = {
     "spark.master": "local[1]",
     "spark.driver.memory": "2g",
@@ -22,7 +24,7 @@ SETTINGS = {
     "spark.sql.shuffle.partitions": "1",
     "spark.sql.session.timeZone": "UTC",
     "spark.sql.datetime.java8API.enabled": "true",
-    "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
+    "spark.sql.extensions": EXAMPLE["spark.sql.extensions"],
 }
 
 
@@ -46,8 +48,8 @@ class SparkSql:
 
     def attach(self, catalog: RestCatalog) -> None:
         prefix = f"spark.sql.catalog.{catalog.name}"
-        self.session.conf.set(prefix, "org.apache.iceberg.spark.SparkCatalog")
-        for key, value in (catalog.java_properties() | {"type": "rest"}).items():
+        self.session.conf.set(prefix, EXAMPLE[example_stack.SPARK_CATALOG])
+        for key, value in ({"type": "rest"} | catalog.java_properties()).items():
             self.session.conf.set(f"{prefix}.{key}", value)
 
     def query(self, sql: str) -> list[tuple[Any, ...]]:

@@ -6,8 +6,8 @@ import re
 import pytest
 
 from engines import table_engines
-from engines.rest_catalog import REGION
-from harness.catalog import Rest, catalog_uri, pyiceberg_catalog
+from harness import example_stack
+from harness.catalog import Rest, pyiceberg_catalog
 from harness.identities import Identity, make_user
 from harness.server import FirnServer
 from harness.table_admin import wait_for
@@ -20,24 +20,22 @@ DENIED = "(?i)forbidden|access ?denied|status code: 403"
 
 @dataclasses.dataclass
 class VendingCatalog:
-    """The engines' settings for a user without S3 keys."""
+    """The settings of deploy/examples, for a user without S3 keys."""
 
     name: str
     server: FirnServer
     user: Identity
     warehouse: str
 
+    @property
+    def credential(self):
+        return f"{self.user.access_key}:{self.user.secret_key}"
+
     def java_properties(self):
-        return {"uri": catalog_uri(self.server), "warehouse": self.warehouse, "cache-enabled": "false",
-                "credential": f"{self.user.access_key}:{self.user.secret_key}",
-                "header.X-Iceberg-Access-Delegation": "vended-credentials"}
+        return example_stack.spark_catalog(self.server.endpoint, self.warehouse, self.credential)
 
     def trino_properties(self):
-        rest = {"uri": catalog_uri(self.server), "warehouse": self.warehouse, "security": "OAUTH2",
-                "oauth2.credential": self.java_properties()["credential"], "vended-credentials-enabled": "true"}
-        return {f"iceberg.rest-catalog.{name}": value for name, value in rest.items()} | {
-            "iceberg.catalog.type": "rest", "fs.native-s3.enabled": "true", "s3.endpoint": self.server.endpoint,
-            "s3.region": REGION, "s3.path-style-access": "true"}
+        return example_stack.trino_catalog(self.server.endpoint, self.warehouse, self.credential)
 
 
 @pytest.fixture(params=["spark", "trino"])
