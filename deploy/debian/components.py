@@ -27,6 +27,7 @@ class Component:
     license: str = ""  # An SPDX expression. Debian packages do not declare one.
     sha256: str = ""
     notices: tuple[pathlib.Path, ...] = ()
+    notice_text: str = ""  # For a component whose notices are not files of their own.
 
 
 def output(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> str:
@@ -126,12 +127,23 @@ def rust_standard_libraries(programs: list[pathlib.Path]) -> list[Component]:
             for version in set(re.findall(r"rustc version (\S+)", comments))]
 
 
+def npm_components(build: pathlib.Path) -> list[Component]:
+    """Returns the packages that the console's bundle contains, from the notices that console/web/build.mjs writes."""
+    found = []
+    for section in (build / "console/bundle/files/THIRD-PARTY.txt").read_text().split(f"\n{'=' * 80}\n")[1:]:
+        title, license, text = f"{section}\n".split("\n", 2)
+        name, version = title.split()
+        found.append(Component(name, version, f"pkg:npm/{urllib.parse.quote(name)}@{urllib.parse.quote(version)}",
+                               "static", license=license, notice_text=text.strip()))
+    return found
+
+
 def find_components(build: pathlib.Path, targets: list[str]) -> list[Component]:
     """`targets` are the programs' paths in the build directory."""
     commands = [shlex.split(line) for line in output("ninja", "-C", build, "-t", "commands", *targets).splitlines()]
     programs = [build / target for target in targets]
     found = debian_components(build, commands, programs) + rust_standard_libraries(programs)
-    found.append(arrow_wheel(build)[0])
+    found += [arrow_wheel(build)[0], *npm_components(build)]
     for words in commands:
         # CMake writes a Rust library's command as: cd WORKSPACE && ... CARGO build ...
         for word, following in zip(words, words[1:], strict=False):

@@ -41,6 +41,8 @@ def third_party_licenses(components: list[Component]) -> str:
             continue
         title = f"{component.name} {component.version}"
         parts.append(f"{'=' * 80}\n{title}\n{component.license}".rstrip() + "\n")
+        if component.notice_text:
+            parts.append(f"{component.notice_text}\n")
         for path in component.notices:
             text = path.read_text(errors="replace")
             if text in first_use:

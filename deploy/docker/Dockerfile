@@ -17,6 +17,8 @@ RUN --mount=type=bind,from=build,source=/package,target=/tmp/package \
  && install -d -o 10001 -g 10001 -m 0750 /data
 USER 10001:10001
 WORKDIR /data
-EXPOSE 9000 9100 9200
+# The console listens on the same host as S3. An empty value disables it.
+ENV FIRN_CONSOLE_ADDRESS=9001
+EXPOSE 9000 9001 9100 9200
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/bin/firnd"]

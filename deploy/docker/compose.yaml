@@ -1,7 +1,7 @@
 # Four nodes on one machine, to try a cluster out: they share its fate.
 #   export FIRN_ROOT_USER=... FIRN_ROOT_PASSWORD=... FIRN_CLUSTER_KEY=...
 #   docker compose -f deploy/docker/compose.yaml up -d
-# S3 is then on 127.0.0.1:9001 to 9004.
+# The first node serves S3 on 127.0.0.1:9000 and the console on 9001. The others serve S3 on 9002 to 9004.
 x-node: &node
   image: firn:0.1.0
   environment:
@@ -30,7 +30,7 @@ services:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
     hostname: firn-1
-    ports: ["127.0.0.1:9001:9000"]
+    ports: ["127.0.0.1:9000:9000", "127.0.0.1:9001:9001"]
     volumes: ["data-1:/data"]
   firn-2:
     <<: *node

@@ -21,6 +21,19 @@ spec:
       port: 9000
       targetPort: s3
 ---
+# The web console: kubectl port-forward service/firn-console 9001
+apiVersion: v1
+kind: Service
+metadata:
+  name: firn-console
+  labels: {app.kubernetes.io/name: firn}
+spec:
+  selector: {app.kubernetes.io/name: firn}
+  ports:
+    - name: console
+      port: 9001
+      targetPort: console
+---
 # The nodes' own names. They find each other before they are ready: that is how they get ready.
 apiVersion: v1
 kind: Service
@@ -53,7 +66,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: firn}
 ---
-# Everybody may speak S3; nodes alone speak the other two.
+# S3 and the console are open to all. The metadata and shard ports are open only to the nodes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -66,6 +79,7 @@ spec:
   ingress:
     - ports:
         - port: s3
+        - port: console
     - from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: firn}
@@ -145,6 +159,8 @@ spec:
             - name: FIRN_ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - name: FIRN_CONSOLE_ADDRESS
+              value: "9001"
             - name: FIRN_STOP_GRACE
               value: "10"
             - name: FIRN_CLUSTER_KEY
@@ -162,6 +178,8 @@ spec:
           ports:
             - name: s3
               containerPort: 9000
+            - name: console
+              containerPort: 9001
             - name: metadata
               containerPort: 9100
             - name: shards

@@ -96,6 +96,20 @@ def test_the_sbom_lists_what_is_linked(files):
     assert "Yann Collet" in notices.split("=\nlz4-sys ")[1].split("=" * 80)[0], "the C library inside the crate"
 
 
+def test_the_sbom_and_the_notices_cover_the_packages_of_the_console(files):
+    components = json.loads((files / "usr/share/firn/sbom.cdx.json").read_text())["components"]
+    listed = {each["name"]: each for each in components if each["purl"].startswith("pkg:npm/")}
+    assert {"react", "react-dom", "scheduler", "@mantine/core", "uplot"} <= listed.keys()
+    assert not {"esbuild", "typescript", "axe-core"} & listed.keys(), "tools are not in the bundle"
+    assert listed["@mantine/core"]["purl"] == f"pkg:npm/%40mantine/core@{listed['@mantine/core']['version']}"
+    locked = json.loads((REPOSITORY / "console/web/package-lock.json").read_text())["packages"]
+    versions = {(path.rpartition("node_modules/")[2], each.get("version")) for path, each in locked.items()}
+    assert {(name, each["version"]) for name, each in listed.items()} <= versions
+    assert all(each["licenses"][0]["expression"] != "undefined" for each in listed.values())
+    notices = gzip.decompress((files / "usr/share/doc/firn/third-party-licenses.gz").read_bytes()).decode()
+    assert "Copyright (c) Meta Platforms" in notices.split("=\nreact ")[1].split("=" * 80)[0]
+
+
 class InstalledServer(FirnServer):
     """Runs the installed firnd as the user firn, inside the root."""
 

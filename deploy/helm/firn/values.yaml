@@ -64,6 +64,29 @@ ingress:
   hosts: []
   tls: []
 
+# The web console, on port 9001 of every node. It uses the same TLS settings and network policy as S3.
+console:
+  enabled: true
+
+consoleService:
+  type: ClusterIP
+  clusterIP: ""
+  port: 9001
+  nodePort: ""
+  annotations: {}
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: ""
+
+# The console needs a host name of its own, and is served at its root. In `environment`, set FIRN_CONSOLE_URL to its
+# public URL, and FIRN_SERVER_URL to that of S3, which share links use.
+consoleIngress:
+  enabled: false
+  ingressClassName: ""
+  labels: {}
+  annotations: {}
+  hosts: []
+  tls: []
+
 # HTTPS towards clients, and mutual TLS between nodes: one needs the other. The certificate is for servers and clients
 # both. It names <name>.<namespace>.svc.<clusterDomain> for clients, IP 127.0.0.1 for `firn` in a pod, and
 # *.<name>-nodes.<namespace>.svc.<clusterDomain> for `firn scrub`, which asks every node by its own name.
@@ -104,7 +127,7 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: true
-  allowExternal: true  # S3 from everywhere; otherwise from pods with the label <name>-client: "true".
+  allowExternal: true  # S3 and the console from everywhere; otherwise from pods with the label <name>-client: "true".
   extraEgress: []  # Egress rules for other systems, such as tiers, event targets and other catalogs.
 
 serviceAccount:

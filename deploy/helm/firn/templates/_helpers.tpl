@@ -43,6 +43,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- ternary "https" "http" .Values.tls.enabled -}}
 {{- end -}}
 
+{{/* Not empty if the console is on. `helm upgrade --reuse-values` from an older chart has no such value. */}}
+{{- define "firn.console" -}}
+{{- if (.Values.console | default dict).enabled }}true{{ end -}}
+{{- end -}}
+
+{{- define "firn.consolePort" -}}
+{{- (.Values.consoleService | default dict).port | default 9001 -}}
+{{- end -}}
+
 {{/* The list that every node is given. */}}
 {{- define "firn.nodes" -}}
 {{- $name := include "firn.fullname" . -}}

@@ -26,6 +26,9 @@ spec:
   ingress:
     - ports:
         - port: s3
+        {{- if include "firn.console" . }}
+        - port: console
+        {{- end }}
       {{- if not .Values.networkPolicy.allowExternal }}
       from:
         - podSelector:

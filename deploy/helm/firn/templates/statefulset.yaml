@@ -122,6 +122,9 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             {{- end }}
+            # A variable, because an older firnd rejects an unknown flag. An empty value overrides that of the image.
+            - name: FIRN_CONSOLE_ADDRESS
+              value: {{ if include "firn.console" . }}"9001"{{ else }}""{{ end }}
             - name: FIRN_STOP_GRACE
               value: {{ include "firn.text" (list "stopGraceSeconds" .Values.stopGraceSeconds) | quote }}
             {{- with .Values.erasure }}
@@ -160,6 +163,10 @@ spec:
           ports:
             - name: s3
               containerPort: 9000
+            {{- if include "firn.console" . }}
+            - name: console
+              containerPort: 9001
+            {{- end }}
             - name: metadata
               containerPort: 9100
             - name: shards
