@@ -1,4 +1,4 @@
-import { Group, Text } from "@mantine/core";
+import { Box, Group, Text } from "@mantine/core";
 
 import {
   admin,
@@ -66,10 +66,13 @@ function Actions({ row: { access_key: id, enabled, has_policy } }: { row: Access
   );
 }
 
-function Name({ row }: { row: AccessKey }) {
+const ownerOf = (row: AccessKey) => (row.user ? <RecordLink collection="users" name={row.user} /> : "Root");
+
+function Name({ row, withOwner }: { row: AccessKey; withOwner: boolean }) {
   return (
     <>
       <UserText text={row.access_key} mono />
+      {withOwner && <Box hiddenFrom="sm">{ownerOf(row)}</Box>}
       {row.description && (
         <Text component="div" size="xs" c="dimmed" maw={420}>
           <UserText text={row.description} />
@@ -84,14 +87,11 @@ function Status({ row }: { row: AccessKey }) {
   return isExpired ? <StatusBadge tone="warning">Expired</StatusBadge> : <EnabledBadge enabled={row.enabled} />;
 }
 
-const owner: Column<AccessKey> = {
-  header: "User",
-  cell: (row) => (row.user ? <RecordLink collection="users" name={row.user} /> : "Root"),
-};
+const owner: Column<AccessKey> = { header: "User", cell: ownerOf, wide: true };
 
 export function KeyTable({ keys, withOwner = false }: { keys: AccessKey[]; withOwner?: boolean }) {
   const columns: Column<AccessKey>[] = [
-    { header: "Access key", cell: (row) => <Name row={row} /> },
+    { header: "Access key", cell: (row) => <Name row={row} withOwner={withOwner} /> },
     ...(withOwner ? [owner] : []),
     { header: "Type", cell: (row) => (row.service_account ? "Service account" : "Access key"), wide: true },
     { header: "Status", cell: (row) => <Status row={row} /> },

@@ -21,5 +21,5 @@ function summarise(status: SiteStatus): [Tone, string] {
 /** The most urgent fact in one sentence. */
 export function Summary({ status }: { status: SiteStatus }) {
   const [tone, sentence] = summarise(status);
-  return <Notice tone={tone}>{sentence}</Notice>;
+  return <Notice tone={tone} title={sentence} />;
 }
