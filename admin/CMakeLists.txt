@@ -3,10 +3,18 @@ firn_library(admin
   SOURCES
     admin_api.cpp
     cluster_probe.cpp
+    cluster_summary.cpp
     identity_request.cpp
     identity_request.h
+    minio_metrics/page.cpp
+    minio_metrics/page.h
+    minio_metrics/samples.cpp
+    minio_metrics/samples.h
+    minio_metrics/service.cpp
     on_demand_jobs.cpp
     on_demand_jobs.h
+    process_usage.cpp
+    process_usage.h
     route.cpp
     route.h
     route_table.cpp
@@ -58,7 +66,9 @@ firn_library(admin
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
+    include/firn/admin/cluster_summary.h
     include/firn/admin/count_schedule.h
+    include/firn/admin/minio_metrics.h
     include/firn/admin/mounted_services.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h

@@ -22,6 +22,8 @@ firn_library(gateway
     auth/request_credentials.cpp
     auth/request_credentials.h
     auth/request_signer.cpp
+    auth/scrape_token.cpp
+    auth/scrape_token.h
     auth/session_cookie.cpp
     auth/session_cookie.h
     auth/signature_v2.cpp
@@ -192,6 +194,7 @@ firn_library(gateway
     include/firn/gateway/line_log.h
     include/firn/gateway/request_signer.h
     include/firn/gateway/s3_traffic.h
+    include/firn/gateway/scrape.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client policy push_rules

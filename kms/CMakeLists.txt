@@ -12,6 +12,7 @@ firn_library(kms
     vault.h
   HEADERS
     include/firn/kms/keys.h
+    include/firn/kms/request_counters.h
   DEPS base jobs metadata_client objects outbound
   LINKS Boost::json OpenSSL::Crypto
   PCH_FROM services)

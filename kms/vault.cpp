@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/kms/request_counters.h"
 
 namespace firn::kms {
 namespace {
@@ -30,7 +31,25 @@ Result<std::string> text_member(const json::object& data, std::string_view name)
   return std::string(value->get_string());
 }
 
+Counter& requests(const std::string& outcome) {
+  return metrics().counter("firn_kms_requests_total", "Requests to Vault", MetricLabels(1, {"outcome", outcome}));
+}
+
+Counter& counter_for(const Result<outbound::Response>& response, bool reads_key) {
+  const RequestCounters& counters = request_counters();
+  if (!response) return counters.failed;
+  if (response->status == kOk) return counters.succeeded;
+  if (response->status == kNotFound && reads_key) return counters.no_such_key;
+  return response->status / 100 == 4 ? counters.rejected : counters.failed;
+}
+
 }  // namespace
+
+const RequestCounters& request_counters() {
+  static const RequestCounters counters{requests("succeeded"), requests("no_such_key"), requests("rejected"),
+                                        requests("failed")};
+  return counters;
+}
 
 Vault::Vault(Runtime& runtime, VaultOptions options, const outbound::Url& url)
     : runtime_(runtime),
@@ -39,7 +58,9 @@ Vault::Vault(Runtime& runtime, VaultOptions options, const outbound::Url& url)
       client_(runtime, {.origin = url.origin,
                         .ca_pem = options_.ca_pem,
                         .stall_timeout = std::chrono::seconds(5),
-                        .timeout = std::chrono::seconds(5)}) {}
+                        .timeout = std::chrono::seconds(5)}) {
+  request_counters();  // An alert on failures needs the counters to exist before the first one.
+}
 
 Task<std::string> Vault::token() {
   if (options_.token_path.empty()) co_return options_.token;
@@ -60,6 +81,7 @@ Task<json::object> Vault::call(std::string_view operation, std::string key, json
   request.headers.emplace_back("X-Vault-Token", std::move(secret));
   if (!options_.name_space.empty()) request.headers.emplace_back("X-Vault-Namespace", options_.name_space);
   const Result<outbound::Response> response = co_await client_.send(request);
+  counter_for(response, body.empty()).add();
   if (!response) co_return unavailable(response.error().detail);
   if (response->status == kNotFound && body.empty()) co_return no_such_key(key);
   if (response->status != kOk)

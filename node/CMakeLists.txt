@@ -19,7 +19,6 @@ firn_library(node
     drives/replace_drive.cpp
     drives/replace_drive.h
     drives/space_budget.cpp
-    drives/space_budget.h
     events.cpp
     group_members.cpp
     group_members.h
@@ -56,6 +55,7 @@ firn_library(node
     include/firn/node/drives/drives.h
     include/firn/node/drives/local_drives.h
     include/firn/node/drives/node_plan.h
+    include/firn/node/drives/space_budget.h
     include/firn/node/events.h
     include/firn/node/local_machine.h
     include/firn/node/node.h

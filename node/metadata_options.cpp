@@ -1,6 +1,6 @@
 #include "metadata_options.h"
 
-#include "drives/space_budget.h"
+#include "firn/node/drives/space_budget.h"
 
 namespace firn::server {
 

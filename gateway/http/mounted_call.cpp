@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "auth/bearer_token.h"
+#include "auth/scrape_token.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/gateway/authorized_bucket.h"
+#include "firn/gateway/scrape.h"
 #include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
 #include "s3/request_access.h"
@@ -163,6 +165,9 @@ Task<> MountedCall::authenticate() {
 
 Task<CallerCredential> MountedCall::check_credentials() {
   const Authentication kind = parts_.mount.authentication;
+  if (route_ && route_->action == kScrapeAction) {
+    co_return verify_scrape_token(*request_.credentials, parts_.request.header("Authorization"), request_.received_ms);
+  }
   if (kind == Authentication::s3_header) co_return check_s3_header();
   if (kind == Authentication::query_api) co_return co_await check_sigv4(CatalogSignature::Api::query);
   if (const auto token = credentials_of_scheme(parts_.request.header("Authorization"), "Bearer")) {

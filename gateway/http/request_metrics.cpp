@@ -7,6 +7,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "auth/failed_sign_ins.h"
 #include "firn/gateway/s3_traffic.h"
 #include "s3/operations.h"
 
@@ -18,6 +19,11 @@ constexpr std::size_t kStatusClasses = 5;  // 1xx to 5xx
 std::uint64_t next_id() {
   static std::atomic<std::uint64_t> next{0};
   return next.fetch_add(1, std::memory_order_relaxed);
+}
+
+Counter& rejections(MetricRegistry& registry, const std::string& reason) {
+  return registry.counter("firn_auth_rejections_total", "Requests rejected for their credentials or rights",
+                          MetricLabels(1, {"reason", reason}));
 }
 
 }  // namespace
@@ -51,7 +57,18 @@ RequestMetrics::RequestMetrics(MetricRegistry& registry)
       displaced_connections_(
           registry.counter("firn_http_connections_displaced_total", "Idle connections evicted at --connections-max")),
       malformed_requests_(
-          registry.counter("firn_http_malformed_requests_total", "Requests that could not be parsed as HTTP")) {}
+          registry.counter("firn_http_malformed_requests_total", "Requests that could not be parsed as HTTP")),
+      wrong_credentials_(rejections(registry, "credentials")),
+      expired_credentials_(rejections(registry, "expired")),
+      denials_(rejections(registry, "denied")),
+      authorizer_failures_(rejections(registry, "authorizer_unavailable")) {}
+
+void RequestMetrics::count_rejection(Errc code) {
+  if (is_failed_sign_in(code)) wrong_credentials_.add();
+  if (code == Errc::expired_token) expired_credentials_.add();
+  if (code == Errc::access_denied) denials_.add();
+  if (code == Errc::authorizer_unavailable) authorizer_failures_.add();
+}
 
 RequestMetrics::Row& RequestMetrics::row(std::string_view operation) {
   // Per thread, so that the look-up takes no lock; the metrics behind the rows are the registry's, the same for all.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "firn/base/errc.h"
 #include "firn/base/metrics.h"
 
 namespace firn::gateway {
@@ -23,6 +24,8 @@ class RequestMetrics {
     std::chrono::nanoseconds duration{0};
   };
   void count(const Outcome& outcome);
+  /// Counts a failure if it concerns credentials or rights.
+  void count_rejection(Errc code);
 
   Gauge& connections() { return connections_; }
   Counter& refused_connections() { return refused_connections_; }
@@ -42,6 +45,10 @@ class RequestMetrics {
   Counter& refused_connections_;
   Counter& displaced_connections_;
   Counter& malformed_requests_;
+  Counter& wrong_credentials_;
+  Counter& expired_credentials_;
+  Counter& denials_;
+  Counter& authorizer_failures_;
 };
 
 }  // namespace firn::gateway

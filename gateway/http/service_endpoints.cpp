@@ -4,8 +4,10 @@
 #include <array>
 #include <boost/beast/core/string.hpp>
 #include <string>
+#include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/gateway/scrape.h"
 #include "http/server_context.h"
 
 namespace firn::gateway {
@@ -78,32 +80,40 @@ class MetricsService final : public Service {
  public:
   explicit MetricsService(const ServerContext& context) : context_(context) {}
 
-  Result<ServiceRoute> route(const ServiceRequest& /*request*/) const override {
-    return ServiceRoute{.operation = "Metrics", .is_public = true};
+  Result<ServiceRoute> route(const ServiceRequest& request) const override {
+    return scrape_route(request, context_.options.metrics_public, context_.options.metrics_token);
   }
 
-  Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& /*route*/) override {
-    if (!may_read(request)) co_return client_error(Errc::access_denied, "Access Denied");
-    ServiceResponse response;
-    response.headers.emplace_back("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
-    response.body = context_.metrics.text();
-    co_return response;
+  Task<ServiceResponse> handle(const ServiceRequest& /*request*/, const ServiceRoute& /*route*/) override {
+    co_return scrape_response(context_.metrics.text());
   }
 
  private:
-  bool may_read(const ServiceRequest& request) const {
-    if (context_.options.metrics_public) return true;
-    const std::string* const authorization = request.header("authorization");
-    if (context_.options.metrics_token.empty() || !authorization || !authorization->starts_with(kBearer)) return false;
-    // Hashes have one length, so not even the token's length shows in the time.
-    return equal_in_constant_time(sha256(as_bytes(std::string_view(*authorization).substr(kBearer.size()))),
-                                  sha256(as_bytes(context_.options.metrics_token)));
-  }
-
   const ServerContext& context_;
 };
 
+bool has_token(const ServiceRequest& request, std::string_view token) {
+  const std::string* const authorization = request.header("authorization");
+  if (token.empty() || !authorization || !authorization->starts_with(kBearer)) return false;
+  // Hashes have one length, so not even the token's length shows in the time.
+  return equal_in_constant_time(sha256(as_bytes(std::string_view(*authorization).substr(kBearer.size()))),
+                                sha256(as_bytes(token)));
+}
+
 }  // namespace
+
+ServiceRoute scrape_route(const ServiceRequest& request, bool metrics_public, std::string_view metrics_token) {
+  return {.operation = "Metrics",
+          .action = kScrapeAction,
+          .is_public = metrics_public || has_token(request, metrics_token)};
+}
+
+ServiceResponse scrape_response(std::string text) {
+  ServiceResponse response;
+  response.headers.emplace_back("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
+  response.body = std::move(text);
+  return response;
+}
 
 bool is_health_probe(const Request& request) {
   return std::ranges::find(kProbePaths, request.raw_path) != kProbePaths.end() && is_get_or_head(request) &&

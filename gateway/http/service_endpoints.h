@@ -18,7 +18,7 @@ bool is_health_probe(const Request& request);
 std::unique_ptr<Service> make_health_service(const ServerContext& context);
 
 bool is_metrics_request(const Request& request);
-/// Responds to /firn/metrics: with the metrics token, unless the metrics are public.
+/// Responds to /firn/metrics, for the callers that `scrape_route` admits.
 std::unique_ptr<Service> make_metrics_service(const ServerContext& context);
 
 }  // namespace firn::gateway

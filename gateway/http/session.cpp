@@ -302,6 +302,7 @@ boost::asio::awaitable<Reply> Session::reply_from_mount() {
 }
 
 Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
+  context_.metrics.count_rejection(failure.code);
   if (is_failed_sign_in(failure.code) &&
       context_.failed_sign_ins.is_flood(request_.source_address, context_.clock.steady_now())) {
     return failure_reply(error(Errc::too_many_attempts));

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "drives/mount_points.h"
-#include "drives/space_budget.h"
 #include "firn/base/clock.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/spelled.h"
+#include "firn/node/drives/space_budget.h"
 
 namespace firn::server {
 namespace {

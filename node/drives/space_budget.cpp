@@ -1,4 +1,4 @@
-#include "drives/space_budget.h"
+#include "firn/node/drives/space_budget.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>

@@ -1,67 +1,28 @@
-"""The Prometheus alert rules: they name metrics that firnd serves, pass promtool, and fire when they should."""
+"""The alert rules under promtool, and the chart's monitoring. tests/monitoring fires the alerts on real faults."""
 
+import base64
 import re
 import subprocess
 
 import pytest
 import yaml
 
-from deploy.test_kubernetes import needs_tools, only, rendered
-from harness import events, sites, tiers
-from harness.certificates import Authority
+from deploy.test_kubernetes import TLS, needs_tools, only, rendered
+from harness.prometheus import RULES, find_debian_program, shipped_rules
 from harness.server import REPOSITORY
 
-RULES = REPOSITORY / "deploy" / "prometheus" / "firn-alerts.yaml"
 TARGET = 'job="firn",instance="a:9000"'
-
-make_webhook, make_tier, make_site = events.make_webhook, tiers.make_tier, sites.make_site
-
-
-def rules_of(document):
-    return [rule for group in document["groups"] for rule in group["rules"]]
-
-
-def shipped_rules():
-    return rules_of(yaml.safe_load(RULES.read_text()))
 
 
 @pytest.fixture(scope="module")
 def promtool():
-    """Runs promtool. Debian's package is unpacked rather than installed, because installing it starts a server."""
-    folder = REPOSITORY / "build" / "deploy-tools" / "prometheus"
-    program = folder / "usr" / "bin" / "promtool"
-    if not program.exists():
-        folder.mkdir(parents=True, exist_ok=True)
-        fetched = subprocess.run(["apt-get", "download", "prometheus"], cwd=folder, capture_output=True, text=True)
-        if fetched.returncode != 0:
-            pytest.skip(f"apt-get download prometheus: {fetched.stderr.strip()}")
-        (package,) = folder.glob("prometheus_*.deb")
-        subprocess.run(["dpkg-deb", "--extract", package, folder], check=True)
-        package.unlink()
+    program = find_debian_program("promtool")
 
     def run(*arguments):
         done = subprocess.run([program, *arguments], capture_output=True, text=True)
         assert done.returncode == 0, done.stdout + done.stderr
 
     return run
-
-
-def test_every_metric_in_a_rule_is_served(make_cluster, make_tier, make_webhook, make_site, tmp_path):
-    named = {name for rule in shipped_rules() for name in re.findall(r"firn_\w+", rule["expr"])}
-    assert "firn_objects_unreadable" in named
-    cluster = make_cluster(nodes=3, flags=["--metrics-public"], authority=Authority(tmp_path / "ca")).start()
-    first = cluster.nodes[0]
-    make_tier().add(first)
-    first.client().create_bucket(Bucket="lake")
-    arn = events.add_target(first, "hook", "--url", make_webhook().url)["arn"]
-    events.configure(first.client(), "lake", events.rule(arn))
-    sites.Site("east", first).add(make_site("west"), "--own-ca-file", first.ca_file)
-
-    def all_are_served():
-        assert named - {sample.split("{")[0] for node in cluster.nodes for sample in node.metrics()} == set()
-        return True
-
-    cluster.wait_until(all_are_served, 60)
 
 
 def test_every_alert_is_documented():
@@ -74,7 +35,14 @@ HEALTHY = {"firn_objects_unreadable": 0, "firn_objects_below_full_redundancy": 0
            "firn_drive_free_bytes": 50, "firn_drive_capacity_bytes": 100, "firn_clock_difference_seconds": 0,
            "firn_tls_certificate_expiry_seconds": 90 * 86400, 'firn_tier_errors_total{kind="corrupt"}': 3,
            "firn_tier_needs_recovery": 0, "firn_event_lag_seconds": 10, "firn_site_lag_max_seconds": 600,
-           "firn_site_reachable": 1, 'firn_site_buckets{state="behind"}': 2, 'firn_site_buckets{state="stalled"}': 0}
+           "firn_site_reachable": 1, 'firn_site_buckets{state="behind"}': 2, 'firn_site_buckets{state="stalled"}': 0,
+           'firn_nodes{state="lost"}': 0, 'firn_tier_errors_total{kind="unavailable"}': 3, "firn_lifecycle_paused": 0,
+           "firn_bucket_replication_lag_seconds": 600, "firn_bucket_replication_failed_versions": 0,
+           "firn_bucket_replication_stalled_buckets": 0, 'firn_table_jobs_total{outcome="changed"}': "0+1",
+           'firn_table_jobs_total{outcome="failed"}': 9, "firn_table_load_failures_total": 9,
+           "firn_table_queue_lag_seconds": 600, "firn_table_poll_failures_total": 9, "firn_audit_dropped_total": 9,
+           'firn_kms_requests_total{outcome="no_such_key"}': "0+1",
+           'firn_auth_rejections_total{reason="denied"}': "0+1"}
 # Changes to HEALTHY (None removes the metric, a string is a rising series), and the alerts that fire after two hours.
 FAULTS = [({}, []),
           ({"firn_objects_unreadable": 46}, ["FirnObjectsUnreadable"]),
@@ -93,6 +61,19 @@ FAULTS = [({}, []),
           ({"firn_site_reachable": 0, "firn_site_lag_max_seconds": None}, ["FirnSiteUnreachable"]),
           ({'firn_site_buckets{state="stalled"}': 1}, ["FirnReplicaStopped"]),
           ({'firn_site_buckets{state="diverged"}': 1}, ["FirnReplicaStopped"]),
+          ({'firn_nodes{state="lost"}': 1}, ["FirnNodeUnreachable"]),
+          ({'firn_tier_errors_total{kind="unavailable"}': "0+1"}, ["FirnTierUnavailable"]),
+          ({"firn_lifecycle_paused": 1}, ["FirnLifecyclePaused"]),
+          ({"firn_bucket_replication_lag_seconds": 1000}, ["FirnReplicationLagging"]),
+          ({"firn_bucket_replication_failed_versions": 1}, ["FirnReplicationFailing"]),
+          ({"firn_bucket_replication_stalled_buckets": 1}, ["FirnReplicationFailing"]),
+          ({'firn_table_jobs_total{outcome="failed"}': "0+1"}, ["FirnTableJobsFailing"]),
+          ({"firn_table_load_failures_total": "0+1"}, ["FirnTableUnreadable"]),
+          ({"firn_table_queue_lag_seconds": 4000}, ["FirnTableMaintenanceBehind"]),
+          ({"firn_table_poll_failures_total": "0+1"}, ["FirnCatalogPollsFailing"]),
+          ({'firn_kms_requests_total{outcome="rejected"}': "0+1"}, ["FirnKmsFailing"]),
+          ({'firn_auth_rejections_total{reason="authorizer_unavailable"}': "0+1"}, ["FirnAuthorizerUnavailable"]),
+          ({"firn_audit_dropped_total": "0+1"}, ["FirnAuditRecordsDropped"]),
           ({"firn_tls_certificate_expiry_seconds": 86400}, ["FirnCertificateEnds"])]
 
 
@@ -127,3 +108,23 @@ def test_the_chart_alerts_on_its_own_release_only(promtool, tmp_path):
     job = f'job="{service["metadata"]["name"]}"'
     check_alerts(promtool, rules, f'namespace="storage",{job}', FAULTS, tmp_path)
     check_alerts(promtool, rules, f'namespace="other",{job}', [(changes, []) for changes, _ in FAULTS], tmp_path)
+
+
+@needs_tools
+def test_the_service_monitor_sends_the_token_that_the_pods_expect():
+    documents = rendered("--set=metrics.serviceMonitor.enabled=true", "--set=metrics.serviceMonitor.minioMetrics=true",
+                         "--set=metrics.token=the-token", *TLS)
+    secret = only(documents, "Secret")
+    assert base64.b64decode(secret["data"]["metricsToken"]) == b"the-token"
+    reference = {"name": secret["metadata"]["name"], "key": "metricsToken"}
+    (container,) = only(documents, "StatefulSet")["spec"]["template"]["spec"]["containers"]
+    variables = {variable["name"]: variable for variable in container["env"]}
+    assert variables["FIRN_METRICS_TOKEN"]["valueFrom"] == {"secretKeyRef": reference}
+    assert "FIRN_METRICS_PUBLIC" not in variables
+    own, minio = only(documents, "ServiceMonitor")["spec"]["endpoints"]
+    assert (own["path"], minio["path"]) == ("/firn/metrics", "/minio/v2/metrics/cluster")
+    for endpoint in (own, minio):
+        assert endpoint["authorization"] == {"type": "Bearer", "credentials": reference}
+        assert endpoint["scheme"] == "https" and "ca" in endpoint["tlsConfig"]
+    assert "relabelings" not in own
+    assert minio["relabelings"] == [{"action": "replace", "targetLabel": "job", "replacement": "store-firn-minio"}]

@@ -269,7 +269,7 @@ def test_prometheus_asks_each_pod_once():
     (endpoint,) = only(documents, "ServiceMonitor")["spec"]["endpoints"]
     assert endpoint["port"] in {port["name"] for port in service["spec"]["ports"]}
     assert "tlsConfig" not in endpoint
-    assert "needs metrics.public=true" in render(*GIVEN, MONITOR[0]).stderr
+    assert "needs metrics.token or metrics.public=true" in render(*GIVEN, MONITOR[0]).stderr
 
 
 @needs_tools

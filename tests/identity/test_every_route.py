@@ -123,9 +123,9 @@ FORGERIES = {
 
 
 def test_every_mounted_service_is_known_here():
-    """A new service needs its routes in harness/route_tables.py. The last three have no S3 credentials."""
+    """A new service needs its routes in harness/route_tables.py. The last four take no S3 signature."""
     assert route_tables.service_classes() == {"AdminService", "ControlTagsService", "QueryService", "RestService",
-                                              "HealthService", "MetricsService", "SiteService"}
+                                              "HealthService", "MetricsService", "MinioMetricsService", "SiteService"}
 
 
 @pytest.mark.parametrize("forgery", FORGERIES)

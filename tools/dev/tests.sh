@@ -108,7 +108,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) test_full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
-    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity s3/test_limits.py ;;
+    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity monitoring s3/test_limits.py ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
     *)
       prepare_tests
@@ -133,6 +133,7 @@ cmd_nightly() {
   phase "sites, replication, import" run_python_tests --full --engines sites
   phase "identity and encryption" run_python_tests --full --engines identity
   phase "build the previous release" check "$root/dev" earlier
+  phase "alerts on their faults" run_python_tests --full -m faults monitoring
   phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
   finish_results
 }

@@ -14,6 +14,7 @@
 #include "console_service.h"
 #include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
+#include "firn/admin/minio_metrics.h"
 #include "firn/admin/status_watch.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
@@ -183,6 +184,7 @@ class Process final : public Server {
   void start_replication();
   void start_bucket_services();
   void mount_catalog();
+  void mount_minio_metrics();
   void say_started();
 
   const config::Config config_;
@@ -202,6 +204,7 @@ class Process final : public Server {
   std::optional<iceberg::RestService> catalog_service_;
   std::optional<iceberg::RemoteCatalogs> remotes_;
   std::optional<iceberg::Scheduler> scheduler_;
+  std::optional<MinioMetricsService> minio_metrics_v2_, minio_metrics_v3_;
   std::optional<ConsoleService> console_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
@@ -230,6 +233,7 @@ Result<> Process::open(const std::optional<config::Console>& console) {
   start_replication();
   start_bucket_services();
   mount_catalog();
+  mount_minio_metrics();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
                 buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
                 &security_.directory(), &security_.keys(), &watch_.traffic(), &config_});
@@ -293,6 +297,19 @@ void Process::mount_catalog() {
   scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_,
                      scheduler_options(config_, node_.cluster(), buckets_->mover()));
   boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
+}
+
+void Process::mount_minio_metrics() {
+  MinioMetricsService::Options options{.server = fmt::format("{}:{}", config_.listen_host, gateway_->port()),
+                                       .metrics_public = config_.metrics_public,
+                                       .metrics_token = config_.metrics_token,
+                                       .uses_vault = !config_.kms.vault_url.empty()};
+  const Cluster* const cluster = node_.cluster();
+  if (const auto own = cluster == nullptr ? std::nullopt : cluster->roster().find(cluster->own())) {
+    options.server = fmt::format("{}:{}", own->host, own->port);
+  }
+  gateway_->mount(minio_metrics_v2_.emplace(runtime_, watch_, MinioMetricsService::Version::v2, options).mount());
+  gateway_->mount(minio_metrics_v3_.emplace(runtime_, watch_, MinioMetricsService::Version::v3, options).mount());
 }
 
 void Process::say_started() {

@@ -159,9 +159,13 @@ terminationGracePeriodSeconds: 60
 metrics:
   # Answer /firn/metrics without a token, for Prometheus within the cluster.
   public: false
-  # Needs public=true. With TLS, tls.certSecret has to be in the monitor's namespace as well.
+  # The bearer token for scrapes. With existingSecret, put it into that secret's key metricsToken instead.
+  token: ""
+  # Needs the token, or public=true. The secrets of the token and of TLS must exist in the monitor's namespace as well.
   serviceMonitor:
     enabled: false
+    # Also scrapes /minio/v2/metrics/cluster, as the job FULLNAME-minio, for MinIO's Grafana board.
+    minioMetrics: false
     additionalLabels: {}
     namespace: ""
     interval: 30s

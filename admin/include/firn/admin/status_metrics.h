@@ -1,13 +1,16 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "firn/base/ids.h"
 #include "firn/base/metrics.h"
 #include "firn/maintenance/maintenance.h"
+#include "firn/metadata/model.h"
 #include "firn/volume/drive_service.h"
 
 namespace firn::server {
@@ -18,11 +21,14 @@ struct StatusReading {
     DriveIndex index;
     bool in = false;
     bool well = false;                  ///< It is there, and no write to it has failed.
-    std::uint64_t damaged_records = 0;  ///< Since it was opened.
+    std::uint64_t damaged_records = 0;  ///< Since it was opened, as the next two.
+    std::uint64_t written_bytes = 0, read_bytes = 0;
+    std::string path = {};
   };
   struct Group {
     bool leads = false;
     bool has_leader = false;
+    std::uint64_t applied_index = 0, log_bytes = 0;
   };
   struct Nodes {
     std::int64_t reached = 0, lost = 0;
@@ -34,6 +40,22 @@ struct StatusReading {
   objects::Repair::Progress repair;
   std::vector<Group> groups;   ///< Of metadata.
   std::optional<Nodes> nodes;  ///< Not on one machine by itself.
+};
+
+/// The space of all drives that are in.
+struct Capacity {
+  std::uint64_t raw_bytes = 0, raw_free_bytes = 0;
+  std::uint64_t usable_bytes = 0, usable_free_bytes = 0;  ///< Without the share of parity.
+};
+
+inline std::uint64_t free_bytes(const volume::DriveUsage& usage) {
+  return usage.capacity_bytes - std::min(usage.allocated_bytes, usage.capacity_bytes);
+}
+
+/// The sum of all buckets.
+struct StoredTotals {
+  std::uint64_t buckets = 0;
+  metadata::BucketUsage used = {};
 };
 
 /// Tells it as metrics. docs/operations/monitoring.md has a line for each.
@@ -53,6 +75,10 @@ class StatusMetrics {
   };
   /// Without counts the metrics are left out: an old value could be a false zero.
   void show_counts(const std::optional<Counts>& counts);
+  /// These two also leave their metrics out without a value.
+  void show_capacity(const std::optional<Capacity>& capacity);
+  void show_stored(const std::optional<StoredTotals>& stored);
+  void show_process();
 
  private:
   /// Counts on with what is counted elsewhere, and begins at 0 there now and then: when a drive is opened again, or
@@ -70,14 +96,18 @@ class StatusMetrics {
     Gauge& in;
     Gauge& capacity_bytes;
     Gauge& free_bytes;
-    Follower damaged_records;
+    Follower damaged_records, written_bytes, read_bytes;
   };
+  void set_or_unset(const char* name, const char* help, bool known, std::uint64_t value,
+                    const MetricLabels& labels = {});
   DriveRow& row(DriveIndex drive);
   void show_drives(const std::vector<StatusReading::Drive>& drives);
 
   MetricRegistry& registry_;
   Follower repaired_;
   Follower failed_;
+  Follower repaired_bytes_;
+  Follower cpu_ms_;
   std::map<DriveIndex, DriveRow> drives_;
 };
 

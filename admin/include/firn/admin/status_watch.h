@@ -3,8 +3,10 @@
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 
+#include "firn/admin/cluster_summary.h"
 #include "firn/admin/count_schedule.h"
 #include "firn/admin/status_metrics.h"
 #include "firn/admin/traffic_history.h"
@@ -28,13 +30,19 @@ class StatusWatch {
   boost::asio::awaitable<void> close();
 
   const TrafficHistory& traffic() const { return traffic_; }
+  const ClusterSummary& summary() const { return summary_; }
 
  private:
   using Clock = CountSchedule::Clock;
   boost::asio::awaitable<void> run();
   void look();
   std::vector<StatusReading::Drive> own_drives(const volume::ClusterMap& map);
-  boost::asio::awaitable<void> ask_drive(DriveIndex index, std::shared_ptr<volume::Drive> drive);
+  void poll_spaces(const volume::ClusterMap& map);
+  boost::asio::awaitable<void> ask_drive(DriveIndex index, std::shared_ptr<volume::DriveService> drive);
+  boost::asio::awaitable<void> ask_file_systems(std::uint64_t map_version);
+  void update_capacity();
+  void poll_metadata(const StatusReading& reading);
+  boost::asio::awaitable<void> ask_usage();
   boost::asio::awaitable<void> ask_metadata(std::int64_t drives_out);
   Task<StatusMetrics::Counts> count(std::int64_t drives_out);
 
@@ -43,9 +51,17 @@ class StatusWatch {
   TrafficHistory traffic_{gateway::s3_traffic()};
   Gate gate_;
   boost::asio::steady_timer pause_;
-  std::set<const volume::Drive*> asked_;  // Those that have not answered yet.
-  bool counting_ = false;                 // Metadata has not.
+  ClusterSummary summary_;
+  std::optional<std::set<DriveIndex>> healing_;  // Drives that wait for repair.
+  std::set<const volume::DriveService*> asked_;  // Those that have not answered yet.
+  bool counting_ = false;                        // Metadata has not.
+  bool reading_usage_ = false;
+  bool reading_file_systems_ = false;
+  FileSystemNumbers file_systems_;  // Empty in a cluster: a node knows only its own, and all must report one capacity.
+  std::optional<std::uint64_t> file_systems_map_version_;
   CountSchedule schedule_;
+  Clock::time_point remote_spaces_due_;
+  Clock::time_point usage_due_;
 };
 
 }  // namespace firn::server

@@ -54,6 +54,13 @@ groups:
         annotations:
           summary: "{{ $value }} drives are out"
           description: Run firn status to see which.
+      - alert: FirnNodeUnreachable
+        expr: max by (namespace, job) (firn_nodes{state="lost"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} nodes are unreachable"
+          description: Run firn status to see which, and why.
       - alert: FirnDriveFull
         expr: firn_drive_free_bytes / firn_drive_capacity_bytes < 0.1
         for: 1h
@@ -74,6 +81,13 @@ groups:
         annotations:
           summary: "An object in the tier {{ $labels.tier }} is missing or damaged"
           description: The log of firnd names it. Restore it in the tier's store.
+      - alert: FirnTierUnavailable
+        expr: sum by (namespace, job, tier) (increase(firn_tier_errors_total{kind="unavailable"}[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to the tier {{ $labels.tier }} keep failing"
+          description: Its objects cannot be read, and transitions wait. Run firn tier check.
       - alert: FirnTierNeedsRecovery
         expr: max by (namespace, job, tier) (firn_tier_needs_recovery) > 0
         for: 10m
@@ -81,6 +95,13 @@ groups:
         annotations:
           summary: "The tier {{ $labels.tier }} is paused after a metadata restore"
           description: Run firn tier recover.
+      - alert: FirnLifecyclePaused
+        expr: firn_lifecycle_paused > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Lifecycle is paused on {{ $labels.instance }}"
+          description: Nothing expires while the node distrusts its clock. Check the system time.
       - alert: FirnEventsDelayed
         expr: max by (namespace, job, target) (firn_event_lag_seconds) > 300
         for: 5m
@@ -110,6 +131,73 @@ groups:
         annotations:
           summary: "{{ $value }} buckets at site {{ $labels.replica }} have the state {{ $labels.state }}"
           description: They receive no changes. Run firn site status for the reason.
+      - alert: FirnReplicationLagging
+        expr: max by (namespace, job, target) (firn_bucket_replication_lag_seconds) > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replication to {{ $labels.target }} is {{ $value | humanizeDuration }} behind"
+          description: Run firn replication-target list to see the error.
+      - alert: FirnReplicationFailing
+        expr: >-
+          max by (namespace, job, target) (firn_bucket_replication_failed_versions) > 0
+          or max by (namespace, job, target) (firn_bucket_replication_stalled_buckets) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The target {{ $labels.target }} rejects versions, or a bucket cannot advance"
+          description: Run firn replication-target list to see the versions and the error.
+      # The pause between the attempts at one table grows to six hours.
+      - alert: FirnTableJobsFailing
+        expr: >-
+          sum by (namespace, job, job_name) (increase(firn_table_jobs_total{outcome="failed"}[1d])) > 3
+          and sum by (namespace, job, job_name) (increase(firn_table_jobs_total{outcome="failed"}[7h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The table job {{ $labels.job_name }} keeps failing"
+          description: Run firn table list to see the table, and firn table show for the reason.
+      - alert: FirnTableUnreadable
+        expr: >-
+          sum by (namespace, job) (increase(firn_table_load_failures_total[1d])) > 3
+          and sum by (namespace, job) (increase(firn_table_load_failures_total[7h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Maintenance cannot load a table"
+          description: The log of firnd names the table and the reason.
+      - alert: FirnTableMaintenanceBehind
+        expr: max by (namespace, job) (firn_table_queue_lag_seconds) > 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A table has waited {{ $value | humanizeDuration }} for maintenance"
+          description: Raise --table-jobs or --table-cpu, or look for a job that hangs with firn table list.
+      # The pause between the polls of a failing catalog grows to ten minutes.
+      - alert: FirnCatalogPollsFailing
+        expr: sum by (namespace, job) (increase(firn_table_poll_failures_total[1h])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Polls of another catalog keep failing"
+          description: Its tables are not maintained. The log of the metadata leader names the catalog.
+      - alert: FirnKmsFailing
+        expr: sum by (namespace, job) (increase(firn_kms_requests_total{outcome=~"failed|rejected"}[5m])) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests to Vault keep failing"
+          description: Encrypted objects cannot be read or written. Run firn kms status for the reason.
+      - alert: FirnAuthorizerUnavailable
+        expr: sum by (namespace, job) (increase(firn_auth_rejections_total{reason="authorizer_unavailable"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The external authoriser does not respond"
+          description: Only the root credential works until it is back.
+      - alert: FirnAuditRecordsDropped
+        expr: sum by (namespace, job, sink) (increase(firn_audit_dropped_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Audit records were not written to the {{ $labels.sink }}"
+          description: Check the audit file, or the event target that receives the records.
       - alert: FirnCertificateEnds
         expr: firn_tls_certificate_expiry_seconds - time() < 14 * 86400
         labels: {severity: warning}

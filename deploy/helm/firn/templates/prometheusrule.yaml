@@ -1,4 +1,4 @@
-{{- if .Values.metrics.prometheusRule.enabled }}
+{{- if (.Values.metrics.prometheusRule | default dict).enabled }}
 {{- $rules := .Files.Get "files/alerts.yaml" | fromYaml }}
 {{- /* Each release alerts on its own pods only. The ServiceMonitor's job label is the name of the nodes' service. */}}
 {{- $own := printf "namespace=%q,job=%q" .Release.Namespace (printf "%s-nodes" (include "firn.fullname" .)) }}

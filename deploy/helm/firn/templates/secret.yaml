@@ -10,6 +10,9 @@ data:
   rootUser: {{ required "rootUser, rootPassword and clusterKey are needed, or existingSecret" (include "firn.secretText" (list "rootUser" .Values.rootUser)) | b64enc | quote }}
   rootPassword: {{ required "rootPassword is needed, or existingSecret" (include "firn.secretText" (list "rootPassword" .Values.rootPassword)) | b64enc | quote }}
   clusterKey: {{ required "clusterKey is needed, or existingSecret" (include "firn.secretText" (list "clusterKey" .Values.clusterKey)) | b64enc | quote }}
+  {{- with .Values.metrics.token }}
+  metricsToken: {{ include "firn.secretText" (list "metrics.token" .) | b64enc | quote }}
+  {{- end }}
   {{- with .Values.masterKey }}
   masterKey: {{ . | b64enc | quote }}
   {{- end }}

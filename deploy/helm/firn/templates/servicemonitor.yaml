@@ -1,6 +1,10 @@
 {{- if .Values.metrics.serviceMonitor.enabled }}
-{{- if not .Values.metrics.public }}
-{{- fail "metrics.serviceMonitor needs metrics.public=true: every scrape is rejected otherwise" }}
+{{- if not (or .Values.metrics.public .Values.metrics.token .Values.existingSecret) }}
+{{- fail "metrics.serviceMonitor needs metrics.token or metrics.public=true: every scrape is rejected otherwise" }}
+{{- end }}
+{{- $paths := list "/firn/metrics" }}
+{{- if .Values.metrics.serviceMonitor.minioMetrics }}
+{{- $paths = append $paths "/minio/v2/metrics/cluster" }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -20,15 +24,28 @@ spec:
       {{- include "firn.selector" . | nindent 6 }}
       app.kubernetes.io/component: nodes  # One service of the two, or each pod would be scraped twice.
   endpoints:
+    {{- range $path := $paths }}
+    {{- with $ }}
     - port: {{ include "firn.scheme" . }}
       scheme: {{ include "firn.scheme" . }}
+      path: {{ $path }}
+      interval: {{ .Values.metrics.serviceMonitor.interval }}
+      scrapeTimeout: {{ .Values.metrics.serviceMonitor.scrapeTimeout }}
+      {{- if not .Values.metrics.public }}
+      authorization:
+        type: Bearer
+        credentials: {name: {{ include "firn.secret" . }}, key: metricsToken}
+      {{- end }}
       {{- if .Values.tls.enabled }}
       tlsConfig:
         ca:
           secret: {name: {{ .Values.tls.certSecret }}, key: {{ .Values.tls.caCrt }}}
         serverName: {{ include "firn.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
       {{- end }}
-      path: /firn/metrics
-      interval: {{ .Values.metrics.serviceMonitor.interval }}
-      scrapeTimeout: {{ .Values.metrics.serviceMonitor.scrapeTimeout }}
+      {{- if hasPrefix "/minio" $path }}
+      relabelings:  # In one job, both paths of a pod would write the same series `up`.
+        - {action: replace, targetLabel: job, replacement: {{ include "firn.fullname" . }}-minio}
+      {{- end }}
+    {{- end }}
+    {{- end }}
 {{- end }}

@@ -143,6 +143,11 @@ spec:
             - name: FIRN_METRICS_PUBLIC
               value: "true"
             {{- end }}
+            {{- if or .Values.metrics.token (and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.public)) }}
+            - name: FIRN_METRICS_TOKEN
+              valueFrom:
+                secretKeyRef: {name: {{ include "firn.secret" . }}, key: metricsToken}
+            {{- end }}
             - name: FIRN_CLUSTER_KEY
               valueFrom:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: clusterKey}
