@@ -185,7 +185,8 @@ def tiered(start_server, make_tier, rng):
 @fires("FirnTierDamaged")
 def test_a_tier_loses_an_object(tiered, watch, expected):
     server, tier = tiered
-    watching = watch(server)
+    watching = watch(server.restart())  # The read below is then its first use of the tier.
+    watching.wait_until(lambda: watching.query("firn_tier_objects"))
     for key in tier.objects():
         tier.s3.delete_object(Bucket=tier.bucket, Key=key)
     assert server.wire().get("/lake/key").status >= 500

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/tiers/error_counters.h"
 
 namespace firn::tiers {
 namespace {
@@ -45,6 +46,7 @@ class UsageStep {
   Task<jobs::Outcome> operator()(jobs::Run& run) {
     CO_TRY_LET(auto tiers, co_await summarize_tiers(run.context().metadata));
     for (const auto& [name, summary] : tiers) {
+      register_error_counters(name);
       publish(name, &summary);
       if (summary.usage.needs_recovery && !last_[name].usage.needs_recovery) {
         log::warn("the metadata was restored: tier {0} is read-only until you run `firn tier recover {0}`", name);

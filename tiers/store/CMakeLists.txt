@@ -19,6 +19,7 @@ firn_library(tier_store
     session.cpp
     session.h
   HEADERS
+    include/firn/tiers/error_counters.h
     include/firn/tiers/remote_tiers.h
     include/firn/tiers/tier_settings.h
   DEPS base hash metadata_client objects outbound

@@ -8,6 +8,7 @@
 #include "firn/base/log.h"
 #include "firn/base/refusal_log.h"
 #include "firn/metadata/tiers.h"
+#include "firn/tiers/error_counters.h"
 
 namespace firn::tiers {
 namespace {
@@ -42,6 +43,10 @@ Counter& error_counter(const std::string& tier, const std::string& kind) {
 }
 
 }  // namespace
+
+void register_error_counters(const std::string& tier) {
+  for (const char* kind : {"unavailable", "corrupt"}) error_counter(tier, kind);
+}
 
 Session::Session(const boost::asio::any_io_executor& executor, Tier tier)
     : tier_(std::move(tier)),
