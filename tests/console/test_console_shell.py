@@ -130,7 +130,8 @@ def test_a_hidden_tab_does_not_poll(console_server, open_console):
         page.evaluate(show, "visible")
 
 
-def test_the_first_page_is_small(console_server, open_console):
+def test_the_first_page_is_small(console_server, open_console, monkeypatch):
+    monkeypatch.delenv("FIRN_CONSOLE_FILES", raising=False)  # Only firnd's own files are compressed.
     page = open_console(console_server, path=None, signed_in=False)
     finished = []
     page.on("requestfinished", lambda request: finished.append(request))

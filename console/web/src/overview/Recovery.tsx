@@ -90,7 +90,7 @@ function rebuildForecast(growth: Growth): string {
 }
 
 function rebalanceState(growth: Growth, waitsForDrives: boolean): [string, Tone] {
-  if (growth.moving > 0) return ["moving", "info"];
+  if (growth.moving > 0 && (!waitsForDrives || growth.bytes_per_second > 0)) return ["moving", "info"];
   if (waitsForDrives) return ["waiting for a drive", "warning"];
   if (growth.waiting > 0) return ["queued", "info"];
   return growth.sets_on_a_node > 0 ? ["blocked", "warning"] : ["idle", "good"];
