@@ -126,7 +126,7 @@ def test_mc_adds_sites(make_site, tmp_path):
     assert "Added north." in mc.text("admin replicate add east west north")
     mc.text("pipe east/lake/key", stdin="text")
     east.settle()
-    assert mc.text("cat north/lake/key") == "text" and "east" in mc.refused("pipe west/lake/key")
+    assert mc.text("cat north/lake/key") == "text" and "permissions" in mc.refused("pipe west/lake/key")
     assert all(site.url in mc.text("admin replicate info east") for site in (east, west, north))
     eventually(lambda: "1/1 Buckets in sync" in mc.text("admin replicate status west"))
     north.server.kill()

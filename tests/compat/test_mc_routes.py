@@ -202,7 +202,9 @@ def test_a_target_replicates_resyncs_and_is_removed(admin, remote):
     assert admin.call("GET", "list-remote-targets", bucket=source)[0]["bandwidthlimit"] == 0
     put_rules(s3, source, rule(arn, Status="Disabled"))
     assert admin.error("DELETE", "remove-remote-target", bucket=source, arn=arn) == INVALID
-    s3.delete_bucket_replication(Bucket=source)
+    agents = ("MinIO (linux; amd64) minio-go/v7.0.90 mc/DEVELOPMENT", "aws-cli/2")
+    assert [admin.caller.wire().request("DELETE", f"/{source}", {"replication": ""}, {"user-agent": agent}).status
+            for agent in agents] == [200, 204]
     admin.call("DELETE", "remove-remote-target", bucket=source, arn=arn)
     assert copy not in Firn(admin.caller.server).text("replication-target", "list")
 

@@ -1,6 +1,7 @@
 #include "s3/replication/handlers.h"
 
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "firn/base/random_bytes.h"
@@ -84,6 +85,8 @@ Task<Reply> delete_bucket_replication(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   const push::Configuration none;
   CO_TRY(co_await store(request, bucket, none));
+  // MinIO's Go client, and so mc, takes S3's 204 for an error here.
+  if (request.header("User-Agent").find(" minio-go/") != std::string_view::npos) co_return Reply{};
   co_return Reply{.status = 204};
 }
 
