@@ -143,7 +143,7 @@ def test_new_credentials_do_not_drop_a_tiers_certificates(make_server, tmp_path)
     certificate, key = authority.issue("tier")
     remote = make_server("remote", scheme="https", ca_file=authority.file,
                          flags=["--tls-cert", str(certificate), "--tls-key", str(key)]).start()
-    server = make_server(environment={"SSL_CERT_FILE": str(authority.file)}).start()
+    server = make_server().start()
     tiers.Tier(remote).add(server, "--tier-ca-file", authority.file)
     status, message = MinioAdmin(server).message("POST", "tier/COLD", {"access": remote.access_key,
                                                                        "secret": remote.secret_key})
