@@ -10,7 +10,7 @@ import { useRefresh } from "../api/queries";
 import { BucketHeader } from "../BucketHeader";
 import classes from "../buckets.module.css";
 import { bucketHref, type Place, placeOf } from "../links";
-import { Pager } from "../Pager";
+import { PageButtons, Pager } from "../Pager";
 import { DropTarget, UploadButtons } from "../uploads/UploadControls";
 import { DeleteDialog } from "./DeleteDialog";
 import { FolderPath } from "./FolderPath";
@@ -126,6 +126,7 @@ function Folder({ bucket, place }: At) {
               Delete {chosen.length} selected
             </Button>
           )}
+          <PageButtons {...handlers} />
         </Toolbar>
       </div>
       <QueryState query={listing} right={place.versions ? "s3:ListBucketVersions" : "s3:ListBucket"}>

@@ -90,6 +90,7 @@ function useDeletion({ bucket, targets, versions, onClose, onDeleted }: DeleteDi
   const running = useRef<AbortController>(undefined);
   const [progress, setProgress] = useState<DeleteProgress>();
   const [report, setReport] = useState<Outcome>();
+  const hasReport = useRef(false);
   useEffect(() => () => running.current?.abort(), []);
 
   async function run(bypassGovernance: boolean): Promise<void> {
@@ -105,6 +106,7 @@ function useDeletion({ bucket, targets, versions, onClose, onDeleted }: DeleteDi
     if (stop.aborted) {
       notify(`Stopped after deleting ${plural(outcome.deleted, noun)}.`);
     } else if (outcome.failed > 0 || outcome.error) {
+      hasReport.current = true;
       setReport(outcome);
     } else {
       notify(`Deleted ${plural(outcome.deleted, noun)}.`);
@@ -114,7 +116,9 @@ function useDeletion({ bucket, targets, versions, onClose, onDeleted }: DeleteDi
     void refresh();
   }
 
-  return { progress, report, run };
+  // The question closes itself when `run` returns, which must not close the report that takes its place.
+  const closeQuestion = () => hasReport.current || onClose();
+  return { progress, report, run, closeQuestion };
 }
 
 function BypassOption({ bucket, ...checkbox }: { bucket: string; checked: boolean; onChange: () => void }) {
@@ -126,7 +130,7 @@ function BypassOption({ bucket, ...checkbox }: { bucket: string; checked: boolea
 export function DeleteDialog(props: DeleteDialogProps) {
   const { bucket, targets, versions, onClose } = props;
   const noun = versions ? "version" : "object";
-  const { progress, report, run } = useDeletion(props, noun);
+  const { progress, report, run, closeQuestion } = useDeletion(props, noun);
   const [bypass, setBypass] = useInputState(false);
   if (report) return <Report outcome={report} noun={noun} onClose={onClose} />;
   const isBucket = targets[0]?.key === "";
@@ -138,7 +142,7 @@ export function DeleteDialog(props: DeleteDialogProps) {
   return (
     <ConfirmDialog
       opened
-      onClose={onClose}
+      onClose={closeQuestion}
       title={isBucket ? `Empty ${bucket}?` : `Delete ${counts.filter(Boolean).join(" and ")}?`}
       confirmLabel={isBucket ? "Empty bucket" : "Delete"}
       typeToConfirm={isBucket ? bucket : undefined}

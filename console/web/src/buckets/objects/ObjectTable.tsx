@@ -59,6 +59,7 @@ function selectionColumn({ place, rows, selected, onSelect }: ObjectTableProps):
     header: (
       <Checkbox
         size="xs"
+        radius="xs"
         aria-label="Select all on this page"
         checked={count === rows.length}
         indeterminate={count > 0 && count < rows.length}
@@ -68,6 +69,7 @@ function selectionColumn({ place, rows, selected, onSelect }: ObjectTableProps):
     cell: (entry) => (
       <Checkbox
         size="xs"
+        radius="xs"
         aria-label={`Select ${labelIn(place, entry)}`}
         checked={selected.has(entryId(entry))}
         onChange={() => toggle(entryId(entry))}
@@ -94,7 +96,7 @@ export function ObjectTable(props: ObjectTableProps) {
     { header: "Size", align: "right", cell: ({ size }) => size !== undefined && formatBytes(size) },
     { header: "Modified", wide: true, width: 170, cell: ({ modifiedMs }) => modifiedMs && <Time ms={modifiedMs} /> },
     { header: "Storage class", wide: true, width: 130, cell: ({ storageClass }) => storageClass },
-    { header: "Actions", hiddenHeader: true, width: 100, cell: actions },
+    { header: "Actions", hiddenHeader: true, wide: true, width: 100, cell: actions },
   ];
   return (
     <>

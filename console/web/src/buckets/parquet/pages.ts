@@ -1,25 +1,18 @@
-/**
- * Decodes the start of a page with hyparquet's decoders. Its own page reader expands run lengths into growing
- * arrays, so one damaged byte could exhaust the memory of the tab. Here they go into arrays of a fixed size.
- */
+/** Decodes the start of a page. hyparquet's own page reader decodes all of it, and believes the counts in it. */
 
 import { gunzipSync } from "fflate";
 import { decompress as decompressZstd } from "fzstd";
 import type { CompressionCodec, Compressors, Encoding, PageHeader } from "hyparquet";
 import { decompressPage } from "hyparquet/src/datapage.js";
 import { deltaBinaryUnpack, deltaByteArray, deltaLengthByteArray } from "hyparquet/src/delta.js";
-import { byteStreamSplit, readRleBitPackedHybrid } from "hyparquet/src/encoding.js";
+import { byteStreamSplit } from "hyparquet/src/encoding.js";
 import { readPlain } from "hyparquet/src/plain.js";
 
-import { PAGE_VALUES_MAX, PreviewError } from "./limits";
+import { PAGE_BYTES_MAX, PAGE_VALUES_MAX, PreviewError } from "./limits";
+import { type Reader, readRuns } from "./runs";
 import type { Field } from "./schema";
 
 type Values = ArrayLike<unknown>;
-
-interface Reader {
-  view: DataView;
-  offset: number;
-}
 
 export interface Page {
   header: PageHeader;
@@ -60,15 +53,30 @@ function checkedCount(count: number | undefined): number {
 /** Without `length`, the levels begin with their length. */
 function readLevels(reader: Reader, levelMax: number, count: number, length?: number): Uint8Array {
   const levels = new Uint8Array(count);
-  if (levelMax > 0) readRleBitPackedHybrid(reader, 32 - Math.clz32(levelMax), levels, length);
+  if (levelMax === 0) return levels;
+  const bytes = length ?? reader.view.getUint32(reader.offset, true);
+  if (length === undefined) reader.offset += 4;
+  const end = reader.offset + bytes;
+  readRuns(reader, 32 - Math.clz32(levelMax), levels);
+  reader.offset = end;
   return levels;
 }
 
 function readDictionaryValues(reader: Reader, count: number, dictionary: Values | undefined): Values {
   const indexes = new Int32Array(count);
   const width = reader.view.getUint8(reader.offset++);
-  if (width > 0) readRleBitPackedHybrid(reader, width, indexes, 0);
+  readRuns(reader, width, indexes);
   return Array.from(indexes, (index) => dictionary?.[index]);
+}
+
+/** Each value repeats a prefix of the one before it, so a small page can expand without limit. */
+function readPrefixedValues(reader: Reader, count: number, output: Uint8Array[]): void {
+  const prefixes = new Int32Array(count);
+  deltaBinaryUnpack({ ...reader }, count, prefixes);
+  if (prefixes.reduce((sum, length) => sum + Math.abs(length), 0) > PAGE_BYTES_MAX) {
+    throw new PreviewError("A page is too large for a preview.");
+  }
+  deltaByteArray(reader, count, output);
 }
 
 /** The delta and split encodings can only be decoded as a whole, which is `total` values. */
@@ -87,7 +95,7 @@ function valueDecoder(reader: Reader, field: Field, encoding: Encoding, total: n
     }
     const strings = new Array<Uint8Array>(total);
     if (encoding === "DELTA_LENGTH_BYTE_ARRAY") deltaLengthByteArray(reader, total, strings);
-    else if (encoding === "DELTA_BYTE_ARRAY") deltaByteArray(reader, total, strings);
+    else if (encoding === "DELTA_BYTE_ARRAY") readPrefixedValues(reader, total, strings);
     else throw new PreviewError(`The preview does not support the encoding ${encoding}.`);
     return strings;
   };
