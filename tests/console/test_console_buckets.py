@@ -7,7 +7,7 @@ import re
 from playwright.sync_api import expect
 
 from harness import tiers
-from harness.console import check_accessibility, check_page, press, screenshots, tab_to, type_into
+from harness.console import check_page, press, screenshots, tab_to, type_into
 from harness.console_buckets import (
     VERSIONED,
     body_of,
@@ -242,8 +242,7 @@ def add_tier(page, tier):
         type_into(page, field(dialog(page), label), text)
     press(page, button(dialog(page), "Test and add"))
     expect(dialog(page).get_by_role("alert")).to_be_visible()
-    screenshots(page, "add-tier")
-    check_accessibility(page)
+    check_page(page, "add-tier")
     type_into(page, field(dialog(page), "Secret key"), tier.remote.secret_key)
     submit(page, "Test and add")
 

@@ -243,7 +243,7 @@ def test_a_lock_and_a_table_reject_deletes_key_by_key(console_server, open_conso
         press(page, button(dialog(page), "Delete"))
         failures = cells_of(table(page, "Failures"))
         assert [key.split()[0] for key, _ in failures] == keys_of(s3, bucket) == left
-        assert all("lock" in reason for _, reason in failures)
+        assert "legal hold" in failures[0][1] and (bypass or "retention" in failures[1][1])
         submit(page, "Done")
 
     _, warehouse = make_bucket(console_server, {"stray": b"x"})

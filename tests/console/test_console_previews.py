@@ -85,7 +85,7 @@ def test_parquet_shows_its_schema_row_groups_and_exact_values(console_server, op
         expect(preview).to_contain_text(re.compile(f"70 rows, 18 columns, . row groups?, {name}.*The first 50 of 70"))
     names = [name.replace("\u202e\x07", "\\u202E\\u0007") for name in COLUMNS]
     assert HOSTILE_NAME in COLUMNS and table(preview, "Rows").locator("th").all_text_contents() == names
-    check_page(page, "parquet")
+    screenshots(page, "parquet")
 
     tab_to(page, "tab", "Rows")
     page.keyboard.press("ArrowRight")
@@ -121,4 +121,5 @@ def test_a_large_or_damaged_parquet_file_takes_bounded_work(console_server, open
     for name, (_, message) in damaged.items():
         expect(show(page, bucket, f"{name}.parquet")).to_contain_text(message)
     assert cells_of(table(page, "Rows")) == [["3"], ["4"]]
+    check_page(page, "parquet-damaged")
     assert len(large) > 15 * MIB and 0 < sum(received) < 3 * MIB

@@ -20,9 +20,12 @@ export function bucketHref(bucket: string, place: Place = {}): string {
 }
 
 export function placeOf(query: URLSearchParams): Required<Place> {
+  // An address that was typed may have a prefix that is not a folder.
+  const prefix = query.get("prefix") ?? "";
+  const folder = folderOf(prefix);
   return {
-    prefix: query.get("prefix") ?? "",
-    search: query.get("search") ?? "",
+    prefix: folder,
+    search: prefix.slice(folder.length) + (query.get("search") ?? ""),
     versions: query.get("versions") === "true",
     page: query.get("page") ?? "",
     pageVersion: query.get("page_version") ?? "",
@@ -45,7 +48,7 @@ export function nameOf(key: string): string {
 /** Each folder from the top down to `prefix`, with its last segment as the label. */
 export function foldersTo(prefix: string): { label: string; prefix: string }[] {
   let path = "";
-  return (prefix.match(/[^/]*\/|[^/]+$/g) ?? []).map((part) => ({
+  return (prefix.match(/[^/]*\//g) ?? []).map((part) => ({
     label: part.replace(/(?<=.)\/$/s, ""),
     prefix: (path += part),
   }));

@@ -1,6 +1,6 @@
 import { ApiError, parseXml, s3, xmlChildren, xmlText } from "../../shared";
 import { node, optionalNode, sendDocument } from "./documents";
-import { describeFailure, hasStatus } from "./failures";
+import { describeFailure, explaining, hasStatus } from "./failures";
 import { type Entry, type Listing, listPage } from "./listing";
 
 /** The limit of DeleteObjects. */
@@ -50,7 +50,9 @@ async function deleteTogether(targets: Target[], options: DeleteOptions): Promis
     node("Object", [node("Key", key), optionalNode("VersionId", versionId)]),
   );
   const request = { method: "POST", bucket: options.bucket, query: { delete: "" }, headers: headersOf(options) };
-  const response = await sendDocument(request, node("Delete", [node("Quiet", "true"), ...objects]));
+  const response = await sendDocument(request, node("Delete", [node("Quiet", "true"), ...objects])).catch(
+    explaining("s3:DeleteObject"),
+  );
   return xmlChildren(parseXml(await response.text()), "Error").map((each) => {
     const error = new ApiError(0, xmlText(each, "Code") ?? "", xmlText(each, "Message") ?? "");
     return failureOf(xmlText(each, "Key") ?? "", xmlText(each, "VersionId"), error);
@@ -69,7 +71,8 @@ async function deleteAlone({ key, versionId }: Target, options: DeleteOptions): 
 
 async function* pagesBelow(prefix: string, { bucket, versions }: DeleteOptions): AsyncGenerator<Entry[]> {
   const options = { prefix, folders: false, versions, limit: BATCH_MAX };
-  let page: Listing | undefined = await listPage(bucket, options);
+  const right = versions ? "s3:ListBucketVersions" : "s3:ListBucket";
+  let page: Listing | undefined = await listPage(bucket, options).catch(explaining(right));
   while (page) {
     // The next page is listed first, while the version that marks its start still exists.
     const next: Listing | undefined = page.next && (await listPage(bucket, { ...options, from: page.next }));

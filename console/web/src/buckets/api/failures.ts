@@ -6,6 +6,13 @@ export function describeFailure(error: unknown, right: string): string {
   return /^Access Denied\.?$/.test(message) ? `Access denied. This needs the right ${right}.` : message;
 }
 
+/** For `catch`: throws the error again, with the right in its message if that is the reason. */
+export function explaining(right: string): (error: unknown) => never {
+  return (error) => {
+    throw new Error(describeFailure(error, right));
+  };
+}
+
 export function hasStatus(error: unknown, ...statuses: number[]): boolean {
   return error instanceof ApiError && statuses.includes(error.status);
 }

@@ -1,4 +1,4 @@
-import { Button, Group } from "@mantine/core";
+import { Box, Button, Group } from "@mantine/core";
 import { Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
 
@@ -33,9 +33,12 @@ function Lines({ lines }: { lines: string[] }) {
 }
 
 function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Column<Row>[] {
-  const name = ({ id, enabled }: Row) => (
+  const name = (row: Row) => (
     <>
-      <UserText text={id} /> {!enabled && <StatusBadge tone="neutral">Disabled</StatusBadge>}
+      <UserText text={row.id} /> {!row.enabled && <StatusBadge tone="neutral">Disabled</StatusBadge>}
+      <Box hiddenFrom="sm" c="dimmed">
+        <Lines lines={[...describeFilter(row.filter), ...describeActions(row)]} />
+      </Box>
     </>
   );
   const buttons = (row: Row) => (
@@ -45,9 +48,9 @@ function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Co
     </Group>
   );
   return [
-    { header: "Name", cell: name, width: "24%" },
-    { header: "Applies to", cell: ({ filter }) => <Lines lines={describeFilter(filter)} />, width: "26%" },
-    { header: "Actions", cell: (row) => <Lines lines={describeActions(row)} /> },
+    { header: "Name", cell: name },
+    { header: "Applies to", cell: ({ filter }) => <Lines lines={describeFilter(filter)} />, wide: true },
+    { header: "Actions", cell: (row) => <Lines lines={describeActions(row)} />, wide: true },
     { header: "Edit or remove", hiddenHeader: true, cell: buttons },
   ];
 }

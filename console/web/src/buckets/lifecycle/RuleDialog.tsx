@@ -1,11 +1,11 @@
 import { Checkbox, Fieldset, Group, Stack, TextInput } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
-import { Notice } from "../../shared";
+import { Notice, UserText } from "../../shared";
 import { SettingDialog } from "../settings/Setting";
 import { filledTags, TagFields } from "../Tags";
 import { changeRule } from "./configuration";
-import { deletes, describeActions } from "./describe";
+import { deletes, describeActions, describeFilter } from "./describe";
 import { CountField, TransitionFields, WhenField } from "./fields";
 import { type Rule, ruleNode, ruleOf } from "./rules";
 
@@ -85,7 +85,7 @@ function NoncurrentSection({ rule, change }: SectionProps) {
   const set = (changed: Partial<Rule["noncurrentExpiration"]>) =>
     change({ noncurrentExpiration: { days, keep, ...changed } });
   return (
-    <Section legend="Older versions, counted from when they were replaced">
+    <Section legend="Older versions (days since replacement)">
       <Group gap="xs">
         <CountField label="Delete after days" value={days} onChange={(text) => set({ days: text })} />
         <CountField label="Keep the newest" value={keep} onChange={(text) => set({ keep: text })} />
@@ -163,7 +163,7 @@ export function RuleDialog({ bucket, stored, onClose }: { bucket: string; stored
       <CleanupSection {...section} />
       {deletes(rule) && (
         <Notice tone="warning" title="This rule deletes data, including existing objects">
-          {describeActions(rule).join(". ")}.
+          <UserText text={`${describeFilter(rule.filter).join(", ")}: ${describeActions(rule).join(". ")}.`} />
         </Notice>
       )}
     </SettingDialog>

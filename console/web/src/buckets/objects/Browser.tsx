@@ -19,6 +19,7 @@ import { ObjectTable } from "./ObjectTable";
 import { pagerHandlers } from "./paging";
 
 const PAGE_ROWS = 100;
+const DROP_HINT = "Drop files or folders here to upload them.";
 
 interface At {
   bucket: string;
@@ -84,11 +85,7 @@ function Nothing({ place, listing }: { place: Place; listing: Listing }) {
   if (place.search) {
     return <EmptyState title="No name begins with this text">The search is case-sensitive.</EmptyState>;
   }
-  return (
-    <EmptyState title={place.prefix ? "This folder is empty" : "This bucket is empty"}>
-      Drop files or folders here to upload them.
-    </EmptyState>
-  );
+  return <EmptyState title={place.prefix ? "This folder is empty" : "This bucket is empty"}>{DROP_HINT}</EmptyState>;
 }
 
 /** The empty object that only marks the folder is not part of its contents. */
@@ -139,7 +136,7 @@ function Folder({ bucket, place }: At) {
             )}
             {(rows.length > 0 || place.page || data.next) && (
               <Pager
-                summary={plural(rows.length, "item") + (place.page || data.next ? " on this page" : "")}
+                summary={`${plural(rows.length, "item")}${place.page || data.next ? " on this page" : ""}. ${DROP_HINT}`}
                 {...handlers}
               />
             )}

@@ -42,12 +42,18 @@ function encryptionOf({ headers }: ObjectInfo): string {
 
 function factsOf({ object, info }: DetailsProps): [string, ReactNode][] {
   const { headers, size } = info;
+  const path = `s3://${object.bucket}/${object.key}`;
   const text = (value: string | undefined, mono = false) => value && <UserText text={value} mono={mono} />;
   const retainedUntil = headers["x-amz-object-lock-retain-until-date"];
   const localUntil = expiryDate(headers["x-amz-restore"]);
   const mode = headers["x-amz-object-lock-mode"] === "COMPLIANCE" ? "Compliance" : "Governance";
   return [
-    ["Key", text(object.key)],
+    [
+      "Path",
+      <>
+        {text(path)} <CopyButton value={path} label="S3 path" />
+      </>,
+    ],
     ["Size", formatBytes(size) + (size >= 1024 ? ` (${formatCount(size)} bytes)` : "")],
     ["Modified", <Time ms={Date.parse(headers["last-modified"] ?? "")} />],
     ["Content type", text(info.contentType)],
@@ -140,7 +146,7 @@ export function ObjectDetails({ object, info }: DetailsProps) {
     .map(([name, value = ""]) => ({ key: name.slice(METADATA_PREFIX.length), value }));
   return (
     <>
-      <Panel title="Details" actions={<CopyButton value={`s3://${object.bucket}/${object.key}`} label="S3 path" />}>
+      <Panel title="Details">
         <Facts items={factsOf({ object, info }).filter(([, value]) => Boolean(value))} />
         {(isTiered || hasLock) && (
           <Group gap="xs">

@@ -25,7 +25,7 @@ function Actions({ object, isReadable }: { object: ObjectRef; isReadable: boolea
   const close = () => setDialog(undefined);
   return (
     <>
-      <Button variant="default" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
+      <Button variant="light" color="red" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
         Delete
       </Button>
       {isReadable && (

@@ -59,7 +59,6 @@ function selectionColumn({ place, rows, selected, onSelect }: ObjectTableProps):
     header: (
       <Checkbox
         size="xs"
-        radius="xs"
         aria-label="Select all on this page"
         checked={count === rows.length}
         indeterminate={count > 0 && count < rows.length}
@@ -69,7 +68,6 @@ function selectionColumn({ place, rows, selected, onSelect }: ObjectTableProps):
     cell: (entry) => (
       <Checkbox
         size="xs"
-        radius="xs"
         aria-label={`Select ${labelIn(place, entry)}`}
         checked={selected.has(entryId(entry))}
         onChange={() => toggle(entryId(entry))}

@@ -1,13 +1,24 @@
 import { Box, Tabs, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 
-import { type Column, DataTable, formatBytes, formatCount, Notice, plural, QueryState, UserText } from "../../shared";
+import {
+  type Column,
+  DataTable,
+  formatBytes,
+  formatCount,
+  Notice,
+  plural,
+  QueryState,
+  UserText,
+  visibleText,
+} from "../../shared";
 import { type ObjectInfo, type ObjectRef, readRange } from "../api/objects";
 import classes from "../buckets.module.css";
 import { type ParquetSample, sampleParquet } from "../parquet/client";
 import type { ColumnSample, Layout, RowGroupRow, SchemaRow } from "../parquet/protocol";
 
 const HEIGHT = 520;
+const UNCUT_CHARACTERS = 30;
 
 function CutNote({ shown, total, noun }: { shown: number; total: number; noun: string }) {
   if (shown === 0 || shown >= total) return null;
@@ -18,20 +29,18 @@ function CutNote({ shown, total, noun }: { shown: number; total: number; noun: s
   );
 }
 
-function rowColumn({ name, cells }: ColumnSample): Column<number> {
-  const nothing = (
-    <Text span inherit c="dimmed" fs="italic">
-      null
-    </Text>
+/** One line. The tooltip has the text that does not fit. */
+function Cell({ text }: { text: string | null | undefined }) {
+  if (text == null) return <span className={classes.null}>null</span>;
+  return (
+    <div className={classes.cell} title={text.length > UNCUT_CHARACTERS ? visibleText(text) : undefined}>
+      <UserText text={text} />
+    </div>
   );
-  return {
-    header: (
-      <div className={classes.cell}>
-        <UserText text={name} />
-      </div>
-    ),
-    cell: (row) => <div className={classes.cell}>{cells[row] == null ? nothing : <UserText text={cells[row]} />}</div>,
-  };
+}
+
+function rowColumn({ name, cells }: ColumnSample): Column<number> {
+  return { header: <Cell text={name} />, cell: (row) => <Cell text={cells[row]} /> };
 }
 
 function Problems({ columns, problem }: ParquetSample) {
