@@ -1,12 +1,13 @@
 # Four nodes on one machine, to try a cluster out: they share its fate.
 #   export FIRN_ROOT_USER=... FIRN_ROOT_PASSWORD=... FIRN_CLUSTER_KEY=...
 #   docker compose -f deploy/docker/compose.yaml up -d
-# The first node serves S3 on 127.0.0.1:9000 and the console on 9001. The others serve S3 on 9002 to 9004.
+# S3 is then on 127.0.0.1:9001 to 9004, and the console on http://127.0.0.1:9090.
 x-node: &node
   image: firn:0.1.0
   environment:
     FIRN_NODES: http://firn-{1...4}:9000
     FIRN_DRIVES: /data/drive{1...2}
+    FIRN_SERVER_URL: http://127.0.0.1:9001  # For the console's share links.
     FIRN_CLUSTER_KEY: ${FIRN_CLUSTER_KEY:?the same secret for all nodes, 16 characters or more}
     FIRN_ROOT_USER: ${FIRN_ROOT_USER:?the access key of the root credential}
     FIRN_ROOT_PASSWORD: ${FIRN_ROOT_PASSWORD:?its secret key}
@@ -30,7 +31,7 @@ services:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
     hostname: firn-1
-    ports: ["127.0.0.1:9000:9000", "127.0.0.1:9001:9001"]
+    ports: ["127.0.0.1:9001:9000", "127.0.0.1:9090:9001"]
     volumes: ["data-1:/data"]
   firn-2:
     <<: *node

@@ -57,8 +57,8 @@ def test_the_image_and_compose_publish_the_port():
     final = dict(instructions(-1))
     assert final["ENV"] == f"{VARIABLE}=9001" and "9001" in final["EXPOSE"].split()
     ports = [port for service in composition()["services"].values() for port in service["ports"]]
-    assert "127.0.0.1:9001:9001" in ports
-    assert len({port.split(":")[1] for port in ports}) == len(ports)
+    released = {f"127.0.0.1:{port}:9000" for port in range(9001, 9005)}
+    assert set(ports) == released | {"127.0.0.1:9090:9001"}
     assert "**/node_modules" in (FOLDER / "Dockerfile.dockerignore").read_text().split()
 
 
