@@ -32,12 +32,12 @@ def other_than(cluster, node):
 
 
 def test_a_drain_is_awaited_while_the_asked_leader_dies(start):
-    cluster = start("--move-rate", "200KiB")
+    cluster = start("--move-rate", "1MiB")
     leader = cluster.leader()
     other = other_than(cluster, leader)
     drive = 2 * other.number
     with OnTerminal(Firn(leader), "drain-drive", drive, "--wait") as shown:
-        shown.expect(rf"% Draining drive {drive}: \d+ of \d+ slots")
+        shown.expect(r"% Draining: \d+ of \d+ slots")
         leader.kill()
         shown.expect("drives out")  # Only another node can have said that.
         leader.start()
@@ -97,6 +97,17 @@ def test_commands_name_a_frozen_peer_and_cover_the_other_nodes(start):
     for node in cluster.living():
         assert json.loads(files[f"node-{node.number}/settings.json"])["cluster"]["node_id"] == node.number
     assert leaks(files, {"cluster key": CLUSTER_KEY, "root password": asked.secret_key}) == []
+
+
+def test_errors_point_to_the_status_if_the_other_voters_are_frozen(make_cluster):
+    cluster = make_cluster().start()
+    leader = cluster.leader()
+    asked, *frozen = sorted((cluster.nodes[number - 1] for number in cluster.voters()), key=lambda node: node is leader)
+    for node in frozen:
+        node.freeze()
+    for process in [Firn(asked).start(*words) for words in (["usage"], ["verify"], ["drain-drive", 1])]:
+        errors = process.communicate(timeout=120)[1]
+        assert process.returncode == 1 and "metadata leader" in errors and "Run 'firn status'" in errors
 
 
 def test_errors_name_the_node_that_has_the_drive_or_the_job(start, make_server):

@@ -94,6 +94,12 @@ def test_watch_prints_json_lines_and_ends_on_a_wrong_credential(server):
     assert "SignatureDoesNotMatch" in unknown.refused("status", "--watch")
 
 
+def test_an_option_that_would_be_ignored_is_rejected(server):
+    assert Firn(server).refused("status", "--interval", 1, code=2) == "--interval needs --watch"
+    assert Firn(server).refused("drain-node", 1, "--stall-timeout", 1, code=2) == "--stall-timeout needs --wait"
+    assert "--attach" in Firn(server).refused("scrub", "--attach", "--rate", 1, code=2)
+
+
 def test_replace_drive_waits_for_the_rebuild(make_server, rng):
     server = make_server(flags=["--repair-rate", "2MiB"]).start()
     fill(server, rng)

@@ -16,10 +16,10 @@ constexpr std::string_view kPrefix = "/firn/admin/v1/";
 constexpr unsigned kFirstFailure = 300;
 
 Errc code_of(unsigned status) {
-  constexpr unsigned kForbidden = 403, kConflict = 409, kUnavailable = 503;
+  constexpr unsigned kForbidden = 403, kConflict = 409, kInternal = 500, kNotImplemented = 501;
   if (status == kForbidden) return Errc::access_denied;
   if (status == kConflict) return Errc::conditional_request_conflict;
-  return status == kUnavailable ? Errc::slow_down : Errc::invalid_request;
+  return status >= kInternal && status != kNotImplemented ? Errc::slow_down : Errc::invalid_request;
 }
 
 /// What the server says in S3's XML.

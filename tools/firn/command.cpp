@@ -1,11 +1,24 @@
 #include "command.h"
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
 #include "firn/base/assert.h"
+#include "firn/base/try.h"
 
 namespace firn::cli {
+namespace {
+
+/// Rejects a number that would be ignored without its flag.
+Result<> check_needs(const Command& command, const Arguments& arguments, const std::string& number,
+                     const std::string& flag) {
+  const bool is_given = std::ranges::count(command.options, number, &Option::name) > 0 && arguments.number(number) != 0;
+  if (is_given && !arguments.flag(flag)) return usage(number + " needs " + flag);
+  return {};
+}
+
+}  // namespace
 
 const Arguments::Value& Arguments::at(std::string_view name) const {
   if (const auto own = values_.find(name); own != values_.end()) return own->second;
@@ -28,6 +41,8 @@ Error followed_by(const Error& failure, const std::string& sentence) {
 }
 
 Result<Outcome> run(const Command& command, const Arguments& arguments, const Environment& environment) {
+  TRY(check_needs(command, arguments, "--stall-timeout", "--wait"));
+  TRY(check_needs(command, arguments, "--interval", "--watch"));
   // Boost.JSON throws if a value has the wrong type.
   try {
     auto result = command.request(arguments, environment);

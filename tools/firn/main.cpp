@@ -19,15 +19,25 @@ using namespace firn;
 const char* advice_for(const Error& failure) {
   if (failure.code == Errc::drive_unreachable)
     return "Check that firnd is running, or select a server with --endpoint.\n";
+  if (failure.message.ends_with("wrong version number (SSL routines)"))
+    return "The server does not use TLS: try http://.\n";
   if (failure.message.starts_with("InvalidAccessKeyId") || failure.message.starts_with("SignatureDoesNotMatch")) {
     return "Check the credential. 'firn --help' lists where it comes from.\n";
   }
   return "";
 }
 
+std::string describe(const Error& failure) {
+  if (failure.message.empty()) return std::string(to_string(failure.code)) + " " + failure.detail;
+  // The node that was asked is running, so the cause is another node.
+  const bool lacks_leader = failure.message.ends_with("no response from a metadata leader") ||
+                            failure.message.ends_with("the metadata leader is not responding");
+  if (!lacks_leader) return failure.message;
+  return cli::followed_by(failure, "Run 'firn status' to see which nodes are unreachable.").message;
+}
+
 int fail(const Error& failure, bool json) {
-  const std::string why =
-      failure.message.empty() ? std::string(to_string(failure.code)) + " " + failure.detail : failure.message;
+  const std::string why = describe(failure);
   if (json) fmt::print("{}\n", boost::json::serialize(boost::json::object{{"error", why}}));
   fmt::print(stderr, "firn: {}\n{}", why, isatty(STDERR_FILENO) == 1 ? advice_for(failure) : "");
   return static_cast<int>(failure.code == Errc::invalid_argument ? cli::ExitCode::usage : cli::ExitCode::failure);

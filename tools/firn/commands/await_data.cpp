@@ -132,9 +132,9 @@ Activity activity_of(const DataGoal& goal, const DataState& state, std::uint64_t
     return {"Repairing", total - state.left, total, goal.kind == Kind::rebuilt ? "shards" : "extents", waits};
   }
   const object growth = object_at(status, "growth");
-  const std::string pace = fmt::format("{}/s, about {} left", format_bytes(number_at(growth, "bytes_per_second")),
+  const std::string pace = fmt::format("{}/s, {} left", format_bytes(number_at(growth, "bytes_per_second")),
                                        format_duration(number_at(growth, "seconds_left")));
-  return {goal.kind == Kind::balanced ? "Rebalancing" : "Draining " + subject_of(goal),
+  return {goal.kind == Kind::balanced ? "Rebalancing" : "Draining",
           total - state.left,
           total,
           "slots",

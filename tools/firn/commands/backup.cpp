@@ -24,8 +24,10 @@ Result<boost::json::object> request_backup(const Arguments& arguments, const Env
   const std::string title = "Backing up the metadata";
   Progress progress(server.terminal(), title,
                     "The backup continues on the server. The file is incomplete until the backup has ended.");
-  return run_job(server, {"backup", {{"file", server_path(arguments.text("FILE"))}}},
-                 [&](const boost::json::object& now) { progress.update(activity_of(title, now)); });
+  auto written = run_job(server, {"backup", {{"file", server_path(arguments.text("FILE"))}}},
+                         [&](const boost::json::object& now) { progress.update(activity_of(title, now)); });
+  if (written || !written.error().message.starts_with("not_found: open")) return written;
+  return followed_by(written.error(), "The path is on the server, and its directory must exist.");
 }
 
 Report render_backup(const boost::json::object& backup, const Arguments&) {

@@ -63,6 +63,7 @@ class ScrubProgress {
 };
 
 Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+  if (arguments.flag("--attach") && arguments.number("--rate") != 0) return usage("--attach cannot change the rate");
   const auto server = connect(arguments, environment);
   if (!server) return server.error();
   const auto status = server->call("GET", "status", {});

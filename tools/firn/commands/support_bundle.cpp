@@ -75,6 +75,9 @@ class Collector {
   void add(const std::string& folder, const std::string& route, Result<object> response) {
     const std::scoped_lock lock(mutex_);
     progress_.update({.title = "Collecting", .done = ++done_, .total = total_, .unit = "parts", .steady = false});
+    if (!response && response.error().message.find("firn raise-level") != std::string::npos) {
+      response = object{{"unavailable", response.error().message}};  // The store cannot have such data yet.
+    }
     if (!response) {
       missing_[folder + route] = redact_urls(response.error().message);
       return;
@@ -130,9 +133,11 @@ Result<object> request(const Arguments& arguments, const Environment& environmen
   if (std::error_code unknown; std::filesystem::exists(path, unknown)) return usage(path + " already exists");
   TRY_LET(const AdminClient server, connect(arguments, environment));
   Progress progress(server.terminal(), "Collecting", "The bundle is incomplete or was not written.");
-  // This names the other nodes without needing a metadata leader. A caller without the right still gets the rest.
+  // This names the other nodes without needing a metadata leader. A server that rejects it may still give the rest.
   const auto jobs = server.call("GET", "jobs", {});
-  if (!jobs && !jobs.error().message.starts_with("AccessDenied")) return jobs.error();
+  const bool is_rejected = jobs.code() == Errc::invalid_request || jobs.code() == Errc::slow_down ||
+                           (!jobs && jobs.error().message.starts_with("AccessDenied"));
+  if (!jobs && !is_rejected) return jobs.error();
   std::vector<std::pair<std::string, AdminClient>> nodes;
   nodes.emplace_back(own_folder(jobs.value_or({})), server);
   for (const auto& each : array_at(jobs.value_or({}), "peers")) {
