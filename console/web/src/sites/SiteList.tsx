@@ -60,7 +60,7 @@ function Identities({ copy }: { copy: IdentityCopy | undefined }) {
 
 export function SiteList({ status }: { status: SiteStatus }) {
   const columns: Column<Site>[] = [
-    { header: "Site", cell: (site) => <UserText text={site.name} /> },
+    { header: "Site", cell: (site) => <UserText text={site.name} />, width: "20%" },
     { header: "URL", cell: (site) => <UserText text={site.url} />, wide: true },
     { header: "Role", cell: (site) => <Role site={site} status={status} /> },
     { header: "State", cell: (site) => <Contact site={site} isOwn={site.name === status.site} /> },
