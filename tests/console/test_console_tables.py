@@ -1,6 +1,7 @@
 """The pages of one table show what PyIceberg finds in it, and compact it."""
 
 import collections
+import datetime
 import re
 import uuid
 
@@ -8,6 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from harness import tiers
+from harness.catalog import Rest
 from harness.console import check_accessibility, check_page, press, type_into
 from harness.console_tables import (
     NEWEST_FIRST,
@@ -59,6 +61,7 @@ def orders(console_server):
 def warehouse(console_server):
     name = f"w-{uuid.uuid4().hex[:12]}"
     console_server.client().create_bucket(Bucket=name)
+    Rest(console_server, name).create_namespace("db")
     return name
 
 
@@ -164,7 +167,6 @@ def test_partitions_and_snapshots_agree_with_pyiceberg(console_server, open_cons
 
 
 def test_snapshot_ids_that_differ_beyond_53_bits_stay_apart(console_server, open_console, warehouse):
-    create_orders(console_server, warehouse, "db.orders")
     table = TableWriter(console_server, warehouse, "t").create()
     ids = [2**63 - 2, 2**63 - 1]
     for each in ids:
@@ -175,25 +177,46 @@ def test_snapshot_ids_that_differ_beyond_53_bits_stay_apart(console_server, open
         ("append branch main", str(ids[1])), ("append tag first", str(ids[0]))]
 
 
-def test_compact_now_lowers_the_file_count_without_a_reload(console_server, open_console, warehouse):
-    table = create_orders(console_server, warehouse)
+def test_the_pages_say_why_files_are_skipped_and_why_a_table_is_not_healthy(console_server, open_console, warehouse):
+    table = TableWriter(console_server, warehouse, "t").create()
+    table.commit([table.raw_file(b"ORC", 1, file_format="ORC") for _ in range(2)])
+    page = open_console(console_server, table_path(table.full_name, "maintenance"))
+    expect(rows_of(page, "Schedule").first).to_contain_text(
+        re.compile("Not scheduled.*2 skipped: The file is not in Parquet format.*Automatic jobs are off"))
+    TableAdmin(console_server).call("POST", "tables/guard", table=table.full_name, state="off")
+    press(page, "button", "Compact now")
+    expect(page.get_by_role("status").filter(has_text="Nothing was compacted")).to_contain_text("2 skipped")
+    expect(page.get_by_role("group", name="Health")).to_contain_text("Guard off")
+
+    table.objects.put(table.refresh().snapshot()["manifest-list"], b"damaged")
+    page.goto(table_path(table.full_name))
+    expect(page.get_by_role("group", name="Health")).to_contain_text("Unreadable")
+    expect(region(page, "File sizes").get_by_role("alert")).to_contain_text("cannot be read")
+
+
+def test_compact_now_lowers_the_file_count_without_a_reload(make_server, open_console):
+    server = make_server(environment={"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1h"})
+    server.with_console().start().client().create_bucket(Bucket="shop")
+    table, admin = create_orders(server, "shop"), TableAdmin(server)
     for _ in range(4):
         append_orders(table, 0, 60)
-    name = f"{warehouse}/sales.orders"
-    page = open_console(console_server, table_path(name, "maintenance"))
+    page = open_console(server, table_path(NAME, "maintenance"))
     expect(region(page, "History")).to_contain_text("has not changed this table")
 
     press(page, "button", "Edit policy")
     type_into(page, "Minimum input files", "1")
     page.keyboard.press("Enter")
-    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("must be between 2 and")
+    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("Minimum input files must be between 2")
     check_page(page, "table-policy")
     type_into(page, "Minimum input files", "4")
     page.keyboard.press("Enter")
     expect(rows_of(page, "Policy").filter(has_text="Minimum input files")).to_contain_text("4This table")
-    assert TableAdmin(console_server).policy(name)["policy"]["min_input_files"] == {"value": "4", "source": "table"}
+    assert admin.policy(NAME)["policy"]["min_input_files"] == {"value": "4", "source": "table"}
     expect(page.get_by_role("group", name="Health")).to_have_text("Compaction due 12 files can be compacted into 3.")
-    expect(rows_of(page, "Schedule").first).to_contain_text(re.compile("Not scheduled.*Automatic jobs are off"))
+    compaction = rows_of(page, "Schedule").first
+    expect(compaction).to_contain_text("The table has changed and is queued for a check.")
+    planned = datetime.datetime.fromisoformat(compaction.locator("time").get_attribute("datetime"))
+    assert round(planned.timestamp() * 1000) == admin.show(NAME)["check_unix_ms"]
 
     press(page, "link", "Summary")
     expect(stat(page, "Data files")).to_have_text("12")

@@ -126,6 +126,10 @@ def test_the_list_pages_and_searches_the_tables_of_all_catalogs(store, open_cons
         assert [row[0] for row in cells(page, "Columns")] == ["id", "region", "value"]
         press(page, "link", "Connect")
         expect(region(page, "Connect an engine")).to_contain_text("through the catalog nessie")
+        proxy.intercept = lambda _: (403, {"error": {"message": "No.", "type": "ForbiddenException", "code": 403}})
+        page.reload()
+        expect(page.get_by_role("alert")).to_contain_text("catalog")
+        expect(page.get_by_role("group", name="Health")).to_contain_text("Not maintained")
     page.goto(table_path("lake/db.missing"))
     expect(page.get_by_role("alert")).to_contain_text("There is no table lake/db.missing.")
 
@@ -191,8 +195,10 @@ def test_names_with_markup_and_control_characters_are_text(store, open_console):
     namespace, name, column = "<b>'q1'", f"{HTML} \"a`b\".c\\%2F+\u202e", f"{HTML}\x1b[0m\n"
     shown_name, shown_column = name.replace("\u202e", "\\u202E"), f"{HTML}\\u001B[0m\\n"
     catalog.create_namespace((namespace,))
+    catalog.create_namespace((namespace, "Inner"))
+    identifier = (namespace, "Inner", name)
     rows = pyarrow.table({"kind": [column], column: [7]})
-    table = catalog.create_table((namespace, name), rows.schema, "s3://1st.lake/t", properties={column: column})
+    table = catalog.create_table(identifier, rows.schema, "s3://1st.lake/t", properties={column: column})
     with table.update_spec() as spec:
         spec.add_identity("kind")
     with table.update_schema() as schema:
@@ -201,7 +207,7 @@ def test_names_with_markup_and_control_characters_are_text(store, open_console):
     table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, column).commit()
 
     page = open_console(store, "/tables")
-    press(page, "link", f"{shown_name} in 1st.lake/{namespace}")
+    press(page, "link", f"{shown_name} in 1st.lake/{namespace}.Inner")
     expect(page.get_by_role("heading", level=1)).to_have_text(shown_name)
     expect(stat(page, "Rows")).to_have_text("1")
     for tab, label, places in (("Schema", "Columns", 2), ("Partitions", "Partitions", 1),
@@ -212,13 +218,15 @@ def test_names_with_markup_and_control_characters_are_text(store, open_console):
     press(page, "link", "Connect")
     code = code_of_engines(page)
     check_page(page, "table-hostile")
-    assert run_python("\n".join(code["PyIceberg"]), store)["table"].name() == (namespace, name)
-    backquoted = f"`firn_1st_lake`.`{namespace}`.`{name.replace('`', '``')}`"
-    assert code["Spark"][1] == code["Flink"][1] == f"SELECT * FROM {backquoted} LIMIT 10;"
+    assert run_python("\n".join(code["PyIceberg"]), store)["table"].name() == identifier
+    backquoted = f"`Inner`.`{name.replace('`', '``')}`"
+    assert code["Spark"][1] == f"SELECT * FROM `firn_1st_lake`.`{namespace}`.{backquoted} LIMIT 10;"
+    assert code["Flink"][1] == f"SELECT * FROM `firn_1st_lake`.{backquoted} LIMIT 10;"
+    assert "'base-namespace' = '<b>''q1'''" in code["Flink"][0] and "nested-namespace-enabled=true" in code["Trino"][0]
     assert code["Trino"][1] == code["DuckDB"][1]
     assert run_duckdb("\n".join(code["DuckDB"]), store) == [(column, 7)]
     escaped = name.replace("\\", "\\\\").replace("`", "``")
-    assert code["ClickHouse"][1] == f"SELECT * FROM `firn_1st_lake`.`{namespace}.{escaped}` LIMIT 10;"
+    assert code["ClickHouse"][1] == f"SELECT * FROM `firn_1st_lake`.`{namespace}.Inner.{escaped}` LIMIT 10;"
 
     reader = make_user(store, [allow("s3tables:*")])
     address = urllib.parse.urlsplit(page.url)

@@ -91,7 +91,10 @@ Task<json::object> TableCommands::contents(std::string table, Settings options) 
   CO_TRY_LET(const ContentsQuery query, parse_query(options));
   CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
   const std::optional<metadata::EntryFence> no_fence;
-  CO_TRY_LET(const OpenTable open, co_await open_table(context_, found.key, no_fence));
+  auto opened = co_await open_table(context_, found.key, no_fence);
+  // Another catalog rejects Firn's credentials. A 403 would blame the caller's rights.
+  if (opened.code() == Errc::access_denied) co_return client_error(Errc::unprocessable, reason_of(opened.error()));
+  CO_TRY_LET(const OpenTable open, std::move(opened));
   RunControl control(context_, nullptr);
   const TableJob job = reading_job(context_, open, control);
   CO_TRY_LET(json::object out, co_await describe(job, open.version, query));

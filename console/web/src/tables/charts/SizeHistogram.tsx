@@ -5,7 +5,7 @@ import type { SizeClass } from "../data/types";
 import classes from "./charts.module.css";
 import { Legend } from "./Legend";
 
-const compact = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+const compact = new Intl.NumberFormat("en-US", { notation: "compact" });
 const AXIS_LABELS_MAX = 5;
 
 interface SizeHistogramProps {

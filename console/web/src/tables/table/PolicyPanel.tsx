@@ -1,7 +1,18 @@
 import { Button, NativeSelect, SimpleGrid, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 
-import { admin, type Column, DataTable, FormDialog, Notice, notify, Panel, QueryState, UserText } from "../../shared";
+import {
+  admin,
+  ApiError,
+  type Column,
+  DataTable,
+  FormDialog,
+  Notice,
+  notify,
+  Panel,
+  QueryState,
+  UserText,
+} from "../../shared";
 import { qualifiedName, type TableName } from "../data/names";
 import { STATUS_RIGHT, useReload } from "../data/queries";
 import type { Policy } from "../data/types";
@@ -13,12 +24,20 @@ interface Setting {
   help: string;
   /** A valid value. A setting without one is a switch. */
   example?: string;
+  /** Applies if no policy has a value. */
+  property?: [name: string, fallback: string];
 }
 
-// The server checks the values, and its errors use these names.
+// The server checks the values.
 const SETTINGS: Setting[] = [
   { name: "compaction", label: "Automatic compaction", help: "Merges small files and applies deletes." },
-  { name: "target_file_size", label: "Target file size", help: "The size of compacted files.", example: "256MiB" },
+  {
+    name: "target_file_size",
+    label: "Target file size",
+    help: "The size of compacted files.",
+    example: "256MiB",
+    property: ["write.target-file-size-bytes", "256MiB"],
+  },
   {
     name: "min_input_files",
     label: "Minimum input files",
@@ -32,11 +51,18 @@ const SETTINGS: Setting[] = [
     example: "15m",
   },
   { name: "expire", label: "Automatic snapshot expiry", help: "Removes old snapshots, and frees their files." },
-  { name: "expire_older_than", label: "Expire snapshots after", help: "Setting it switches expiry on.", example: "7d" },
+  {
+    name: "expire_older_than",
+    label: "Expire snapshots after",
+    help: "The age of the snapshots to expire. Switches expiry on.",
+    example: "7d",
+    property: ["history.expire.max-snapshot-age-ms", "5d"],
+  },
   {
     name: "expire_retain_last",
     label: "Snapshots to keep",
-    help: "On each branch. Setting it switches expiry on.",
+    help: "The minimum on each branch. Switches expiry on.",
+    property: ["history.expire.min-snapshots-to-keep", "1"],
     example: "10",
   },
   {
@@ -49,7 +75,7 @@ const SETTINGS: Setting[] = [
   {
     name: "orphans_older_than",
     label: "Remove orphans after",
-    help: "Setting it switches orphan removal on.",
+    help: "The age of the orphans to remove. Switches removal on.",
     example: "3d",
   },
   { name: "cold_tier", label: "Cold tier", help: "The tier for old partitions, or off.", example: "COLD" },
@@ -77,6 +103,14 @@ const SOURCES: Record<string, string> = {
 /** The settings whose changes can make the table lose snapshots or files. */
 const REMOVING = /^(expire|orphans|trash_retention|exclusive_location)/;
 
+/** The server's errors name the settings as the API does. */
+function throwWithLabels(error: unknown): never {
+  if (!(error instanceof ApiError)) throw error;
+  const labelOf = (name: string) => SETTINGS.find((setting) => setting.name === name)?.label;
+  const message = error.message.replace(/\w+_\w+/g, (name) => labelOf(name) ?? name);
+  throw new ApiError(error.status, error.code, message);
+}
+
 function SettingInput(props: { setting: Setting; policy: Policy; value: string; onChange: (value: string) => void }) {
   const { setting, policy, value, onChange } = props;
   const { value: effective, source } = policy[setting.name] ?? {};
@@ -101,7 +135,9 @@ function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Po
     return text === undefined || text === stored(name) ? [] : [[name, text || "default"] as const];
   });
   const save = async () => {
-    await admin.post("tables/policy", { target: qualifiedName(table), ...Object.fromEntries(changes) });
+    await admin
+      .post("tables/policy", { target: qualifiedName(table), ...Object.fromEntries(changes) })
+      .catch(throwWithLabels);
     await reload();
     notify("The policy is saved.");
   };
@@ -139,11 +175,21 @@ function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Po
   );
 }
 
+function Value({ setting: { name, property }, policy }: { setting: Setting; policy: Policy }) {
+  const value = policy[name]?.value;
+  if (value != null || !property) return <UserText text={value ?? "–"} />;
+  return (
+    <>
+      <code>{property[0]}</code>, or {property[1]}
+    </>
+  );
+}
+
 function PolicyTable({ policy }: { policy: Policy }) {
   const source = ({ name }: Setting) => policy[name]?.source ?? "";
   const columns: Column<Setting>[] = [
     { header: "Setting", cell: (setting) => setting.label },
-    { header: "Value", cell: ({ name }) => <UserText text={policy[name]?.value ?? "–"} /> },
+    { header: "Value", cell: (setting) => <Value setting={setting} policy={policy} /> },
     { header: "Source", cell: (setting) => SOURCES[source(setting)] ?? source(setting) },
     {
       header: "Meaning",
@@ -153,7 +199,7 @@ function PolicyTable({ policy }: { policy: Policy }) {
         </Text>
       ),
       wide: true,
-      width: "50%",
+      width: "36%",
     },
   ];
   return <DataTable label="Policy" rows={SETTINGS} rowKey={({ name }) => name} columns={columns} />;

@@ -97,9 +97,16 @@ function Details({ snapshot }: { snapshot: Snapshot }) {
 function columnsFor(snapshots: Snapshot[], references: Reference[], onOpen: (id: string) => void) {
   const deletes = change("added-delete-files", "removed-delete-files");
   const columns: (Column<Snapshot> | false)[] = [
-    { header: "Time", cell: (snapshot) => <Time ms={snapshot["timestamp-ms"]} /> },
+    {
+      header: "Time",
+      cell: (snapshot) => (
+        <span className={classes.wrappingTime}>
+          <Time ms={snapshot["timestamp-ms"]} />
+        </span>
+      ),
+    },
     { header: "Operation", cell: (snapshot) => <Operation snapshot={snapshot} references={references} /> },
-    { header: "Data files", cell: change("added-data-files", "deleted-data-files"), align: "right" },
+    { header: "Files", cell: change("added-data-files", "deleted-data-files"), align: "right" },
     snapshots.some(deletes) && { header: "Delete files", cell: deletes, align: "right", wide: true },
     { header: "Rows", cell: change("added-records", "deleted-records"), align: "right", wide: true },
     { header: "Total files", cell: totalFiles, align: "right", wide: true },
