@@ -272,7 +272,7 @@ def test_a_user_with_only_catalog_rights_sees_that_users_tables(console_server, 
     page = open_console(console_server, "/tables", user)
     type_into(page, "Warehouse or table", "shop")
     page.keyboard.press("Enter")
-    expect(rows_of(page, "Tables")).to_contain_text(["No access"])
+    expect(rows_of(page, "Tables")).to_contain_text(["Unknown"])
     sizes = sizes_of(orders)
     assert [row[1:5] for row in cells(page, "Tables")] == [["sales", "shop", str(len(sizes)), size_text(sum(sizes))]]
     check_page(page, "tables-restricted")

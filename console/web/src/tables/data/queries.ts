@@ -73,6 +73,8 @@ export function useTableFiles(table: TableName, order = "value", filter = ""): U
     queryKey: contentsKey(table, "files", order, filter),
     queryFn: ({ signal }) => admin.get<TableFiles>("tables/contents", query, signal),
     placeholderData: keepPreviousData,
+    // The request reads all manifests, and a change of the status repeats it anyway.
+    staleTime: 60_000,
     refetchOnWindowFocus: false,
   });
 }

@@ -35,7 +35,7 @@ async function summarize(table: ListedTable, signal: AbortSignal): Promise<Summa
   } catch (error) {
     if (!isDenied(error)) throw error;
   }
-  const health: Health = { tone: "neutral", label: "No access", reason: `Health needs the right ${STATUS_RIGHT}.` };
+  const health: Health = { tone: "neutral", label: "Unknown", reason: `Health needs the right ${STATUS_RIGHT}.` };
   const metadata = (await ifVisible(loadFromCatalog(table, "refs", signal)))?.metadata;
   return metadata ? { ...summaryTotals(metadata), updatedMs: metadata["last-updated-ms"], health } : { health };
 }

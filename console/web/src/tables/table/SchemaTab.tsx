@@ -31,7 +31,14 @@ function Columns({ metadata }: { metadata: TableMetadata }) {
   }));
   const columns: TableColumn<Column>[] = [
     { header: "Column", cell: (column) => <ColumnName column={column} isIdentifier={identifiers.has(column.id)} /> },
-    { header: "Type", cell: (column) => <UserText text={column.type} mono /> },
+    {
+      header: "Type",
+      cell: (column) => (
+        <div className={classes.type}>
+          <UserText text={column.type} mono />
+        </div>
+      ),
+    },
     { header: "Required", cell: (column) => (column.required ? "Yes" : "No") },
     { header: "Id", cell: (column) => column.id, align: "right", wide: true },
     { header: "Description", cell: (column) => column.doc && <UserText text={column.doc} />, width: "40%" },
