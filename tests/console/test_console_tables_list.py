@@ -128,7 +128,7 @@ def test_the_list_pages_and_searches_the_tables_of_all_catalogs(store, open_cons
         expect(region(page, "Connect an engine")).to_contain_text("through the catalog nessie")
         proxy.intercept = lambda _: (403, {"error": {"message": "No.", "type": "ForbiddenException", "code": 403}})
         page.reload()
-        expect(page.get_by_role("alert")).to_contain_text("catalog")
+        expect(page.get_by_role("alert")).to_contain_text("Catalog nessie: HTTP status 403")
         expect(page.get_by_role("group", name="Health")).to_contain_text("Not maintained")
     page.goto(table_path("lake/db.missing"))
     expect(page.get_by_role("alert")).to_contain_text("There is no table lake/db.missing.")
