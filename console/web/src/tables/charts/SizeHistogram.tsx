@@ -7,6 +7,8 @@ import { Legend } from "./Legend";
 
 const compact = new Intl.NumberFormat("en-US", { notation: "compact" });
 const AXIS_LABELS_MAX = 5;
+/** More columns are too narrow for counts of three digits. */
+const COUNTS_MAX = 10;
 
 interface SizeHistogramProps {
   sizes: SizeClass[];
@@ -35,6 +37,8 @@ export function SizeHistogram(props: SizeHistogramProps) {
   const { columns, targetAt } = layout(props);
   const target = `${100 * (targetAt ?? 0)}%`;
   const most = Math.max(...sizes.map((size) => size.files));
+  const tallest = columns.findIndex((column) => column.files === most);
+  const hasRoom = most < 100 || columns.length <= COUNTS_MAX;
   const labelEvery = Math.ceil(columns.length / AXIS_LABELS_MAX);
   const smallBelow = (targetBytes ?? 0) / 2;
   return (
@@ -56,7 +60,7 @@ export function SizeHistogram(props: SizeHistogramProps) {
                   <div
                     className={classes.column}
                     style={{ height: `${(100 * files) / most}%`, background }}
-                    data-count={compact.format(files)}
+                    data-count={hasRoom || index === tallest ? compact.format(files) : undefined}
                     aria-hidden
                   />
                 )}

@@ -9,6 +9,8 @@ import type { JobRecord, LoadedTable, TableFiles, TableStatus } from "./types";
 
 const IDLE_POLL_MS = 20_000;
 const BUSY_POLL_MS = 2_000;
+/** The status of a table of this many files costs the server about 0.05 CPU-seconds. Larger ones are polled less. */
+const FILES_PER_POLL = 30_000;
 
 export const STATUS_RIGHT = "firn:GetTable";
 export const CONTENTS_RIGHT = "firn:GetTableContents";
@@ -25,6 +27,11 @@ export function fetchStatus(table: TableName, signal: AbortSignal): Promise<Tabl
   return admin.get<TableStatus>("tables/show", { table: qualifiedName(table) }, signal);
 }
 
+function pollInterval(status: TableStatus | undefined): number {
+  const slowdown = Math.max(1, (status?.files?.data_files ?? 0) / FILES_PER_POLL);
+  return (status?.running ? BUSY_POLL_MS : IDLE_POLL_MS) * slowdown;
+}
+
 function revisionOf(status: TableStatus): string {
   return [status.metadata_location, ...Object.values(status.jobs).map((job) => job.last?.finished_unix_ms)].join();
 }
@@ -35,7 +42,7 @@ export function useTableStatus(table: TableName): UseQueryResult<TableStatus> {
     queryKey: statusKey(table),
     queryFn: ({ signal }) => fetchStatus(table, signal),
     staleTime: 0,
-    refetchInterval: ({ state }) => !isDenied(state.error) && (state.data?.running ? BUSY_POLL_MS : IDLE_POLL_MS),
+    refetchInterval: ({ state }) => !isDenied(state.error) && pollInterval(state.data),
   });
   const client = useQueryClient();
   const revision = status.data && revisionOf(status.data);

@@ -15,8 +15,8 @@ import {
 } from "../../shared";
 import { SizeHistogram } from "../charts/SizeHistogram";
 import { SnapshotChart } from "../charts/SnapshotChart";
-import { tableHref } from "../data/names";
-import { CONTENTS_RIGHT, STATUS_RIGHT, useTableFiles } from "../data/queries";
+import { tableHref, type TableName } from "../data/names";
+import { CONTENTS_RIGHT, STATUS_RIGHT, useTableFiles, useTableHistory } from "../data/queries";
 import { summaryTotals } from "../data/snapshots";
 import type { CompactionPlan, LoadedTable, TableFiles, TableStatus } from "../data/types";
 import { HotAndCold } from "./HotAndCold";
@@ -68,9 +68,8 @@ function Figures({ loaded, files, plan }: FiguresProps) {
   );
 }
 
-function CompactionFacts({ status }: { status: TableStatus }) {
-  const job = status.jobs.compact;
-  const last = job?.last;
+function CompactionFacts({ table, status }: { table: TableName; status: TableStatus }) {
+  const last = useTableHistory(table).data?.history.find((run) => run.job === "compact" && run.outcome === "changed");
   const plan = status.files;
   return (
     <Facts
@@ -78,7 +77,7 @@ function CompactionFacts({ status }: { status: TableStatus }) {
         plan?.reason !== undefined && ["Now", <JobResult reason={plan.reason} skipped={plan.skipped} />],
         ["Next run", <NextRun status={status} job="compact" explained />],
         last && [
-          "Last run",
+          "Last change",
           <>
             <Time ms={last.finished_unix_ms} relative />
             <Text component="div" c="dimmed">
@@ -114,7 +113,7 @@ export function SummaryTab({ table, status, loaded }: TabProps) {
         </Panel>
         <Panel title="Compaction" actions={link("maintenance", "All maintenance")}>
           <QueryState query={status} right={STATUS_RIGHT}>
-            {(data) => <CompactionFacts status={data} />}
+            {(data) => <CompactionFacts table={table} status={data} />}
           </QueryState>
         </Panel>
       </PanelGrid>
