@@ -132,7 +132,7 @@ def test_the_summary_and_the_schema_agree_with_pyiceberg(console_server, open_co
     small = sum(size < 32 << 10 for size in sizes_of(orders))
     assert 0 < small < len(sizes_of(orders))
     expect(page.get_by_role("group", name="Data files", exact=True)).to_contain_text(f"{small} small")
-    expect(page.get_by_role("group", name="Health")).to_contain_text("Healthy No partition has 10 small files")
+    expect(page.get_by_role("group", name="Health")).to_contain_text("Healthy No compaction is due.")
     expect(page.get_by_role("img", name=re.compile("^7 snapshots .* 1 compaction by Firn"))).to_be_visible()
     expect(region(page, "Compaction")).to_contain_text("Compacted 6 files into 3.")
     check_page(page, "table-summary")

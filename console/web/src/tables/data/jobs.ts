@@ -35,7 +35,7 @@ export function healthOf({ files, ...status }: TableStatus): Health {
   if (status.running) return { tone: "info", label: `${jobName(status.running.job)} running`, reason };
   if (files?.due) return { tone: "warning", label: "Compaction due", reason };
   if (files?.snapshot_id === null) return { tone: "neutral", label: "Empty", reason };
-  return { tone: "good", label: "Healthy", reason };
+  return { tone: "good", label: "Healthy", reason: `No compaction is due. ${reason}` };
 }
 
 /** When the job runs next, or null if it is not scheduled. A queued check of the table may start a compaction. */

@@ -91,7 +91,7 @@ const COLUMNS: Column<Row>[] = [
   { header: "Files", cell: figure("files", formatCount), align: "right" },
   { header: "Size", cell: figure("bytes", formatBytes), align: "right" },
   { header: "Rows", cell: figure("records", formatCount), align: "right", wide: true },
-  { header: "Changed", cell: figure("updatedMs", (ms) => <Time ms={ms} relative />), align: "right", wide: true },
+  { header: "Changed", cell: figure("updatedMs", (ms) => <Time ms={ms} relative />), wide: true },
   { header: "Health", cell: (row) => <HealthCell {...row} /> },
 ];
 

@@ -175,12 +175,18 @@ function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Po
   );
 }
 
+/** "15m" becomes "15 min", as on the other pages. */
+function readable(value: string): string {
+  return value.replace(/^(\d+)(\D+)$/, "$1 $2").replace(/ m$/, " min");
+}
+
 function Value({ setting: { name, property }, policy }: { setting: Setting; policy: Policy }) {
   const value = policy[name]?.value;
-  if (value != null || !property) return <UserText text={value ?? "–"} />;
+  if (value != null || !property)
+    return <UserText text={name === "cold_tier" ? (value ?? "") : readable(value ?? "–")} />;
   return (
     <>
-      <code>{property[0]}</code>, or {property[1]}
+      <code>{property[0]}</code>, or {readable(property[1])}
     </>
   );
 }
