@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from harness import tiers
 from harness.catalog import Rest
-from harness.console import check_accessibility, check_page, press, type_into
+from harness.console import check_accessibility, check_page, press, screenshots, type_into
 from harness.console_tables import (
     NEWEST_FIRST,
     append_orders,
@@ -18,6 +18,7 @@ from harness.console_tables import (
     create_orders,
     region,
     rows_of,
+    showcase,
     size_text,
     stat,
     table_path,
@@ -28,6 +29,8 @@ from harness.table_rights import READ, catalog_arn
 from harness.table_writer import TableWriter
 
 NAME = "shop/sales.orders"
+# Automatic jobs are scheduled, and do not start during a test.
+DELAYED = {"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1h"}
 
 
 @pytest.fixture(autouse=True)
@@ -167,6 +170,22 @@ def test_partitions_and_snapshots_agree_with_pyiceberg(console_server, open_cons
     check_accessibility(page)
 
 
+def test_the_timeline_shows_the_file_count_falling_at_each_compaction(make_server, open_console, full):
+    """With --full and FIRN_SCREENSHOTS, this takes the README's picture."""
+    server = make_server(environment=DELAYED).with_console().start()
+    server.client().create_bucket(Bucket="lake")
+    days = (14, 18, 16, 9) if full else (2, 1)
+    page = open_console(server, showcase(server, "lake", days))
+    expected = []
+    for day, commits in enumerate(days):
+        expected += [f"compaction by Firn, {3 * day} data files"] * (day > 0)
+        expected += [f"append, {3 * (day + commit + 1)} data files" for commit in range(commits)]
+    columns = region(page, "Data files by snapshot").get_by_role("img").locator("[title]")
+    expect(columns).to_have_count(len(expected))
+    assert [column.get_attribute("title").partition(": ")[2] for column in columns.all()] == expected
+    screenshots(page, "table-showcase")
+
+
 def test_snapshot_ids_that_differ_beyond_53_bits_stay_apart(console_server, open_console, warehouse):
     table = TableWriter(console_server, warehouse, "t").create()
     ids = [2**63 - 2, 2**63 - 1]
@@ -196,7 +215,7 @@ def test_the_pages_say_why_files_are_skipped_and_why_a_table_is_not_healthy(cons
 
 
 def test_compact_now_lowers_the_file_count_without_a_reload(make_server, open_console):
-    server = make_server(environment={"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1h"})
+    server = make_server(environment=DELAYED)
     server.with_console().start().client().create_bucket(Bucket="shop")
     table, admin = create_orders(server, "shop"), TableAdmin(server)
     for _ in range(4):
@@ -222,11 +241,10 @@ def test_compact_now_lowers_the_file_count_without_a_reload(make_server, open_co
     press(page, "link", "Summary")
     expect(stat(page, "Data files")).to_have_text("12")
     held = []
-    page.route("**/tables/requests/*", lambda route: held.append(route))
-    with page.expect_request("**/tables/requests/*"):
-        press(page, "button", "Compact now")
-    expect(page.get_by_role("progressbar")).to_be_visible()
-    page.unroute("**/tables/requests/*")
+    page.route("**/tables/requests/*", lambda route: held.append(route), times=1)
+    press(page, "button", "Compact now")
+    wait_for(lambda: page.get_by_role("progressbar").is_visible() and held)
+    held[0].continue_()
     expect(page.get_by_role("status").filter(has_text="Compaction finished")).to_contain_text("12 files into 3.")
     expect(page.get_by_role("button", name="Compact now")).to_be_focused()
     expect(stat(page, "Data files")).to_have_text("3")

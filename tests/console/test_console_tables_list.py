@@ -180,7 +180,7 @@ def test_the_settings_are_those_of_the_manual_and_of_the_engine_tests(store, ope
     settings = {engine: with_key(code, store) for engine, (code, _) in (vended | keyed).items()}
     tested = RestCatalog("lake", catalog_uri(store), "lake", store, oauth=True)
     assert properties_of(settings["Trino"]) == tested.trino_properties() | {"connector.name": "iceberg"}
-    spark = {f"spark.sql.catalog.lake.{name}": value for name, value in tested.client_properties().items()}
+    spark = {f"spark.sql.catalog.lake.{name}": value for name, value in tested.java_properties().items()}
     assert spark.items() <= properties_of(settings["Spark"]).items()
     flink = {(name, f"'{value}'") for name, value in tested.client_properties().items()}
     assert flink <= sql_options(settings["Flink"])

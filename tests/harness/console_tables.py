@@ -60,13 +60,13 @@ def append_orders(table, day, count, regions=REGIONS):
     table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
 
 
-def showcase(server, warehouse="lake"):
-    """For screenshots: four days of frequent commits, and Firn's compaction after each day. Returns the page's path."""
+def showcase(server, warehouse="lake", commits_by_day=(14, 18, 16, 9)):
+    """Days of frequent commits, with Firn's compaction between them. Returns the page's path."""
     table = create_orders(server, warehouse, properties={"write.target-file-size-bytes": str(4 << 20)})
-    for day, commits in enumerate([14, 18, 16, 9]):
+    for day, commits in enumerate(commits_by_day):
         for commit in range(commits):
             append_orders(table, day, 3000 * (1 + commit * 7 % 11))
-        if day < 3:
+        if day < len(commits_by_day) - 1:
             assert TableAdmin(server).compact(f"{warehouse}/sales.orders")["outcome"] == "changed"
             table.refresh()
     return table_path(f"{warehouse}/sales.orders")

@@ -27,6 +27,10 @@ const S3_KEYS: Pairs = [
   ["s3.access-key-id", "KEY"],
   ["s3.secret-access-key", "SECRET"],
 ];
+const SPARK_JARS = [
+  "org.apache.iceberg:iceberg-spark-runtime-3.5_2.12:1.10.0",
+  "org.apache.iceberg:iceberg-aws-bundle:1.10.0",
+];
 /** Catalog names that an engine has already, or that it cannot take. */
 const RESERVED = /^(\d.*|default|default_catalog|information_schema|main|memory|spark_catalog|system|temp)$/;
 
@@ -90,13 +94,13 @@ const pyIceberg: Engine = {
 const spark: Engine = {
   name: "Spark",
   canVend: true,
-  instructions: () =>
-    "Add this to spark-defaults.conf. Spark needs the jars iceberg-spark-runtime and iceberg-aws-bundle.",
+  instructions: () => "Add this to conf/spark-defaults.conf. The jars are those for Spark 3.5.",
   settings(connection) {
     const prefix = `spark.sql.catalog.${alias(connection)}`;
     const access: Pairs = connection.s3Keys ? S3_KEYS : [[DELEGATION, "vended-credentials"]];
-    const pairs: Pairs = [["type", "rest"], ...restProperties(connection), ...access];
+    const pairs: Pairs = [["type", "rest"], ...restProperties(connection), ...access, ["cache-enabled", "false"]];
     return propertiesFile([
+      ["spark.jars.packages", SPARK_JARS.join(",")],
       ["spark.sql.extensions", "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"],
       [prefix, "org.apache.iceberg.spark.SparkCatalog"],
       ...pairs.map(([name, value]): [string, string] => [`${prefix}.${name}`, value]),
