@@ -184,7 +184,8 @@ const clickHouse: Engine = {
     const text = (value: string) => clickHouseQuoted("'", value);
     const { warehouse } = connection.table;
     return `SET allow_database_iceberg = 1;
-CREATE DATABASE ${backquoted(alias(connection))} ENGINE = DataLakeCatalog(${text(catalogUri(connection))}, 'KEY', 'SECRET')
+CREATE DATABASE ${backquoted(alias(connection))}
+ENGINE = DataLakeCatalog(${text(catalogUri(connection))}, 'KEY', 'SECRET')
 SETTINGS catalog_type = 'rest', warehouse = ${text(warehouse)}, vended_credentials = false,
   catalog_credential = '${CREDENTIAL}',
   oauth_server_uri = ${text(tokenUri(connection))},

@@ -51,7 +51,7 @@ export function ConnectTab({ table, loaded }: TabProps) {
               {engine.canVend && (
                 <Checkbox
                   label="Read and write the files with the access key"
-                  description="The root key needs this. Otherwise the catalog gives the engine temporary credentials for each table."
+                  description="The root key needs this. Otherwise the catalog vends temporary credentials."
                   checked={s3Keys}
                   onChange={(event) => setS3Keys(event.currentTarget.checked)}
                 />

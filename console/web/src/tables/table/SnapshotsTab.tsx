@@ -139,7 +139,7 @@ export function SnapshotsTab({ loaded }: TabProps) {
   const columns = columnsFor(snapshots, references, setOpenId);
   const description =
     snapshots.length < loaded.snapshots &&
-    `The newest snapshots and those of branches and tags: ${formatCount(snapshots.length)} of ${formatCount(loaded.snapshots)}.`;
+    `The newest of ${formatCount(loaded.snapshots)} snapshots, and those of branches and tags.`;
   return (
     <>
       <Panel title="Data files by snapshot">
