@@ -73,9 +73,10 @@ def test_the_cluster_page_has_health_usage_and_s3_traffic(used):
 
 
 def test_drives_on_one_file_system_count_its_space_once(used):
-    found, disk = scrape(used, "v2/metrics/cluster"), shutil.disk_usage(used.root)
+    found = scrape(used, "v2/metrics/cluster")
     raw, free = (found[f"minio_cluster_capacity_raw_{kind}_bytes"] for kind in ("total", "free"))
-    assert 0 < free <= raw <= disk.total
+    free_of_one = scrape(used, "v2/metrics/node")[f'minio_node_drive_free_bytes{{drive="{used.drives[0]}"}}']
+    assert 0 < free <= raw and free < 3 * free_of_one  # Other tests change the free space meanwhile.
     assert found["minio_cluster_capacity_usable_total_bytes"] == raw // 6 * 4
     assert found["minio_cluster_capacity_usable_free_bytes"] == free // 6 * 4
 
