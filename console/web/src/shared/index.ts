@@ -5,7 +5,6 @@ export { sessionSignal } from "./api/transport";
 export * from "./api/urls";
 export * from "./api/useAdmin";
 export * from "./api/xml";
-export * from "./charts/BarChart";
 export * from "./charts/TimeSeriesChart";
 export * from "./router";
 export { type Session, useSession } from "./session";

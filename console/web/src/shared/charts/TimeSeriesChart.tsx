@@ -4,7 +4,7 @@ import { useComputedColorScheme } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
 import uPlot from "uplot";
 
-import { formatBytes, formatCount, formatTime } from "../text/format";
+import { formatTime } from "../text/format";
 import { type Tone, toneFill } from "../ui/tone";
 import classes from "./charts.module.css";
 import { plotOptions } from "./plotOptions";
@@ -24,7 +24,6 @@ interface TimeSeriesChartProps {
   format: (value: number) => string;
   height?: number;
   binary?: boolean;
-  stepped?: boolean;
 }
 
 const palette = ["var(--firn-info)", "var(--firn-second)", "var(--firn-third)", "var(--firn-neutral)"];
@@ -45,12 +44,11 @@ function textAlternative({ label, times, series, format }: TimeSeriesChartProps)
 }
 
 function usePlot(props: TimeSeriesChartProps, onCursor: (index: number | undefined) => void) {
-  const { times, series, format, height = 170, binary = format === formatBytes, stepped = false } = props;
+  const { times, series, format, height = 170, binary = false } = props;
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   const latestFormat = useRef(format);
   const colors = series.map(colorOf).join(";");
-  const integers = format === formatCount;
   const scheme = useComputedColorScheme();
   useEffect(() => {
     const element = box.current!;
@@ -58,8 +56,6 @@ function usePlot(props: TimeSeriesChartProps, onCursor: (index: number | undefin
       colors: colors.split(";"),
       format: (v: number) => latestFormat.current(v),
       binary,
-      stepped,
-      integers,
     };
     const created = new uPlot({ ...plotOptions(style, onCursor), width: element.clientWidth, height }, [], element);
     const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height }));
@@ -69,11 +65,11 @@ function usePlot(props: TimeSeriesChartProps, onCursor: (index: number | undefin
       observer.disconnect();
       created.destroy();
     };
-  }, [colors, binary, stepped, integers, height, onCursor]);
+  }, [colors, binary, height, onCursor]);
   useEffect(() => {
     latestFormat.current = format;
     plot.current?.setData([[...times], ...series.map(({ values }) => [...values])]);
-  }, [times, series, format, scheme, colors, binary, stepped, height]);
+  }, [times, series, format, scheme, colors, binary, height]);
   return { box, height };
 }
 

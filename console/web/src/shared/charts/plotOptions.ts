@@ -7,14 +7,9 @@ export interface PlotStyle {
   format: (value: number) => string;
   /** Puts the ticks at powers of two, which suits bytes. */
   binary: boolean;
-  /** Holds each value until the next one, without slopes between them. */
-  stepped: boolean;
-  /** The values are counts, so no tick is a fraction. */
-  integers: boolean;
 }
 
 const powersOfTwo = Array.from({ length: 60 }, (_, power) => 2 ** power);
-const roundCounts = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
 /** A canvas cannot read CSS variables. */
 function resolve(color: string): string {
@@ -50,7 +45,7 @@ function axes(style: PlotStyle): uPlot.Axis[] {
     size: (_plot, labels: string[] | null) => 14 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
     grid: { stroke: () => resolve("var(--firn-border)"), width: 1 },
     values: (_plot, ticks) => ticks.map(style.format),
-    ...((style.binary || style.integers) && { incrs: style.binary ? powersOfTwo : roundCounts }),
+    ...(style.binary && { incrs: powersOfTwo }),
   };
   return [time, value];
 }
@@ -67,7 +62,6 @@ export function plotOptions(style: PlotStyle, onCursor: (index: number | undefin
       fill: () => resolve(color),
       filter: (plot, series) => isolated(plot.data[series] as (number | null)[]),
     },
-    ...(style.stepped && { paths: uPlot.paths.stepped?.({ align: 1 }) }),
   }));
   return {
     ms: 1,
