@@ -161,7 +161,7 @@ def test_each_setting_is_saved_and_takes_effect(make_server, open_console, tmp_p
     edit_access(page, server, bucket)
 
     (tmp_path / "fits").write_bytes(bytes(100))
-    (tmp_path / "large").write_bytes(bytes(2000))
+    (tmp_path / "large").write_bytes(bytes(7 << 20))
     press(page, "link", "Objects")
     pick(page, "Upload files", [tmp_path / "fits", tmp_path / "large"])
     expect(panel(page, "Uploads")).to_contain_text(re.compile("1 of 2 files, 1 failed.*quota"))

@@ -43,8 +43,11 @@ function contentTypeOf({ file }: Transfer): Record<string, string> {
 async function sendParts(transfer: Transfer, uploadId: string): Promise<XmlNode[]> {
   const { bucket, key, file } = transfer;
   const partBytes = Math.max(PART_BYTES, Math.ceil(file.size / PARTS_MAX));
-  const failed = new AbortController();
-  const signal = AbortSignal.any([transfer.signal, failed.signal]);
+  transfer.signal.throwIfAborted();
+  // A cancellation or the failure of one part stops all parts.
+  const stop = new AbortController();
+  const { signal } = stop;
+  transfer.signal.addEventListener("abort", () => stop.abort(), { signal });
   const parts: XmlNode[] = [];
   let next = 0;
   let totalSent = 0;
@@ -68,7 +71,7 @@ async function sendParts(transfer: Transfer, uploadId: string): Promise<XmlNode[
   try {
     await Promise.all(Array.from({ length: PARTS_AT_ONCE }, work));
   } finally {
-    failed.abort();
+    stop.abort();
   }
   return parts;
 }

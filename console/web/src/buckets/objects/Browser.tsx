@@ -112,11 +112,12 @@ function Folder({ bucket, place }: At) {
   const handlers = pagerHandlers(listingId, place, listing.data?.next, (cursor) => {
     if (isStale) return;
     navigate(bucketHref(bucket, { ...place, ...cursor }));
-    top.current?.scrollIntoView({ block: "center" });
+    // The buttons below the table continue at the top of the new page.
+    if (!top.current?.contains(document.activeElement)) top.current?.focus();
   });
   return (
     <>
-      <div ref={top}>
+      <div ref={top} tabIndex={-1} style={{ outline: "none" }}>
         <Toolbar bucket={bucket} place={place}>
           {chosen.length > 0 && (
             <Button color="red" variant="light" leftSection={<Trash2 size={16} />} onClick={() => setDeleting(chosen)}>
