@@ -7,10 +7,13 @@ import subprocess
 
 import pytest
 
+from harness.catalog import Rest
 from harness.firn import Firn
 from harness.server import lose
 from harness.sites import Site, contents
+from harness.table_jobs import small_files
 from harness.terminal import OnTerminal
+from harness.worker_gate import WorkerGate
 
 # Each drive has about 1 MiB, so a scrub at this rate outlasts any test.
 SLOW_SCRUB = "scrub", "--rate", "4KiB"
@@ -101,7 +104,7 @@ def test_an_option_that_would_be_ignored_is_rejected(server):
 
 
 def test_replace_drive_waits_for_the_rebuild(make_server, rng):
-    server = make_server(flags=["--repair-rate", "2MiB"]).start()
+    server = make_server(flags=["--repair-rate", "1MiB"]).start()
     fill(server, rng)
     server.stop()
     lose(server, 1)
@@ -133,3 +136,17 @@ def test_an_import_shows_its_counts_and_continues_after_ctrl_c(firn, make_server
         shown.interrupt()
     assert shown.screen() == ["Interrupted. The import continues on the server. To stop it, run: firn import --cancel"]
     assert target.json("import", "--status")["state"] == "running"
+
+
+def test_a_table_job_shows_its_progress_and_then_only_its_result(make_server):
+    server = make_server()
+    gate = WorkerGate.of(server)
+    server.start().client().create_bucket(Bucket="lake")
+    Rest(server, "lake").create_namespace("db")
+    table = small_files(server, "lake", files=3)
+    gate.close()
+    with OnTerminal(Firn(server), "table", "compact", table.full_name) as shown:
+        shown.expect(r"% Running compact: \d+ of \d+")
+        gate.open()
+        assert shown.finish() == 0
+    assert shown.screen()[0].startswith(f"{table.full_name}: Compacted 3 files into 1.")

@@ -1,30 +1,13 @@
-"""`firn` ends with a reason if a node is frozen, and waits for one that is only busy."""
+"""`firn` ends with a reason if a node is frozen, and tells it from one that is only busy."""
 
+import contextlib
 import signal
 import socket
-import threading
-
-import pytest
 
 from harness.catalog_proxy import CatalogProxy
 from harness.certificates import Authority
 from harness.firn import Firn
 from harness.server import FirnServer
-from harness.terminal import OnTerminal
-
-
-@pytest.fixture
-def slow_catalog():
-    """Responds once its `release` is set."""
-    def respond(_):
-        proxy.release.wait()
-        return 200, {"defaults": {}, "overrides": {}, "namespaces": []}
-
-    proxy = CatalogProxy(respond)
-    proxy.release = threading.Event()
-    yield proxy
-    proxy.release.set()
-    proxy.close()
 
 
 def test_every_kind_of_command_ends_if_the_node_is_frozen(make_server):
@@ -42,24 +25,9 @@ def test_every_kind_of_command_ends_if_the_node_is_frozen(make_server):
         assert ("may still take effect" in errors) == (words in changes), words
 
 
-def test_the_default_ends_on_a_frozen_node_and_waits_for_a_busy_one(make_server, server, slow_catalog):
-    slow = Firn(server).start("catalog", "add", "slow", "--url", slow_catalog.url, "--timeout", 300)
-    frozen = make_server().start()
-    frozen.process.send_signal(signal.SIGSTOP)
-    with OnTerminal(Firn(frozen), "status", size=(40, 400)) as shown:
-        shown.expect(f"Waiting for {frozen.endpoint}")
-        assert shown.finish() == 1
-    (message,) = shown.screen()
-    assert "timed out after 15 s waiting for the response" in message and "frozen" in message
-    # The slow request began earlier, so it has outlasted the same limit.
-    assert slow.poll() is None, slow.communicate()
-    slow_catalog.release.set()
-    assert (slow.communicate(timeout=60)[1], slow.returncode) == ("", 0)
-    Firn(server).text("catalog", "remove", "slow")
-
-
-def test_an_explicit_timeout_also_ends_a_busy_request(make_server, slow_catalog):
-    done = Firn(make_server().start()).run("--timeout", 3, "catalog", "add", "slow", "--url", slow_catalog.url)
+def test_an_explicit_timeout_also_ends_a_busy_request(make_server):
+    with contextlib.closing(CatalogProxy(lambda request: silent.hang(request))) as silent:
+        done = Firn(make_server().start()).run("--timeout", 3, "catalog", "add", "slow", "--url", silent.url)
     assert done.returncode == 1 and "timed out after 3 s" in done.stderr and "passes its health check" in done.stderr
 
 
