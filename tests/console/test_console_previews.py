@@ -105,7 +105,13 @@ def test_a_large_or_damaged_parquet_file_takes_bounded_work(console_server, open
     small = to_bytes(pa.table({"bad": [1, 2], "good": [3, 4]}), compression="none", use_dictionary=False)
     # The first page header begins with its type and its uncompressed size, which here becomes 2 GiB.
     assert small[4:7] == b"\x15\x00\x15"
+    v2 = to_bytes(pa.table({"a": [1, 2]}), compression="none", use_dictionary=False, write_statistics=False,
+                  data_page_version="2.0")
+    # The length of the repetition levels gets another field id, and the first run of levels becomes empty.
+    levels, edits = re.subn(rb"\x15\x00(\x12\x1c?\x00+)\x04\x01", b"\x35\x00\\1\x00\x01", v2, count=1)
+    assert edits == 1
     damaged = {
+        "levels": (levels, "invalid page header"),
         "cut": (small[:-20], "not a complete Parquet file"),
         "footer": (small[:-40] + b"\xff" * 32 + small[-8:], "The file is damaged"),
         "long-footer": (large[:-8] + struct.pack("<I", 9 * MIB) + b"PAR1", "The footer is too large"),

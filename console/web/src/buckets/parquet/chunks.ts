@@ -4,7 +4,7 @@ import type { ColumnMetaData } from "hyparquet";
 import { parquetHeader } from "hyparquet/src/column.js";
 
 import { type Budget, PAGE_BYTES_MAX, PreviewError } from "./limits";
-import { type Page, readDataPage, readDictionaryPage } from "./pages";
+import { checkedSize, type Page, readDataPage, readDictionaryPage } from "./pages";
 import type { ReadBytes } from "./protocol";
 import type { Field } from "./schema";
 
@@ -41,8 +41,8 @@ async function* pagesOf(chunk: ColumnMetaData, { read, budget }: Source): AsyncG
     await buffer(HEADER_BYTES);
     const reader = { view: new DataView(buffered.buffer, buffered.byteOffset, buffered.byteLength), offset: 0 };
     const header = parquetHeader(reader);
-    const length = reader.offset + header.compressed_page_size;
-    if (!(header.compressed_page_size >= 0 && position + length <= end)) throw new Error("a page exceeds its column");
+    const length = reader.offset + checkedSize(header.compressed_page_size);
+    if (position + length > end) throw new Error("a page exceeds its column");
     if (header.uncompressed_page_size > PAGE_BYTES_MAX) throw new PreviewError("A page is too large for a preview.");
     budget.spend("decodedBytes", header.uncompressed_page_size);
     await buffer(length);

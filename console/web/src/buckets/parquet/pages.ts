@@ -44,8 +44,14 @@ function decompress(bytes: Uint8Array, length: number, codec: CompressionCodec):
   return readerOf(length === 0 ? new Uint8Array() : decompressPage(bytes, length, codec, DECOMPRESSORS));
 }
 
-function checkedCount(count: number | undefined): number {
-  if (count === undefined || !(count >= 0)) throw new Error("invalid page header");
+/** In a damaged header, a member can be missing or have any type. */
+export function checkedSize(size: unknown): number {
+  if (typeof size !== "number" || !Number.isInteger(size) || size < 0) throw new Error("invalid page header");
+  return size;
+}
+
+function checkedCount(value: unknown): number {
+  const count = checkedSize(value);
   if (count > PAGE_VALUES_MAX) throw new PreviewError("A page has too many values for a preview.");
   return count;
 }
@@ -112,14 +118,15 @@ export function readDataPage({ header, bytes, codec }: Page, field: Field): Data
   const details = v2 ?? header.data_page_header;
   if (!details?.encoding) throw new Error("invalid page header");
   const count = checkedCount(details.num_values);
+  const levelBytes = v2
+    ? checkedSize(v2.repetition_levels_byte_length) + checkedSize(v2.definition_levels_byte_length)
+    : 0;
   // Version 1 compresses the levels with the values. Version 2 stores them uncompressed before the values.
   let reader = v2 ? readerOf(bytes) : decompress(bytes, header.uncompressed_page_size, codec);
   const repetitionLevels = readLevels(reader, field.repetitionLevel, count, v2?.repetition_levels_byte_length);
   if (v2) reader.offset = v2.repetition_levels_byte_length;
   const definitionLevels = readLevels(reader, field.definitionLevel, count, v2?.definition_levels_byte_length);
   if (v2) {
-    const levelBytes = v2.repetition_levels_byte_length + v2.definition_levels_byte_length;
-    if (!(levelBytes >= 0)) throw new Error("invalid page header");
     const length = header.uncompressed_page_size - levelBytes;
     reader = decompress(bytes.subarray(levelBytes), length, v2.is_compressed === false ? "UNCOMPRESSED" : codec);
   }
