@@ -21,7 +21,7 @@ constexpr std::string_view kTail = R"(
 - Missing directories are created. A directory that has other contents, or a drive of another cluster, is rejected.
 - `{1...4}` expands to 1, 2, 3, 4, and a pattern may have several ranges. `{01...12}` keeps its width. Quote it: some shells expand braces.
 - The defaults of `write_memory`, `metadata_cache`, `body_cache`, `connections_max`, `io_threads` and `table_worker_memory` are lowered to fit
-  the limits of the cgroup and the process ([deploying.md](deploying.md#resource-limits)).
+  the limits of the cgroup and the process ([deploying.md](deploying.md#resource-limits)). That of `body_cache` grows beyond 4 GiB of memory.
 - An upload starts to use `write_memory` when its first bytes arrive. While other uploads wait for memory, a client that sends less than
   4 KiB/s is disconnected after 3 seconds, and SDKs retry. Otherwise 1 KiB/s is enough. XML request bodies share a separate 64 MiB.
 - The root user and password have no flag, because the process list would show them. If they are not set, the first start generates them. It

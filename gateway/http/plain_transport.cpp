@@ -1,9 +1,12 @@
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <cerrno>
 #include <utility>
 
+#include "firn/objects/cache_file.h"
 #include "http/transport.h"
 
 namespace firn::gateway {
@@ -15,6 +18,9 @@ using boost::system::error_code;
 /// The most the kernel hands to a network device at once: a run as long as this gains nothing from waiting for the
 /// next.
 constexpr std::size_t kFullPacketBytes = 64 * 1024;
+
+/// Below this, a copy costs less than a second system call.
+constexpr std::size_t kSendfileBytesMin = 32 * 1024;
 
 IoResult to_result(const error_code& failure, std::size_t bytes) {
   if (!failure) return {IoResult::Status::moved, bytes};
@@ -42,11 +48,20 @@ class PlainTransport final : public Transport {
   }
 
   IoResult try_write(const WriteFrom& from, bool more) override {
-    error_code failure;
-    const int flags = more && from[0].size() + from[1].size() < kFullPacketBytes ? MSG_MORE : 0;
-    const std::size_t bytes =
-        from[1].size() == 0 ? socket_.send(from[0], flags, failure) : socket_.send(from, flags, failure);
-    return to_result(failure, bytes);
+    const bool has_head = from[0].size() > 0 && from[1].size() > 0;
+    const asio::const_buffer& last = from[1].size() > 0 ? from[1] : from[0];
+    const auto cached =
+        last.size() < kSendfileBytesMin || !may_sendfile_
+            ? std::nullopt
+            : objects::position_in_cache_file({static_cast<const std::byte*>(last.data()), last.size()});
+    if (!cached) return try_send(from, more);
+    if (has_head) return try_send({from[0], {}}, true);
+    auto offset = static_cast<off_t>(cached->offset);
+    const ssize_t sent = sendfile(socket_.native_handle(), cached->descriptor, &offset, last.size());
+    if (sent > 0) return {IoResult::Status::moved, static_cast<std::size_t>(sent)};
+    if (sent < 0 && errno == EAGAIN) return {IoResult::Status::would_block, 0};
+    may_sendfile_ = false;  // A sandbox may forbid it. If the connection has failed, `send` fails too.
+    return try_send(from, more);
   }
 
   asio::awaitable<IoResult> read(ReadInto into) override {
@@ -76,7 +91,16 @@ class PlainTransport final : public Transport {
   std::string peer() const override { return peer_of(socket_); }
 
  private:
+  IoResult try_send(const WriteFrom& from, bool more) {
+    error_code failure;
+    const int flags = more && from[0].size() + from[1].size() < kFullPacketBytes ? MSG_MORE : 0;
+    const std::size_t bytes =
+        from[1].size() == 0 ? socket_.send(from[0], flags, failure) : socket_.send(from, flags, failure);
+    return to_result(failure, bytes);
+  }
+
   Socket socket_;
+  bool may_sendfile_ = true;
 };
 
 }  // namespace

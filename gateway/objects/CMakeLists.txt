@@ -6,6 +6,11 @@ firn_library(objects
     src/body_cache.h
     src/body_writer.cpp
     src/body_writer.h
+    src/cache_block.cpp
+    src/cache_block.h
+    src/cache_file.cpp
+    src/cached_reader.cpp
+    src/cached_reader.h
     src/checksum.cpp
     src/cipher.cpp
     src/cipher.h
@@ -29,14 +34,18 @@ firn_library(objects
     src/protection.cpp
     src/protection.h
     src/put.cpp
+    src/read_history.h
     src/settings_cache.cpp
     src/slices.cpp
     src/slices.h
     src/source.cpp
     src/source.h
     src/store.cpp
+    src/write_through.cpp
+    src/write_through.h
   HEADERS
     include/firn/objects/body.h
+    include/firn/objects/cache_file.h
     include/firn/objects/checksum.h
     include/firn/objects/checksum_names.h
     include/firn/objects/compose.h

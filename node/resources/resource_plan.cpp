@@ -11,6 +11,10 @@ using config::Config;
 
 constexpr std::uint64_t kMiB = 1ULL << 20;
 
+/// The memory at which all budgets reach their defaults. Only the body cache grows beyond it.
+constexpr std::uint64_t kFullBudgetsBytes = 4096 * kMiB;
+/// A larger value means that neither the machine's memory nor a limit could be read.
+constexpr std::uint64_t kKnownMemoryMax = 1ULL << 50;
 /// Used where stacks count against a limit. The usual 8 MiB would spend 512 MiB on 64 threads.
 constexpr std::uint64_t kSmallStackBytes = kMiB;
 /// The buffer arena (64 MiB), the stacks of the threads that always run, and the smallest budgets.
@@ -105,7 +109,11 @@ void fit_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
   };
   if (!config.given.write_memory) fit(config.write_memory_bytes, memory / 8, 32 * kMiB);
   if (!config.given.metadata_cache) fit(config.metadata_cache_bytes, memory / 16, 4 * kMiB);
-  if (!config.given.body_cache) fit(config.body_cache_bytes, memory / 16, 0);
+  if (!config.given.body_cache) {
+    fit(config.body_cache_bytes, memory / 16, 0);
+    if (memory > kFullBudgetsBytes && memory <= kKnownMemoryMax)
+      config.body_cache_bytes += (memory - kFullBudgetsBytes) / 8;
+  }
   if (!config.given.connections_max) fit(config.connections_max, memory / kMemoryPerConnection, 256);
   Config::Tables& tables = config.tables;
   if (!config.given.table_worker_memory) fit(tables.worker_memory_bytes, memory / 4 / tables.jobs_max, 128 * kMiB);

@@ -78,6 +78,27 @@ def test_large_transfers_succeed_or_get_503_under_a_memory_limit(make_server, rn
         assert server.stop() == 0
 
 
+@pytest.mark.parametrize("kind", ["cgroup", pytest.param("data", marks=pytest.mark.faults_only)])
+@pytest.mark.faults
+def test_a_full_body_cache_fails_no_request_under_a_memory_limit(make_server, rng, kind):
+    server, body = make_server(flags=["--metrics-public"]), rng.randbytes(4 * MIB)
+    keys = [f"/limits/{i}" for i in range(160)]  # More than the limit, so that a cache without a bound fails.
+
+    def read_repeatedly(i):
+        wire = server.wire()
+        return all(wire.get(keys[i]).body[8:] == body for _ in range(3))
+
+    with memory_limit(server, kind), ThreadPoolExecutor(4) as pool:
+        server.client().create_bucket(Bucket="limits")
+        for i, key in enumerate(keys):
+            assert server.wire().put(key, body=i.to_bytes(8, "big") + body, payload="UNSIGNED-PAYLOAD").status == 200
+        assert all(pool.map(read_repeatedly, range(len(keys))))
+        metrics = server.metrics()
+        assert metrics['firn_body_cache_read_bytes_total{result="hit"}'] > len(keys) * len(body) / 2
+        assert 0 < metrics["firn_body_cache_bytes"] <= 32 * MIB
+        assert_healthy(server)
+
+
 def test_a_memory_limit_that_is_too_low_stops_the_start_with_a_message(make_server):
     server = with_rlimit(make_server(), f"--data={100 * MIB}")
     with pytest.raises(DidNotStart, match="the memory limit leaves"):

@@ -1,48 +1,112 @@
 #include "src/body_cache.h"
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
 namespace firn::objects {
 namespace {
 
-/// ExtentIds are consecutive: their hash must not be taken for random.
-std::uint64_t mixed(const ExtentId& extent) {
-  std::uint64_t bits = std::hash<ExtentId>{}(extent) * 0x9E3779B97F4A7C15ULL;
-  return bits ^ bits >> 32;
+constexpr std::uint64_t kShardsMax = 16;
+/// A smaller shard would often be full while the others have room.
+constexpr std::uint64_t kShardBytesMin = 32 << 20;
+
+BlockKey key_of(const ExtentId& extent, ByteRange range) { return {extent, range.offset / kCacheBlockBytes}; }
+
+Counter& read_bytes_counter(const char* result) {
+  return metrics().counter("firn_body_cache_read_bytes_total",
+                           "Bytes of extents that were read from the body cache (hit) or from the drives (miss)",
+                           {{"result", result}});
 }
 
 }  // namespace
 
-BodyCache::BodyCache(std::uint64_t bytes_max) : part_bytes_max_(bytes_max / kParts), read_once_(kReadOnceCount) {}
+// An eighth of the memory is left for blocks that are being filled, or were evicted while they were being sent.
+BodyCache::BodyCache(std::uint64_t bytes_max)
+    : memory_(bytes_max),
+      shards_(std::clamp<std::uint64_t>(bytes_max / kShardBytesMin, 1, kShardsMax)),
+      shard_bytes_max_(bytes_max / 8 * 7 / shards_.size()),
+      history_(capacity_bytes()),
+      hit_bytes_(read_bytes_counter("hit")),
+      miss_bytes_(read_bytes_counter("miss")),
+      cached_bytes_(metrics().gauge("firn_body_cache_bytes", "Memory that the blocks in the body cache take")) {}
 
-SharedBytes BodyCache::find(const ExtentId& extent) {
-  Part& part = part_of(mixed(extent));
-  const std::lock_guard lock(part.mutex);
-  const auto found = part.places.find(extent);
-  if (found == part.places.end()) return {};
-  part.newest_first.splice(part.newest_first.begin(), part.newest_first, found->second);
-  return found->second->body;
+BodyCache::~BodyCache() {
+  for (const Shard& shard : shards_) cached_bytes_.add(-static_cast<std::int64_t>(shard.bytes));
 }
 
-bool BodyCache::wants(const ExtentId& extent, std::uint64_t extent_bytes) {
-  if (extent_bytes > kExtentBytesMax || extent_bytes > part_bytes_max_) return false;
-  const std::uint64_t hash = mixed(extent);
-  const auto mark = static_cast<std::uint32_t>(hash >> 32) | 1U;  // 0 is nobody's.
-  return read_once_[hash / kParts % kReadOnceCount].exchange(mark, std::memory_order_relaxed) == mark;
+std::shared_ptr<const CacheBlock> BodyCache::find(const ExtentId& extent, ByteRange range) {
+  const BlockKey key = key_of(extent, range);
+  Shard& shard = shard_of(key);
+  const std::lock_guard lock(shard.mutex);
+  const auto found = shard.entries.find(key);
+  if (found == shard.entries.end() || !found->second->block->covers(range)) return nullptr;
+  Entry& entry = *found->second;
+  shard.read.splice(shard.read.begin(), entry.is_unread ? shard.unread : shard.read, found->second);
+  if (std::exchange(entry.is_unread, false)) shard.unread_bytes -= CacheBlock::cost_of(entry.block->range().length);
+  hit_bytes_.add(range.length);
+  return entry.block;
 }
 
-void BodyCache::put(const ExtentId& extent, const SharedBytes& body) {
-  Part& part = part_of(mixed(extent));
-  std::list<Entry> dropped;  // Freed past the lock.
-  const std::lock_guard lock(part.mutex);
-  if (part.places.contains(extent)) return;
-  part.newest_first.push_front({extent, body});
-  part.places.emplace(extent, part.newest_first.begin());
-  part.bytes += body.owner->capacity();
-  while (part.bytes > part_bytes_max_) {
-    const auto oldest = std::prev(part.newest_first.end());
-    part.bytes -= oldest->body.owner->capacity();
-    part.places.erase(oldest->extent);
-    dropped.splice(dropped.begin(), part.newest_first, oldest);
+bool BodyCache::contains(const ExtentId& extent, ByteRange range) {
+  const BlockKey key = key_of(extent, range);
+  Shard& shard = shard_of(key);
+  const std::lock_guard lock(shard.mutex);
+  const auto found = shard.entries.find(key);
+  return found != shard.entries.end() && found->second->block->covers(range);
+}
+
+bool BodyCache::wants(const ExtentId& extent, ByteRange range) const {
+  return shard_bytes_max_ >= CacheBlock::cost_of(kCacheBlockBytes) && history_.was_read(key_of(extent, range), range);
+}
+
+void BodyCache::note_miss(const ExtentId& extent, ByteRange range, std::uint64_t block_bytes) {
+  miss_bytes_.add(range.length);
+  history_.note(key_of(extent, range), range, block_bytes);
+}
+
+void BodyCache::put(const ExtentId& extent, std::shared_ptr<const CacheBlock> block) {
+  const BlockKey key = key_of(extent, block->range());
+  insert({key, std::move(block)});
+}
+
+void BodyCache::put_written(const ExtentId& extent, std::uint64_t offset, ByteView bytes) {
+  while (!bytes.empty()) {
+    const ByteRange range{offset, std::min<std::uint64_t>(bytes.size(), kCacheBlockBytes - offset % kCacheBlockBytes)};
+    auto block = allocate(range);
+    if (!block) return;
+    std::ranges::copy(bytes.first(range.length), block->bytes().begin());
+    insert({key_of(extent, range), std::move(block), true});
+    offset += range.length;
+    bytes = bytes.subspan(range.length);
   }
+}
+
+void BodyCache::insert(Entry entry) {
+  Shard& shard = shard_of(entry.key);
+  Entries evicted;  // Freed after the lock.
+  const std::lock_guard lock(shard.mutex);
+  if (const auto found = shard.entries.find(entry.key); found != shard.entries.end()) {
+    evict(shard, found->second, evicted);
+  }
+  const std::uint64_t cost = CacheBlock::cost_of(entry.block->range().length);
+  shard.bytes += cost;
+  cached_bytes_.add(static_cast<std::int64_t>(cost));
+  if (entry.is_unread) shard.unread_bytes += cost;
+  Entries& list = entry.is_unread ? shard.unread : shard.read;
+  list.push_front(std::move(entry));
+  shard.entries.emplace(list.front().key, list.begin());
+  while (shard.unread_bytes > shard_bytes_max_ / 4) evict(shard, std::prev(shard.unread.end()), evicted);
+  while (shard.bytes > shard_bytes_max_) evict(shard, std::prev(shard.read.end()), evicted);
+}
+
+void BodyCache::evict(Shard& shard, Entries::iterator entry, Entries& evicted) {
+  const std::uint64_t cost = CacheBlock::cost_of(entry->block->range().length);
+  shard.bytes -= cost;
+  cached_bytes_.add(-static_cast<std::int64_t>(cost));
+  if (entry->is_unread) shard.unread_bytes -= cost;
+  shard.entries.erase(entry->key);
+  evicted.splice(evicted.end(), entry->is_unread ? shard.unread : shard.read, entry);
 }
 
 }  // namespace firn::objects

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <array>
-#include <atomic>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -9,51 +7,71 @@
 #include <unordered_map>
 #include <vector>
 
-#include "firn/base/buffer.h"
-#include "firn/base/ids.h"
+#include "firn/base/metrics.h"
+#include "src/cache_block.h"
+#include "src/read_history.h"
 
 namespace firn::objects {
 
-/// Whole bodies of small extents that are read again and again: manifests, table metadata, small data files. An extent
-/// is immutable and its id is never used again, so what is found here is never stale; which extent an object has is
-/// asked of the metadata tier each time.
+/// Verified blocks of extents, as they are stored. It is never stale, because an extent is immutable, its id is never
+/// reused, and every request reads the metadata. docs/decisions/0067 has the reasons for its policy.
 ///
-/// Threads: all calls from anywhere. Memory: at most `bytes_max`, and a fixed table of 256 KiB.
+/// Threads: any. Memory: at most `bytes_max`. Blocks must not outlive the cache.
 class BodyCache {
  public:
-  /// A longer extent is cheap to read for its size and would crowd out many that are not.
-  static constexpr std::uint64_t kExtentBytesMax = 256 * 1024;
-
   explicit BodyCache(std::uint64_t bytes_max);
+  ~BodyCache();
+  BodyCache(const BodyCache&) = delete;
+  BodyCache& operator=(const BodyCache&) = delete;
 
-  /// The extent's bytes; nothing (no owner) when they are not here.
-  SharedBytes find(const ExtentId& extent);
-  /// Asked about an extent that was not found, once for each reading: whether to read it whole and put it here. From
-  /// its second reading on, so that a scan of many files does not empty the cache.
-  bool wants(const ExtentId& extent, std::uint64_t extent_bytes);
-  void put(const ExtentId& extent, const SharedBytes& body);
+  /// Zero: nothing is ever cached.
+  std::uint64_t capacity_bytes() const { return shard_bytes_max_ * shards_.size(); }
+
+  // Each range lies within one block.
+  /// Null unless a cached block covers the range. Counts a hit.
+  std::shared_ptr<const CacheBlock> find(const ExtentId& extent, ByteRange range);
+  bool contains(const ExtentId& extent, ByteRange range);
+  /// Whether a missing range was read so recently that its block should be cached now.
+  bool wants(const ExtentId& extent, ByteRange range) const;
+  /// Counts a miss, and remembers it for `wants`.
+  void note_miss(const ExtentId& extent, ByteRange range, std::uint64_t block_bytes);
+
+  /// Null if readers hold too many evicted blocks.
+  std::shared_ptr<CacheBlock> allocate(ByteRange range) { return CacheBlock::allocate(memory_, range); }
+  void put(const ExtentId& extent, std::shared_ptr<const CacheBlock> block);
+  /// Copies bytes that have just been written, from `offset` in the extent. Until they are read, such bytes displace
+  /// others only up to a quarter of the cache.
+  void put_written(const ExtentId& extent, std::uint64_t offset, ByteView bytes);
 
  private:
   struct Entry {
-    ExtentId extent;
-    SharedBytes body;
+    BlockKey key;
+    std::shared_ptr<const CacheBlock> block;
+    bool is_unread = false;
   };
-  /// Locked apart, so that io threads seldom meet.
-  struct Part {
+  using Entries = std::list<Entry>;
+  struct KeyHash {
+    std::size_t operator()(const BlockKey& key) const noexcept { return key.hash(); }
+  };
+  /// Each has its own lock. The lists have their newest entry first.
+  struct Shard {
     std::mutex mutex;
-    std::list<Entry> newest_first;                                    // GUARDED_BY(mutex)
-    std::unordered_map<ExtentId, std::list<Entry>::iterator> places;  // GUARDED_BY(mutex)
-    std::uint64_t bytes = 0;                                          // GUARDED_BY(mutex)
+    Entries read, unread;                                              // GUARDED_BY(mutex)
+    std::unordered_map<BlockKey, Entries::iterator, KeyHash> entries;  // GUARDED_BY(mutex)
+    std::uint64_t bytes = 0, unread_bytes = 0;                         // GUARDED_BY(mutex)
   };
-  static constexpr std::size_t kParts = 16;
-  static constexpr std::size_t kReadOnceCount = 64 * 1024;
 
-  Part& part_of(std::size_t hash) { return parts_[hash % kParts]; }
+  Shard& shard_of(const BlockKey& key) { return shards_[(key.hash() >> 24) % shards_.size()]; }
+  void insert(Entry entry);
+  void evict(Shard& shard, Entries::iterator entry, Entries& evicted);
 
-  const std::uint64_t part_bytes_max_;
-  std::array<Part, kParts> parts_;
-  /// A mark of the extent last read in each place; races and collisions cost one reading more or less.
-  std::vector<std::atomic<std::uint32_t>> read_once_;
+  BlockMemory memory_;
+  std::vector<Shard> shards_;
+  const std::uint64_t shard_bytes_max_;
+  ReadHistory history_;
+  Counter& hit_bytes_;
+  Counter& miss_bytes_;
+  Gauge& cached_bytes_;
 };
 
 }  // namespace firn::objects

@@ -206,7 +206,10 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
     co_return stored;
   }
   CO_TRY_LET(auto ticket, co_await place.ids.take());
-  CO_TRY_LET(const auto writer, place.volumes.write(ticket.extent(), extent_bytes, place.bucket));
+  CO_TRY_LET(auto writer, place.volumes.write(ticket.extent(), extent_bytes, place.bucket));
+  WriteThrough cached = place.cached;
+  cached.is_encrypted |= key != nullptr;
+  writer = write_through(cached, extent_bytes, std::move(writer));
   Digests* const hashing = digests ? &*digests : nullptr;
   std::optional<BodyEncryptor> encryptor;
   BodyEncryptor* const encrypting = key != nullptr ? &encryptor.emplace() : nullptr;

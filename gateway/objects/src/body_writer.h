@@ -10,6 +10,7 @@
 #include "firn/volume/client.h"
 #include "src/extent_ids.h"
 #include "src/protection.h"
+#include "src/write_through.h"
 
 namespace firn::objects {
 
@@ -30,6 +31,7 @@ struct BodyPlace {
   BucketId bucket;
   std::uint64_t inline_bytes_max = 0;
   const Protection* protection = nullptr;  ///< Null: the bytes are stored as they are.
+  WriteThrough cached = {};
 };
 
 /// Takes a body from its source: small ones into memory, others through an extent writer's own windows, hashed once on

@@ -98,6 +98,7 @@ Task<metadata::Committed> Store::compose(ComposeRequest request) {
   std::ranges::move(tail_runs, std::back_inserter(runs));
   BodyPlace to = place(request.bucket);
   to.inline_bytes_max = 0;
+  to.cached = {body_cache_.get(), request.key, true, protection.key.has_value()};
   TextBody body(layout.fresh);
   const Integrity integrity{.kept = ChecksumAlgorithm::none};
   CO_TRY_LET(StoredBody stored, co_await store_body(to, integrity, body));

@@ -6,7 +6,7 @@
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "firn/objects/tier_source.h"
-#include "src/body_cache.h"
+#include "src/cached_reader.h"
 #include "src/decrypting_reader.h"
 #include "src/open_reads.h"
 #include "src/protection.h"
@@ -19,7 +19,6 @@ namespace {
 struct Run {
   SharedBytes at_hand;  ///< Its owner is kept here until the run is sent.
   std::vector<volume::ExtentPart> parts;
-  bool to_cache = false;  ///< The one part's extent is to be read whole and kept.
 };
 
 class SliceReader final : public ObjectReader {
@@ -52,42 +51,17 @@ class SliceReader final : public ObjectReader {
     if (at_ > 0) runs_[at_ - 1].at_hand = {};
     while (at_ < runs_.size()) {
       Run& run = runs_[at_];
-      if (run.to_cache) {
-        CO_TRY(co_await read_whole(run));
-      }
       if (run.parts.empty() && !extents_) {
         ++at_;
         co_return run.at_hand.bytes;  // Its owner stays until the next call.
       }
-      if (!extents_) extents_ = volumes_.read(std::move(run.parts));
+      if (!extents_) extents_ = read_through(cache_, volumes_, std::move(run.parts));
       CO_TRY_LET(const ByteView bytes, co_await extents_->next());
       if (!bytes.empty()) co_return bytes;
       extents_.reset();
       ++at_;
     }
     co_return ByteView{};
-  }
-
-  /// Turns a run of one part into bytes at hand, of which the cache gets all.
-  Task<> read_whole(Run& run) {
-    const volume::ExtentPart wanted = run.parts.front();
-    std::vector<volume::ExtentPart> whole{wanted};
-    whole.front().range = {.offset = 0, .length = wanted.length_bytes};
-    const auto reader = volumes_.read(std::move(whole));
-    auto body = std::make_shared<Buffer>(static_cast<std::size_t>(wanted.length_bytes));
-    MutableBytes room = body->span();
-    while (!room.empty()) {
-      CO_TRY_LET(const ByteView bytes, co_await reader->next());
-      if (bytes.empty() || bytes.size() > room.size()) co_return error(Errc::internal, "extent length mismatch");
-      std::ranges::copy(bytes, room.begin());
-      room = room.subspan(bytes.size());
-    }
-    const SharedBytes kept{body, body->view()};
-    cache_->put(wanted.id, kept);
-    run = {.at_hand = {kept.owner, kept.bytes.subspan(wanted.range.offset, wanted.range.length)},
-           .parts = {},
-           .to_cache = false};
-    co_return Unit{};
   }
 
   volume::Client& volumes_;
@@ -126,21 +100,6 @@ Result<std::unique_ptr<ObjectReader>> read_remote(TierSource* tiers, std::shared
       std::make_unique<RemoteReader>(tiers->read(location, range), std::move(reads), group, found.next_freed));
 }
 
-void add_extent_part(const volume::ExtentPart& part, BodyCache& cache, std::vector<Run>& runs) {
-  if (part.length_bytes <= BodyCache::kExtentBytesMax) {
-    if (SharedBytes body = cache.find(part.id); body.owner && body.bytes.size() == part.length_bytes) {
-      runs.push_back({.at_hand = {std::move(body.owner), body.bytes.subspan(part.range.offset, part.range.length)}});
-      return;
-    }
-    if (cache.wants(part.id, part.length_bytes)) {
-      runs.push_back({.at_hand = {}, .parts = {part}, .to_cache = true});
-      return;
-    }
-  }
-  if (runs.empty() || runs.back().parts.empty() || runs.back().to_cache) runs.emplace_back();
-  runs.back().parts.push_back(part);
-}
-
 }  // namespace
 
 Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& found, ByteRange range,
@@ -177,11 +136,12 @@ Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundOb
       runs.push_back({.at_hand = {body->owner, body->bytes.subspan(skipped, end - begin)}});
       continue;
     }
-    add_extent_part({.id = slice.extent,
-                     .set = slice.set,
-                     .length_bytes = slice.extent_bytes,
-                     .range = {.offset = slice.offset + skipped, .length = end - begin}},
-                    *body_cache_, runs);
+    if (slice.offset + slice.length > slice.extent_bytes) return error(Errc::corrupt, "a slice exceeds its extent");
+    if (runs.empty() || runs.back().parts.empty()) runs.emplace_back();
+    runs.back().parts.push_back({.id = slice.extent,
+                                 .set = slice.set,
+                                 .length_bytes = slice.extent_bytes,
+                                 .range = {.offset = slice.offset + skipped, .length = end - begin}});
   }
   if (slice_begin != stored_bytes) return error(Errc::corrupt, "slices do not add up to the object's size");
   auto reader = std::make_unique<SliceReader>(volumes_, body_cache_, std::move(runs), range.length);

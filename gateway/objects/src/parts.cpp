@@ -88,6 +88,7 @@ Task<metadata::Part> Store::put_part(PartRequest request, BodySource& body) {
              co_await protect_part(*this, request.bucket, encryption, request.customer_key));
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
+  to.cached = {.cache = body_cache_.get(), .key = request.key, .is_fragment = true};
   CO_TRY_LET(StoredBody stored, co_await store_body(to, request.integrity, body));
   metadata::PutPart put{.bucket = request.bucket, .key = std::move(request.key), .upload = request.upload.id};
   put.part.number = request.number;

@@ -16,6 +16,7 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
   encryption = protection.encryption;
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
+  to.cached = {body_cache_.get(), request.key};
   CO_TRY_LET(StoredBody stored, co_await store_body(to, request.integrity, body));
   PutResult result{.checksum = stored.checksum, .size_bytes = stored.size_bytes, .encryption = encryption};
   metadata::PutObject put{.bucket = request.bucket,

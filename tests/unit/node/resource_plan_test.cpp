@@ -30,6 +30,16 @@ TEST(ResourcePlan, KeepsTheDefaultsFromFourGiBOn) {
   EXPECT_TRUE(plan->notes.empty() && plan->warnings.empty());
 }
 
+TEST(ResourcePlan, GivesTheBodyCacheAnEighthOfTheMemoryBeyondFourGiB) {
+  Config config = defaults();
+  ASSERT_TRUE(fit_to_limits(config, {.memory_bytes = 12 * 1024 * kMiB}));
+  EXPECT_EQ(config.body_cache_bytes, (256 + 1024) * kMiB);
+
+  config = defaults();
+  ASSERT_TRUE(fit_to_limits(config, {}));
+  EXPECT_EQ(config.body_cache_bytes, 256 * kMiB);
+}
+
 TEST(ResourcePlan, BudgetsLessThanHalfOfASmallLimit) {
   for (const ResourceLimits limits : {ResourceLimits{.memory_bytes = 512 * kMiB, .cpus = 96},
                                       ResourceLimits{.mappable_bytes = 512 * kMiB, .cpus = 96}}) {

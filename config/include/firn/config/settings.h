@@ -153,7 +153,7 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
     {Key::metadata_cache, Kind::bytes, "metadata-cache", "FIRN_METADATA_CACHE", "", "metadata_cache", "BYTES", "256MiB",
      "Size of the metadata block cache. Allocated on demand."},
     {Key::body_cache, Kind::bytes, "body-cache", "FIRN_BODY_CACHE", "", "body_cache", "BYTES", "256MiB",
-     "Size of the cache for frequently read objects of up to 256 KiB. Allocated on demand. 0 disables it."},
+     "Size of the cache for hot ranges, footers and table metadata. Allocated on demand. 0 disables it."},
     {Key::connections_max, Kind::number, "connections-max", "FIRN_CONNECTIONS_MAX", "", "connections_max", "COUNT",
      "16384", "Maximum number of client connections. At the limit, a new connection evicts the longest-idle one."},
     {Key::io_threads, Kind::number, "io-threads", "FIRN_IO_THREADS", "", "io_threads", "COUNT", "0",

@@ -1,78 +1,141 @@
 #include "src/body_cache.h"
 
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+#include <array>
+#include <random>
+
 #include "store_fixture.h"
 
 namespace firn::test {
 namespace {
 
 using objects::BodyCache;
+constexpr std::uint64_t kBlock = objects::kCacheBlockBytes;
+constexpr std::uint64_t kCacheBytes = 8 << 20;
 
-ExtentId extent(std::uint64_t counter) { return {.lease = LeaseId{3}, .counter = counter}; }
-
-SharedBytes body(std::size_t bytes) {
-  auto owner = std::make_shared<Buffer>(bytes);
-  return {owner, owner->view()};
-}
-
-TEST(BodyCache, WantsASmallExtentFromItsSecondReadingOn) {
-  BodyCache cache(64 << 20);
-  EXPECT_FALSE(cache.wants(extent(1), 1'000));
-  EXPECT_TRUE(cache.wants(extent(1), 1'000));
-  EXPECT_FALSE(cache.wants(extent(2), BodyCache::kExtentBytesMax + 1));
-  EXPECT_FALSE(cache.wants(extent(2), BodyCache::kExtentBytesMax + 1));
-}
-
-TEST(BodyCache, KeepsWhatWasReadLastWithinItsBytes) {
-  constexpr std::size_t kBodyBytes = 64 << 10;
-  constexpr std::uint64_t kCount = 1'000;
-  BodyCache cache(kCount / 2 * kBodyBytes);
-  for (std::uint64_t i = 0; i < kCount; ++i) {
-    cache.put(extent(i), body(kBodyBytes));
-    EXPECT_TRUE(cache.find(extent(0)).owner) << "asked for all the time, so never the oldest";
+TEST(BodyCache, CountsEvictedBlocksThatReadersStillHold) {
+  BodyCache cache(kCacheBytes);
+  std::vector<std::shared_ptr<objects::CacheBlock>> held;
+  while (auto block = cache.allocate({held.size() * kBlock, kBlock})) {
+    cache.put({}, block);
+    held.push_back(std::move(block));
+    ASSERT_LE(held.size() * kBlock, kCacheBytes);
   }
-  std::size_t kept = 0;
-  for (std::uint64_t i = 0; i < kCount; ++i) kept += cache.find(extent(i)).owner ? 1 : 0;
-  EXPECT_GT(kept, kCount / 4);
-  EXPECT_LE(kept, kCount / 2);
+  EXPECT_FALSE(cache.contains({}, {0, 1}));
+  EXPECT_FALSE(cache.allocate({0, kBlock - 1}));
+  held.erase(held.begin());
+  EXPECT_TRUE(cache.allocate({0, kBlock}));
 }
 
-TEST(BodyCache, OfNoBytesKeepsNothing) {
-  BodyCache cache(0);
-  EXPECT_FALSE(cache.wants(extent(1), 1));
-  EXPECT_FALSE(cache.wants(extent(1), 1));
+TEST(CacheFile, BytesOnTheirWaySurviveTheReuseOfTheirSlot) {
+  const auto file = objects::CacheFile::create(kBlock, 1);
+  ASSERT_TRUE(file);
+  std::byte* const slot = file->take();
+  std::fill_n(slot, kBlock, std::byte{'a'});
+  const auto position = objects::position_in_cache_file({slot + kPageBytes, kPageBytes});
+  ASSERT_TRUE(position);
+  std::array<int, 2> ends{};
+  ASSERT_EQ(pipe(ends.data()), 0);
+  auto offset = static_cast<off_t>(position->offset);
+  ASSERT_EQ(sendfile(ends[1], position->descriptor, &offset, kPageBytes), static_cast<ssize_t>(kPageBytes));
+
+  EXPECT_EQ(file->take(), nullptr);
+  file->release(slot);
+  ASSERT_EQ(file->take(), slot);
+  std::fill_n(slot, kBlock, std::byte{'b'});
+  std::string received(kPageBytes, '\0');
+  EXPECT_EQ(::read(ends[0], received.data(), received.size()), static_cast<ssize_t>(kPageBytes));
+  EXPECT_EQ(received, std::string(kPageBytes, 'a'));
+  for (const int end : ends) close(end);
 }
 
 struct CachingStore : StoreFixture {
-  CachingStore() : StoreFixture({.gateway = Uuid{{7}}, .body_cache_bytes = 64 << 20}) {}
+  CachingStore() : StoreFixture({.gateway = Uuid{{7}}, .body_cache_bytes = kCacheBytes}) {}
+
+  /// The bytes that reading the range takes from the drives.
+  std::uint64_t cost(const std::string& key, const std::string& text, std::optional<ByteRange> range = {}) {
+    const std::uint64_t before = volumes.bytes_read;
+    const auto bytes = read(key, range);
+    EXPECT_TRUE(bytes && *bytes == (range ? text.substr(range->offset, range->length) : text)) << key;
+    return volumes.bytes_read - before;
+  }
+  std::string put_hot(const std::string& key, std::size_t size_bytes) {
+    std::string text = text_of(size_bytes, static_cast<unsigned>(size_bytes));
+    EXPECT_TRUE(put(key, text));
+    EXPECT_EQ(cost(key, text) + cost(key, text), 2 * size_bytes);
+    EXPECT_EQ(cost(key, text), 0U);
+    return text;
+  }
+  static std::string parquet(std::size_t size_bytes, std::uint32_t footer_bytes) {
+    std::string text = "PAR1" + text_of(size_bytes - 12);
+    for (unsigned shift = 0; shift < 32; shift += 8) text += static_cast<char>(footer_bytes >> shift);
+    return text + "PAR1";
+  }
 };
 
-TEST_F(CachingStore, ReadsASmallExtentFromTheDrivesTwiceAndThenNoMore) {
-  const std::string text = text_of(100'000);
+TEST_F(CachingStore, CachesTheBlocksOfARangeAtItsSecondRead) {
+  const std::string text = text_of(4 * kBlock + 100);
   ASSERT_TRUE(put("k", text));
-  EXPECT_EQ(*read("k", ByteRange{70'000, 10}), text.substr(70'000, 10));
-  EXPECT_EQ(volumes.bytes_read, 10U);
-  EXPECT_EQ(*read("k", ByteRange{5, 20}), text.substr(5, 20));
-  EXPECT_EQ(volumes.bytes_read, 10U + text.size()) << "the second reading fetches all of it";
-  EXPECT_EQ(*read("k"), text);
-  EXPECT_EQ(*read("k", ByteRange{99'999, 1}), text.substr(99'999, 1));
-  EXPECT_EQ(volumes.bytes_read, 10U + text.size());
+  const ByteRange range{2 * kBlock - 50'000, 100'000};
+  EXPECT_EQ(cost("k", text, range), range.length);
+  EXPECT_EQ(cost("k", text, range), 2 * kBlock);
+  EXPECT_EQ(cost("k", text, ByteRange{kBlock, 2 * kBlock}), 0U);
+  EXPECT_EQ(cost("k", text), text.size() - 2 * kBlock);
 }
 
 TEST_F(CachingStore, ServesWhatAKeyHasNowAndNotWhatItHad) {
-  for (const unsigned seed : {1U, 2U, 3U}) {
-    const std::string text = text_of(50'000, seed);
-    ASSERT_TRUE(put("k", text));
-    for (int times = 0; times < 3; ++times) EXPECT_EQ(*read("k"), text);
-  }
+  for (const std::size_t size_bytes : {50'000, 50'001, 600'000}) put_hot("k", size_bytes);
 }
 
-TEST_F(CachingStore, StreamsLargeExtentsPastTheCache) {
-  const std::string text = text_of(BodyCache::kExtentBytesMax + 1);
-  ASSERT_TRUE(put("k", text));
-  for (std::size_t times = 1; times <= 3; ++times) {
-    EXPECT_EQ(*read("k"), text);
-    EXPECT_EQ(volumes.bytes_read, times * text.size());
+TEST_F(CachingStore, ScansAndWritesLeaveHotBlocksInPlace) {
+  const std::string hot = put_hot("hot", kCacheBytes / 2), large = text_of(2 * kCacheBytes);
+  ASSERT_TRUE(put("large", large));
+  for (int pass = 0; pass < 3; ++pass) EXPECT_EQ(cost("large", large), large.size());
+  constexpr std::uint64_t kStep = 64 << 10;
+  for (std::uint64_t offset = 0; offset < large.size(); offset += kStep) {
+    ASSERT_EQ(cost("large", large, ByteRange{offset, kStep}), kStep);
   }
+  for (int file = 0; file < 100; ++file) ASSERT_TRUE(put(std::to_string(file), parquet(200'000, 150'000)));
+  EXPECT_EQ(cost("hot", hot), 0U);
+}
+
+TEST_F(CachingStore, ANewHotSetReplacesTheOldOne) {
+  const std::string old = put_hot("old", kCacheBytes / 4 * 3);
+  put_hot("new", kCacheBytes / 4 * 3 + 1);
+  EXPECT_GT(cost("old", old), old.size() / 2);
+}
+
+TEST_F(CachingStore, KeepsFootersAndTableMetadataFromTheirPut) {
+  const std::string file = parquet(4 * kBlock + 1000, 100'000), orc = "ORC" + text_of(900'000) + "ORC\x17";
+  ASSERT_TRUE(put("part-0", file));
+  EXPECT_EQ(cost("part-0", file, ByteRange{file.size() - 100'008, 100'008}), 0U);
+  EXPECT_EQ(cost("part-0", file, ByteRange{4, 1000}), 1000U);
+  ASSERT_TRUE(put("part-1", orc));
+  EXPECT_EQ(cost("part-1", orc, ByteRange{orc.size() - 200'000, 200'000}), 0U);
+
+  const std::string other = text_of(kBlock + 1000);
+  for (const char* key : {"t/metadata/v1.metadata.json", "t/metadata/a-m0.avro", "t/_delta_log/0.json"}) {
+    ASSERT_TRUE(put(key, other));
+    EXPECT_EQ(cost(key, other), 0U);
+  }
+  ASSERT_TRUE(put("other.parquet", other));
+  EXPECT_EQ(cost("other.parquet", other), other.size());
+}
+
+TEST_F(CachingStore, ReturnsTheRightBytesForRandomRangesWhileItEvicts) {
+  const std::string text = parquet(kCacheBytes + kCacheBytes / 4 + 12'345, 5000);
+  ASSERT_TRUE(put("k", text));
+  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): repeatable
+  std::uint64_t asked = 0, from_drives = 0;
+  for (int i = 0; i < 500; ++i) {
+    const std::uint64_t offset = random() % text.size();
+    const ByteRange range{offset, std::min(1 + random() % (std::uint64_t{2} << random() % 21), text.size() - offset)};
+    asked += range.length;
+    from_drives += std::min(cost("k", text, range), range.length);
+  }
+  EXPECT_LT(from_drives, asked / 4 * 3);
 }
 
 TEST_F(CachingStore, DoesNotKeepWhatCouldNotBeReadWhole) {
@@ -82,7 +145,14 @@ TEST_F(CachingStore, DoesNotKeepWhatCouldNotBeReadWhole) {
   volumes.read_failure = Errc::corrupt;
   EXPECT_EQ(read("k").code(), Errc::corrupt);
   volumes.read_failure.reset();
-  EXPECT_EQ(*read("k"), text);
+  EXPECT_EQ(cost("k", text), text.size());
+}
+
+TEST_F(StoreFixture, ACacheOfNoBytesKeepsNothing) {
+  const std::string text = text_of(50'000);
+  ASSERT_TRUE(put("t/metadata/v1.metadata.json", text));
+  for (int times = 0; times < 3; ++times) EXPECT_EQ(*read("t/metadata/v1.metadata.json"), text);
+  EXPECT_EQ(volumes.bytes_read, 3 * text.size());
 }
 
 }  // namespace
