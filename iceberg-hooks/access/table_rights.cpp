@@ -29,18 +29,24 @@ Task<> check_pinned(metadata::Client& client, BucketId bucket, metadata::TableId
   co_return Unit{};
 }
 
-Task<> check_own_files(const TableJob& job, const TableMetadata& table, std::vector<std::string_view> paths) {
+Task<> check_own_files(const TableJob& job, std::string_view location, std::vector<std::string_view> paths) {
   const auto id = job.table.id();
   if (!id) co_return Unit{};
-  const auto location = key_in(job.bucket.name, table.location());
-  if (!location) co_return client_error(Errc::unprocessable, "The table's location is outside its bucket.");
-  const std::string prefix = location->empty() ? std::string() : std::string(*location) + '/';
+  const auto folder = key_in(job.bucket.name, location);
+  if (!folder) co_return client_error(Errc::unprocessable, "The table's location is outside its bucket.");
+  const std::string prefix = folder->empty() ? std::string() : std::string(*folder) + '/';
   std::vector<std::string> outside;
   for (const std::string_view path : paths) {
     const auto key = key_in(job.bucket.name, path);
     // No object has an empty or overlong key.
     if (!key || key->empty() || key->size() > objects::kKeyBytesMax) continue;
     if (!key->starts_with(prefix)) outside.emplace_back(*key);
+  }
+  if (!outside.empty() && job.table.was_unguarded()) {
+    co_return client_error(
+        Errc::unprocessable,
+        fmt::format("The file {} is outside the table's location, and the table's guard has been off.",
+                    outside.front()));
   }
   co_return co_await check_pinned(job.store.metadata(), job.bucket.id, *id, std::move(outside));
 }

@@ -130,7 +130,7 @@ Task<Inventory::Scan> Inventory::scan_head() {
     CO_TRY_LET(scan.list, co_await read_manifest_list(job_, files, Projection::all));
     std::vector<std::string_view> paths{files.manifest_list};
     for (const ManifestFile& manifest : scan.list) paths.emplace_back(manifest.path);
-    CO_TRY(co_await check_own_files(job_, table, std::move(paths)));
+    CO_TRY(co_await check_own_files(job_, table.location(), std::move(paths)));
   }
   scan.indexes.resize(scan.list.size());
   CO_TRY(co_await index_all(scan, ManifestContent::deletes));
@@ -227,7 +227,7 @@ Task<> Inventory::add_batch(const Scan& scan, Indexer& indexer, KeptEntries& kep
   for (const ManifestEntry& entry : batch) {
     if (entry.live()) paths.emplace_back(entry.file.path);
   }
-  CO_TRY(co_await check_own_files(job_, *scan.table, std::move(paths)));
+  CO_TRY(co_await check_own_files(job_, scan.table->location(), std::move(paths)));
   const std::function<Result<>()> work = [&]() -> Result<> {
     for (ManifestEntry& entry : batch) {
       TRY(indexer.add(entry));

@@ -22,6 +22,7 @@ struct Policy {
   std::string table_uuid;
   std::string cold_tier;  ///< Empty: inherited. kNoColdTier, or the name of a tier together with `cold_after`.
   Value cold_after;
+  bool was_unguarded = false;  ///< Not a setting. It is stored here because a table's policy is replicated.
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };

@@ -56,9 +56,12 @@ class BuiltInAccess final : public TableAccess {
       : context_(context),
         caller_(std::move(caller)),
         id_(row.id),
-        name_(qualified_name(caller_.warehouse.name, row.name)) {}
+        name_(qualified_name(caller_.warehouse.name, row.name)),
+        was_unguarded_(row.guard_off ||
+                       decode_policy(row.policy).value_or(Policy{.was_unguarded = true}).was_unguarded) {}
 
   const std::string& name() const override { return name_; }
+  bool was_unguarded() const override { return was_unguarded_; }
   std::optional<metadata::TableId> id() const override { return id_; }
 
   Task<TableVersion> load() override {
@@ -82,6 +85,7 @@ class BuiltInAccess final : public TableAccess {
   const Caller caller_;
   const metadata::TableId id_;
   const std::string name_;
+  const bool was_unguarded_;
 };
 
 /// A remote catalog cannot check a fence, so it is checked just before each commit. The commit's own requirements

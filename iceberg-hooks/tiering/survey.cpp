@@ -9,6 +9,7 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/pin_owners.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/iceberg/table_rights.h"
 #include "firn/objects/store.h"
 
 namespace firn::iceberg::tiering {
@@ -42,6 +43,7 @@ Survey::Survey(const TableJob& job, const TieringOptions& options, const Transit
     : job_(job), options_(options), rules_(rules), findings_(findings) {}
 
 void Survey::begin(const TableMetadata& table, bool scanning) {
+  location_ = table.location();
   now_ = job_.clock.now_unix_ms();
   scanning_ = scanning;
   source_ = {};
@@ -107,8 +109,12 @@ Result<> Survey::tolerate(const Error& failure) {
 
 Task<> Survey::visit(const SnapshotFiles& snapshot) {
   CO_TRY(co_await job_.control.checkpoint());
-  keep_local(snapshot.manifest_list);
   const auto manifests = co_await read_manifest_list(job_, snapshot, Projection::scalars);
+  std::vector<std::string_view> paths{snapshot.manifest_list};
+  for (std::size_t i = 0; manifests && i < manifests->size(); ++i) paths.emplace_back((*manifests)[i].path);
+  const Result<> own = co_await check_own_files(job_, location_, std::move(paths));
+  if (!own) co_return tolerate(own.error());
+  keep_local(snapshot.manifest_list);
   if (!manifests) co_return tolerate(manifests.error());
   const Projection projection = source_.in_head() && periods_ ? Projection::all : Projection::scalars;
   for (const ManifestFile& manifest : *manifests) {
@@ -130,6 +136,11 @@ Task<> Survey::visit_entries(std::int32_t spec_id, std::vector<ManifestEntry> en
   auto& seen = scanning_ ? scanned_files_ : followed_files_;
   if (seen.size() > kFilesMax)
     co_return client_error(Errc::entity_too_large, "The table has more than 2 million files.");
+  std::vector<std::string_view> paths;
+  for (const ManifestEntry& entry : entries) {
+    if (entry.live()) paths.emplace_back(entry.file.path);
+  }
+  CO_TRY(co_await check_own_files(job_, location_, std::move(paths)));
   DataKeys batch;
   for (const ManifestEntry& entry : entries) {
     const auto key = key_of(job_, entry.file.path);

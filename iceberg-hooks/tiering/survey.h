@@ -84,6 +84,7 @@ class Survey {
   const TransitionRules& rules_;
   Findings& findings_;
   UnixMs now_ = 0;
+  std::string location_;
   bool scanning_ = false;
   Source source_;
   std::optional<PartitionPeriods> periods_;  // Set if there is a policy.

@@ -10,7 +10,7 @@ from harness.compaction import ids, small_files
 from harness.table_admin import TableAdmin
 from harness.table_writer import TableWriter
 
-REFUSAL = "is outside the table's location, and no commit has added it"
+REFUSAL = "is outside the table's location, and the table's guard has been off"
 
 
 @pytest.fixture
@@ -56,15 +56,20 @@ def test_compaction_reads_no_file_that_a_replaced_manifest_names(admin, tables, 
     assert stored(s3, mine) == before
 
 
-def test_compaction_reads_outside_files_that_a_commit_added(admin, tables, s3):
-    mine, _ = tables
+@pytest.mark.parametrize("was_unguarded", [False, True])
+def test_compaction_reads_outside_files_only_of_a_table_that_was_always_guarded(server, warehouse, admin, was_unguarded):
+    mine = new_table(server, warehouse, "mine", 0)
+    for state in ("off", "on") if was_unguarded else ("on",):
+        admin.call("POST", "tables/guard", table=mine.full_name, state=state)
+    admin.policy(mine.full_name, min_input_files=50)
     location = mine.metadata["location"]
     mine.metadata["location"] = f"s3://{mine.warehouse}/raw"
     files = small_files(mine, 3, 100)
     mine.metadata["location"] = location
     mine.commit(files)
     before = ids(mine)
-    assert admin.compact(mine.full_name)["counts"]["files_removed"] == 6
+    result = admin.compact(mine.full_name)
+    assert REFUSAL in result["reason"] if was_unguarded else result["counts"]["files_removed"] == 6, result
     assert ids(mine) == before
 
 

@@ -126,7 +126,12 @@ Task<json::object> TableCommands::policy(std::string target, Settings changes) {
 Task<json::object> TableCommands::set_guard(std::string table, bool on) {
   CO_TRY_LET(const FoundTable found, co_await find_table(context_, table));
   if (!found.row) co_return client_error(Errc::invalid_argument, "Only tables of the built-in catalog have a guard.");
-  const metadata::ConfigureTable command{.bucket = found.key.bucket, .id = found.key.id, .guard_off = !on};
+  metadata::ConfigureTable command{.bucket = found.key.bucket, .id = found.key.id, .guard_off = !on};
+  if (!on || found.row->guard_off) {
+    CO_TRY_LET(Policy policy, decode_policy(found.row->policy));
+    policy.was_unguarded = true;
+    command.policy = metadata::encode_value(policy);
+  }
   CO_TRY_LET(const metadata::Table changed, co_await context_.metadata.execute(command));
   log::info("the guard of table {} is {}", table, on ? "on" : "off");
   co_return json::object{{"table", table}, {"guard", !changed.guard_off}};

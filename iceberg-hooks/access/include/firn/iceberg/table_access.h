@@ -28,6 +28,9 @@ class TableAccess {
   /// The table's id in the built-in catalog. Nothing for a table of a remote catalog, which has no pins.
   virtual std::optional<metadata::TableId> id() const = 0;
 
+  /// Whether the guard has ever been off. A promotion then pins files that no commit has checked.
+  virtual bool was_unguarded() const { return false; }
+
   /// The current version, with all snapshots. Errc::no_such_table, also if the name now belongs to another table.
   virtual Task<TableVersion> load() = 0;
   /// Sends one commit, with requirements and updates as the REST specification defines them, and never repeats it.

@@ -16,8 +16,8 @@ namespace firn::iceberg {
 /// Fails unless the table pins every key.
 Task<> check_pinned(metadata::Client& client, BucketId bucket, metadata::TableId table, std::vector<std::string> keys);
 
-/// Fails if a path in the job's bucket is neither in the table's location nor pinned by it. The administrator who adds
-/// a remote catalog trusts its users, so its tables always pass.
-Task<> check_own_files(const TableJob& job, const TableMetadata& table, std::vector<std::string_view> paths);
+/// Fails if a path in the job's bucket is outside the table's location, unless the table pins it and has always been
+/// guarded. The administrator who adds a remote catalog trusts its users, so its tables always pass.
+Task<> check_own_files(const TableJob& job, std::string_view location, std::vector<std::string_view> paths);
 
 }  // namespace firn::iceberg
