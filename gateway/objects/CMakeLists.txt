@@ -58,6 +58,7 @@ firn_library(objects
     include/firn/objects/store.h
     include/firn/objects/text_body.h
     include/firn/objects/tier_source.h
+    include/firn/objects/uncached_read.h
   DEPS base hash metadata_client volume_client
   LINKS OpenSSL::Crypto
   PCH

@@ -4,6 +4,7 @@
 #include "contents.h"
 #include "firn/base/log.h"
 #include "firn/metadata/sites.h"
+#include "firn/objects/uncached_read.h"
 #include "tier_job.h"
 #include "version_bytes.h"
 
@@ -199,7 +200,7 @@ class Recovery {
     const metadata::Object& object = found->object;
     Result<> local = Errc::not_found;
     if (!object.is_remote())
-      local = co_await read_whole(services_.store.read_stored(*found, {0, object.stored_bytes()}), object);
+      local = co_await read_whole(objects::read_uncached(services_.store, *found, {0, object.stored_bytes()}), object);
     if (is_inconclusive(local)) co_return local.error();
     if (local && (!object.tiered || object.tiered->tier != tier_)) co_return false;
     if (!object.tiered) co_return !wanted.found.empty();

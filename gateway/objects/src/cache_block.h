@@ -44,7 +44,7 @@ class BlockMemory {
   std::atomic<std::uint64_t> bytes_ = 0;
 };
 
-/// Bytes of an extent that lie within one block. Immutable once it is in the cache.
+/// Bytes of an extent. In the cache they lie within one block, and are immutable.
 class CacheBlock {
  public:
   /// Null at the limit of `memory`, which must outlive the block.

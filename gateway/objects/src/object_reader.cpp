@@ -6,6 +6,7 @@
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "firn/objects/tier_source.h"
+#include "firn/objects/uncached_read.h"
 #include "src/cached_reader.h"
 #include "src/decrypting_reader.h"
 #include "src/open_reads.h"
@@ -33,6 +34,8 @@ class SliceReader final : public ObjectReader {
     if (run != runs_.end()) open_.emplace(std::move(reads), metadata::group_of(run->parts.front().id), next_freed);
   }
 
+  void bypass_cache() { cache_.reset(); }
+
   std::uint64_t length_bytes() const override { return length_bytes_; }
 
   Task<> prepare() override {
@@ -55,7 +58,8 @@ class SliceReader final : public ObjectReader {
         ++at_;
         co_return run.at_hand.bytes;  // Its owner stays until the next call.
       }
-      if (!extents_) extents_ = read_through(cache_, volumes_, std::move(run.parts));
+      if (!extents_)
+        extents_ = cache_ ? read_through(cache_, volumes_, std::move(run.parts)) : volumes_.read(std::move(run.parts));
       CO_TRY_LET(const ByteView bytes, co_await extents_->next());
       if (!bytes.empty()) co_return bytes;
       extents_.reset();
@@ -147,6 +151,12 @@ Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundOb
   auto reader = std::make_unique<SliceReader>(volumes_, body_cache_, std::move(runs), range.length);
   reader->count_among(open_reads_, found.next_freed);
   return std::unique_ptr<ObjectReader>(std::move(reader));
+}
+
+Result<std::unique_ptr<ObjectReader>> read_uncached(Store& store, const metadata::FoundObject& found, ByteRange range) {
+  TRY_LET(std::unique_ptr<ObjectReader> reader, store.read_stored(found, range));
+  if (auto* const local = dynamic_cast<SliceReader*>(reader.get())) local->bypass_cache();
+  return reader;
 }
 
 }  // namespace firn::objects

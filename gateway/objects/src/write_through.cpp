@@ -10,7 +10,8 @@
 namespace firn::objects {
 namespace {
 
-constexpr std::uint64_t kFooterBytesMax = 256 << 10;
+/// Not a whole block, so that the buffer is on the heap.
+constexpr std::uint64_t kFooterBytesMax = kCacheBlockBytes + kPageBytes;
 constexpr std::uint64_t kMetadataBytesMax = 4 << 20;
 /// Engines guess a footer's length: Arrow reads 64 KiB, Trino 48 KiB, and DuckDB a 256th of the file.
 constexpr std::uint64_t kGuessedBytes = 64 << 10;
@@ -77,10 +78,13 @@ class TailKeeper final : public volume::ExtentWriter {
     window_ = window_.subspan(filled);
     const bool shows_head = offset_ == 0 && filled >= kMagicBytes && !is_fragment_;
     if (shows_head && !is_named_ && !starts_file_with_footer(as_text(bytes))) tail_offset_ = extent_bytes_;
-    if (offset_ + filled > tail_offset_) {
-      if (tail_.empty()) tail_ = Buffer(extent_bytes_ - tail_offset_);
+    if (offset_ + filled > tail_offset_ && !tail_) {
+      tail_ = cache_.allocate({tail_offset_, extent_bytes_ - tail_offset_});
+      if (!tail_) tail_offset_ = extent_bytes_;
+    }
+    if (tail_) {
       const std::uint64_t begin = std::max(offset_, tail_offset_);
-      std::ranges::copy(bytes.subspan(begin - offset_), tail_.data() + (begin - tail_offset_));
+      std::ranges::copy(bytes.subspan(begin - offset_), tail_->bytes().data() + (begin - tail_offset_));
     }
     offset_ += filled;
     writer_->advance(filled);
@@ -88,14 +92,16 @@ class TailKeeper final : public volume::ExtentWriter {
 
   Task<volume::WrittenExtent> finish() override {
     CO_TRY_LET(const volume::WrittenExtent written, co_await writer_->finish());
-    const std::uint64_t kept = std::min<std::uint64_t>(bytes_to_keep(), tail_.size());
-    cache_.put_written(written.id, extent_bytes_ - kept, tail_.view().last(kept));
+    if (!tail_) co_return written;
+    const ByteView tail = tail_->bytes();
+    const std::uint64_t kept = std::min<std::uint64_t>(bytes_to_keep(as_text(tail)), tail.size());
+    cache_.put_written(written.id, extent_bytes_ - kept, tail.last(kept));
+    tail_.reset();
     co_return written;
   }
 
  private:
-  std::uint64_t bytes_to_keep() const {
-    const std::string_view tail = as_text(tail_.view());
+  std::uint64_t bytes_to_keep(std::string_view tail) const {
     if (is_metadata_ || tail.size() < 2 * kMagicBytes) return is_named_ ? tail.size() : 0;
     if (tail.ends_with("PAR1") && !is_fragment_) return parquet_footer_bytes(tail, extent_bytes_);
     return ends_file_with_footer(tail) || (is_named_ && is_encrypted_) ? tail.size() : 0;
@@ -111,7 +117,7 @@ class TailKeeper final : public volume::ExtentWriter {
   std::uint64_t tail_offset_ = 0;
   std::uint64_t offset_ = 0;
   MutableBytes window_;
-  Buffer tail_;
+  std::shared_ptr<CacheBlock> tail_;  // Counts against the cache's memory.
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ struct WriteThrough {
 /// Returns a writer that also caches what engines read first: table metadata, and the footers of Parquet, ORC and
 /// Puffin files. It sees only stored bytes, so it recognises an encrypted file by its key alone.
 ///
-/// Memory: 256 KiB for a footer, and up to 4 MiB for table metadata.
+/// Memory: 260 KiB for a footer and up to 4 MiB for table metadata, from the cache's budget.
 std::unique_ptr<volume::ExtentWriter> write_through(const WriteThrough& body, std::uint64_t extent_bytes,
                                                     std::unique_ptr<volume::ExtentWriter> writer);
 

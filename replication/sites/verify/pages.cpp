@@ -8,6 +8,7 @@
 #include "feed/served_bucket.h"
 #include "firn/metadata/checksum.h"
 #include "firn/objects/store.h"
+#include "firn/objects/uncached_read.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -100,7 +101,7 @@ Task<std::string> hash_range(const Services& services, BucketId bucket, const Ve
       range.length > stored_bytes - range.offset) {
     co_return Errc::no_such_version;
   }
-  CO_TRY_LET(const auto reader, services.store.read_stored(found, ByteRange{range.offset, range.length}));
+  CO_TRY_LET(const auto reader, objects::read_uncached(services.store, found, ByteRange{range.offset, range.length}));
   metadata::RunningChecksum hash(metadata::ChecksumAlgorithm::xxhash128);
   while (!services.peers.stopped()) {
     CO_TRY_LET(const ByteView run, co_await reader->next());

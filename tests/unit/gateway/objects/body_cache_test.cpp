@@ -6,6 +6,7 @@
 #include <array>
 #include <random>
 
+#include "firn/objects/uncached_read.h"
 #include "store_fixture.h"
 
 namespace firn::test {
@@ -146,6 +147,15 @@ TEST_F(CachingStore, DoesNotKeepWhatCouldNotBeReadWhole) {
   EXPECT_EQ(read("k").code(), Errc::corrupt);
   volumes.read_failure.reset();
   EXPECT_EQ(cost("k", text), text.size());
+}
+
+TEST_F(CachingStore, AnUncachedReadFindsDamageBehindTheCache) {
+  const std::string text = put_hot("k", 50'000);
+  volumes.read_failure = Errc::corrupt;
+  EXPECT_EQ(cost("k", text), 0U);
+  const auto found = run(store.find_with_bodies(bucket, "k"));
+  const auto reader = objects::read_uncached(store, found.value(), {0, text.size()});
+  EXPECT_EQ(run(reader.value()->next()).code(), Errc::corrupt);
 }
 
 TEST_F(StoreFixture, ACacheOfNoBytesKeepsNothing) {
