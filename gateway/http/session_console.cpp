@@ -106,6 +106,10 @@ Task<> Session::admit_by_cookie(const Mount* mount) {
   ConsoleCall call(context_, *console_, request_);
   const bool get_may_write = mount != nullptr && mount->authentication == Authentication::query_api;
   CO_TRY(co_await call.authenticate(get_may_write));
+  // A watch could outlive the cookie.
+  if (mount == nullptr && request_.query.has("events")) {
+    co_return client_error(Errc::not_implemented, "Watch a bucket on the S3 port.");
+  }
   CO_TRY_LET(const Authenticated payload, anonymous_payload(signed_parts()));
   if (mount == nullptr) {
     CO_TRY_LET(hoisted_, with_hoisted_headers(request_.query, head_.fields()));

@@ -9,6 +9,7 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/object_headers.h"
+#include "s3/request_access.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -56,8 +57,9 @@ void append_tags(std::string& xml, const metadata::NameValues& tags) {
   xml += "</UserTags>";
 }
 
-Task<bool> may(const Request& request, std::string_view action, Resource resource) {
-  const Result<> allowed = co_await check_access(request, action, resource);
+Task<bool> may(const Request& request, Need need) {
+  if (need.version) need.action = action_on_version(need.action);
+  const Result<> allowed = co_await request.access->require(need);
   if (!allowed && allowed.code() != Errc::access_denied) co_return allowed.error();
   co_return static_cast<bool>(allowed);
 }
@@ -83,13 +85,13 @@ Task<std::string> listed_metadata(const Request& request, const metadata::ListEn
   const Resource resource{.bucket = request.bucket, .name = entry.key, .object = &object};
   // A HEAD of an SSE-C object needs its key.
   if (object.attributes.encryption.mode != metadata::EncryptionMode::sse_c) {
-    const std::string_view action = version ? "s3:GetObjectVersion" : "s3:GetObject";
-    CO_TRY_LET(const bool allowed, co_await may(request, action, resource));
+    const Need need{"s3:GetObject", resource, version};
+    CO_TRY_LET(const bool allowed, co_await may(request, need));
     if (allowed) append_metadata(xml, object);
   }
   if (!object.attributes.tags.empty()) {
-    const std::string_view action = version ? "s3:GetObjectVersionTagging" : "s3:GetObjectTagging";
-    CO_TRY_LET(const bool allowed, co_await may(request, action, resource));
+    const Need need{"s3:GetObjectTagging", resource, version};
+    CO_TRY_LET(const bool allowed, co_await may(request, need));
     if (allowed) append_tags(xml, object.attributes.tags);
   }
   co_return xml;

@@ -323,6 +323,15 @@ def test_a_right_opens_only_its_own_routes(admin, right):
     assert allowed_routes(user) == RIGHTS[right]
 
 
+def test_a_change_needs_the_action_of_its_own_route(make_site, remote):
+    east, west = make_site("east"), make_site("west")
+    user = make_user(east.server, [allow("admin:*"), deny("firn:RemoveTier")])
+    assert MinioAdmin(user).send("PUT", "site-replication/add", site_list(east, west)).status == 403
+    assert MinioAdmin(east.server).call("GET", "site-replication/info") == {"enabled": False}
+    MinioAdmin(user).call("PUT", "tier", tier_body(remote, "COLD"))
+    assert MinioAdmin(user).send("DELETE", "tier/COLD").status == 403
+
+
 def test_the_root_of_another_account_has_no_route(admin):
     assert allowed_routes(make_account(admin.caller.server)) == []
 

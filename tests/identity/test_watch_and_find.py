@@ -7,8 +7,9 @@ import subprocess
 
 import pytest
 
+from harness.console_client import ConsoleClient
 from harness.identities import allow, assume_role, deny, document, make_user, root
-from harness.minio_admin import Mc
+from harness.minio_admin import Mc, MinioAdmin
 from harness.table_admin import wait_for
 
 EVENTS = [("events", name) for name in ("s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectAccessed:*")]
@@ -46,15 +47,27 @@ def test_a_watch_of_reads_or_of_all_buckets_is_refused(wire, bucket):
     assert wire.get("/", query=EVENTS).code == "NotImplemented"
 
 
-@pytest.mark.parametrize("loss", ["key", "user policy", "bucket policy", "session"])
+def test_a_console_session_cannot_watch(console_server):
+    console_server.client().create_bucket(Bucket="watched")
+    console = ConsoleClient(console_server)
+    console.sign_in()
+    assert console.get("/api/watched", params=EVENTS, stream=True).status_code == 501
+
+
+@pytest.mark.parametrize("loss", ["key", "secret", "user policy", "bucket policy", "session"])
 def test_a_watch_ends_with_its_rights(server, s3, bucket, loss):
     user = make_user(server, allow(["s3:ListenBucketNotification", "sts:*"]))
+    if loss == "secret":
+        user = MinioAdmin(server).add_user("readwrite")
     iam = root(server).iam
     with watch(assume_role(user) if loss == "session" else user, bucket) as events:
         s3.put_object(Bucket=bucket, Key="before")
         assert next(events)[1] == "before"
         if loss == "key":
             iam.update_access_key(UserName=user.name, AccessKeyId=user.access_key, Status="Inactive")
+        elif loss == "secret":
+            MinioAdmin(server).call("PUT", "add-user", {"secretKey": "another-secret", "status": "enabled"},
+                                    accessKey=user.access_key)
         elif loss == "bucket policy":
             refusal = deny("s3:ListenBucketNotification", f"arn:aws:s3:::{bucket}", Principal="*")
             s3.put_bucket_policy(Bucket=bucket, Policy=document(refusal))

@@ -34,8 +34,20 @@ constexpr std::size_t kPatternsMax = 40;
 
 std::atomic<int> open_watches;
 
-/// Authenticates and decides the request as if it arrived now. Its signature was checked when it did.
-Task<> authorize_again(Request& request) {
+/// Null if the key is gone. Uses the directory as of the request's last barrier.
+Task<CredentialPtr> find_signer(const Request& request) {
+  const std::string* const in_query = request.query.find("X-Amz-Security-Token");
+  const std::string_view token =
+      in_query != nullptr ? std::string_view(*in_query) : request.header("x-amz-security-token");
+  RequestCredentials& credentials = request.access->credentials();
+  auto signer = credentials.find(request.identity.access_key, token);
+  if (!credentials.missed()) co_return signer;
+  CO_TRY(co_await credentials.load());
+  co_return credentials.find(request.identity.access_key, token);
+}
+
+/// Decides the request as if it arrived now. `first` signed it, and is null for an anonymous request.
+Task<> authorize_again(Request& request, const CredentialPtr& first) {
   RequestAccess& access = *request.access;
   const Arrival arrival = access.arrival();
   const Security security = access.security();
@@ -44,19 +56,10 @@ Task<> authorize_again(Request& request) {
   access.arrival() = arrival;
   const RequestAccess::KnownBucket* const known = co_await access.load_bucket(request.bucket);
   request.found_bucket = &known->found;
-  if (!request.identity.anonymous()) {
-    const std::string* const in_query = request.query.find("X-Amz-Security-Token");
-    const std::string_view token =
-        in_query != nullptr ? std::string_view(*in_query) : request.header("x-amz-security-token");
-    RequestCredentials& credentials = access.credentials();
-    auto signer = credentials.find(request.identity.access_key, token);
-    if (credentials.missed()) {
-      CO_TRY(co_await credentials.load());
-      signer = credentials.find(request.identity.access_key, token);
-    }
-    if (!signer) co_return signer.error();
-    if (!*signer) co_return Errc::access_denied;
-    assign_identity(request.identity, (*signer)->access_key, (*signer)->principal);
+  if (first) {
+    CO_TRY_LET(const CredentialPtr signer, co_await find_signer(request));
+    if (!signer || signer->secret_key != first->secret_key) co_return Errc::access_denied;
+    assign_identity(request.identity, signer->access_key, signer->principal);
   }
   const Resource bucket{.bucket = request.bucket};
   co_return co_await access.check(request.operation->action, bucket);
@@ -87,7 +90,13 @@ class EventStream final : public OpenEndedBody {
   EventStream(const EventStream&) = delete;
   EventStream& operator=(const EventStream&) = delete;
 
-  Task<> start() { return watch_.start(); }
+  Task<> start() {
+    if (!request_.identity.anonymous()) {
+      CO_TRY_LET(signer_, co_await find_signer(request_));
+      if (!signer_) co_return Errc::access_denied;
+    }
+    co_return co_await watch_.start();
+  }
 
   Task<ByteView> next() override {
     lines_.clear();
@@ -100,7 +109,7 @@ class EventStream final : public OpenEndedBody {
     for (const metadata::Change& change : changes) append(change);
     if (lines_.empty() && SteadyClock::now() - sent_at_ < kPingInterval) co_return ByteView();
     // After the read, so that no change reaches a client whose rights ended before it.
-    CO_TRY(co_await authorize_again(request_));
+    CO_TRY(co_await authorize_again(request_, signer_));
     CO_TRY_LET(const BucketId bucket, bucket_id(request_));
     if (bucket != bucket_) co_return Errc::no_such_bucket;
     sent_at_ = SteadyClock::now();
@@ -128,6 +137,7 @@ class EventStream final : public OpenEndedBody {
   Request& request_;
   const BucketId bucket_;
   const events::Rule rule_;
+  CredentialPtr signer_;
   BucketWatch watch_;
   std::string lines_;
   SteadyClock::time_point sent_at_ = SteadyClock::now();

@@ -15,6 +15,11 @@ namespace firn::minio_admin {
 
 Task<json::value> ask_firn(const Call& call, const Backend& backend, std::string_view method, std::string path,
                            json::object body) {
+  // A change also needs the route's own action, which the matching admin: action grants unless a statement denies it.
+  if (method != "GET") {
+    const gateway::Resource store;
+    CO_TRY(co_await call.http.access->check(backend.admin.action(method, path), store));
+  }
   gateway::AdminRequest request{.method = std::string(method),
                                 .path = std::move(path),
                                 .parameters = {},
