@@ -132,6 +132,7 @@ cmd_nightly() {
   phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "sites, replication, import" run_python_tests --full --engines sites
   phase "identity and encryption" run_python_tests --full --engines identity
+  phase "console and monitoring" run_python_tests --full --engines console monitoring
   phase "build the previous release" check "$root/dev" earlier
   phase "alerts on their faults" run_python_tests --full -m faults monitoring
   phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
