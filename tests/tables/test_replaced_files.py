@@ -57,7 +57,7 @@ def test_compaction_reads_no_file_that_a_replaced_manifest_names(admin, tables, 
 
 
 @pytest.mark.parametrize("was_unguarded", [False, True])
-def test_compaction_reads_outside_files_only_of_a_table_that_was_always_guarded(server, warehouse, admin, was_unguarded):
+def test_compaction_reads_outside_files_only_if_the_guard_was_always_on(server, warehouse, admin, was_unguarded):
     mine = new_table(server, warehouse, "mine", 0)
     for state in ("off", "on") if was_unguarded else ("on",):
         admin.call("POST", "tables/guard", table=mine.full_name, state=state)

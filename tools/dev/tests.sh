@@ -108,7 +108,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) test_full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
-    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity monitoring s3/test_limits.py ;;
+    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity console monitoring s3/test_limits.py ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
     *)
       prepare_tests
