@@ -27,11 +27,14 @@ gateway::Mount MinioMetricsService::mount() {
 }
 
 Result<gateway::ServiceRoute> MinioMetricsService::route(const gateway::ServiceRequest& request) const {
-  return gateway::scrape_route(request, options_.metrics_public, options_.metrics_token);
+  // Public metrics do not disclose the names of buckets.
+  const bool is_about_buckets =
+      request.path.starts_with("/bucket") || request.path.starts_with("/cluster/usage/buckets");
+  return gateway::scrape_route(request, options_.metrics_public && !is_about_buckets, options_.metrics_token);
 }
 
 Task<gateway::ServiceResponse> MinioMetricsService::handle(const gateway::ServiceRequest& request,
-                                                           const gateway::ServiceRoute& /*route*/) {
+                                                           const gateway::ServiceRoute& route) {
   if (request.method != "GET" && request.method != "HEAD") co_return Errc::method_not_allowed;
   std::optional<Page> page =
       (version_ == Version::v2 ? Page::version_2 : Page::version_3)(request.path, options_.server);
@@ -39,8 +42,10 @@ Task<gateway::ServiceResponse> MinioMetricsService::handle(const gateway::Servic
     co_return client_error(Errc::not_implemented,
                            "Firn does not have these MinIO metrics. Its own are at /firn/metrics.");
   }
-  const ClusterSummary summary =
+  ClusterSummary summary =
       co_await boost::asio::co_spawn(runtime_.io(0), copy_summary(watch_), boost::asio::use_awaitable);
+  const bool is_anonymous = route.is_public && !gateway::scrape_route(request, false, options_.metrics_token).is_public;
+  if (is_anonymous && summary.usage) summary.usage->listed_buckets.clear();
   const std::function<Result<std::string>()> render = [&]() -> Result<std::string> {
     add_summary(*page, summary);
     add_traffic(*page, gateway::s3_traffic().read());

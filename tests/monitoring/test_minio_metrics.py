@@ -20,10 +20,12 @@ make_prometheus = prometheus.make_prometheus
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 RECEIVED = 103_000 + len(VERSIONING)
 
+TOKEN = "the-metrics-token-of-this-test"
+
 
 def scrape(server, path):
     """The samples without the label "server", which must name this server wherever it appears."""
-    response = server.wire().get(f"/minio/{path}", sign=False)
+    response = server.wire().get(f"/minio/{path}", headers={"authorization": f"Bearer {TOKEN}"}, sign=False)
     assert response.status == 200, str(response)
     text = re.sub(rf',?server="{server.host}:{server.port}"', "", response.body.decode())
     assert "server=" not in text
@@ -37,7 +39,8 @@ def assert_includes(found, expected):
 @pytest.fixture(scope="module")
 def used(tmp_path_factory):
     """A server after nine S3 requests, once it has read its usage."""
-    server = FirnServer(tmp_path_factory.mktemp("used"), flags=["--metrics-public"])
+    server = FirnServer(tmp_path_factory.mktemp("used"), flags=["--metrics-public"],
+                        environment={"FIRN_METRICS_TOKEN": TOKEN})
     server.started = time.time()
     try:
         wire = server.start().wire()
@@ -89,6 +92,13 @@ def test_the_process_figures_are_the_kernels(used):
     assert found["minio_node_file_descriptor_open_total"] == pytest.approx(len(used.open_files()), abs=10)
     total = re.search(r"MemTotal: *(\d+)", pathlib.Path("/proc/meminfo").read_text())[1]
     assert scrape(used, "v2/metrics/resource")["minio_node_mem_total"] == int(total) * 1024
+
+
+def test_public_metrics_name_no_bucket(used):
+    for path, status in (("v2/metrics/bucket", 403), ("metrics/v3/cluster/usage/buckets", 403), ("metrics/v3", 200)):
+        assert any("lake" in name for name in scrape(used, path))
+        response = used.wire().get(f"/minio/{path}", sign=False)
+        assert response.status == status and b"lake" not in response.body
 
 
 def test_the_node_and_bucket_pages(used):

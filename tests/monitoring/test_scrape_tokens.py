@@ -29,9 +29,9 @@ def token_of(caller, header=None, digest=hashlib.sha512, secret=None, **changes)
     return signed + "." + encoded(hmac.digest(key.encode(), signed.encode(), digest))
 
 
-def statuses(server, token):
+def statuses(server, token, paths=tuple(PATHS)):
     headers = {} if token is None else {"authorization": f"Bearer {token}"}
-    responses = [server.wire().get(path, headers=headers, sign=False) for path in PATHS]
+    responses = [server.wire().get(path, headers=headers, sign=False) for path in paths]
     assert all(b"# TYPE" not in response.body for response in responses if response.status != 200)
     return {response.status for response in responses}
 
@@ -117,4 +117,4 @@ def test_the_metrics_token_and_public_metrics_cover_all_paths(make_server):
     assert (statuses(server, TOKEN), statuses(server, TOKEN[:-1]), statuses(server, None)) == ({200}, {403}, {403})
     assert statuses(server, token_of(server)) == {200}
     server.environment = {"MINIO_PROMETHEUS_AUTH_TYPE": "public"}
-    assert statuses(server.restart(), None) == {200}
+    assert statuses(server.restart(), None, [path for path in PATHS if "bucket" not in path]) == {200}

@@ -45,6 +45,16 @@ void add_replica(Sync& sync, const std::string& bucket, const object& replica) {
   sync.needs_operator = state == "conflict" || (state == "diverged" && counts.empty());
 }
 
+void add_identities(Sync& sync, const object& status, const std::string& site) {
+  for (const auto& each : array_at(status, "identities")) {
+    const std::string state = text_at(each.as_object(), "state");
+    if (text_at(each.as_object(), "site") != site || (state != "syncing" && state != "conflict")) continue;
+    ++sync.pending;
+    if (state == "conflict") sync.needs_operator = true;
+    if (state == "conflict" || sync.pending == 1) sync.problem = "identities: " + state;
+  }
+}
+
 Sync summarize(const object& status, const std::string& site, const std::string& only_bucket) {
   Sync sync;
   for (const auto& each : array_at(status, "buckets")) {
@@ -54,6 +64,7 @@ Sync summarize(const object& status, const std::string& site, const std::string&
       if (text_at(replica.as_object(), "site") == site) add_replica(sync, bucket, replica.as_object());
     }
   }
+  if (only_bucket.empty()) add_identities(sync, status, site);
   return sync;
 }
 

@@ -103,7 +103,9 @@ function useSelection(page: string) {
 function Folder({ bucket, place }: At) {
   const listing = useListing({ bucket, place });
   const [selected, setSelected] = useSelection(bucketHref(bucket, place));
-  const [deleting, setDeleting] = useState<Entry[]>();
+  // The browser's Back button can change `place.versions` under an open dialog.
+  const [deleting, setDeleting] = useState<{ targets: Entry[]; versions: boolean }>();
+  const askToDelete = (targets: Entry[]) => setDeleting({ targets, versions: place.versions });
   const top = useRef<HTMLDivElement>(null);
   const isStale = listing.isPlaceholderData;
   const rows = listing.data ? rowsOf(listing.data, place) : [];
@@ -120,7 +122,7 @@ function Folder({ bucket, place }: At) {
       <div ref={top} tabIndex={-1} style={{ outline: "none" }}>
         <Toolbar bucket={bucket} place={place}>
           {chosen.length > 0 && (
-            <Button color="red" variant="light" leftSection={<Trash2 size={16} />} onClick={() => setDeleting(chosen)}>
+            <Button color="red" variant="light" leftSection={<Trash2 size={16} />} onClick={() => askToDelete(chosen)}>
               Delete {chosen.length} selected
             </Button>
           )}
@@ -133,7 +135,7 @@ function Folder({ bucket, place }: At) {
             {isStale && <Loading />}
             {!isStale && rows.length === 0 && <Nothing place={place} listing={data} />}
             {!isStale && rows.length > 0 && (
-              <ObjectTable {...{ bucket, place, rows, selected }} onSelect={setSelected} onDelete={setDeleting} />
+              <ObjectTable {...{ bucket, place, rows, selected }} onSelect={setSelected} onDelete={askToDelete} />
             )}
             {(rows.length > 0 || place.page || data.next) && (
               <Pager
@@ -147,8 +149,8 @@ function Folder({ bucket, place }: At) {
       {deleting && (
         <DeleteDialog
           bucket={bucket}
-          targets={deleting}
-          versions={place.versions}
+          targets={deleting.targets}
+          versions={deleting.versions}
           onClose={() => setDeleting(undefined)}
         />
       )}
