@@ -4,6 +4,7 @@
   ./dev bench                                     every row and extra, firnd alone
   ./dev bench 'put-*' head-4k                     some rows
   ./dev bench --against-minio /path/to/minio      beside MinIO, as it ships and with MINIO_FS_OSYNC=on
+  ./dev bench --peers                             beside MinIO, SeaweedFS and Garage, with the goals
 """
 
 import argparse
@@ -19,7 +20,7 @@ import tempfile
 import time
 
 from lib import clusters, drives, engine_jobs, extras, figures, floors, generator, machine, profile, report, servers
-from lib import workloads
+from lib import goals, peers, workloads
 from lib.bench import Bench
 
 BENCH = pathlib.Path(__file__).resolve().parent
@@ -52,6 +53,9 @@ def parse(arguments):
     p.add_argument("--against-threads", action="store_true", help="also firnd with a thread pool instead of io_uring")
     p.add_argument("--against-firnd", type=pathlib.Path, metavar="BINARY", help="also another build of firnd")
     p.add_argument("--against-minio", type=pathlib.Path, metavar="BINARY", help="start MinIO twice, with and without osync")
+    p.add_argument("--peers", action="store_true",
+                   help="also MinIO, SeaweedFS and Garage from conda-forge; without names, the rows that compare them")
+    p.add_argument("--cold-cache", choices=("on", "off"), default="on", help="firnd's read cache in cold rows")
     p.add_argument("--osync", action=argparse.BooleanOptionalAction, default=True, help="the second MinIO")
     p.add_argument("--runs", type=int, default=RUNS)
     p.add_argument("--scale", type=float, default=1.0, help="share of the operations of every row: for trying things out")
@@ -75,6 +79,8 @@ def parse(arguments):
     options = p.parse_intermixed_args(arguments)
     if options.nodes > 1 and options.tls:
         p.error("clusters are measured without TLS")
+    if options.peers and (options.tls or options.nodes > 1 or options.against_minio):
+        p.error("--peers cannot be combined with --tls, --nodes or --against-minio")
     if options.profile and options.without_firnd:
         p.error("--profile is of firnd")
     if options.profile and not profile.installed():
@@ -119,13 +125,15 @@ def make_servers(options, setup):
             sys.exit(f"bench: there is no {options.firnd}: ./dev build, or --firnd PATH")
         made.append(firnd(report.OURS, options.firnd, setup))
     if options.against_firnd:
-        made.append(firnd("firn-other", options.against_firnd, setup))
+        made.append(firnd(goals.EARLIER, options.against_firnd, setup))
     if options.against_threads:
         made.append(firnd("firn-threads", options.firnd, setup, {"FIRN_IO_BACKEND": "threads"}))
     if options.against_minio:
         made.append(minio(report.AIMED_AT, options.against_minio, setup))
         if options.osync:
             made.append(minio("minio-osync", options.against_minio, setup, {"MINIO_FS_OSYNC": "on"}))
+    if options.peers:
+        made += peers.make_servers(setup)
     for given in options.against:
         made.append(servers.External(given, options.server_cpus))
     if not made:
@@ -151,6 +159,7 @@ class Result:
         kind = f"{drives_of_each(options)} {(drives.PlainDrives if plain else drives.LoopDrives).kind}"
         self.data = {
             "name": options.name, "runs": bench.runs, "scale": bench.scale, "tls": options.tls, "nodes": options.nodes, "drives": kind,
+            "cold_cache": options.cold_cache,
             "machine": machine.describe(ROOT, sys.argv[1:]), "generator_sha256": servers.sha256_of(generator_binary),
             "yardstick_s": [machine.yardstick(setup.server_cpus)], "servers": [], "rows": {}, "extras": {}, "floors": {},
             "profiles": bench.profiles, "notes": bench.notes,
@@ -255,12 +264,14 @@ def main():
         print("\n".join(all_names()))
         return
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("bench: terminated"))  # So that `finally` cleans up.
-    names = chosen(options.names)
+    names = chosen(options.names or (list(goals.CPU_LEAD) if options.peers else []))
+    if options.peers and set(names) & set(workloads.EXTRAS):
+        sys.exit("bench: --peers runs rows only, no extras")
     with tempfile.TemporaryDirectory(prefix="firn-bench-") as folder:
         binary = generator.build(pathlib.Path(folder))
         setup, plain = make_setup(options, pathlib.Path(folder))
         bench = Bench(make_servers(options, setup), generator.Generator(binary, options.client_cpus), options.runs,
-                      options.scale, say, options.profile)
+                      options.scale, say, options.profile, options.cold_cache == "on")
         try:
             warn_about_memory(bench, plain)
             measure(bench, names, options, pathlib.Path(folder), setup, Result(options, bench, setup, plain, binary))

@@ -1,21 +1,24 @@
 """Runs rows on all servers, interleaved."""
 
 import contextlib
+import time
 
 from . import figures, profile, workloads
 from .generator import LoadError
 from .measure import measured, wait_until_quiet
+from .servers import START_LIMIT_S
 
 
 class Bench:
     """The servers, the generator and how often. `servers[0]` is the one that others are compared with."""
 
-    def __init__(self, servers, generator, runs, scale, say, profiles=False):
+    def __init__(self, servers, generator, runs, scale, say, profiles=False, cold_cache=True):
         self.servers = servers
         self.generator = generator
         self.runs = runs
         self.scale = scale
         self.say = say
+        self.cold_cache = cold_cache  # Whether read caches are enabled in cold rows.
         self.notes = []  # What the reader of the result must know.
         self.profiles = {} if profiles else None  # Of the first server: samples by category, by row.
 
@@ -23,10 +26,11 @@ class Bench:
         self.notes.append(text)
 
     @contextlib.contextmanager
-    def alone(self, server):
+    def alone(self, server, at_rest=True):
         """The others that are ours do not run meanwhile."""
         server.thaw()
-        wait_until_quiet(server)
+        if at_rest:
+            wait_until_quiet(server)
         try:
             yield server
         finally:
@@ -37,10 +41,20 @@ class Bench:
         """Every other run goes backwards, so that a drift of the machine favours nobody."""
         return self.servers if run % 2 == 0 else self.servers[::-1]
 
+    def create_bucket(self, server, bucket):
+        self.generator.must(server, bucket, op="bucket", count=1, conc=1)
+        deadline = time.monotonic() + START_LIMIT_S
+        while server.answers_early and self.generator.run(server, bucket, op="put", prefix="ready/", count=1, conc=1)["errors"]:
+            if time.monotonic() > deadline:
+                raise LoadError(f"{server.name} accepts no writes; its log ends with:\n{server.log_tail()}")
+            time.sleep(0.5)
+        if server.answers_early:
+            wait_until_quiet(server)  # It is still creating volumes, and must not be stopped meanwhile.
+
     def start_family(self, bucket):
         for server in self.servers:
             server.fresh()
-            self.generator.must(server, bucket, op="bucket", count=1, conc=1)
+            self.create_bucket(server, bucket)
             if len(self.servers) > 1:
                 server.freeze()
 
@@ -56,13 +70,13 @@ class Bench:
     @contextlib.contextmanager
     def on_fresh_drives(self, server, bucket):
         server.fresh()
-        self.generator.must(server, bucket, op="bucket", count=1, conc=1)
+        self.create_bucket(server, bucket)
         yield
         server.remove()
 
     def restart(self, uncached):
         for server in self.servers:
-            if server.owned:
+            if server.owned and (server.caches_bodies or not uncached):
                 server.stop()
                 server.start(uncached)
                 if len(self.servers) > 1:
@@ -88,19 +102,31 @@ class Bench:
             self.profile(bucket, row, results)
             keep(row.name, results)
         cold = [row for row in rows if row.cold]
-        if cold:
+        if cold and not self.cold_cache:
             self.restart(uncached=True)
-            for row in cold:
-                keep(row.name + "-cold", self.run_cold(bucket, row))
+        for row in cold:
+            keep(row.name + "-cold", self.run_cold(bucket, row))
         for server in self.servers:
             server.remove()
 
     def load_datasets(self, bucket, rows):
         datasets = dict.fromkeys(row.dataset for row in rows if not row.writes)
         for server in self.servers:
-            with self.alone(server):
+            with self.alone(server, at_rest=False):
                 for dataset in datasets:
-                    self.generator.must(server, bucket, **dataset.load_options(), seed=workloads.DATASET_SEED)
+                    self.load_dataset(server, bucket, dataset)
+
+    def load_dataset(self, server, bucket, dataset):
+        """A peer has a second attempt, which writes the same objects again."""
+        options = dict(dataset.load_options(), seed=workloads.DATASET_SEED)
+        try:
+            self.generator.must(server, bucket, **options)
+        except LoadError as error:
+            if not server.may_fail:
+                raise
+            self.note(f"{dataset.prefix} was loaded twice: {' '.join(str(error).split())[:200]}")
+            wait_until_quiet(server)
+            self.generator.must(server, bucket, **options)
 
     def run_row(self, bucket, row):
         for server in self.servers:
@@ -110,14 +136,14 @@ class Bench:
             for server in self.order(run):
                 results[server.name].append(self.run_once(server, bucket, row, run))
         for server in self.servers:
-            self.read_back(server, bucket, row, self.runs - 1)
+            self.check_writes(server, bucket, row, self.runs - 1, results[server.name][-1])
         return results
 
     def run_on_fresh_drives(self, row):
         def measure(server, run):
             self.warm_up(server, "bench", row)
             result = self.run_once(server, "bench", row, run)
-            self.read_back(server, "bench", row, run)
+            self.check_writes(server, "bench", row, run, result)
             return result
         results = self.by_run(measure)
         if self.profiles is not None:
@@ -126,10 +152,11 @@ class Bench:
         return results
 
     def warm_up(self, server, bucket, row):
-        warm = workloads.warm_up(row, self.options(row, server, 0))
-        if warm:
-            with self.alone(server):
-                self.generator.must(server, bucket, **warm)
+        load = self.generator.run if server.may_fail else self.generator.must  # The measured run reports the failure.
+        for options in (workloads.heating(row), workloads.warm_up(row, self.options(row, server, 0))):
+            if options:
+                with self.alone(server, at_rest=False):
+                    load(server, bucket, **options)
 
     def run_once(self, server, bucket, row, run):
         options = self.options(row, server, run)
@@ -157,22 +184,40 @@ class Bench:
         results = {server.name: [] for server in self.servers}
         for run in range(self.runs):
             for server in self.order(run):
+                if self.cold_cache and server.caches_bodies:
+                    self.empty_cache(server, bucket, row)
                 server.drives.drop_caches()
                 result = self.measure(server, bucket, workloads.cold_options(self.options(row, server, run)))
                 results[server.name].append(result)
                 self.say(row.name + "-cold", server.name, run, result)
         return results
 
+    def empty_cache(self, server, bucket, row):
+        with self.alone(server, at_rest=False):
+            self.generator.must(server, bucket, op="put", **workloads.cold_warm_up(row))
+            server.stop()
+            server.start()
+            self.generator.must(server, bucket, op="get", **workloads.cold_warm_up(row))
+
     def measure(self, server, bucket, options):
-        with self.alone(server):
+        with self.alone(server, at_rest=False):  # The window begins with its own wait.
             return measured(server, self.generator, bucket, options)
+
+    def check_writes(self, server, bucket, row, run, result):
+        try:
+            self.read_back(server, bucket, row, run)
+        except LoadError as error:
+            if not server.may_fail:
+                raise
+            result["errors"] += 1
+            result["error"] = result["error"] or str(error)
 
     def read_back(self, server, bucket, row, run):
         """What that run wrote is what was sent: else the figures are worth nothing."""
         reads = workloads.read_back(row, self.options(row, server, run))
         if not reads:
             return
-        with self.alone(server):
+        with self.alone(server, at_rest=False):
             summary = self.generator.must(server, bucket, **reads)
         if summary["verified"] != reads["count"] * reads["size"]:
             raise LoadError(f"{server.name}: {row.name}: only {summary['verified']} bytes could be verified")

@@ -45,6 +45,7 @@ def of_run(load, usage, device):
     if device is not None:
         run["device_written_bytes"] = device["written_bytes"]
         run["device_writes_per_op"] = divided(device["writes"], operations)
+        run["device_reads_per_op"] = divided(device.get("reads"), operations)
         run["flushes_per_op"] = divided(device["flushes"], operations)
         if load["operation"] in WRITES:
             run["device_bytes_per_payload_byte"] = divided(device["written_bytes"], payload)

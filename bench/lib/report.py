@@ -1,16 +1,13 @@
 """The result as Markdown. Pure: takes the dictionary that is saved as JSON."""
 
-from . import figures, report_extras
+from . import figures, goals, report_extras
+from .goals import cost_key
 from .words import MB, fraction, number, spread, table
 
 
 RATIO_NOTE = ("Medians of the runs. A ratio is the median of the ratios of runs that stood next to each other, "
               "with its extremes.")
 OURS, AIMED_AT = "firn", "minio"  # The names that bench/run.py gives them.
-
-
-def cost_key(row):
-    return "cpu_us_per_key" if row["per_key"] else "cpu_ms_per_op"
 
 
 def unit(row):
@@ -56,7 +53,8 @@ def detail_table(result, columns):
 SPEED = (("ops/s", "ops_per_s", 1), ("MB/s", "mb_per_s", 1), ("p50 ms", "p50_ms", 1), ("p99 ms", "p99_ms", 1),
          ("CPU s/GB", "cpu_s_per_gb", 1), ("generator ms/op", "client_cpu_ms_per_op", 1))
 DRIVES = (("device bytes per payload byte", "device_bytes_per_payload_byte", 1), ("flushes per op", "flushes_per_op", 1),
-          ("device writes per op", "device_writes_per_op", 1), ("peak RSS MB", "peak_rss_bytes", 1 / MB),
+          ("device writes per op", "device_writes_per_op", 1), ("device reads per op", "device_reads_per_op", 1),
+          ("peak RSS MB", "peak_rss_bytes", 1 / MB),
           ("kernel threads CPU s", "kernel_threads_cpu_s", 1), ("server CPU s", "cpu_s", 1))
 
 
@@ -111,13 +109,14 @@ def header(result):
         f"{machine['memory_bytes'] / 1e9:.0f} GB, Linux {machine['kernel']}; server and generator on one core each.",
         f"- MD5 of 256 MiB on the server's core: {number(yardstick[0])} s before, {number(yardstick[-1])} s after.",
         f"- Drives: {result['drives']}. Transport: {'TLS' if result['tls'] else 'plain HTTP'}, SigV4.",
+        f"- Cold rows: firnd's read cache is {result.get('cold_cache', 'off')}.",
         f"- Revision {machine['revision']}; harness {machine['harness_sha256'][:16]}; "
         f"generator {result['generator_sha256'][:16]}.",
         *map(server_line, result["servers"]), ""]
 
 
 def markdown(result):
-    text = header(result)
+    text = header(result) + goals.sections(result)
     if result["rows"]:
         text += ["## Server CPU per operation", "", RATIO_NOTE, ""]
         text += cost_table(result)

@@ -82,6 +82,9 @@ class Server:
 
     quick = False
     owned = False  # We started it, so we may restart it and give it new drives.
+    caches_bodies = False  # It has a read cache of its own, which only a restart empties.
+    answers_early = False  # It responds to requests before it can store objects.
+    may_fail = False  # A row that it fails is reported, and the benchmark continues.
 
     def __init__(self, name):
         self.name = name
@@ -265,6 +268,7 @@ class Firnd(Started):
     """Ours, in its default configuration."""
 
     quick = True
+    caches_bodies = True
 
     def __init__(self, name, binary, setup, extra=None):
         super().__init__(name, binary, setup, extra)
@@ -317,4 +321,5 @@ class Minio(Started):
     def environment(self):
         # The threshold lets directories of the root file system pass as drives, for runs without root.
         return {"MINIO_ROOT_USER": self.access, "MINIO_ROOT_PASSWORD": self.secret, "MINIO_BROWSER": "off",
-                "MINIO_STORAGE_CLASS_STANDARD": "EC:2", "MINIO_UPDATE": "off", "MINIO_ROOTDRIVE_THRESHOLD_SIZE": "1MiB"}
+                "MINIO_STORAGE_CLASS_STANDARD": "EC:2", "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
+                "MINIO_ROOTDRIVE_THRESHOLD_SIZE": "1MiB"}

@@ -33,7 +33,7 @@ class Row:
     `target` is the share of MinIO's CPU, in the same run, that Firn may use; `cluster_target` that of several nodes.
     `quick_count` is the count for Firn where one operation is too short to be timed beside a slow server's few. A row
     that `writes` overwrites the same keys with every run, or makes `new_keys`. Where the runs together would write more
-    than fits into memory, each has `fresh` drives. A `cold` row comes a second time, without caches.
+    than fits into memory, each has `fresh` drives. A `cold` row comes a second time, with empty caches.
     """
 
     name: str
@@ -64,6 +64,8 @@ MIDDLE = Dataset("s64k/", 64 * KIB, 400, conc=16)
 MEGA = Dataset("s1m/", MIB, 150)
 LARGE = Dataset("s64m/", 64 * MIB, 6, conc=2)
 PARTED = Dataset("p64m/", 64 * MIB, 4, part=16 * MIB, conc=2)
+SMALL_PARTS = Dataset("c5m/", 60 * MIB, 4, part=5 * MIB, conc=2)
+LARGE_PARTS = Dataset("c64m/", 128 * MIB, 2, part=64 * MIB, conc=2)
 HUGE = Dataset("p256m/", 256 * MIB, 2, part=16 * MIB, conc=1)
 MANY = Dataset("many/", 128, 10_000, conc=64)
 
@@ -75,6 +77,7 @@ PROFILED_CPU_S = 2     # Of the server, in the run that is profiled: a thousand 
 PROFILED_BYTES_MAX = 3 << 29  # Written by it.
 CROWD = 8              # From so many at once on, one round would be all beginning and end.
 DATASET_SEED = 1       # Of the bodies of datasets; runs that write have others.
+HEATING_PASSES = 2     # Firn caches a range at its second read.
 WRITTEN = "w-"         # Starts the prefix of what runs write.
 
 
@@ -97,6 +100,10 @@ ROWS = (
     Row("put-64m-by-2", "large-writes", LARGE, "put", 6, 2, Fraction(3, 5), writes=True, fresh=True),
     Row("multipart-64m", "large-writes", PARTED, "multipart", 4, 2, Fraction(1, 2), writes=True, fresh=True,
         options=(("part", 16 * MIB),)),
+    Row("multipart-5m-parts-crc", "large-writes", SMALL_PARTS, "multipart", 4, 2, writes=True, fresh=True,
+        options=(("part", SMALL_PARTS.part), ("payload", "crc32-trailer"))),
+    Row("multipart-64m-parts-crc", "large-writes", LARGE_PARTS, "multipart", 2, 2, writes=True, fresh=True,
+        options=(("part", LARGE_PARTS.part), ("payload", "crc32-trailer"))),
     Row("get-64m", "large", LARGE, "get", 12, 2, Fraction(1, 2), cold=True),
     Row("get-64m-by-8", "large", LARGE, "get", 24, 8, cluster_target=Fraction(1, 2)),
     Row("copy-64m", "large", LARGE, "copy", 6, 2, Fraction(1, 500), quick_count=400, options=(("copy-prefix", "copies/"),)),
@@ -157,6 +164,15 @@ def warm_up(row, options):
     return warm
 
 
+def heating(row: Row) -> dict[str, object] | None:
+    """Reads that bring the whole dataset of a GET row into a server's caches; None for other rows."""
+    if row.op not in ("get", "range"):
+        return None
+    data = row.dataset
+    return {"op": "get", "order": "each", "count": HEATING_PASSES * data.objects, "objects": data.objects,
+            "conc": data.conc, "size": data.size, "prefix": data.prefix}
+
+
 def profiled(row, options, cpu_ms_per_op):
     """The same operations, as many as a profile needs. What they write or delete is of no other run."""
     count = PROFILED_CPU_S * 1e3 / max(cpu_ms_per_op, 1e-3)
@@ -195,8 +211,13 @@ def expected_keys(row, options):
 
 
 def cold_options(options):
-    """The same reads of objects in turn, each once if there are enough: nothing asked for was read before."""
-    cold = dict(options, order="each")
-    if options["op"] == "get":
-        cold["count"] = min(options["count"], options["objects"] // options["conc"] * options["conc"])
-    return cold
+    """The same kind of reads in an order, and at most so many, that no byte is read twice."""
+    ranges_each = options["size"] // options["range"] if options["op"] == "range" else 1
+    rounds = options["objects"] * ranges_each // options["conc"]
+    return dict(options, order="each", count=min(options["count"], rounds * options["conc"]))
+
+
+def cold_warm_up(row: Row) -> dict[str, object]:
+    """Objects outside the dataset. A restarted server reads them first, so that a cold run does not pay for its buffers."""
+    return {"count": 2 * row.conc, "conc": row.conc, "size": min(row.dataset.size, 4 * MIB),
+            "prefix": f"warm-{row.name}/", "order": "each"}

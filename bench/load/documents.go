@@ -73,7 +73,11 @@ func deleteBatch(w *worker, i int64) error {
 func putMultipart(w *worker, i int64) error {
 	key := keyName(w.o.prefix, w.o.base+i)
 	path := w.objectPath(key)
-	body, _, err := w.exchangeXML(&request{method: "POST", path: path, query: "uploads=", payloadHash: emptySha256})
+	create := &request{method: "POST", path: path, query: "uploads=", payloadHash: emptySha256}
+	if w.o.payload == crc32Trailer {
+		create.amz = []header{{"x-amz-checksum-algorithm", "CRC32"}}
+	}
+	body, _, err := w.exchangeXML(create)
 	if err != nil {
 		return err
 	}
@@ -89,12 +93,17 @@ func putMultipart(w *worker, i int64) error {
 			size = left
 		}
 		query := "partNumber=" + strconv.Itoa(number) + "&uploadId=" + upload
-		answer, _, err := w.exchange(w.putRequest(key, query, offset, size), discard{})
+		part := w.putRequest(key, query, offset, size)
+		answer, _, err := w.exchange(part, discard{})
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(&x, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number,
+		fmt.Fprintf(&x, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag>", number,
 			strings.ReplaceAll(string(answer.etag), `"`, "&quot;"))
+		if part.chunked {
+			x.WriteString("<ChecksumCRC32>" + part.checksum + "</ChecksumCRC32>")
+		}
+		x.WriteString("</Part>")
 		offset += size
 	}
 	x.WriteString("</CompleteMultipartUpload>")

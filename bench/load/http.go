@@ -22,11 +22,17 @@ type request struct {
 	content pattern
 	offset  int64
 	size    int64
+
+	chunked  bool   // The content is sent as aws-chunked, with a CRC32 trailer.
+	checksum string // The trailer's value, once the request is sent.
 }
 
 func (r *request) bodyBytes() int64 {
 	if r.body != nil {
 		return int64(len(r.body))
+	}
+	if r.chunked {
+		return chunkedLength(r.size)
 	}
 	return r.size
 }
@@ -63,6 +69,9 @@ func (w *worker) send(r *request) error {
 		head = append(head, r.body...)
 	}
 	w.out = head
+	if r.chunked {
+		return w.sendChunks(r)
+	}
 	if r.body != nil || r.size == 0 {
 		_, err := w.stream.conn.Write(head)
 		return err

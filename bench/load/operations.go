@@ -92,9 +92,17 @@ func getObject(w *worker, i int64) error {
 	return w.readObject(r, w.reader(index, 0), w.o.size, 200)
 }
 
+// pickedRange is the object and the offset of operation i.
+func (w *worker) pickedRange(i int64) (index, offset int64) {
+	if w.o.order != "each" {
+		return w.picked(i), w.random.Int63n(w.o.size - w.o.span + 1)
+	}
+	choice := w.picks.pick(i, w.random)
+	return w.o.base + choice%w.o.objects, choice / w.o.objects * w.o.span
+}
+
 func getRange(w *worker, i int64) error {
-	index := w.picked(i)
-	offset := w.random.Int63n(w.o.size - w.o.span + 1)
+	index, offset := w.pickedRange(i)
 	value := append(make([]byte, 0, 48), "bytes="...)
 	value = append(strconv.AppendInt(value, offset, 10), '-')
 	value = strconv.AppendInt(value, offset+w.o.span-1, 10)

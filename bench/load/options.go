@@ -61,13 +61,13 @@ func parseOptions(arguments []string, errorsTo io.Writer) (*options, error) {
 	f.Int64Var(&o.size, "size", 4096, "bytes of an object")
 	f.Int64Var(&o.part, "part", 16<<20, "bytes of a part (multipart)")
 	f.Int64Var(&o.span, "range", 65536, "bytes of a range (range)")
-	f.StringVar(&o.payload, "payload", "unsigned", "what vouches for the body of a PUT: unsigned, sha256, crc32 or crc64nvme")
+	f.StringVar(&o.payload, "payload", "unsigned", "what vouches for the body of a PUT: unsigned, sha256, crc32, crc64nvme or crc32-trailer")
 	f.StringVar(&o.prefix, "prefix", "p/", "start of all keys")
 	f.Int64Var(&o.base, "base", 0, "number of the first object")
 	f.Int64Var(&o.objects, "objects", 0, "objects that reads, copies and deletes choose from; 0: as many as -count")
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the bodies: reads must name that of the writes they verify")
 	f.Int64Var(&o.pickSeed, "pick-seed", 1, "seed of the choice of keys and ranges")
-	f.StringVar(&o.order, "order", "random", "order of reads: random, or each object once")
+	f.StringVar(&o.order, "order", "random", "order of reads: random, or each object or range once")
 	f.BoolVar(&o.verify, "verify", false, "compare every byte read with what was written")
 	f.StringVar(&o.copyPrefix, "copy-prefix", "copy/", "start of the keys that copies go to")
 	f.StringVar(&o.bodyPrefix, "body-prefix", "", "start of the keys these bodies were written under, if they are copies")
@@ -87,6 +87,14 @@ func parseOptions(arguments []string, errorsTo io.Writer) (*options, error) {
 		o.bodyPrefix = o.prefix
 	}
 	return o, o.check()
+}
+
+// choices is the number of different reads: objects, or the disjoint ranges of all objects.
+func (o *options) choices() int64 {
+	if o.op == "range" && o.order == "each" {
+		return o.objects * (o.size / o.span)
+	}
+	return o.objects
 }
 
 func (o *options) check() error {

@@ -10,12 +10,13 @@ import (
 	"hash/crc64"
 )
 
-// payloads are the ways in which a PUT vouches for its body. Each is computed before the request is sent.
+// payloads are the ways in which a PUT vouches for its body. All but the trailer are computed before it is sent.
 var payloads = map[string]func(w *worker, r *request){
-	"unsigned":  func(*worker, *request) {},
-	"sha256":    signPayload,
-	"crc32":     addCrc32,
-	"crc64nvme": addCrc64,
+	"unsigned":   func(*worker, *request) {},
+	"sha256":     signPayload,
+	"crc32":      addCrc32,
+	"crc64nvme":  addCrc64,
+	crc32Trailer: addCrc32Trailer,
 }
 
 // The NVMe polynomial, reflected, as hash/crc64 wants it. Its Update inverts before and after, as the NVMe CRC does.
@@ -30,9 +31,7 @@ func signPayload(w *worker, r *request) {
 func addCrc32(w *worker, r *request) {
 	sum := crc32.NewIEEE()
 	w.hashContent(sum, r)
-	var raw [4]byte
-	binary.BigEndian.PutUint32(raw[:], sum.Sum32())
-	r.amz = append(r.amz, header{"x-amz-checksum-crc32", base64.StdEncoding.EncodeToString(raw[:])})
+	r.amz = append(r.amz, header{crc32Header, encodeCrc32(sum.Sum32())})
 }
 
 func addCrc64(w *worker, r *request) {

@@ -58,7 +58,7 @@ func run(o *options) (*summary, error) {
 }
 
 func prepare(o *options) (shared, error) {
-	picks, err := newPicker(o.order, o.objects, o.pickSeed)
+	picks, err := newPicker(o.order, o.choices(), o.pickSeed)
 	if err != nil {
 		return shared{}, err
 	}

@@ -26,6 +26,9 @@ class CommandLine(unittest.TestCase):
     def test_a_given_server_is_read(self):
         self.assertEqual(run.parse(["--against", "o=http://127.0.0.1:1,7,a,s"]).against[0].pid, 7)
 
+    def test_peers_are_single_servers_without_tls(self):
+        self.assertIn("--peers cannot be combined", self.refused("--peers", "--tls"))
+
     def test_a_profile_is_of_firnd(self):
         self.assertIn("--profile is of firnd", self.refused("--profile", "--without-firnd"))
 

@@ -132,6 +132,20 @@ class BesideTheMeasured(unittest.TestCase):
         self.assertLessEqual(cold["count"], cold["objects"])
         self.assertEqual(cold["count"] % cold["conc"], 0)
 
+    def test_cold_ranges_stop_before_one_would_repeat(self):
+        cold = workloads.cold_options(options("range-1m", quick=True))
+        self.assertEqual((cold["order"], cold["count"]), ("each", 512))
+
+    def test_the_warm_up_of_a_cold_run_leaves_the_dataset_unread(self):
+        for row in ROWS:
+            self.assertFalse(workloads.cold_warm_up(row)["prefix"].startswith(row.dataset.prefix), row.name)
+
+    def test_a_hot_range_row_first_reads_every_object_twice(self):
+        heating = workloads.heating(BY_NAME["range-64k"])
+        self.assertEqual((heating["op"], heating["order"]), ("get", "each"))
+        self.assertEqual(heating["count"], 2 * workloads.HUGE.objects)
+        self.assertIsNone(workloads.heating(BY_NAME["put-1m"]))
+
     def test_listings_know_how_many_keys_they_must_find(self):
         asked = options("list-flat")
         self.assertEqual(workloads.expected_keys(BY_NAME["list-flat"], asked), asked["count"] * workloads.MANY.objects)

@@ -1,4 +1,4 @@
-"""Programs from conda-forge."""
+"""Programs from conda-forge. Needs only the standard library, because the benchmark imports it too."""
 
 import fcntl
 import os
@@ -6,7 +6,7 @@ import pathlib
 import shutil
 import subprocess
 
-from harness.server import REPOSITORY
+REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 
 
 def find_program(name, packages):

@@ -1,0 +1,1 @@
+"""TPC-H queries on Iceberg tables."""

@@ -1,0 +1,53 @@
+"""The TPC-H data and queries, from DuckDB's extension, and the Iceberg tables that hold the data."""
+
+import dataclasses
+import math
+import pathlib
+import re
+from typing import Any
+
+import duckdb
+
+from engines import downloads
+from tpch.results import Rows
+
+TABLES = ("region", "nation", "supplier", "customer", "part", "partsupp", "orders", "lineitem")
+NAMESPACE = "db"
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """A copy of the tables in one store. Engines open them by their metadata files, so no catalog is measured."""
+
+    name: str
+    server: Any
+    metadata_files: dict[str, str]  # By table.
+
+
+class Dataset:
+    def __init__(self, folder: pathlib.Path, scale: float) -> None:
+        packages = downloads.python_packages([f"duckdb-extension-tpch=={duckdb.__version__}"])
+        [extension] = packages.rglob("tpch.duckdb_extension")
+        self.db = duckdb.connect(folder / "tpch.duckdb", config={"autoinstall_known_extensions": False})
+        self.db.execute(f"load '{extension}'")
+        self.db.execute(f"call dbgen(sf = {scale})")
+        texts = self.db.sql("select query_nr, query from tpch_queries()").fetchall()
+        self.queries: dict[int, str] = {number: text.strip().rstrip(";") for number, text in texts}
+        # Trino does not resolve a column's alias in GROUP BY.
+        self.queries[15] = re.sub(r"GROUP BY\s+supplier_no", "GROUP BY l_suppkey", self.queries[15])
+
+    def expected_rows(self, number: int) -> Rows:
+        """The result on DuckDB's own storage."""
+        return list(self.db.sql(self.queries[number]).fetchall())
+
+    def write(self, catalog: Any, table: str, name: str, commits: int = 1) -> str:
+        """Appends `table` to a new Iceberg table in equal commits. Returns the last metadata file."""
+        rows = self.db.sql(f"from {table}").fetch_arrow_table()
+        written = catalog.create_table((NAMESPACE, name), rows.schema)
+        step = math.ceil(len(rows) / commits)
+        for first in range(0, len(rows), step):
+            written.append(rows.slice(first, step))
+        return str(written.metadata_location)
+
+    def write_all(self, catalog: Any) -> dict[str, str]:
+        return {table: self.write(catalog, table, table) for table in TABLES}
