@@ -235,8 +235,9 @@ def test_a_version_that_cannot_be_replicated_is_counted_and_named(admin, remote)
     lines = admin.send("GET", "replication/mrf", bucket=link.bucket, node="all").body.splitlines()
     assert sorted((row["object"], row["versionId"]) for row in map(json.loads, lines)) == [
         (key, versions[key]) for key in ("bad-1", "bad-2")]
-    assert extension(admin.caller, "GET", link.bucket, replication_metrics="2")["currStats"]["failed"] == {
-        "totals": {"count": 2}}
+    # The count is stored with the cursor, after the list.
+    eventually(lambda: extension(admin.caller, "GET", link.bucket, replication_metrics="2")["currStats"]["failed"]
+               == {"totals": {"count": 2}})
     link.s3.delete_bucket_replication(Bucket=link.bucket)
 
 

@@ -97,6 +97,7 @@ def test_a_user_without_a_right_gets_no_data_through_any_route(store, routes, po
     client = ConsoleClient(store).sign_in(user)
     # These describe the caller, give it credentials with its own rights, or check a secret of their own.
     skipped = {"GetCallerIdentity", "GetSessionToken", "AssumeRoleWithWebIdentity", "IcebergGetToken", "PostObject"}
+    skipped.add("ListenBucketNotification")  # The console rejects it for everyone.
     if policy is None:
         skipped.add("MinioAddServiceAccount")  # Users may make service accounts for themselves, unless denied.
     responses = [(route, send(client, route)) for route in routes if route.name not in skipped]
