@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "firn/base/try.h"
+
 namespace firn::gateway {
 
 void RequestCredentials::begin(identity::Directory* directory, UnixMs now) {
@@ -60,6 +62,13 @@ Task<identity::SnapshotPtr> RequestCredentials::load() {
     failure_ = loaded.error();
   }
   co_return loaded;
+}
+
+Task<CredentialPtr> RequestCredentials::find_or_load(std::string access_key, std::string token) {
+  auto found = find(access_key, token);
+  if (!missed_) co_return found;
+  CO_TRY(co_await load());
+  co_return find(access_key, token);
 }
 
 Result<CallerCredential> RequestCredentials::of_caller(const Identity& caller) const {

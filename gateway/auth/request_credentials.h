@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "auth/credentials.h"
@@ -28,6 +29,8 @@ class RequestCredentials final : public CredentialSource {
   bool missed() const { return missed_; }
   /// Null without a directory.
   Task<identity::SnapshotPtr> load();
+  /// `find`, after `load` if it needs that. The result is null for an unknown key.
+  Task<CredentialPtr> find_or_load(std::string access_key, std::string token);
 
   /// The access key last looked up, if it exists. An unknown one is never logged: it may be a mistyped secret.
   std::string_view existing_key() const { return found_ ? std::string_view(found_->access_key) : std::string_view(); }

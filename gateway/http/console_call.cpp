@@ -179,14 +179,6 @@ Task<ConsoleSession> ConsoleCall::authenticate(bool changes_state) {
   co_return adopt(*std::move(session));
 }
 
-Task<CredentialPtr> ConsoleCall::find_credential(std::string access_key, std::string token) {
-  RequestCredentials& credentials = request_.access->credentials();
-  auto found = credentials.find(access_key, token);
-  if (!credentials.missed()) co_return found;
-  CO_TRY(co_await credentials.load());
-  co_return credentials.find(access_key, token);
-}
-
 Result<ConsoleSession> ConsoleCall::set_session_cookie(const CallerCredential& caller) {
   const UnixMs now = request_.received_ms;
   UnixMs expires_ms = now + kSessionLifetime.count();
@@ -203,7 +195,8 @@ Result<ConsoleSession> ConsoleCall::set_session_cookie(const CallerCredential& c
 
 Task<ConsoleSession> ConsoleCall::sign_in(std::string access_key, std::string secret_key) {
   CO_TRY(check_origin());
-  CO_TRY_LET(const CredentialPtr found, co_await find_credential(access_key, std::string()));
+  CO_TRY_LET(const CredentialPtr found,
+             co_await request_.access->credentials().find_or_load(access_key, std::string()));
   // Nothing is awaited from here on, so concurrent guesses cannot overtake the count.
   const auto now = context_.clock.steady_now();
   const std::string_view address = request_.source_address;
@@ -221,7 +214,8 @@ Task<ConsoleSession> ConsoleCall::sign_in(std::string access_key, std::string se
 }
 
 Task<ConsoleSession> ConsoleCall::begin_session(const identity::TemporaryCredentials& issued) {
-  CO_TRY_LET(const CredentialPtr found, co_await find_credential(issued.access_key, issued.token));
+  CO_TRY_LET(const CredentialPtr found,
+             co_await request_.access->credentials().find_or_load(issued.access_key, issued.token));
   if (!found) co_return Errc::unauthenticated;
   co_return set_session_cookie({found, issued.token});
 }

@@ -65,7 +65,6 @@ class ConsoleCall final : public ConsoleRequest {
   std::string cookie_name(std::string_view name) const;
   void set_cookie(std::string_view name, std::string_view value, std::chrono::seconds lifetime,
                   std::string_view same_site);
-  Task<CredentialPtr> find_credential(std::string access_key, std::string token);
   Result<ConsoleSession> set_session_cookie(const CallerCredential& caller);
   ConsoleSession adopt(CookieSession session);
 

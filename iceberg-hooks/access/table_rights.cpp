@@ -51,4 +51,12 @@ Task<> check_own_files(const TableJob& job, std::string_view location, std::vect
   co_return co_await check_pinned(job.store.metadata(), job.bucket.id, *id, std::move(outside));
 }
 
+Task<> check_own_entries(const TableJob& job, std::string_view location, std::span<const ManifestEntry> entries) {
+  std::vector<std::string_view> paths;
+  for (const ManifestEntry& entry : entries) {
+    if (entry.live()) paths.emplace_back(entry.file.path);
+  }
+  return check_own_files(job, location, std::move(paths));
+}
+
 }  // namespace firn::iceberg

@@ -223,11 +223,7 @@ Task<std::shared_ptr<const ManifestIndex>> Inventory::build_index(const Scan& sc
 }
 
 Task<> Inventory::add_batch(const Scan& scan, Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch) {
-  std::vector<std::string_view> paths;
-  for (const ManifestEntry& entry : batch) {
-    if (entry.live()) paths.emplace_back(entry.file.path);
-  }
-  CO_TRY(co_await check_own_files(job_, scan.table->location(), std::move(paths)));
+  CO_TRY(co_await check_own_entries(job_, scan.table->location(), batch));
   const std::function<Result<>()> work = [&]() -> Result<> {
     for (ManifestEntry& entry : batch) {
       TRY(indexer.add(entry));

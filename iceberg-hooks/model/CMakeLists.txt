@@ -7,6 +7,7 @@ firn_library(iceberg_model
     metadata_file.cpp
     partitioning.cpp
     partitioning.h
+    primitive_columns.cpp
     schema.cpp
     schema.h
     table_document.cpp
@@ -18,6 +19,7 @@ firn_library(iceberg_model
   HEADERS
     include/firn/iceberg/json_shape.h
     include/firn/iceberg/metadata_file.h
+    include/firn/iceberg/primitive_columns.h
     include/firn/iceberg/table_metadata.h
     include/firn/iceberg/view_metadata.h
   DEPS base iceberg_format

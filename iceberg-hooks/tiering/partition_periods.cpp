@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/primitive_columns.h"
 
 namespace firn::iceberg::tiering {
 namespace {
@@ -32,20 +33,11 @@ std::optional<Unit> find_unit(const std::array<NamedUnit, kCount>& units, std::s
   return found == units.end() ? std::nullopt : std::optional(found->second);
 }
 
-/// The date and timestamp columns of all schemas. A partition source may be in a struct, but not in a list or map.
+/// The date and timestamp columns of all schemas.
 ColumnUnits time_columns(const TableMetadata& table) {
   ColumnUnits columns;
-  std::vector<const json::object*> structs;
-  for (const json::value& schema : items(table.json(), "schemas")) structs.push_back(&schema.as_object());
-  while (!structs.empty()) {
-    const json::array& fields = items(*structs.back(), "fields");
-    structs.pop_back();
-    for (const json::value& field : fields) {
-      const json::value& type = field.at("type");
-      if (type.is_object() && text(type.get_object(), "type") == "struct") structs.push_back(&type.get_object());
-      const auto unit = type.is_string() ? find_unit(kTypes, type.get_string()) : std::nullopt;
-      if (unit) columns[number(field.as_object(), "id")] = *unit;
-    }
+  for (const auto& [id, type] : primitive_columns(table)) {
+    if (const auto unit = find_unit(kTypes, type)) columns[id] = *unit;
   }
   return columns;
 }

@@ -136,11 +136,7 @@ Task<> Survey::visit_entries(std::int32_t spec_id, std::vector<ManifestEntry> en
   auto& seen = scanning_ ? scanned_files_ : followed_files_;
   if (seen.size() > kFilesMax)
     co_return client_error(Errc::entity_too_large, "The table has more than 2 million files.");
-  std::vector<std::string_view> paths;
-  for (const ManifestEntry& entry : entries) {
-    if (entry.live()) paths.emplace_back(entry.file.path);
-  }
-  CO_TRY(co_await check_own_files(job_, location_, std::move(paths)));
+  CO_TRY(co_await check_own_entries(job_, location_, entries));
   DataKeys batch;
   for (const ManifestEntry& entry : entries) {
     const auto key = key_of(job_, entry.file.path);

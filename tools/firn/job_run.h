@@ -22,8 +22,8 @@ struct JobRequest {
   bool attach = false;
 };
 
-/// Starts the job or attaches to it, and returns its result, however long that takes. `observe` receives the `progress`
-/// of each poll, which is empty if the server reports none.
+/// Starts the job or attaches to it, and returns its result, however long that takes. `observe` receives each poll's
+/// `progress`. It is empty if the server reports none.
 Result<boost::json::object> run_job(const AdminClient& server, const JobRequest& job,
                                     const std::function<void(const boost::json::object&)>& observe);
 

@@ -39,11 +39,7 @@ Task<CredentialPtr> find_signer(const Request& request) {
   const std::string* const in_query = request.query.find("X-Amz-Security-Token");
   const std::string_view token =
       in_query != nullptr ? std::string_view(*in_query) : request.header("x-amz-security-token");
-  RequestCredentials& credentials = request.access->credentials();
-  auto signer = credentials.find(request.identity.access_key, token);
-  if (!credentials.missed()) co_return signer;
-  CO_TRY(co_await credentials.load());
-  co_return credentials.find(request.identity.access_key, token);
+  return request.access->credentials().find_or_load(request.identity.access_key, std::string(token));
 }
 
 /// Decides the request as if it arrived now. `first` signed it, and is null for an anonymous request.

@@ -12,6 +12,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/primitive_columns.h"
 #include "firn/objects/names.h"
 
 namespace firn::iceberg {
@@ -25,21 +26,10 @@ constexpr std::size_t kDecimalBytes = 16, kUuidBytes = 16, kDecimalScaleMax = 38
 constexpr std::int64_t kDaysMax = 10'000'000;
 constexpr std::int64_t kSecondsPerDay = 86'400;
 
-/// The primitive columns of all schemas. A partition source may be in a struct, but not in a list or map.
+/// The primitive columns of all schemas.
 ColumnTypes column_types(const TableMetadata& table) {
   ColumnTypes types;
-  std::vector<const json::object*> structs;
-  for (const json::value& schema : items(table.json(), "schemas")) structs.push_back(&schema.as_object());
-  while (!structs.empty()) {
-    const json::array& fields = items(*structs.back(), "fields");
-    structs.pop_back();
-    for (const json::value& field : fields) {
-      const json::value& type = field.at("type");
-      if (type.is_object() && text(type.get_object(), "type") == "struct") structs.push_back(&type.get_object());
-      if (!type.is_string()) continue;
-      types.emplace(number(field.as_object(), "id"), boost::to_lower_copy(std::string(type.get_string())));
-    }
-  }
+  for (const auto& [id, type] : primitive_columns(table)) types.emplace(id, boost::to_lower_copy(std::string(type)));
   return types;
 }
 
