@@ -37,6 +37,7 @@ firn_library(config
     include/firn/config/console.h
     include/firn/config/ellipses.h
     include/firn/config/quantities.h
+    include/firn/config/services.h
     include/firn/config/settings.h
   DEPS base erasure
   LINKS CLI11::CLI11 yaml-cpp::yaml-cpp)

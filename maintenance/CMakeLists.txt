@@ -2,6 +2,7 @@
 firn_library(maintenance
   SOURCES
     fsck.cpp
+    kept_packs.cpp
     maintenance.cpp
     maintenance_job.h
     orphan_sweeper.cpp
@@ -15,6 +16,7 @@ firn_library(maintenance
     verify.cpp
   HEADERS
     include/firn/maintenance/fsck.h
+    include/firn/maintenance/kept_packs.h
     include/firn/maintenance/maintenance.h
     include/firn/maintenance/owed_shards.h
     include/firn/maintenance/unreadable_objects.h

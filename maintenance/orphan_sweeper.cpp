@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "firn/maintenance/kept_packs.h"
+#include "firn/metadata/packs.h"
 #include "maintenance_job.h"
 
 namespace firn::objects {
@@ -85,6 +88,7 @@ Task<jobs::Outcome> OrphanSweeper::step(jobs::Run& run) {
   }
   const auto map = context_.volumes.map();
   Result<> result;
+  if (map) result = co_await revisit_packs(*map);
   for (GroupId group; map && group.value < context_.metadata.groups(); ++group.value) {
     auto swept = co_await sweep_group(*map, group);
     if (result) result = std::move(swept);
@@ -92,6 +96,15 @@ Task<jobs::Outcome> OrphanSweeper::step(jobs::Run& run) {
   CO_TRY(std::move(result));
   if (removed_ == 0) co_return jobs::Outcome{jobs::Outcome::Kind::idle, "no orphans found"};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, "removed " + std::to_string(removed_) + " orphans from drives"};
+}
+
+Task<> OrphanSweeper::revisit_packs(const volume::ClusterMap& map) {
+  CO_TRY_LET(const bool skipped, co_await packs_were_skipped(context_.metadata));
+  if (!skipped) co_return Unit{};
+  CO_TRY_LET(const bool kept, co_await packs_are_kept(context_.metadata));
+  if (kept) co_return Unit{};
+  for (const auto& [drive, entry] : map.drives) CO_TRY(co_await sweep_again(drive));
+  co_return co_await note_skipped_packs(context_.metadata, false);
 }
 
 Task<> OrphanSweeper::sweep_group(const volume::ClusterMap& map, GroupId group) {
@@ -164,23 +177,31 @@ Task<> OrphanSweeper::sweep_leases(volume::DriveService& service, LeaseId from, 
 
 Task<bool> OrphanSweeper::sweep_page(volume::DriveService& service, volume::RecordKey& after, LeaseId end) {
   CO_TRY_LET(const auto records, co_await service.list(after, records_per_list_));
-  std::vector<ExtentId> extents;
+  std::vector<Found> extents;
   bool beyond = false;
   for (const auto& record : records) {
     after = record.key;
     if ((beyond = record.key.extent.lease >= end)) break;
-    if (extents.empty() || extents.back() != record.key.extent) extents.push_back(record.key.extent);
+    if (!extents.empty() && extents.back().extent == record.key.extent) continue;
+    extents.push_back({record.key.extent, metadata::has_pack_length(record.extent_bytes)});
   }
   if (!extents.empty()) CO_TRY(co_await remove_orphans(service, std::move(extents)));
   co_return beyond || records.size() < records_per_list_;
 }
 
 /// From this drive alone: the others are walked as well, and which they were need not be known any more.
-Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<ExtentId> extents) {
+Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<Found> found) {
+  std::vector<ExtentId> extents;
+  std::ranges::transform(found, std::back_inserter(extents), &Found::extent);
   CO_TRY_LET(const auto needed, co_await context_.metadata.needed(extents));
-  std::vector<ExtentId> orphans;
+  std::vector<ExtentId> orphans, packs;
   for (std::size_t i = 0; i < extents.size(); ++i) {
-    if (!needed[i]) orphans.push_back(extents[i]);
+    if (!needed[i]) (found[i].may_be_pack ? packs : orphans).push_back(extents[i]);
+  }
+  if (!packs.empty()) {
+    CO_TRY_LET(const bool kept, co_await packs_are_kept(context_.metadata));
+    if (kept) CO_TRY(co_await note_skipped_packs(context_.metadata, true));
+    if (!kept) orphans.insert(orphans.end(), packs.begin(), packs.end());
   }
   if (orphans.empty()) co_return Unit{};
   log::info("orphan sweep of {}: {} orphaned extents", spelled(service.index()), orphans.size());

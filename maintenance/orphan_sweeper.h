@@ -44,8 +44,14 @@ class OrphanSweeper {
     LeaseId ahead_below;      ///< Walked while a node is away; not recorded.
     std::optional<std::chrono::steady_clock::time_point> ahead_since;  ///< When all of that was walked last.
   };
+  struct Found {
+    ExtentId extent;
+    bool may_be_pack = false;
+  };
   using Walk = std::pair<DriveIndex, metadata::GroupId>;
   Task<jobs::Outcome> step(jobs::Run& run);
+  /// Restarts all walks if they passed over packs that are no longer kept.
+  Task<> revisit_packs(const volume::ClusterMap& map);
   /// Sweeps all drives for one metadata group, also after one has failed. Returns the first failure.
   Task<> sweep_group(const volume::ClusterMap& map, metadata::GroupId group);
   /// Null unless it is in.
@@ -56,7 +62,7 @@ class OrphanSweeper {
   Task<> sweep_leases(volume::DriveService& service, LeaseId from, LeaseId end);
   /// Removes the orphans of one page of records under `end`, and moves `after` on. True when that was the last page.
   Task<bool> sweep_page(volume::DriveService& service, volume::RecordKey& after, LeaseId end);
-  Task<> remove_orphans(volume::DriveService& service, std::vector<ExtentId> extents);
+  Task<> remove_orphans(volume::DriveService& service, std::vector<Found> found);
 
   MaintenanceContext context_;
   const std::size_t records_per_list_;

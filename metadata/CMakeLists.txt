@@ -33,6 +33,7 @@ firn_library(metadata_client
     include/firn/metadata/site_settings.h
     include/firn/metadata/sites.h
     include/firn/metadata/due_keys.h
+    include/firn/metadata/packs.h
     include/firn/metadata/table_claims.h
     include/firn/metadata/tiers.h
     include/firn/metadata/versions.h
@@ -291,6 +292,7 @@ firn_library(metadata
 add_subdirectory(changes)
 add_subdirectory(import)
 add_subdirectory(lifecycle)
+add_subdirectory(packs)
 add_subdirectory(replay)
 add_subdirectory(site_settings)
 add_subdirectory(sites)

@@ -35,6 +35,14 @@ firn_library(node
     offline/restore.cpp
     offline/restore_mark.cpp
     offline/restore_mark.h
+    packing/orphan_packs.cpp
+    packing/orphan_packs.h
+    packing/pack_job.cpp
+    packing/pack_recovery.cpp
+    packing/pack_recovery.h
+    packing/pack_recovery_job.cpp
+    packing/pack_writer.cpp
+    packing/pack_writer.h
     peers.cpp
     peers.h
     resources/cgroup_limits.cpp
@@ -65,6 +73,7 @@ firn_library(node
     include/firn/node/offline/force_membership.h
     include/firn/node/offline/restore.h
     include/firn/node/options.h
+    include/firn/node/packing.h
     include/firn/node/resources/cgroup_limits.h
     include/firn/node/resources/open_files.h
     include/firn/node/resources/resource_limits.h

@@ -13,6 +13,7 @@
 #include "firn/cluster/recovery/reconciler.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/controller.h"
+#include "firn/node/packing.h"
 #include "firn/node/startup.h"
 #include "map_startup.h"
 #include "metadata_options.h"
@@ -173,7 +174,11 @@ void Node::make_reconciler() {
                         .find = [this](DriveIndex drive) { return drives_.find_service(drive); },
                         .lease = [this](metadata::GroupId group) { return store_->first_open_lease(group); },
                         .leads = [this] { return metadata_->is_leader(); },
-                        .node_timeout = options_.rebuild_after});
+                        .node_timeout = options_.rebuild_after,
+                        .recover_packs =
+                            [this](Reconciler::Drives drives, std::function<bool()> stopping) {
+                              return recover_packs(*services_, *store_, std::move(drives), std::move(stopping));
+                            }});
 }
 
 /// Idempotent.

@@ -7,6 +7,7 @@
 #include "firn/base/spelled.h"
 #include "firn/cluster/rebalance/mover.h"
 #include "firn/cluster/recovery/state.h"
+#include "firn/maintenance/kept_packs.h"
 #include "firn/maintenance/owed_shards.h"
 
 namespace firn::server {
@@ -189,6 +190,10 @@ Task<bool> Mover::remove_leftovers_of(volume::DriveService& drive) {
   CO_TRY_LET(const auto map, co_await parts_.metadata.cluster_map());
   CO_TRY_LET(const Reconciliation state, co_await load_reconciliation(parts_.metadata, map));
   if (state != Reconciliation::done) co_return error(Errc::cancelled, "reconciliation is pending");
+  if (was_recovered(map)) {
+    CO_TRY_LET(const bool kept, co_await objects::packs_are_kept(parts_.metadata));
+    if (kept) co_return error(Errc::cancelled, "packs are kept");
+  }
   Left left = not_on(map, drive.index());
   bool all =
       std::erase_if(left, [&map](const auto& each) { return !is_whole(map, *find_set(map, each.first.first)); }) == 0;

@@ -7,7 +7,6 @@
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
-#include "firn/cluster/recovery/adoption.h"
 #include "firn/maintenance/fsck.h"
 
 namespace firn::server {
@@ -50,12 +49,20 @@ Reconciler::Online Reconciler::online() const {
   return drives;
 }
 
+ShardGaps Reconciler::gaps(const metadata::MapRecord& map) const {
+  ShardGaps found = find_gaps(map, *census_);
+  // The recovered metadata does not know the newer packs, so the census does not count their shards.
+  found.any |= incomplete_packs_ > 0;
+  found.unexplained |= incomplete_packs_ > 0;
+  return found;
+}
+
 Reconciliation Reconciler::next_state() const {
   if (!census_) return Reconciliation::checking;
   const auto& map = parts_.keeper.current();
-  const ShardGaps gaps = find_gaps(map, *census_);
-  if (gaps.any && !awaited_drives(map).empty()) return Reconciliation::waiting_for_drives;
-  if (gaps.unexplained && spans_nodes(map) && Clock::now() < census_at_ + parts_.node_timeout) {
+  const ShardGaps found = gaps(map);
+  if (found.any && !awaited_drives(map).empty()) return Reconciliation::waiting_for_drives;
+  if (found.unexplained && spans_nodes(map) && Clock::now() < census_at_ + parts_.node_timeout) {
     return Reconciliation::waiting_for_nodes;
   }
   return checked_ ? Reconciliation::done : Reconciliation::checking;
@@ -135,6 +142,10 @@ Task<> Reconciler::survey() {
   const auto adopt = [&](MapChange& change) { adopted = interrupted() ? 0 : adopt_shards(change, census); };
   CO_TRY(co_await parts_.keeper.change(adopt));
   if (adopted > 0) log::info("reconciliation: adopted {} shard slots from the drives that hold them", adopted);
+  if (parts_.recover_packs) {
+    const std::function<bool()> stopping = [this] { return interrupted(); };
+    CO_TRY_LET(incomplete_packs_, co_await parts_.recover_packs(input.drives, stopping));
+  }
   if (interrupted()) co_return error(Errc::cancelled, "the drives or the leader changed");
   census_ = std::move(census);
   census_at_ = Clock::now();
@@ -147,7 +158,7 @@ Task<> Reconciler::queue_missing() {
     if (interrupted()) return;
     drop_absent_sources(change, *census_);
     // A node that holds the missing shards may still return, and its drives must keep their numbers.
-    if (spans_nodes(change.map()) && find_gaps(change.map(), *census_).unexplained) change.skip_drive_numbers();
+    if (spans_nodes(change.map()) && gaps(change.map()).unexplained) change.skip_drive_numbers();
   };
   CO_TRY(co_await parts_.keeper.change(give_up_absent));
   Fsck fsck({parts_.metadata, parts_.volumes, parts_.find, [this] { return interrupted(); }}, {});

@@ -6,7 +6,7 @@
 #include "console_settings.h"
 #include "firn/base/try.h"
 #include "firn/config/config.h"
-#include "firn/config/console.h"
+#include "firn/config/services.h"
 #include "literal.h"
 #include "paths.h"
 #include "sources.h"
@@ -22,6 +22,8 @@ namespace fs = std::filesystem;
 /// File systems, desktops and version control leave these in a directory that is otherwise empty.
 constexpr auto kHarmlessEntries = std::to_array<std::string_view>(
     {"lost+found", ".snapshot", ".snapshots", ".zfs", ".DS_Store", ".gitkeep", ".gitignore", ".keep"});
+
+constexpr std::uint64_t kPackAfterSecondsMax = 3650ULL * 24 * 3600;
 
 /// Keeps the first of equal lines: systemd's unit passes MINIO_OPTS both as arguments and as a variable.
 void append_new(Warnings& lines, const Warnings& more) {
@@ -42,8 +44,7 @@ Result<std::string> read_config_file(const std::string& path, const Environment&
   return bytes;
 }
 
-Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal,
-                                   std::optional<Console>& console) {
+Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal, Services& services) {
   if (!settings) return std::move(settings).error();
   if (settings->server && !given(settings->values, Key::data) && !given(settings->values, Key::drives)) {
     return client_error(Errc::invalid_argument, "`firnd server` needs directories, as arguments or in MINIO_VOLUMES");
@@ -52,7 +53,10 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   auto config = understand(settings->values);
   if (!config) return config;
   config->literal_settings = kept;
-  TRY_LET(console, understand_console(settings->values, config->warnings));
+  TRY_LET(services.console, understand_console(settings->values, config->warnings));
+  TRY_LET(const std::uint64_t pack_after, number_of(settings->values, Key::pack_after));
+  if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");
+  services.pack_after = std::chrono::seconds(pack_after);
   append_new(config->warnings, settings->warnings);
   append_new(config->unsupported, settings->unsupported);
   if (settings->server && !config->cluster && !given(settings->values, Key::listen)) {
@@ -109,13 +113,12 @@ Result<> check_data_directory(Config& config, bool first_start) {
 
 Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
                                            const std::vector<std::string>& variable_names) {
-  std::optional<Console> unused;
+  Services unused;
   return load(argc, argv, environment, variable_names, unused);
 }
 
 Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
-                                           const std::vector<std::string>& variable_names,
-                                           std::optional<Console>& console) {
+                                           const std::vector<std::string>& variable_names, Services& services) {
   auto line = read_command_line(argc, argv);
   if (!line) return std::move(line).error();
   if (line->printed) return std::variant<Config, Printed>(Printed{*std::move(line->printed)});
@@ -123,7 +126,7 @@ Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, co
   if (!yaml) return yaml.error();
   Variables variables(environment), literal_variables(environment);
   const auto literal = read_literally(*line, *yaml, literal_variables);
-  auto config = understand_settings(read_settings(*line, *yaml, variables), literal, console);
+  auto config = understand_settings(read_settings(*line, *yaml, variables), literal, services);
   const bool understood = config.has_value();
   if (!understood) config = fall_back(literal, config.error());
   if (!config) return std::move(config).error();

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "packs/pack_rows.h"
 #include "rows/bytes.h"
 
 namespace firn::metadata {
@@ -90,6 +91,7 @@ Result<> free_extent(Context& context, const Slice& slice) {
   }
   context.state.erase(Family::extents, keys::extent_of_set(slice.set, slice.extent));
   context.state.erase(Family::degraded, keys::degraded_extent(slice.extent));
+  forget_pack(context, slice);
   const std::uint64_t sequence = context.progress.next_freed++;
   store(context.state, Family::extents, keys::freed_extent(slice.extent), sequence);
   store(context.state, Family::freed, keys::freed(sequence),
@@ -151,6 +153,7 @@ Result<> hold(Context& context, const Holder& holder, const std::vector<Slice>& 
     if (missing) ++degraded;
   }
   if (row.sets.empty()) return {};
+  TRY(count_packed_bytes(context, slices, true));
   TRY(change_sets(context, row.sets, {.objects = 1}));
   return change_degraded_object(context, holder.order, row.sets, degraded);
 }
@@ -164,6 +167,7 @@ Result<> release(Context& context, const Holder& holder, const std::vector<Slice
       TRY(change_degraded_object(context, holder.order, sets, -static_cast<std::int64_t>(*degraded)));
     }
     TRY(change_sets(context, sets, {.objects = -1}));
+    TRY(count_packed_bytes(context, slices, false));
   }
   const std::vector<Slice> distinct = distinct_extents(slices);
   read_holders_ahead(context, distinct);

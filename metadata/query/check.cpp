@@ -8,6 +8,7 @@
 #include "changes/change_log.h"
 #include "firn/metadata/ciphertext.h"
 #include "lifecycle/due_rows.h"
+#include "packs/pack_rows.h"
 #include "query/checker.h"
 #include "rows/bytes.h"
 #include "rows/record.h"
@@ -44,6 +45,7 @@ class Check : Checker {
     TRY(check_change_rows(state_, report_));
     TRY(check_due_rows(state_, report_));
     TRY(check_site_rows(state_, report_));
+    TRY(check_pack_rows(state_, report_));
     return check_tier_rows(state_, report_);
   }
 

@@ -33,6 +33,9 @@ constexpr double kBlobGarbageMax = 0.5;
 /// A table with that many removals in so many rows is compacted soon, so that scans need not cross them.
 constexpr std::size_t kRemovalWindow = 4'096;
 constexpr std::size_t kRemovalTrigger = 1'024;
+/// A table of inline bodies with this share of removals is compacted soon, so that packing frees their space.
+/// Overwrites reach only half.
+constexpr double kBodyRemovalShare = 0.9;
 
 /// XXH3-64 of each file as it is written, kept in the manifest: what copies on several drives are compared with.
 class Xxh3Generator final : public rocksdb::FileChecksumGenerator {
@@ -138,6 +141,8 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
     out.blob_garbage_collection_age_cutoff = 0.5;
     out.blob_garbage_collection_force_threshold = kBlobGarbageMax;
     out.blob_cache = cache;
+    out.table_properties_collector_factories.push_back(
+        rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kBodyRemovalShare));
   }
   return out;
 }

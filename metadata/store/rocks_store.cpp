@@ -6,6 +6,7 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/version.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "firn/base/log.h"
@@ -16,6 +17,19 @@
 #include "store/rocks_options.h"
 
 namespace firn::metadata {
+namespace {
+
+/// A batch that removes fewer inline bodies is not worth asking RocksDB for its counts.
+constexpr std::int64_t kPackedBodiesMin = 16;
+
+/// Whether the removals in memory are at least a quarter of the remaining rows.
+bool has_many_removals(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  std::uint64_t removals = 0, rows = 0;
+  return db.GetIntProperty(family, rocksdb::DB::Properties::kNumDeletesActiveMemTable, &removals) &&
+         db.GetIntProperty(family, rocksdb::DB::Properties::kEstimateNumKeys, &rows) && 4 * removals >= rows;
+}
+
+}  // namespace
 
 Error rocks_error(const rocksdb::Status& status, std::string_view doing) {
   const std::string detail = "metadata state, " + std::string(doing) + ": " + status.ToString();
@@ -99,19 +113,24 @@ Result<> RocksStore::open() {
 
 Result<> RocksStore::commit(const Transaction& transaction) {
   rocksdb::WriteBatch batch;
-  std::uint64_t removals = 0;
+  std::int64_t removals = 0, fewer_bodies = 0;
   for (std::size_t i = 0; i < kFamilies; ++i) {
     for (const auto& [key, value] : transaction.changes()[i]) {
       rocksdb::Status status = value ? batch.Put(handles_[i], key, *value) : batch.Delete(handles_[i], key);
       if (!status.ok()) return rocks_error(status, "batch");
       if (!value && static_cast<Family>(i) == Family::current) ++removals;
+      if (static_cast<Family>(i) == Family::inline_bodies) fewer_bodies += value ? -1 : 1;
     }
   }
   rocksdb::WriteOptions write;
   write.disableWAL = true;
   const rocksdb::Status status = db_->Write(write, &batch);
   if (!status.ok()) return rocks_error(status, "write");
-  return count_removals(removals);
+  // Packing removes inline bodies and no object. Their space returns only after a flush.
+  if (removals == 0 && fewer_bodies >= kPackedBodiesMin && has_many_removals(*db_, handle(Family::inline_bodies))) {
+    return count_removals(options_.removals_per_flush);
+  }
+  return count_removals(static_cast<std::uint64_t>(std::max(removals, fewer_bodies)));
 }
 
 Result<> RocksStore::count_removals(std::uint64_t removals) {

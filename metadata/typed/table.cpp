@@ -4,6 +4,7 @@
 #include <array>
 
 #include "apply/context.h"
+#include "packs/requests.h"
 
 namespace firn::metadata {
 
@@ -49,7 +50,7 @@ constexpr std::array kQueries{
     &kGetTableFiles,
 };
 
-const std::array<RequestTable, 8>& all_tables() {
+const std::array<RequestTable, 9>& all_tables() {
   static const std::array tables{RequestTable{kCommands, kQueries},
                                  version_requests(),
                                  change_requests(),
@@ -57,7 +58,8 @@ const std::array<RequestTable, 8>& all_tables() {
                                  tier_requests(),
                                  site_requests(),
                                  replay_requests(),
-                                 import_requests()};
+                                 import_requests(),
+                                 pack_requests()};
   return tables;
 }
 

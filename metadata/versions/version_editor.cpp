@@ -6,6 +6,7 @@
 
 #include "apply/extents.h"
 #include "changes/change_log.h"
+#include "packs/pack_rows.h"
 #include "tiers/tier_references.h"
 #include "versions/version_rows.h"
 
@@ -47,6 +48,7 @@ std::optional<Object> lost_bytes(const Object& before, const Object& after) {
 Result<> VersionEditor::insert(std::string_view key, const Object& version, const Displaced& displaced) {
   // The new version may share extents with the one that it replaces.
   TRY(hold(context_, holder_of(version), version.slices));
+  TRY(track_copy(context_, bucket_, key, version));
   if (displaced.replaced) {
     TRY(destroy(key, *displaced.replaced, &version));
   } else {
@@ -79,6 +81,12 @@ Result<> VersionEditor::rewrite(std::string_view key, const Object& before, Obje
   erase(key, before);
   store(key, after);
   return store_usage();
+}
+
+Result<> VersionEditor::relocate(std::string_view key, const Object& before, const Object& after) {
+  TRY(replace_slices(before, after));
+  store_version_rows(context_.state, bucket_, key, after);
+  return {};
 }
 
 Result<> VersionEditor::destroy(std::string_view key, const Object& version, const Object* successor) {

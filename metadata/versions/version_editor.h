@@ -35,6 +35,9 @@ class VersionEditor {
   /// Replaces the record of a version that keeps its id, order and place. Sets `after.changed`.
   Result<> rewrite(std::string_view key, const Object& before, Object& after);
 
+  /// Gives a version other slices of the same bytes. Everything else stays, `changed` too.
+  Result<> relocate(std::string_view key, const Object& before, const Object& after);
+
   /// The slices of all versions that were removed or changed their row so far. It bounds the size of a batch.
   std::size_t moved_slices() const { return moved_slices_; }
 

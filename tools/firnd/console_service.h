@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "firn/config/config.h"
 #include "firn/config/console.h"
 #include "firn/gateway/server.h"
 

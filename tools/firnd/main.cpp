@@ -18,7 +18,7 @@
 #include "firn/base/log.h"
 #include "firn/base/log_format.h"
 #include "firn/config/config.h"
-#include "firn/config/console.h"
+#include "firn/config/services.h"
 #include "server.h"
 
 namespace {
@@ -106,10 +106,10 @@ class Signals {
 /// A new node may be joining a cluster that Firn 0.1.0 created with the literal spelling of its key. If every node that
 /// responds rejects the normalised key, it tries the literal one, and then waits with the normalised one.
 firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config config,
-                                                          const std::optional<firn::config::Console>& console,
+                                                          const firn::config::Services& services,
                                                           const Signals& signals) {
-  const auto attempt = [&console, &signals](const firn::config::Config& with) {
-    return firn::server::Server::start(with, console, [&signals] { return signals.ending(); });
+  const auto attempt = [&services, &signals](const firn::config::Config& with) {
+    return firn::server::Server::start(with, services, [&signals] { return signals.ending(); });
   };
   if (!config.cluster || !config.cluster->other_secrets) return attempt(config);
   if (auto server = attempt(config); server.code() != firn::Errc::access_denied) return server;
@@ -123,7 +123,7 @@ firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config c
   return attempt(config);
 }
 
-int serve(firn::config::Config config, const std::optional<firn::config::Console>& console) {
+int serve(firn::config::Config config, const firn::config::Services& services) {
   const bool json = config.log_json;
   if (json) firn::log::use_json();
   firn::log::set_level(config.log_level);
@@ -131,7 +131,7 @@ int serve(firn::config::Config config, const std::optional<firn::config::Console
   for (const auto& warning : std::exchange(config.warnings, {})) firn::log::warn("{}", warning);
   raise_descriptor_limit();
   Signals signals(block_answered_signals());
-  auto server = start(std::move(config), console, signals);
+  auto server = start(std::move(config), services, signals);
   if (!server) {
     const auto& failure = server.error();
     if (failure.code == firn::Errc::cancelled && signals.ending()) return EXIT_SUCCESS;
@@ -155,9 +155,9 @@ int serve(firn::config::Config config, const std::optional<firn::config::Console
 int main(int argc, char** argv) {
   mallopt(M_ARENA_MAX, kMallocArenas);
   mallopt(M_MMAP_THRESHOLD, kKeptByMallocMax);
-  std::optional<firn::config::Console> console;
+  firn::config::Services services;
   auto loaded = firn::config::load(
-      argc, argv, [](const char* name) -> const char* { return std::getenv(name); }, variable_names(), console);
+      argc, argv, [](const char* name) -> const char* { return std::getenv(name); }, variable_names(), services);
   if (!loaded) {
     warn_of_unknown_variables();  // One of them may be why.
     fmt::print(stderr, "firnd: {}\n", loaded.error().message);
@@ -167,5 +167,5 @@ int main(int argc, char** argv) {
     fmt::print("{}", printed->text);
     return EXIT_SUCCESS;
   }
-  return serve(std::get<firn::config::Config>(*std::move(loaded)), console);
+  return serve(std::get<firn::config::Config>(*std::move(loaded)), services);
 }

@@ -30,6 +30,7 @@
 #include "firn/node/local_machine.h"
 #include "firn/node/node.h"
 #include "firn/node/offline/access.h"
+#include "firn/node/packing.h"
 #include "firn/node/resources/open_files.h"
 #include "firn/node/resources/resource_plan.h"
 #include "firn/node/root_credential.h"
@@ -169,7 +170,7 @@ class Process final : public Server {
         watch_(node_, metrics()) {}
   ~Process() override { stop(); }
 
-  Result<> open(const std::optional<config::Console>& console);
+  Result<> open(const config::Services& services);
   std::uint16_t port() const override { return gateway_->port(); }
   void reopen_access_log() override {
     gateway_->reopen_access_log();
@@ -183,6 +184,7 @@ class Process final : public Server {
   void create_buckets();
   void start_replication();
   void start_bucket_services();
+  void start_packing(std::chrono::seconds age);
   void mount_catalog();
   void mount_minio_metrics();
   void say_started();
@@ -211,7 +213,7 @@ class Process final : public Server {
   bool stopped_ = false;
 };
 
-Result<> Process::open(const std::optional<config::Console>& console) {
+Result<> Process::open(const config::Services& services) {
   runtime_.start();
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
@@ -232,13 +234,16 @@ Result<> Process::open(const std::optional<config::Console>& console) {
   create_buckets();
   start_replication();
   start_bucket_services();
+  start_packing(services.pack_after);
   mount_catalog();
   mount_minio_metrics();
   admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
                 buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
                 &security_.directory(), &security_.keys(), &watch_.traffic(), &config_});
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
-  if (console) console_.emplace(*gateway_, security_.directory(), security_.web_tokens(), config_, *console);
+  if (services.console) {
+    console_.emplace(*gateway_, security_.directory(), security_.web_tokens(), config_, *services.console);
+  }
   node_.set_serving();
   watch_.start();
   say_started();
@@ -285,6 +290,14 @@ void Process::start_replication() {
 void Process::start_bucket_services() {
   buckets_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
   boost::asio::post(runtime_.io(0), [this] { buckets_->add_jobs(); });
+}
+
+void Process::start_packing(std::chrono::seconds age) {
+  const jobs::Job job = pack_job(age, [this] { return check_reconciled(node_.services()); });
+  boost::asio::post(runtime_.io(0), [this, job] {
+    node_.jobs().runner().add(job);
+    node_.jobs().runner().add(pack_recovery_job(node_.services()));
+  });
 }
 
 void Process::mount_catalog() {
@@ -354,7 +367,7 @@ void Process::stop() {
 
 }  // namespace
 
-Result<std::unique_ptr<Server>> Server::start(config::Config config, std::optional<config::Console> console,
+Result<std::unique_ptr<Server>> Server::start(config::Config config, const config::Services& services,
                                               std::function<bool()> stopping) {
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
@@ -370,7 +383,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, std::option
               config.connections_max, limit);
   }
   auto process = std::make_unique<Process>(std::move(config), *files, *resources, std::move(stopping));
-  if (auto opened = process->open(console); !opened) return std::move(opened).error();
+  if (auto opened = process->open(services); !opened) return std::move(opened).error();
   return std::unique_ptr<Server>(std::move(process));
 }
 

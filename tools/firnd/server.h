@@ -7,7 +7,7 @@
 
 #include "firn/base/result.h"
 #include "firn/config/config.h"
-#include "firn/config/console.h"
+#include "firn/config/services.h"
 
 namespace firn::server {
 
@@ -19,7 +19,7 @@ class Server {
  public:
   /// Returns when requests are answered, which in a cluster may wait for other nodes; Errc::cancelled when `stopping`
   /// begins to hold before that. A failure has undone all it began; its message is for people.
-  static Result<std::unique_ptr<Server>> start(config::Config config, std::optional<config::Console> console,
+  static Result<std::unique_ptr<Server>> start(config::Config config, const config::Services& services,
                                                std::function<bool()> stopping);
   virtual ~Server() = default;
   virtual std::uint16_t port() const = 0;

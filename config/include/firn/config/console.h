@@ -1,12 +1,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <variant>
 #include <vector>
-
-#include "firn/config/config.h"
 
 namespace firn::config {
 
@@ -20,10 +16,5 @@ struct Console {
   std::string oidc_provider, oidc_client_id, oidc_client_secret, oidc_role;
   std::vector<std::string> oidc_scopes;
 };
-
-/// As `load` in config.h. `console` is set if the settings ask for one.
-Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
-                                           const std::vector<std::string>& variable_names,
-                                           std::optional<Console>& console);
 
 }  // namespace firn::config

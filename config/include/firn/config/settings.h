@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -76,6 +77,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   tier_delete_after,
   tier_sweep_period,
   change_log_age,
+  pack_after,
   master_key,
   previous_cluster_key,
   vault_url,
@@ -232,6 +234,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "DURATION", "168h", "How often each tier is listed to find objects that nothing refers to."},
     {Key::change_log_age, Kind::seconds, "change-log-age", "FIRN_CHANGE_LOG_AGE", "", "change_log_age", "DURATION",
      "168h", "How long undelivered events are kept for a target that is down."},
+    {Key::pack_after, Kind::seconds, "pack-after", "FIRN_PACK_AFTER", "", "pack_after", "DURATION", "24h",
+     "Pack objects of 1 to 128 KiB into shared extents at this age. 0 turns packing and repacking off."},
     {Key::master_key, Kind::secret, "", "FIRN_MASTER_KEY", "MINIO_KMS_SECRET_KEY", "master_key", "NAME:BASE64", "",
      "Master keys for encryption and stored secrets, each of 32 bytes. The first is the default. Same on every node."},
     {Key::previous_cluster_key, Kind::secret, "", "FIRN_PREVIOUS_CLUSTER_KEY", "", "previous_cluster_key", "SECRET", "",
@@ -282,17 +286,9 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "", "OIDC users of the console assume this role. By default the provider's policy claim gives their rights."},
 }};
 
-namespace detail {
-consteval bool keys_in_order() {
-  for (std::size_t i = 0; i < kKeys; ++i) {
-    if (kSettings[i].key != static_cast<Key>(i)) return false;
-  }
-  return true;
-}
-}  // namespace detail
-static_assert(detail::keys_in_order(), "kSettings must list the keys in the order of Key");
-
 inline constexpr const Setting& setting(Key key) { return kSettings[static_cast<std::size_t>(key)]; }
+static_assert(std::ranges::all_of(kSettings, [](const Setting& row) { return &setting(row.key) == &row; }),
+              "kSettings must list the keys in the order of Key");
 
 /// docs/operations/configuration.md, whole.
 std::string settings_markdown();

@@ -12,6 +12,7 @@
 #include "firn/base/runtime.h"
 #include "firn/cluster/map/map_keeper.h"
 #include "firn/cluster/membership/hello.h"
+#include "firn/cluster/recovery/adoption.h"
 #include "firn/cluster/recovery/census.h"
 #include "firn/cluster/recovery/state.h"
 #include "firn/maintenance/maintenance.h"
@@ -21,13 +22,14 @@
 namespace firn::server {
 
 /// Brings restored or forced metadata into line with drives that may be newer: takes a census of the drives, adopts
-/// shards where they are, waits for drives that may hold the rest, and queues what is still missing for repair. It
-/// deletes nothing, and background deletion is paused until it is done. Runs on the leader.
+/// shards where they are, recovers packed objects, waits for drives that may hold the rest, and queues what is still
+/// missing for repair. It deletes nothing, and background deletion is paused until it is done. Runs on the leader.
 ///
 /// Threads: io thread 0.
 /// Durability: the state is a configuration entry and adoptions are map changes. A new leader takes a new census.
 class Reconciler {
  public:
+  using Drives = std::vector<std::shared_ptr<volume::DriveService>>;
   struct Parts {
     Runtime& runtime;
     metadata::Client& metadata;
@@ -40,6 +42,9 @@ class Reconciler {
     std::function<bool()> leads;
     /// How long to wait for nodes that the map does not know, counted from the last census.
     std::chrono::milliseconds node_timeout;
+    /// Recovers the objects that were packed in the lost time, and returns how many packs have too few shards on the
+    /// drives. It stops early when its second argument returns true. May be empty if nothing packs.
+    std::function<Task<std::size_t>(Drives, std::function<bool()>)> recover_packs = {};
   };
   explicit Reconciler(Parts parts) : parts_(std::move(parts)), gate_(parts_.runtime.io(0).get_executor()) {}
 
@@ -68,6 +73,7 @@ class Reconciler {
   using Online = std::vector<std::pair<DriveIndex, Uuid>>;
 
   Online online() const;
+  ShardGaps gaps(const metadata::MapRecord& map) const;
   Reconciliation next_state() const;
   Task<> record(Reconciliation state);
   void spawn(Task<> step);
@@ -83,7 +89,8 @@ class Reconciler {
   Online online_;
   std::optional<Census> census_;  // Of `online_`; set once its shards are adopted.
   Clock::time_point census_at_;
-  bool checked_ = false;  // Everything that is missing from `census_` is queued for repair.
+  std::size_t incomplete_packs_ = 0;  // Found together with `census_`.
+  bool checked_ = false;              // Everything that is missing from `census_` is queued for repair.
   bool running_ = false;
   std::atomic<bool> cancelled_{false};  // The running step's result is out of date.
   Clock::time_point retry_at_;

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "firn/config/config.h"
+#include "firn/config/console.h"
+
+namespace firn::config {
+
+/// The settings that only firnd's own wiring uses, and that are therefore not part of Config.
+struct Services {
+  std::optional<Console> console;      ///< Set if the settings ask for one.
+  std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
+};
+
+/// As `load` in config.h.
+Result<std::variant<Config, Printed>> load(int argc, const char* const* argv, const Environment& environment,
+                                           const std::vector<std::string>& variable_names, Services& services);
+
+}  // namespace firn::config
