@@ -9,6 +9,7 @@
 #include "firn/base/refusal.h"
 #include "firn/cluster/membership/departure.h"
 #include "firn/cluster/recovery/reconciler.h"
+#include "firn/maintenance/kept_packs.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/drive_changes.h"
 #include "firn/placement/map_lookup.h"
@@ -166,6 +167,12 @@ Task<> Controller::retire(Leaving leaving) {
   const auto up = co_await parts_.peers.heartbeats();
   if (!leaving.node) CO_TRY(check_metadata_stays(up, leaving.drives));
   leaving.is_dead = leaving.node && std::ranges::find(up, *leaving.node, &Hello::node) == up.end();
+  const auto is_online = [this](DriveIndex drive) { return is_in(node_.keeper.current(), drive); };
+  if (leaving.node ? !leaving.is_dead : std::ranges::any_of(leaving.drives, is_online)) {
+    CO_TRY_LET(const bool kept, co_await objects::packs_are_kept(node_.metadata));
+    if (kept)
+      co_return denial("Its drives may hold packed objects that are not recovered yet. Run firn jobs to see why.");
+  }
   co_return co_await server::retire(node_.metadata, node_.keeper, std::move(leaving));
 }
 

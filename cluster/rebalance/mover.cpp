@@ -10,7 +10,9 @@
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/cluster/recovery/state.h"
+#include "firn/maintenance/kept_packs.h"
 #include "firn/maintenance/owed_shards.h"
+#include "firn/metadata/packs.h"
 #include "firn/volume/record.h"
 
 namespace firn::server {
@@ -269,6 +271,10 @@ Task<> Mover::forget_freed(const std::vector<Copy>& copies) {
   for (const Copy& each : copies) {
     const auto at = std::ranges::lower_bound(extents, each.record.key.extent) - extents.begin();
     if (needed[static_cast<std::size_t>(at)]) continue;
+    if (metadata::has_pack_length(each.record.extent_bytes)) {
+      CO_TRY_LET(const bool kept, co_await objects::packs_are_kept(parts_.metadata));
+      if (kept) continue;
+    }
     std::vector<volume::RecordKey> keys(1, each.record.key);
     CO_TRY(co_await parts_.remove_left(each.incoming->to, std::move(keys), each.incoming->epoch));
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "packs/pack_rows.h"
 #include "query/catalog.h"
 #include "query/query.h"
 #include "rows/keys.h"
@@ -55,6 +56,10 @@ Result<std::vector<TableClaim>> get_table_claims(const Reader& state, const GetT
 Result<std::vector<VersionOrder>> find_sharers(const Reader& state, const Object& object) {
   std::vector<VersionOrder> sharers;
   if (object.slices.empty()) return sharers;
+  // The versions in a pack share an extent, but no bytes.
+  std::string pack;
+  TRY_LET(const bool is_packed, state.get(kPackFamily, pack_key(object.slices.front().extent), pack));
+  if (is_packed) return sharers;
   const std::string prefix = keys::holders_prefix(object.slices.front().extent);
   const std::string end = end_of_prefix(prefix);
   const auto cursor = state.scan(Family::extents, prefix, end);

@@ -3,6 +3,8 @@
 #include "packing/pack_recovery.h"
 
 #include <algorithm>
+#include <bit>
+#include <map>
 #include <utility>
 
 #include "firn/base/log.h"
@@ -24,8 +26,8 @@ constexpr std::size_t kLostSlicesMax = 30'000;
 /// Recovers the versions of one metadata group from a batch of packs.
 class Batch {
  public:
-  Batch(objects::Store& store, GroupId group, const std::function<bool()>& stopping)
-      : store_(store), group_(group), stopping_(stopping), writer_(store, group, true) {}
+  Batch(objects::Store& store, volume::Client& volumes, GroupId group, const std::function<bool()>& stopping)
+      : store_(store), volumes_(volumes), group_(group), stopping_(stopping), writer_(store, group, true) {}
 
   GroupId group() const { return group_; }
   bool is_full() const { return items_.size() >= kBatchItemsMax || packs_.size() >= kBatchPacksMax; }
@@ -82,7 +84,7 @@ class Batch {
     for (bool more = true; more;) {
       CO_TRY_LET(const auto page, co_await store_.metadata().read(query));
       CO_TRY(co_await collect_lost(page.slices));
-      if (lost_.size() >= kLostSlicesMax) CO_TRY(co_await rewrite_lost());
+      if (lost_.size() + is_lost_.size() >= kLostSlicesMax) CO_TRY(co_await rewrite_lost());
       query.after = page.next;
       more = page.next.has_value();
     }
@@ -94,6 +96,7 @@ class Batch {
     metadata::ListTrackedSlices query{metadata::group_scope(group_), {}};
     for (bool more = true; more;) {
       CO_TRY_LET(const auto page, co_await store_.metadata().read(query));
+      if (!page.tracking) co_return error(Errc::cancelled, "another search has ended the tracking of copies");
       CO_TRY(co_await collect_lost(page.slices));
       more = page.truncated || !lost_.empty();
       CO_TRY(co_await rewrite_lost());
@@ -102,19 +105,30 @@ class Batch {
     co_return Unit{};
   }
 
+  /// Judges the whole extent: a range can still be read from one shard that its deletion has missed.
+  boost::asio::awaitable<bool> is_lost(const metadata::Slice& slice) {
+    const volume::ExtentPart whole{slice.extent, slice.set, slice.extent_bytes, {0, slice.extent_bytes}};
+    const auto bad = co_await volumes_.verify(whole);
+    const auto map = volumes_.map();
+    const volume::StripeSet* const set = map->find_set(slice.set);
+    co_return !bad || set == nullptr || std::popcount(*bad) > set->shape.parity;
+  }
+
   Task<> collect_lost(const std::vector<PackSlice>& slices) {
     for (const PackSlice& slice : slices) {
       if (stopping_()) break;
       const auto found = std::ranges::lower_bound(items_, slice.content, {}, content_of);
       if (found == items_.end() || content_of(*found) != slice.content) continue;
-      const auto old = co_await read_slice(store_, slice, metadata::kNeverFreed);
-      if (!old) lost_.push_back({slice, *found});
+      const auto [verdict, is_new] = is_lost_.try_emplace(slice.slice.extent, false);
+      if (is_new) verdict->second = co_await is_lost(slice.slice);
+      if (verdict->second) lost_.push_back({slice, *found});
     }
     if (stopping_()) co_return error(Errc::cancelled, "stopping");
     co_return Unit{};
   }
 
   Task<> rewrite_lost() {
+    is_lost_.clear();
     std::vector<Lost> all = std::exchange(lost_, std::vector<Lost>());
     std::ranges::stable_sort(all, {}, [](const Lost& lost) { return lost.found.pack; });
     std::optional<std::string> bytes;
@@ -133,12 +147,14 @@ class Batch {
   }
 
   objects::Store& store_;
+  volume::Client& volumes_;
   const GroupId group_;
   const std::function<bool()>& stopping_;
   PackWriter writer_;
   std::vector<OrphanPack> packs_;
   std::vector<Item> items_;
   std::vector<Lost> lost_;
+  std::map<ExtentId, bool> is_lost_;
 };
 
 Task<> stop_tracking(metadata::Client& client) {
@@ -161,7 +177,8 @@ bool needs_operator(const Result<>& result) {
 
 }  // namespace
 
-Task<PackSearch> search_packs(objects::Store& store, std::vector<std::shared_ptr<volume::DriveService>> drives,
+Task<PackSearch> search_packs(objects::Store& store, volume::Client& volumes,
+                              std::vector<std::shared_ptr<volume::DriveService>> drives,
                               std::function<bool()> stopping) {
   OrphanPacks orphans(store.metadata(), drives, stopping);
   PackSearch search;
@@ -184,7 +201,7 @@ Task<PackSearch> search_packs(objects::Store& store, std::vector<std::shared_ptr
     if (!bytes) co_return bytes.error();
     if (!bytes->has_value()) continue;
     CO_TRY_LET(const std::vector<PackItem> items, read_pack_contents(**bytes));
-    if (!batch) batch.emplace(store, metadata::group_of(pack->extent), stopping);
+    if (!batch) batch.emplace(store, volumes, metadata::group_of(pack->extent), stopping);
     batch->add(*std::move(pack), items);
   }
   CO_TRY(co_await stop_tracking(store.metadata()));

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "firn/objects/store.h"
+#include "firn/volume/client.h"
 #include "firn/volume/drive_service.h"
 
 namespace firn::server {
@@ -17,7 +18,8 @@ struct PackSearch {
 
 /// Finds the unreferenced packs on `drives`, copies the bytes of unreadable slices from them to new packs, and points
 /// the versions at those. Idempotent. Memory: up to about 100 MiB.
-Task<PackSearch> search_packs(objects::Store& store, std::vector<std::shared_ptr<volume::DriveService>> drives,
+Task<PackSearch> search_packs(objects::Store& store, volume::Client& volumes,
+                              std::vector<std::shared_ptr<volume::DriveService>> drives,
                               std::function<bool()> stopping);
 
 }  // namespace firn::server

@@ -8,6 +8,7 @@
 #include "firn/base/spelled.h"
 #include "firn/cluster/recovery/state.h"
 #include "firn/maintenance/kept_packs.h"
+#include "firn/maintenance/unreadable_objects.h"
 #include "firn/node/packing.h"
 #include "packing/pack_recovery.h"
 
@@ -37,18 +38,28 @@ std::vector<DriveIndex> online_drives(const metadata::MapRecord& map) {
   return online;
 }
 
+/// Whether every version is known to be readable.
+Task<bool> all_readable(const NodeServices& node, std::function<bool()> stopping) {
+  CO_TRY_LET(FsckReport report, co_await run_fsck(node));
+  if (!report.unchecked_drives.empty() || report.unreadable > report.unreadable_extents.size()) co_return false;
+  CO_TRY_LET(const UnreadableObjects found,
+             co_await find_unreadable_objects(node.metadata, std::move(report.unreadable_extents), stopping));
+  co_return found.count == 0;
+}
+
 /// Returns why the packs are still kept, or nothing after it has released them.
 Task<std::string> search_again(const NodeServices& node, jobs::Run& run) {
   const metadata::MapRecord map = node.keeper.current();
-  CO_TRY_LET(const FsckReport report, co_await run_fsck(node));
-  if (report.unreadable > 0 || !report.unchecked_drives.empty()) {
+  const std::function<bool()> stopping = [&run] { return run.stopping(); };
+  CO_TRY_LET(const bool readable, co_await all_readable(node, stopping));
+  if (!readable) {
     DriveServices drives;
     for (const DriveIndex drive : online_drives(map)) {
       drives.push_back(node.drives.find_service(drive));
       if (!drives.back()) co_return error(Errc::drive_unreachable, spelled(drive));
     }
-    const std::function<bool()> stopping = [&run] { return run.stopping(); };
-    CO_TRY_LET(const PackSearch search, co_await search_packs(run.context().store, std::move(drives), stopping));
+    CO_TRY_LET(const PackSearch search,
+               co_await search_packs(run.context().store, node.volumes, std::move(drives), stopping));
     if (std::string reason = reason_to_keep(search, map); !reason.empty()) co_return reason;
   }
   // A returning node restarts the reconciliation, which then decides.
@@ -94,7 +105,7 @@ class Retry {
 Task<std::size_t> recover_packs(const NodeServices& node, objects::Store& store, DriveServices drives,
                                 std::function<bool()> stopping) {
   const metadata::MapRecord map = node.keeper.current();
-  CO_TRY_LET(const PackSearch search, co_await search_packs(store, std::move(drives), stopping));
+  CO_TRY_LET(const PackSearch search, co_await search_packs(store, node.volumes, std::move(drives), stopping));
   if (stopping()) co_return error(Errc::cancelled, "stopping");
   if (!search.rewritten) log::warn("packed objects are not recovered yet: {}", reason_to_keep(search, map));
   CO_TRY(co_await objects::keep_packs(node.metadata, !reason_to_keep(search, map).empty()));

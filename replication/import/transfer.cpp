@@ -45,9 +45,11 @@ struct Digests {
   void update(ByteView bytes) {
     md5.update(bytes);
     checksum.update(bytes);
+    crc.update(bytes);
   }
 
   metadata::RunningChecksum md5, checksum;
+  metadata::RunningChecksum crc{ChecksumAlgorithm::crc64nvme};
   bool needs_bytes;
 };
 
@@ -353,6 +355,10 @@ class Transfer {
       return client_error(Errc::bad_digest, "the received bytes do not match the source's ETag");
     }
     if (checksum_matches) command_.checksum = stated;
+    // Recoveries identify bytes by size, ETag and checksum, and an ETag that is no digest may be another object's too.
+    if (!verified_ && digests_->needs_bytes && !encryption_.is_on()) {
+      command_.checksum = {.algorithm = ChecksumAlgorithm::crc64nvme, .value = digests_->crc.finish()};
+    }
     for (const Part& part : parts) {
       command_.parts.push_back(
           {part.number, part.size_bytes, checksum_matches && is_composite() ? part.checksum.value : ""});

@@ -92,16 +92,18 @@ def test_a_recovery_on_full_drives_keeps_the_packs_until_there_is_room(make_serv
     server = make_server(drives=drives.directories, flags=FLAGS)
     try:
         objects = SmallObjects(server.start(), rng)
-        objects.put("key", [100_000] * 200)
+        objects.put("key", [128 * KIB] * 1000)
         Firn(server).text("metadata", "backup", tmp_path / "backup")
         restart_packing(server)
-        await_extents(server, 5)
+        await_extents(server, 33)
         fillers = [drive.parent / "filler" for drive in server.drives]
         for filler in fillers:
             run("fallocate", "-l", str(shutil.disk_usage(filler.parent).free // 2), filler)
         block = rng.randbytes(4 << 20)
         keys = (f"large{number}" for number in range(2000))
-        assert any(server.wire().put(f"/{objects.name}/{key}", body=block).status != 200 for key in keys)
+        for _ in range(3):  # A start recycles the segments that packing has emptied.
+            server.restart()
+            assert any(server.wire().put(f"/{objects.name}/{key}", body=block).status == 507 for key in keys)
         server.kill()
         free = min(shutil.disk_usage(filler.parent).free for filler in fillers)
         for filler in fillers:
@@ -111,13 +113,13 @@ def test_a_recovery_on_full_drives_keeps_the_packs_until_there_is_room(make_serv
             run("fallocate", "-l", str(shutil.disk_usage(filler.parent).free - free), filler)
         server.start()
         # The sweep then frees the large objects, which the backup does not have, but it must keep the packs.
-        wait_until(lambda: "packed objects are not recovered yet" in server.log_text(), server.log_tail)
+        wait_until(lambda: "packed objects are not recovered yet" in server.log_text(), server.log_tail, 60)
         wait_until(lambda: jobs_show([server], "orphan-sweep", "removed"), server.log_tail)
         for filler in fillers:
             filler.unlink()
         wait_until(lambda: jobs_show([server], "pack-recovery", "no packs are kept"), server.log_tail)
         assert objects.wrong() == []
-        await_extents(server, 5)
+        await_extents(server, 33)
     finally:
         server.kill()
         drives.close()

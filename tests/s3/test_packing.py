@@ -105,6 +105,18 @@ def test_large_tiny_and_shared_bodies_stay(machine, rng):
     assert objects.wrong() == []
 
 
+def test_a_scan_of_packed_objects_does_not_fill_the_body_cache(machine, rng):
+    objects = SmallObjects(machine, rng)
+    keys = objects.put("key", [2 * KIB] * 200)
+    pack(machine, 200, 1)
+    hits = 'firn_body_cache_read_bytes_total{result="hit"}'
+    assert objects.wrong() == []
+    assert machine.metrics()[hits] == 0
+    for _ in range(3):
+        assert machine.wire().get(f"/{objects.name}/{keys[0]}").body == objects.bodies[keys[0]]
+    assert machine.metrics()[hits] > 0
+
+
 def test_repacking_returns_the_space_of_deleted_objects(machine, rng):
     objects = SmallObjects(machine, rng)
     keys = objects.put("key", [40_000] * 60)

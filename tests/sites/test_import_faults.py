@@ -60,6 +60,21 @@ def test_damaged_bytes_are_never_committed(move, proxy, rng, digest):
     move.assert_equal()
 
 
+def test_a_version_that_no_digest_proves_gets_a_checksum(move, proxy, rng):
+    move.create().put("key", rng.randbytes(100_000))
+
+    def differ_from_etag(request):
+        answer = forward(proxy, request)
+        without_checksums(answer)
+        return flipped(answer) if is_read(request, "key") else answer
+
+    proxy.script = differ_from_etag
+    assert move.run("--accept-etag-mismatch")["counts"]["unverified_versions"] == 1
+    got = move.new.get_object(**move.at("key"), ChecksumMode="ENABLED")
+    assert got["ChecksumCRC64NVME"]
+    assert len(got["Body"].read()) == 100_000  # The SDK compares the checksum.
+
+
 def test_short_and_broken_transfers_are_repeated(move, proxy, rng):
     move.create().put("key", rng.randbytes(100_000))
     faults = ["short", "cut", "error"]

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/try.h"
+#include "firn/metadata/packs.h"
 #include "src/body_cache.h"
 
 namespace firn::objects {
@@ -19,6 +20,13 @@ constexpr std::uint64_t kRunBytesMax = 1 << 30;
 ByteRange block_at(const ExtentPart& part, std::uint64_t offset) {
   const std::uint64_t begin = offset - offset % kCacheBlockBytes;
   return {begin, std::min(kCacheBlockBytes, part.length_bytes - begin)};
+}
+
+/// The id under which reads of the part are remembered. Neighbours in a pack share pages of the history, so a scan of
+/// them would look like repeated reads if they shared the id too.
+ExtentId history_id(const ExtentPart& part) {
+  if (!metadata::has_pack_length(part.length_bytes) || part.range.length > metadata::kInlineBytesMax) return part.id;
+  return {part.id.lease, part.id.counter ^ (part.range.offset << 40)};
 }
 
 /// A position in a list of parts.
@@ -91,11 +99,11 @@ class CachedReader final : public volume::ExtentReader {
   }
 
   void note_miss(ByteRange range) {
-    cache_->note_miss(cursor_.part().id, range, cursor_.block().length);
+    cache_->note_miss(history_id(cursor_.part()), range, cursor_.block().length);
     run_bytes_ -= range.length;
   }
 
-  bool should_fill(const Cursor& at) const { return may_fill_ && cache_->wants(at.part().id, at.wanted()); }
+  bool should_fill(const Cursor& at) const { return may_fill_ && cache_->wants(history_id(at.part()), at.wanted()); }
 
   void start_run() {
     fills_ = should_fill(cursor_);

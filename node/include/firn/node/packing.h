@@ -27,7 +27,7 @@ Task<std::size_t> recover_packs(const NodeServices& node, objects::Store& store,
                                 std::function<bool()> stopping);
 
 /// The job `pack-recovery`. It repeats the recovery while packs are kept, and releases them when all are decoded or no
-/// extent is unreadable.
+/// version is unreadable.
 jobs::Job pack_recovery_job(const NodeServices& node);
 
 }  // namespace firn::server
