@@ -68,6 +68,7 @@ def parse(arguments):
     p.add_argument("--plain-drives", action="store_true", help="six directories, even where loop devices can be made")
     p.add_argument("--plain-parent", type=pathlib.Path, help="where those directories go")
     p.add_argument("--list-keys", default="10000,100000", help="steps of list-growth")
+    p.add_argument("--list-size", type=int, default=128, help="bytes of each object of list-growth")
     p.add_argument("--list-all", action="store_true", help="list-growth on the other servers too: slow")
     p.add_argument("--floors", action="store_true", help="also what nginx spends on the GETs, and a bare loop on the PUTs")
     p.add_argument("--profile", action="store_true", help="also what firnd's CPU goes to: each row again, under perf")
@@ -221,7 +222,7 @@ def run_extras(bench, names, options, folder, result):
         "many-connections": lambda: extras.many_connections(bench),
         "degraded": lambda: extras.degraded(bench),
         "settled-writes": lambda: extras.settled_writes(bench),
-        "list-growth": lambda: extras.list_growth(bench, sizes, listed),
+        "list-growth": lambda: extras.list_growth(bench, sizes, listed, options.list_size),
         "engine-jobs": lambda: engine_jobs.engine_jobs(bench, options.client_cpus, folder,
                                                        lambda found: result.keep_extra("engine-jobs", found)),
     }

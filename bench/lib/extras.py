@@ -25,7 +25,6 @@ SETTLED = (  # A quick server writes 100 MB and more, beside which what it write
     Row("put-64m", "settled", LARGE, "put", 8, 2, writes=True, new_keys=True),
 )
 
-GROWTH_SIZE = 128
 GROWTH_PREFIX = "grow/"
 GROWTH_REST_S = 10  # A server may flush what it was loaded with some seconds later.
 
@@ -118,7 +117,7 @@ def degraded(bench):
     return results
 
 
-def list_growth(bench, sizes, servers):
+def list_growth(bench, sizes, servers, size):
     """Costs at so many keys: LIST per key, and HEAD, GET and PUT of small objects; then the start after a kill."""
     results = {}
     bucket = "bench-growth"
@@ -127,10 +126,10 @@ def list_growth(bench, sizes, servers):
         bench.generator.must(server, bucket, op="bucket", count=1, conc=1)
         present, steps = 0, {}
         for keys in sizes:
-            bench.generator.must(server, bucket, op="put", size=GROWTH_SIZE, count=keys - present, base=present, conc=64,
+            bench.generator.must(server, bucket, op="put", size=size, count=keys - present, base=present, conc=64,
                                  prefix=GROWTH_PREFIX)
             present = keys
-            steps[str(keys)] = growth_step(bench, server, bucket, keys)
+            steps[str(keys)] = growth_step(bench, server, bucket, keys, size)
         if server.owned:
             server.stop(kill=True)
             server.start()
@@ -141,17 +140,19 @@ def list_growth(bench, sizes, servers):
     return results
 
 
-def growth_step(bench, server, bucket, keys):
-    small = {"size": GROWTH_SIZE, "prefix": GROWTH_PREFIX, "conc": 16, "count": 2000, "objects": keys}
+def growth_step(bench, server, bucket, keys, size):
+    small = {"size": size, "prefix": GROWTH_PREFIX, "conc": 16, "count": 2000, "objects": keys}
     loads = {
         "list_flat": {"op": "list", "prefix": GROWTH_PREFIX, "count": 1, "conc": 1},
         "list_delimiter": {"op": "list", "prefix": GROWTH_PREFIX, "count": 20, "conc": 1, "delimiter": "/"},
         "head": {**small, "op": "head"},
-        "get": {**small, "op": "get", "verify": True},
+        "get": {**small, "op": "get", "verify": True, "count": 20_000},
         "put": {**small, "op": "put", "prefix": "grow-beside/"},
     }
     bench.generator.must(server, bucket, **loads["list_flat"])  # Warms up, and gives what the loading left behind its time.
     time.sleep(GROWTH_REST_S)
+    # Fills the caches. The seed differs from those of the measured runs.
+    bench.generator.must(server, bucket, **{**loads["get"], "count": min(keys, 200_000), "pick-seed": 1000})
     step = {name: [] for name in loads}
     for run in range(bench.runs):
         for name, load in loads.items():

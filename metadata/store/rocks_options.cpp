@@ -81,6 +81,8 @@ const char* family_name(Family family) {
   return kNames[static_cast<std::size_t>(family)];
 }
 
+std::size_t blob_cache_bytes(const RocksStore::Options& options) { return options.block_cache_bytes / 8; }
+
 rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   rocksdb::DBOptions db;
   db.create_if_missing = true;
@@ -140,7 +142,7 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
     out.enable_blob_garbage_collection = true;
     out.blob_garbage_collection_age_cutoff = 0.5;
     out.blob_garbage_collection_force_threshold = kBlobGarbageMax;
-    out.blob_cache = cache;
+    out.blob_cache = rocksdb::NewLRUCache(blob_cache_bytes(options));
     out.table_properties_collector_factories.push_back(
         rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kBodyRemovalShare));
   }
