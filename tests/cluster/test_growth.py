@@ -200,6 +200,8 @@ def test_an_empty_drive_in_the_place_of_a_nodes_first_or_last_is_taken_at_its_st
     node.launch()
     node.await_ready(60)
     cluster.wait_until_whole()
+    # A node that has lost its metadata votes again only after it has caught up.
+    cluster.wait_until(lambda: cluster.nodes[3].health("/minio/health/cluster?maintenance=true") == 200, 60)
     cluster.nodes[3].kill()  # Now the rebuilt shards are needed.
     check_all(node, bodies)
 
