@@ -283,6 +283,13 @@ function(firn_precompile target headers from)
   if(NOT FIRN_PCH)
     return()
   endif()
+  # Under a sanitizer, the tests and the upper layers take longer to optimise than to run. A target must have the
+  # optimisation level of its precompiled header.
+  set(unoptimised gateway services tests)
+  string(REGEX REPLACE "^firn_" "" name ${target})
+  if(FIRN_SANITIZER AND (name IN_LIST unoptimised OR from IN_LIST unoptimised))
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
   if(headers)
     target_precompile_headers(${target} PRIVATE ${headers})
   elseif(from)

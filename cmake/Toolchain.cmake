@@ -36,6 +36,11 @@ if(FIRN_SANITIZER)
   add_compile_options(-fsanitize=${FIRN_SANITIZER} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${FIRN_SANITIZER})
   add_compile_definitions(_GLIBCXX_ASSERTIONS)  # An empty optional read, a span left: memory that is there all the same.
+  # The sources test the macros of g++, which clang 16 does not define.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND FIRN_SANITIZER MATCHES "address|thread")
+    string(TOUPPER ${CMAKE_MATCH_0} sanitizer)
+    add_compile_definitions(__SANITIZE_${sanitizer}__=1)
+  endif()
 endif()
 
 # ccache must be told that a precompiled header is no reason to miss; -fpch-preprocess below is the other half.

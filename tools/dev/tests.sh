@@ -87,7 +87,11 @@ sanitize() {  # sanitize PRESET [NAME]
   local targets=(tests/all)
   # The test preset selects the same modules.
   [ "$1" != tsan ] || targets=(tests/unit/{base,erasure,volume,metadata}/all)
-  if build_preset "$1" "${targets[@]}"; then run_unit_tests "$1" ${2:+-R "$2"}; else count_failure "build $1"; fi
+  if ensure_packages fuzz && build_preset "$1" "${targets[@]}"; then
+    run_unit_tests "$1" ${2:+-R "$2"}
+  else
+    count_failure "build $1"
+  fi
 }
 
 test_full() {
