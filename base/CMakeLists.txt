@@ -14,6 +14,7 @@ firn_library(base
     src/ids.cpp
     src/log.cpp
     src/metrics.cpp
+    src/percent_encoding.cpp
     src/random_bytes.cpp
     src/runtime.cpp
     src/spare_threads.cpp
@@ -39,6 +40,7 @@ firn_library(base
     include/firn/base/log_format.h
     include/firn/base/log_history.h
     include/firn/base/metrics.h
+    include/firn/base/percent_encoding.h
     include/firn/base/random_bytes.h
     include/firn/base/rate_meter.h
     include/firn/base/refusal.h

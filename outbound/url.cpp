@@ -8,6 +8,8 @@
 #include <charconv>
 #include <memory>
 
+#include "firn/base/percent_encoding.h"
+
 namespace firn::outbound {
 namespace {
 
@@ -56,15 +58,7 @@ Result<Url> parse_url(std::string_view text) {
 }
 
 std::string percent_encode(std::string_view text, std::string_view kept) {
-  constexpr std::string_view kUnreserved = "-._~";
-  std::string encoded;
-  for (const char letter : text) {
-    const auto byte = static_cast<unsigned char>(letter);
-    const bool plain = (byte < 0x80 && std::isalnum(byte) != 0) || kUnreserved.find(letter) != std::string_view::npos ||
-                       kept.find(letter) != std::string_view::npos;
-    encoded += plain ? std::string(1, letter) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
+  return percent_encoded(text, std::string(kUnreservedMarks).append(kept));
 }
 
 }  // namespace firn::outbound

@@ -1,4 +1,3 @@
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
@@ -8,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/gateway/explain.h"
 #include "firn/identity/decision.h"
@@ -100,17 +100,6 @@ Result<PrincipalPtr> principal_of(const IdentityRequest& request, const identity
   return snapshot.principal_of(entity);
 }
 
-/// Percent-encodes as the catalog does in its ARNs.
-std::string encode_name(std::string_view name, std::string_view kept) {
-  std::string encoded;
-  for (const char letter : name) {
-    const auto byte = static_cast<unsigned char>(letter);
-    const bool plain = std::isalnum(byte) != 0 || kept.find(letter) != std::string_view::npos;
-    encoded += plain ? std::string(1, letter) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
-}
-
 /// The name of the resource within the bucket, as the gateway and the catalog pass it.
 Result<std::string> resource_name(const IdentityRequest& request) {
   const std::string table = request.text("table"), name_space = request.text("namespace");
@@ -123,8 +112,9 @@ Result<std::string> resource_name(const IdentityRequest& request) {
   }
   if (!table.empty() && name_space.empty()) return iceberg::invalid("A table needs a namespace.");
   if (!in_catalog || name_space.empty()) return request.text("key");
-  const std::string levels = encode_name(name_space, "-_.");
-  return table.empty() ? "namespace/" + levels : "table/" + levels + "/" + encode_name(table, "-_");
+  // Encoded as the catalog does in its ARNs.
+  const std::string levels = percent_encoded(name_space, "-_.");
+  return table.empty() ? "namespace/" + levels : "table/" + levels + "/" + percent_encoded(table, "-_");
 }
 
 /// The stored state that a decision depends on. A bucket or object that does not exist is left out.

@@ -1,9 +1,9 @@
 #include "xml_writer.h"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <ctime>
+
+#include "firn/base/percent_encoding.h"
 
 namespace firn::iam_api {
 
@@ -46,13 +46,7 @@ void XmlWriter::time(std::string_view name, UnixMs value) {
 
 void XmlWriter::policy(std::string_view name, std::string_view document) {
   const Element element = open(name);
-  for (const char c : document) {
-    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.') {
-      out_ += c;
-    } else {
-      out_ += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
+  out_ += percent_encoded(document, "-.");
 }
 
 }  // namespace firn::iam_api

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <cctype>
 #include <fstream>
 #include <sstream>
 #include <utility>
 
+#include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
 #include "firn/gateway/admin.h"
@@ -51,13 +51,7 @@ std::string format_field(const json::object& record, std::string_view member) {
 
 Result<std::string> path_of_name(std::string_view collection, const std::string& name) {
   if (name.empty() || name.find('/') != std::string::npos) return usage("a name must not be empty or contain '/'");
-  std::string path = std::string(collection) + "/";
-  for (const char letter : name) {
-    const auto byte = static_cast<unsigned char>(letter);
-    const bool unreserved = std::isalnum(byte) != 0 || std::string_view("-._~").find(letter) != std::string_view::npos;
-    path += unreserved ? std::string(1, letter) : fmt::format("%{:02X}", byte);
-  }
-  return path;
+  return std::string(collection) + "/" + percent_encoded(name, kUnreservedMarks);
 }
 
 AdminClient::Parameters account_parameter(const Arguments& arguments) {

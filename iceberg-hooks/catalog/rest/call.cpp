@@ -1,8 +1,8 @@
 #include "rest/call.h"
 
 #include <boost/json/serialize.hpp>
-#include <cctype>
 
+#include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/identity/decision.h"
 
@@ -78,17 +78,7 @@ Result<metadata::TableName> identifier_in(const json::object& holder, std::strin
   return table;
 }
 
-std::string encode_name(std::string_view name) {
-  std::string encoded;
-  for (const unsigned char byte : name) {
-    if (std::isalnum(byte) != 0 || byte == '-' || byte == '_') {
-      encoded += static_cast<char>(byte);
-    } else {
-      encoded += fmt::format("%{:02X}", byte);
-    }
-  }
-  return encoded;
-}
+std::string encode_name(std::string_view name) { return percent_encoded(name, "-_"); }
 
 std::string resource_name(const metadata::TableName& name) {
   std::string resource;

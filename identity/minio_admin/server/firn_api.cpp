@@ -1,13 +1,11 @@
 #include "server/firn_api.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <cctype>
 #include <utility>
 
+#include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/gateway/admin.h"
 
@@ -35,13 +33,7 @@ Task<json::value> ask_firn(const Call& call, const Backend& backend, std::string
   co_return content;
 }
 
-std::string segment(std::string_view name) {
-  std::string encoded;
-  for (const unsigned char byte : name) {
-    encoded += std::isalnum(byte) != 0 ? std::string(1, static_cast<char>(byte)) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
-}
+std::string segment(std::string_view name) { return percent_encoded(name, ""); }
 
 std::string text_in(const json::value& row, std::string_view name) {
   return text_at(row.as_object(), name).value_or("");
