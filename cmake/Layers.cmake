@@ -187,7 +187,8 @@ function(firn_test name)
   endif()
   firn_precompile(${name} "" "${A_PCH_FROM}")
   add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS "${A_LABELS}" TIMEOUT ${A_TIMEOUT})
+  # ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
+  set_tests_properties(${name} PROPERTIES LABELS "${A_LABELS}" TIMEOUT ${A_TIMEOUT} COST ${A_TIMEOUT})
   target_compile_definitions(${name} PRIVATE FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 endfunction()
 

@@ -66,7 +66,7 @@ prepare_tests() {
 compile_checks() {
   renice --priority 19 --pid $BASHPID >/dev/null
   phase "build unit tests (in the background)" check build_preset release
-  phase "layers (in the background)" check build_preset release firn_layers all_verify_interface_header_sets
+  phase "layers (in the background)" check build_preset release firn_layers
   phase "lint (in the background)" check cmd_tidy "$@"
 }
 
@@ -100,6 +100,7 @@ test_full() {
   phase "upgrade and back" run_python_tests upgrade
   phase "all faults and cluster tests" run_python_tests "${side_by_side[@]}" fault cluster
   phase "all engines, Helm" run_python_tests --engines -m engines
+  phase "each public header alone" check build_preset release all_verify_interface_header_sets
   phase "lint of all sources" check cmd_tidy
   phase "AddressSanitizer, UndefinedBehaviorSanitizer" sanitize asan
   phase "ThreadSanitizer" sanitize tsan

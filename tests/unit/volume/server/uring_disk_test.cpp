@@ -169,6 +169,7 @@ TEST_P(RealDisk, ReadsAndWritesLargeAndSmallBuffers) {
   }
 }
 
+#if !defined(__SANITIZE_ADDRESS__)  // That build includes UBSan, whose check of vptrs fails if it cannot open a pipe.
 /// While it lives, the process can open nothing.
 class NoDescriptorLeft {
  public:
@@ -206,6 +207,7 @@ TEST_P(RealDisk, FlushesItsIndexOnceThereIsADescriptorAgain) {
   ASSERT_TRUE(append_range(**drive, 20, 40, 64 << 10));
   ASSERT_TRUE(run((*drive)->stop()));
 }
+#endif
 
 using FailingCalls = RealDisk;
 INSTANTIATE_TEST_SUITE_P(On, FailingCalls, testing::Values(IoBackend::threads), backend_name);
