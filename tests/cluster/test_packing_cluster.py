@@ -78,6 +78,7 @@ def test_a_restore_keeps_the_packs_for_the_added_nodes_that_hold_them(make_clust
     start(cluster.nodes[:3])
     if late:
         await_kept_packs(cluster.nodes[:3], "too few shards")
+        assert "not recovered yet" in Firn(node).refused("retire-node", "2", "--accept-loss")
     else:
         cluster.wait_until(lambda: reconciliation(node) in ("waiting_for_nodes", "done"), 180)
         assert reconciliation(node) == "waiting_for_nodes"
