@@ -26,9 +26,6 @@ constexpr auto kLateAppendMax = 10s;
 constexpr auto kLookPause = 50ms;
 constexpr auto kOutPatience = 2s;
 
-/// In which a node notices that another is not reached any more, or is again.
-constexpr auto kWatchPause = 500ms;
-
 /// Of those who still read what is gone by now.
 constexpr auto kGrace = 5s;
 

@@ -43,6 +43,9 @@ struct Ground {
 /// them the product's, put together like server::Node, over simulated drives, network and log.
 class Node {
  public:
+  /// How long a node may take to notice that another one has gone or returned.
+  static constexpr std::chrono::milliseconds kWatchPause{500};
+
   Node(const Ground& ground, NodeId id, std::uint64_t start);
   ~Node();
 

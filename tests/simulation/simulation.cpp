@@ -96,6 +96,7 @@ boost::asio::awaitable<void> conclude(Cluster& cluster, Faults& faults, Operator
   if (!co_await wait_until(cluster, whole, "the cluster does not get whole")) co_return;
   co_await verify_all(cluster);
   if (!co_await wait_until(cluster, whole, "what a check found bad is not repaired")) co_return;
+  co_await sleep(Node::kWatchPause);  // The last fault may have ended only just now.
   co_await read_all(cluster, clients);
   // Leases close with time, also where nobody writes; then nothing is left of what was begun and not finished.
   const auto clean = [&] { return cluster.whole() && (growth == nullptr || cluster.level()) && cluster.clean(); };

@@ -236,7 +236,13 @@ TEST_F(Sweeping, IsAskedToGoBackOnlyWhenItHadGoneFurther) {
 struct SweepingGroups : Sweeping {
   static constexpr std::uint64_t kSecond = metadata::group_mark(metadata::GroupId{1});
   SweepingGroups() { metadata.group_count = 2; }
-  bool second_swept() { return metadata.config("sweep/0/1") == std::to_string(kSecond + first_open); }
+  bool second_swept() {
+    for (std::uint16_t drive = 0; drive < cluster.drives(); ++drive) {
+      if (metadata.config("sweep/" + std::to_string(drive) + "/1") != std::to_string(kSecond + first_open))
+        return false;
+    }
+    return true;
+  }
 };
 
 TEST_F(SweepingGroups, LooksAtTheExtentsOfEachUpToItsFirstOpenLease) {

@@ -351,6 +351,7 @@ TEST(PosixFile, GivesWhatIsInThePageCacheWithoutADrive) {
   EXPECT_EQ(file.read_cached(6, into).code(), Errc::cancelled) << "the end is not told from what is not cached";
 }
 
+#if !defined(__SANITIZE_ADDRESS__)  // That build includes UBSan, whose check of vptrs fails if it cannot open a pipe.
 TEST(PosixFile, IsOpenedOnceThereIsADescriptor) {
   const TempDirectory folder;
   rlimit before{};
@@ -363,6 +364,7 @@ TEST(PosixFile, IsOpenedOnceThereIsADescriptor) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   EXPECT_TRUE(opened.get());
 }
+#endif
 
 /// A store with a row that is in a table and not in memory.
 class WaitlessReader : public testing::Test {
