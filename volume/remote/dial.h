@@ -42,11 +42,11 @@ class NameLookup {
 class Dial {
  public:
   Dial(RemoteDrives::Options options, std::shared_ptr<wire::TlsFiles> tls, PeerAddress peer)
-      : options_(std::move(options)), tls_(std::move(tls)), peer_(std::move(peer)) {}
+      : options_(std::move(options)), tls_(std::move(tls)), node_(peer.node), peer_(std::move(peer)) {}
 
   const RemoteDrives::Options& options() const { return options_; }
   wire::TlsFiles* tls() const { return tls_.get(); }
-  NodeId node() const { return peer_.node; }
+  NodeId node() const { return node_; }
   PeerAddress address() const;
   void set_address(PeerAddress peer);
   /// Attempts share a look-up for as long as one has time. Then another begins, which may be asked of another name
@@ -56,6 +56,7 @@ class Dial {
  private:
   const RemoteDrives::Options options_;
   const std::shared_ptr<wire::TlsFiles> tls_;  // Shared with the dials of other peers.
+  const NodeId node_;
   mutable std::mutex mutex_;
   PeerAddress peer_;
   mutable std::vector<std::shared_ptr<NameLookup>> lookups_;  ///< Without an answer.

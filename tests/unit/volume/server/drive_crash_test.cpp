@@ -31,6 +31,7 @@ class Ledger {
     removing_.clear();
   }
   void restarted() { unsynced_.clear(), removing_.clear(); }
+  void returned(std::uint64_t counter) { gone_.erase(counter); }
 
   const std::map<std::uint64_t, std::uint32_t>& kept() const { return kept_; }
   const std::set<std::uint64_t>& gone() const { return gone_; }
@@ -78,6 +79,16 @@ void expect_ledger(DriveRig& rig, const Ledger& ledger) {
   }
 }
 
+/// A record that was removed while a rewrite copied it can return from that copy. The drive must then report its lease.
+void excuse_returned_copies(DriveRig& rig, Ledger& ledger) {
+  const std::set<std::uint64_t> gone = ledger.gone();
+  for (const std::uint64_t counter : gone) {
+    if (!rig.run(rig.drive().read(key_of(counter), {0, 0}))) continue;
+    EXPECT_EQ(rig.drive().stats().recovered_from, key_of(counter).extent.lease) << "record " << counter;
+    ledger.returned(counter);
+  }
+}
+
 enum class Crash : std::uint8_t { power, process };
 
 void crash_again_and_again(std::uint64_t seed, Crash what, int rounds) {
@@ -87,13 +98,16 @@ void crash_again_and_again(std::uint64_t seed, Crash what, int rounds) {
   std::mt19937_64 random(seed);
   Ledger ledger;
   std::uint64_t next = 1;
+  bool rewrote = false;
   for (int round = 0; round < rounds; ++round) {
     SCOPED_TRACE("seed " + std::to_string(seed) + " round " + std::to_string(round));
     const auto opened = rig.open();
     ASSERT_TRUE(opened) << opened.error().detail;
+    if (rewrote) excuse_returned_copies(rig, ledger);
     ASSERT_NO_FATAL_FAILURE(expect_ledger(rig, ledger));
     if (what == Crash::power) rig.disk().cut_power_after(random() % 120);
     work_until_failure(rig, ledger, random, next, 100);
+    rewrote = rig.drive().stats().rewritten_bytes > 0;
     if (what == Crash::process) {
       rig.kill();
     } else {
