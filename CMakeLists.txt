@@ -24,10 +24,11 @@ if(FIRN_TESTS)
   enable_testing()
 endif()
 
-# A module joins the build by having a CMakeLists.txt. The order is the order of the layers: lowest first.
-foreach(module base outbound erasure config volume metadata gateway jobs cluster/placement maintenance cluster changelog
-               identity kms tiers lifecycle events audit replication iceberg-hooks node admin console tools tests bench)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${module}/CMakeLists.txt)
+# The order is the order of the layers: lowest first.
+foreach(module base base/outbound erasure base/config volume metadata gateway cluster/jobs cluster/placement
+               cluster/maintenance cluster lifecycle/change_log identity identity/kms lifecycle/tiers lifecycle
+               lifecycle/events identity/audit replication iceberg-hooks cluster/node admin console tools tests bench)
+  if(EXISTS ${CMAKE_SOURCE_DIR}/${module}/CMakeLists.txt)  # The Docker build has no tests and no bench.
     add_subdirectory(${module})
   endif()
 endforeach()
