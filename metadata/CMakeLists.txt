@@ -283,18 +283,19 @@ firn_library(metadata
     include/firn/metadata/upload_id.h
   DEPS base hash metadata_client
   LINKS metadata_proto raft::raft RocksDB::rocksdb
+  PRIVATE_DIRS features
   PCH
     <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
     <string_view> <thread> <unordered_map> <utility> <variant> <vector>
     <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
     <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
 
-add_subdirectory(changes)
-add_subdirectory(import)
-add_subdirectory(lifecycle)
-add_subdirectory(packs)
-add_subdirectory(replay)
-add_subdirectory(site_settings)
-add_subdirectory(sites)
-add_subdirectory(tiers)
-add_subdirectory(versions)
+add_subdirectory(features/changes)
+add_subdirectory(features/import)
+add_subdirectory(features/lifecycle)
+add_subdirectory(features/packs)
+add_subdirectory(features/replay)
+add_subdirectory(features/site_settings)
+add_subdirectory(features/sites)
+add_subdirectory(features/tiers)
+add_subdirectory(features/versions)
