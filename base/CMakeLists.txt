@@ -16,6 +16,7 @@ firn_library(base
     src/metrics.cpp
     src/percent_encoding.cpp
     src/random_bytes.cpp
+    src/result.cpp
     src/runtime.cpp
     src/spare_threads.cpp
     src/synced_files.cpp

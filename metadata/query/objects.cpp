@@ -32,8 +32,9 @@ Result<std::optional<SharedBytes>> load_inline(const Reader& state, const Slice&
 }
 
 Error missing_key(const Reader& state, BucketId bucket, std::string_view key) {
-  TRY_LET(const std::optional<VersionId> marker, find_latest_marker(state, bucket, key));
-  return marker ? delete_marker_error(*marker) : error(Errc::no_such_key);
+  const Result<std::optional<VersionId>> marker = find_latest_marker(state, bucket, key);
+  if (!marker) return marker.error();
+  return *marker ? delete_marker_error(**marker) : error(Errc::no_such_key);
 }
 
 }  // namespace

@@ -84,6 +84,49 @@ TEST(Result, KeepsWhatTheClientMayReadApartFromTheLog) {
   EXPECT_EQ(client_error(Errc::invalid_argument, "bad limit").detail, "bad limit");
 }
 
+TEST(Result, KeepsItsCodeAfterAMove) {
+  Result<int> source = error(Errc::io_error, "disk");
+  const Result<std::string> target = std::move(source).failure();
+  EXPECT_EQ(target.error().detail, "disk");
+  EXPECT_EQ(source.code(), Errc::io_error);  // NOLINT(bugprone-use-after-move)
+}
+
+TEST(Result, CopiesAreIndependent) {
+  const Result<int> original = error(Errc::io_error, "disk");
+  Result<int> copy = original;
+  const Error taken = std::move(copy).error();
+  EXPECT_EQ(taken.detail, "disk");
+  EXPECT_EQ(original.error().detail, "disk");
+}
+
+TEST(Result, ChangingABareFailureChangesNoOther) {
+  Result<int> first = Errc::not_found;
+  Error&& changed = std::move(first).error();
+  changed.detail = "only here";
+  EXPECT_EQ(Result<int>(Errc::not_found).error().detail, "");
+}
+
+TEST(Result, CarriesTheCodeOfANewerNode) {
+  const auto unknown = static_cast<Errc>(60'000);
+  Result<> source = unknown;
+  const Result<> target = std::move(source);
+  EXPECT_EQ(target.code(), unknown);
+}
+
+TEST(Result, AssignmentDestroysTheOldValueOnce) {
+  const auto counted = std::make_shared<int>(1);
+  Result<std::shared_ptr<int>> result = counted;
+  const Result<std::shared_ptr<int>>& same = result;
+  result = same;
+  EXPECT_EQ(counted.use_count(), 2);
+  result = error(Errc::io_error, "disk");
+  EXPECT_EQ(counted.use_count(), 1);
+  result = result.error();
+  EXPECT_EQ(result.error().detail, "disk");
+  result = counted;
+  EXPECT_EQ(counted.use_count(), 2);
+}
+
 TEST(ResultDeathTest, StopsWhenTheWrongSideIsAsked) {
   const Result<int> failure = Errc::not_found;
   const Result<int> value = 1;
