@@ -9,6 +9,7 @@
 #include "firn/placement/map_lookup.h"
 #include "query/query.h"
 #include "rows/keys.h"
+#include "virtual_time.h"
 
 namespace firn::simulation {
 namespace {
@@ -18,10 +19,6 @@ using namespace std::chrono_literals;
 constexpr erasure::Shape kShape{.data = 4, .parity = 2};
 constexpr std::size_t kToldMax = 5;
 constexpr std::size_t kAll = 1'000'000;
-
-void rethrow(std::exception_ptr thrown) {
-  if (thrown) std::rethrow_exception(thrown);
-}
 
 /// Where the shard's records may lie: on its drive, and the one it moves from.
 std::vector<DriveIndex> places_of(const metadata::SetRecord& set, std::uint8_t shard) {

@@ -5,7 +5,7 @@
 namespace firn::simulation {
 namespace {
 
-constexpr std::size_t kToldMax = 5;
+constexpr std::size_t kFindingsMax = 5;
 
 bool holds(const metadata::Conditions& conditions, const std::string& etag) {
   const auto matches = [&](const std::string& wanted) { return !etag.empty() && (wanted == "*" || wanted == etag); };
@@ -107,12 +107,12 @@ std::vector<std::string> History::contradictions() const {
   std::vector<std::string> found;
   for (const Operation& operation : operations_) {
     std::string why = judge(operation);
-    if (!why.empty() && found.size() < kToldMax) found.push_back(named(operation) + " " + why);
+    if (!why.empty() && found.size() < kFindingsMax) found.push_back(named(operation) + " " + why);
   }
   for (const auto& [key, changes] : changes_) {
     for (const Change& change : changes) {
       std::string why = explain(key, change);
-      if (!why.empty() && found.size() < kToldMax) found.push_back(std::move(why));
+      if (!why.empty() && found.size() < kFindingsMax) found.push_back(std::move(why));
     }
   }
   return found;

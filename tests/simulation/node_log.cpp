@@ -3,6 +3,7 @@
 #include <boost/asio/co_spawn.hpp>
 
 #include "server/replica.h"
+#include "virtual_time.h"
 
 namespace firn::simulation {
 
@@ -14,10 +15,6 @@ namespace {
 constexpr auto kPatience = 10s;       // RaftLog::Options::patience
 constexpr auto kUnseenMax = 1'200ms;  // Two elections.
 constexpr auto kFencePause = 600ms;
-
-void rethrow(std::exception_ptr thrown) {
-  if (thrown) std::rethrow_exception(thrown);
-}
 
 }  // namespace
 

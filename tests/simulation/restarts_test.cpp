@@ -14,6 +14,7 @@
 
 namespace firn::simulation {
 namespace {
+namespace restarts_test {
 
 using metadata::Machine;
 using server::MapChange;
@@ -358,5 +359,6 @@ TEST(Restarts, ThatFindEverythingHalfDoneLeaveAllWholeAndTheSetsFew) {
   }
 }
 
+}  // namespace restarts_test
 }  // namespace
 }  // namespace firn::simulation

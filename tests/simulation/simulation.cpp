@@ -8,6 +8,7 @@
 #include "operator.h"
 #include "query/check.h"
 #include "query/query.h"
+#include "virtual_time.h"
 
 namespace firn::simulation {
 namespace {
@@ -17,10 +18,6 @@ using namespace std::chrono_literals;
 constexpr auto kCheckPause = 700ms;
 /// In simulated time. Background work sleeps for a minute at most.
 constexpr auto kHealMax = 30min;
-
-void rethrow(std::exception_ptr thrown) {
-  if (thrown) std::rethrow_exception(thrown);
-}
 
 boost::asio::awaitable<void> counted(boost::asio::awaitable<void> work, std::size_t& left) {
   co_await std::move(work);

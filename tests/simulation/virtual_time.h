@@ -2,6 +2,7 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <chrono>
+#include <exception>
 
 namespace firn::simulation {
 
@@ -26,5 +27,10 @@ class VirtualTime {
 };
 
 boost::asio::awaitable<void> sleep(std::chrono::nanoseconds duration);
+
+/// The completion handler of a spawned coroutine that must not throw.
+inline void rethrow(std::exception_ptr thrown) {
+  if (thrown) std::rethrow_exception(thrown);
+}
 
 }  // namespace firn::simulation

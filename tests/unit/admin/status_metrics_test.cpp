@@ -5,6 +5,7 @@
 
 namespace firn::server {
 namespace {
+namespace status_metrics_test {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -73,5 +74,6 @@ TEST_F(StatusMetricsTest, TellsOfNodesInAClusterAlone) {
   EXPECT_THAT(registry_.text(), HasSubstr("firn_clock_difference_seconds 3600\n"));
 }
 
+}  // namespace status_metrics_test
 }  // namespace
 }  // namespace firn::server

@@ -13,6 +13,7 @@
 
 namespace firn::server {
 namespace {
+namespace leaving_test {
 
 /// Records maps, each some turns of the loop after it was asked to.
 class SlowMetadata final : public test::FakeMetadata {
@@ -123,5 +124,6 @@ TEST(RetiredDrives, LeaveTheirNodeOneThatKeepsItsMetadata) {
   EXPECT_EQ(check_metadata_stays({node}, {DriveIndex{2}, DriveIndex{3}}).code(), Errc::invalid_request);
 }
 
+}  // namespace leaving_test
 }  // namespace
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 
 namespace firn::server {
 namespace {
+namespace liveness_test {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
@@ -446,5 +447,6 @@ TEST(Liveness, HeedsTheHistoryOfANodeThatDoesNotServeUntilItIsGone) {
   EXPECT_EQ(liveness.reads_since(kFirst, much_later), 70U);
 }
 
+}  // namespace liveness_test
 }  // namespace
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 
 namespace firn::server {
 namespace {
+namespace voters_test {
 
 using Members = std::vector<metadata::Node::Member>;
 
@@ -63,5 +64,6 @@ TEST(Voters, AreNotTakenFromWhoIsSilentNorTakeTheLeadersPlace) {
   EXPECT_FALSE(nodes.next(2)) << "another of b would leave a with as many as b has then";
 }
 
+}  // namespace voters_test
 }  // namespace
 }  // namespace firn::server

@@ -4,6 +4,7 @@
 
 namespace firn::server {
 namespace {
+namespace watched_volumes_test {
 
 /// Writes nothing, and takes another map whenever it is told to.
 class NoVolumes final : public volume::Client {
@@ -80,5 +81,6 @@ TEST(WatchedVolumes, MayEndBeforeTheirWriters) {
   EXPECT_TRUE(writer->get() != nullptr);
 }
 
+}  // namespace watched_volumes_test
 }  // namespace
 }  // namespace firn::server

@@ -10,6 +10,7 @@
 
 namespace firn {
 namespace {
+namespace crc_test {
 
 std::string random_text(std::size_t count) {
   std::mt19937_64 random(42);
@@ -115,5 +116,6 @@ TEST(CrcCombine, JoinsPartsInWhateverGroupingTheyCome) {
             crc64nvme_combine(1, crc64nvme_combine(2, 3, c_bytes), b_bytes + c_bytes));
 }
 
+}  // namespace crc_test
 }  // namespace
 }  // namespace firn

@@ -4,6 +4,7 @@
 
 namespace firn::iceberg {
 namespace {
+namespace view_metadata_test {
 
 using testing::ElementsAre;
 
@@ -65,5 +66,6 @@ TEST(ViewUpdates, RejectWhatDoesNotApplyToViews) {
   EXPECT_THAT(outcome(view().check(list_of(R"({"type":"assert-view-uuid","uuid":"x"})"))), conflict_with("UUID"));
 }
 
+}  // namespace view_metadata_test
 }  // namespace
 }  // namespace firn::iceberg

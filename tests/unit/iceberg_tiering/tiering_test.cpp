@@ -13,6 +13,7 @@
 
 namespace firn::iceberg::tiering {
 namespace {
+namespace tiering_test {
 
 using testing::ElementsAre;
 using testing::Pair;
@@ -109,5 +110,6 @@ TEST(SnapshotAges, RememberWhenABranchWasDeleted) {
   }
 }
 
+}  // namespace tiering_test
 }  // namespace
 }  // namespace firn::iceberg::tiering

@@ -6,6 +6,7 @@
 /// What apply decides about buckets whose names are group 0's and whose rest is another group's: decision 0015.
 namespace firn::metadata {
 namespace {
+namespace assigned_buckets_test {
 
 constexpr GroupId kOther{3};
 
@@ -100,5 +101,6 @@ TEST(GroupMap, CountsOnceAllGroupsHaveIt) {
   EXPECT_EQ(counted, (std::vector<std::uint64_t>{1, 2}));
 }
 
+}  // namespace assigned_buckets_test
 }  // namespace
 }  // namespace firn::metadata

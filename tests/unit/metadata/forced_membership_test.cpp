@@ -6,6 +6,7 @@
 /// One of three voters is left, and it had been cut off: the others went on, and were lost.
 namespace firn::metadata {
 namespace {
+namespace forced_membership_test {
 
 constexpr std::uint32_t kSurvivor = 3;
 
@@ -191,5 +192,6 @@ TEST_F(ForcedMembership, LetsOthersInWhoLearnOfTheLeap) {
   EXPECT_TRUE(cluster_.run(cluster_.client(2).find_object(kept_bucket_, "kept", false)));
 }
 
+}  // namespace forced_membership_test
 }  // namespace
 }  // namespace firn::metadata

@@ -5,6 +5,7 @@
 
 namespace firn::server {
 namespace {
+namespace drive_plan_test {
 
 using ::testing::HasSubstr;
 using Action = DrivePlan::Action;
@@ -196,5 +197,6 @@ TEST(DrivePlan, LeavesAnUnmountedDirectoryAlone) {
   EXPECT_EQ(plan->places[2].action, Action::without);
 }
 
+}  // namespace drive_plan_test
 }  // namespace
 }  // namespace firn::server

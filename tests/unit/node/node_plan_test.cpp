@@ -7,6 +7,7 @@
 
 namespace firn::server {
 namespace {
+namespace node_plan_test {
 
 using ::testing::HasSubstr;
 using Action = DrivePlan::Action;
@@ -170,5 +171,6 @@ TEST(NodesMetadata, LiesOnTheDrivesOfItsStartAlone) {
   EXPECT_EQ(options.drives[1].index, DriveIndex{10});
 }
 
+}  // namespace node_plan_test
 }  // namespace
 }  // namespace firn::server

@@ -9,6 +9,7 @@
 
 namespace firn::server {
 namespace {
+namespace replace_drive_test {
 
 constexpr SetId kSet{1};
 constexpr DriveIndex kDrive{5};
@@ -99,5 +100,6 @@ TEST_F(AFailedDrive, IsNeededForAShardThatIsStillMovingAway) {
   EXPECT_TRUE(drive_is_needed({DriveIndex{3}, DriveIndex{4}}));
 }
 
+}  // namespace replace_drive_test
 }  // namespace
 }  // namespace firn::server

@@ -12,6 +12,7 @@
 
 namespace firn::server {
 namespace {
+namespace balance_test {
 
 constexpr erasure::Shape kShape{4, 2};
 using Drives = std::vector<PlacementDrive>;
@@ -234,5 +235,6 @@ TEST(Balance, EveryClusterEndsSpreadOverItsZonesAndEven) {
   }
 }
 
+}  // namespace balance_test
 }  // namespace
 }  // namespace firn::server

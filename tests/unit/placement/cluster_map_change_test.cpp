@@ -8,6 +8,7 @@
 
 namespace firn::server {
 namespace {
+namespace cluster_map_change_test {
 
 constexpr erasure::Shape kShape{4, 2};
 
@@ -411,5 +412,6 @@ TEST(ClusterMapChange, ClosesNoSetWhereNothingElseCanBeWritten) {
   EXPECT_TRUE(takes_extents(with_closing(fresh(3, 2), 1, true), 1));
 }
 
+}  // namespace cluster_map_change_test
 }  // namespace
 }  // namespace firn::server

@@ -7,6 +7,7 @@
 
 namespace firn::server {
 namespace {
+namespace map_change_test {
 
 using ::testing::ElementsAre;
 
@@ -158,5 +159,6 @@ TEST(MapChange, NeverUsesASetIdAgain) {
   EXPECT_EQ(map.sets.back().id.value, kSetsOfSix + 2);
 }
 
+}  // namespace map_change_test
 }  // namespace
 }  // namespace firn::server

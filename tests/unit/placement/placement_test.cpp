@@ -9,6 +9,7 @@
 
 namespace firn::server {
 namespace {
+namespace placement_test {
 
 constexpr erasure::Shape kShape{4, 2};
 using Sets = std::vector<std::vector<DriveIndex>>;
@@ -159,5 +160,6 @@ TEST(Placement, NeedsThreeDomainsForTwoOfSix) {
   EXPECT_TRUE(domains_suffice(2, erasure::Shape{1, 1}));
 }
 
+}  // namespace placement_test
 }  // namespace
 }  // namespace firn::server

@@ -16,6 +16,7 @@
 
 namespace firn::metadata {
 namespace {
+namespace sites_test {
 
 using Kind = Relation::Kind;
 using testing::ElementsAre;
@@ -301,5 +302,6 @@ TEST_F(Writer, AResyncCannotUndoChangesUnlessItNamesAFork) {
   EXPECT_THAT(keys(), ElementsAre("a"));
 }
 
+}  // namespace sites_test
 }  // namespace
 }  // namespace firn::metadata

@@ -7,6 +7,7 @@
 
 namespace firn::server {
 namespace {
+namespace banner_test {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -46,5 +47,6 @@ TEST(Endpoint, IsOneThatAClientOnThisMachineCanUse) {
   EXPECT_EQ(endpoint(config, 9443), "https://[::1]:9443");
 }
 
+}  // namespace banner_test
 }  // namespace
 }  // namespace firn::server

@@ -9,6 +9,7 @@
 
 namespace firn::metadata {
 namespace {
+namespace versions_model_test {
 
 using namespace std::string_literals;
 using State = Versioning::State;
@@ -306,5 +307,6 @@ TEST_P(VersionsModel, AgreesWithTheReferenceAfterEachCommand) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, VersionsModel, testing::Range(0U, 20U));
 
+}  // namespace versions_model_test
 }  // namespace
 }  // namespace firn::metadata

@@ -9,6 +9,7 @@
 
 namespace firn::metadata {
 namespace {
+namespace versions_test {
 
 using State = Versioning::State;
 constexpr UnixMs kDayMs = 86'400'000;
@@ -325,5 +326,6 @@ TEST_F(Versions, AreNotReadByAListingOfObjects) {
   EXPECT_LT(reader.rows, 200U) << "a listing of versions seeks over common prefixes";
 }
 
+}  // namespace versions_test
 }  // namespace
 }  // namespace firn::metadata

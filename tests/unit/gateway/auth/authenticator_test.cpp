@@ -11,6 +11,7 @@
 
 namespace firn::gateway {
 namespace {
+namespace authenticator_test {
 
 using namespace test;
 
@@ -373,5 +374,6 @@ TEST_F(Presigned, NeverCarryAStreamingPayload) {
   }
 }
 
+}  // namespace authenticator_test
 }  // namespace
 }  // namespace firn::gateway

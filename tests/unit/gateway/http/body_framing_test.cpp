@@ -9,6 +9,7 @@
 
 namespace firn::gateway {
 namespace {
+namespace body_framing_test {
 
 /// The payload, or nothing when the framing was refused or did not end. What follows the end is left in `rest`.
 std::optional<std::string> decode(std::string_view body, std::size_t piece_bytes, std::string* rest = nullptr) {
@@ -75,5 +76,6 @@ TEST(LengthFraming, CountsDown) {
   EXPECT_TRUE(BodyFraming().done());
 }
 
+}  // namespace body_framing_test
 }  // namespace
 }  // namespace firn::gateway

@@ -9,6 +9,7 @@
 
 namespace firn::gateway {
 namespace {
+namespace service_endpoints_test {
 
 using namespace test;
 
@@ -147,5 +148,6 @@ TEST(MetricsEndpoint, IsClosedWithoutATokenAndOpenWhenPublic) {
   EXPECT_NE(answer->body.find("# TYPE firn_http_connections gauge"), std::string::npos);
 }
 
+}  // namespace service_endpoints_test
 }  // namespace
 }  // namespace firn::gateway

@@ -9,6 +9,7 @@
 
 namespace firn::gateway {
 namespace {
+namespace target_test {
 
 using Name = std::pair<std::string, std::string>;
 
@@ -98,5 +99,6 @@ TEST(QueryString, RefusesWhatIsNoTextAndTooMany) {
   EXPECT_EQ(parse_query(many).code(), Errc::invalid_uri);
 }
 
+}  // namespace target_test
 }  // namespace
 }  // namespace firn::gateway

@@ -140,7 +140,7 @@ constexpr Operation kEcho{"Echo", Verb::put, Scope::service, "", "", "s3:PutObje
 constexpr Operation kIgnore{"Ignore", Verb::put, Scope::service, "ignore", "", "s3:PutObject", Body::none, stream};
 constexpr Operation kOpen{"Open", Verb::options, Scope::service, "", "", "s3:None", Body::none, stream, nullptr, true};
 
-const Operation& route(Verb method, Scope, const Query& query, const Fields&) {
+const Operation& test_route(Verb method, Scope, const Query& query, const Fields&) {
   if (method == Verb::options) return kOpen;
   for (const auto& parameter : query.parameters()) {
     if (parameter.name == "ignore") return kIgnore;
@@ -148,7 +148,7 @@ const Operation& route(Verb method, Scope, const Query& query, const Fields&) {
   return method == Verb::put ? kEcho : kStream;
 }
 
-Reply error_reply(const Error& failure, const Request& request) {
+Reply test_error_reply(const Error& failure, const Request& request) {
   Reply reply;
   switch (failure.code) {
     case Errc::internal:
@@ -181,7 +181,7 @@ Reply error_reply(const Error& failure, const Request& request) {
 
 TestServer::TestServer(Server::Options options, TlsContext* tls, AccessLog* access_log)
     : context_{.options = std::move(options),
-               .protocol = {route, error_reply},
+               .protocol = {test_route, test_error_reply},
                .root = credentials_,
                .clock = clock_,
                .health = health_,

@@ -5,6 +5,7 @@
 
 namespace firn::metadata {
 namespace {
+namespace peer_transport_test {
 
 constexpr NodeId kOne{1};
 constexpr NodeId kTwo{2};
@@ -214,5 +215,6 @@ TEST(Messages, DoNotComeAfterDetach) {
   }));
 }
 
+}  // namespace peer_transport_test
 }  // namespace
 }  // namespace firn::metadata

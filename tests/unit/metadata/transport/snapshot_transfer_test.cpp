@@ -9,6 +9,7 @@
 
 namespace firn::metadata {
 namespace {
+namespace snapshot_transfer_test {
 
 constexpr NodeId kTwo{2};
 
@@ -133,5 +134,6 @@ TEST_F(SnapshotTransfer, OfASilentPeerIsGivenUp) {
   go_on_.set_value();
 }
 
+}  // namespace snapshot_transfer_test
 }  // namespace
 }  // namespace firn::metadata

@@ -8,6 +8,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace degraded_read_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -244,5 +245,6 @@ TEST(DegradedRead, SharesReadsBetweenTheChunksOfAStripe) {
   EXPECT_EQ(read, kMiB) << "three data chunks and one of parity give the fourth";
 }
 
+}  // namespace degraded_read_test
 }  // namespace
 }  // namespace firn::volume::testing

@@ -7,6 +7,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace extent_read_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -237,5 +238,6 @@ TEST(ExtentRead, WorksOnEveryIoThread) {
   for (auto& answer : answers) EXPECT_EQ(*answer.get(), bytes);
 }
 
+}  // namespace extent_read_test
 }  // namespace
 }  // namespace firn::volume::testing

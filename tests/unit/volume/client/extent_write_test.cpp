@@ -8,6 +8,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace extent_write_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -256,5 +257,6 @@ TEST(ClientMap, IgnoresAnOlderMap) {
   EXPECT_EQ(cluster.client().map()->version, 5U);
 }
 
+}  // namespace extent_write_test
 }  // namespace
 }  // namespace firn::volume::testing

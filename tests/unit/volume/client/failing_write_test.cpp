@@ -8,6 +8,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace failing_write_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -404,5 +405,6 @@ TEST(MapChangeMidWrite, DoesNotCountShardsOnDrivesFencedMeanwhile) {
       << "six shards were written, but only four lie on drives that are in";
 }
 
+}  // namespace failing_write_test
 }  // namespace
 }  // namespace firn::volume::testing

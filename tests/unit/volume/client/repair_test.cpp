@@ -7,6 +7,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace repair_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -202,5 +203,6 @@ TEST(Verify, FindsAFlippedBitInEveryShard) {
   }
 }
 
+}  // namespace repair_test
 }  // namespace
 }  // namespace firn::volume::testing

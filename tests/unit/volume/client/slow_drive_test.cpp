@@ -8,6 +8,7 @@
 
 namespace firn::volume::testing {
 namespace {
+namespace slow_drive_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
@@ -138,5 +139,6 @@ TEST(SlowDrive, OneOfTheOthersMayHangToo) {
   EXPECT_EQ(*cluster.get(*written), bytes);
 }
 
+}  // namespace slow_drive_test
 }  // namespace
 }  // namespace firn::volume::testing

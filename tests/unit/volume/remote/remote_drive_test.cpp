@@ -7,6 +7,7 @@
 
 namespace firn::volume {
 namespace {
+namespace remote_drive_test {
 
 constexpr std::uint32_t kSmall = 8 << 10;
 
@@ -153,5 +154,6 @@ TEST(RemoteDrive, TrustsNoCertificateOfAnotherAuthority) {
   EXPECT_EQ(rig.openings(), 0U);
 }
 
+}  // namespace remote_drive_test
 }  // namespace
 }  // namespace firn::volume

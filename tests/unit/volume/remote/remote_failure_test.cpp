@@ -15,6 +15,7 @@
 
 namespace firn::volume {
 namespace {
+namespace remote_failure_test {
 
 constexpr std::uint32_t kSmall = 8 << 10;
 
@@ -414,5 +415,6 @@ TEST(ShardServer, AnswersWhatIsUnderWayBeforeItStops) {
   EXPECT_TRUE(stopped.get());
 }
 
+}  // namespace remote_failure_test
 }  // namespace
 }  // namespace firn::volume

@@ -12,6 +12,7 @@
 
 namespace firn::volume {
 namespace {
+namespace drive_fault_test {
 
 constexpr std::uint32_t kSmall = 8 << 10;
 using Fault = SimDisk::Fault;
@@ -457,5 +458,6 @@ TEST(DriveFault, HasAnIndexRebuiltInWhichOneBlockIsDamaged) {
   }
 }
 
+}  // namespace drive_fault_test
 }  // namespace
 }  // namespace firn::volume

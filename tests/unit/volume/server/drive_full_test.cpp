@@ -12,6 +12,7 @@
 
 namespace firn::volume {
 namespace {
+namespace drive_full_test {
 
 constexpr std::uint32_t kSmall = 8 << 10;
 using Fault = SimDisk::Fault;
@@ -29,7 +30,7 @@ bool make_space(DriveRig& rig) {
   return rig.eventually([&rig] { return bool(rig.run(rig.drive().remove({}))); });
 }
 
-TEST(FullDrive, RefusesChangesAndServesAgainByItself) {
+TEST(FullLocalDrive, RefusesChangesAndServesAgainByItself) {
   DriveRig rig(test_seed());
   ASSERT_TRUE(rig.open());
   ASSERT_TRUE(rig.append_and_sync(key_of(1), kSmall));
@@ -50,7 +51,7 @@ TEST(FullDrive, RefusesChangesAndServesAgainByItself) {
   for (const std::uint64_t i : {2, 3}) EXPECT_TRUE(rig.check(key_of(i), kSmall)) << i;
 }
 
-TEST(FullDrive, IsScannedAfterAStopThatFoundNoSpace) {
+TEST(FullLocalDrive, IsScannedAfterAStopThatFoundNoSpace) {
   DriveRig rig(test_seed());
   ASSERT_TRUE(rig.open());
   ASSERT_TRUE(rig.append_and_sync(key_of(1), kSmall));
@@ -63,7 +64,7 @@ TEST(FullDrive, IsScannedAfterAStopThatFoundNoSpace) {
   for (const std::uint64_t i : {1, 2}) EXPECT_TRUE(rig.check(key_of(i), kSmall)) << i;
 }
 
-TEST(FullDrive, CountsARemovalOnceThatFoundNoSpaceAtFirst) {
+TEST(FullLocalDrive, CountsARemovalOnceThatFoundNoSpaceAtFirst) {
   DriveRig rig(test_seed());
   rig.options().rewrite_bytes_per_second = 0;
   ASSERT_TRUE(rig.open());
@@ -79,7 +80,7 @@ TEST(FullDrive, CountsARemovalOnceThatFoundNoSpaceAtFirst) {
   for (const std::uint64_t i : {0, 5, 6}) EXPECT_TRUE(rig.check(key_of(i), kLarge)) << i;
 }
 
-TEST(FullDrive, KeepsAnEpochWhenThereIsSpace) {
+TEST(FullLocalDrive, KeepsAnEpochWhenThereIsSpace) {
   DriveRig rig(test_seed());
   ASSERT_TRUE(rig.open());
   rig.disk().inject({.operation = Operation::replace_small,
@@ -155,7 +156,7 @@ struct Life {
   }
 };
 
-TEST(FullDrive, LosesNothingWhereSpaceComesAndGoes) {
+TEST(FullLocalDrive, LosesNothingWhereSpaceComesAndGoes) {
   const std::uint64_t seed = test_seed();
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   std::mt19937_64 random(seed);
@@ -186,5 +187,6 @@ TEST(FullDrive, LosesNothingWhereSpaceComesAndGoes) {
   }
 }
 
+}  // namespace drive_full_test
 }  // namespace
 }  // namespace firn::volume

@@ -7,6 +7,7 @@
 
 namespace firn::volume {
 namespace {
+namespace drive_growth_test {
 
 constexpr std::uint64_t kMiB = 1 << 20;
 constexpr std::uint64_t kGiB = 1 << 30;
@@ -101,5 +102,6 @@ TEST(FreeSpaceNeeded, IsEnoughOnAVolumeOfThatSize) {
   }
 }
 
+}  // namespace drive_growth_test
 }  // namespace
 }  // namespace firn::volume

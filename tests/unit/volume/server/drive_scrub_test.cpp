@@ -10,6 +10,7 @@
 
 namespace firn::volume {
 namespace {
+namespace drive_scrub_test {
 
 using namespace std::chrono_literals;
 
@@ -130,5 +131,6 @@ TEST(DriveScrubSchedule, BeginsARoundWhereItsFileIsDamaged) {
   ASSERT_TRUE(rig.stop());
 }
 
+}  // namespace drive_scrub_test
 }  // namespace
 }  // namespace firn::volume

@@ -4,6 +4,7 @@
 
 namespace firn::volume {
 namespace {
+namespace drive_test {
 
 constexpr std::uint32_t kSmall = 8 << 10;
 
@@ -93,5 +94,6 @@ TEST(DriveIndex, IsRebuiltFromTheSegmentsWhenItIsLost) {
   for (std::uint64_t i = 0; i < 200; ++i) EXPECT_TRUE(rig.check(key_of(i), 64 << 10)) << i;
 }
 
+}  // namespace drive_test
 }  // namespace
 }  // namespace firn::volume

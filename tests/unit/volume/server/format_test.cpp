@@ -13,6 +13,7 @@
 
 namespace firn::volume {
 namespace {
+namespace format_test {
 
 constexpr std::uint64_t kSegmentBytes = 4ULL << 20;
 
@@ -314,5 +315,6 @@ TEST(SegmentFileName, IsReadBackAndNothingElseIs) {
   }
 }
 
+}  // namespace format_test
 }  // namespace
 }  // namespace firn::volume

@@ -4,6 +4,7 @@
 
 namespace firn::volume {
 namespace {
+namespace open_segment_test {
 
 constexpr std::uint64_t kSegmentBytes = 16ULL << 20;
 constexpr std::uint64_t kRecord = 3 * kPageBytes;
@@ -83,5 +84,6 @@ TEST(OpenSegment, KnowsNoSummaryOfWhatItWasNotThereFor) {
   EXPECT_FALSE(segment.summary());
 }
 
+}  // namespace open_segment_test
 }  // namespace
 }  // namespace firn::volume
