@@ -4,6 +4,7 @@ project(firn VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 
 option(FIRN_PCH "Use precompiled headers (off where clang-tidy reads the compile commands)" ON)
+option(FIRN_UNITY "Compile the sources of a target in batches, which halves a build" ON)
 option(FIRN_TESTS "Build the unit tests (on in the presets)" OFF)
 option(FIRN_FUZZ "Build the fuzz targets; needs clang" OFF)
 set(FIRN_SANITIZER "" CACHE STRING "Sanitizers for the whole tree: empty, address or thread")
@@ -19,6 +20,7 @@ if(NOT FIRN_FUZZ)
   include(Arrow)
 endif()
 include(Layers)
+include(Tests)
 
 if(FIRN_TESTS)
   enable_testing()

@@ -1,3 +1,11 @@
+# The data path shares these: PCH_FROM core.
+firn_shared_headers(core
+  HEADERS
+    <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
+    <string_view> <thread> <unordered_map> <utility> <variant> <vector>
+    <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
+    <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
+
 firn_library(base
   SOURCES
     src/aead.cpp
@@ -57,11 +65,9 @@ firn_library(base
     include/firn/base/wait_on.h
   LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core
   PUBLIC_LINKS fmt::fmt
-  PCH
-    <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <optional> <span> <string> <string_view>
-    <unordered_map> <utility> <variant> <vector>
-    <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
-    <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
+  PCH_FROM core)
+# The table worker links only the objects that it uses. A batch would bring OpenSSL with them (cmake/Arrow.cmake).
+set_target_properties(firn_base PROPERTIES UNITY_BUILD OFF)
 
 add_subdirectory(hash)
 add_subdirectory(tls)
@@ -73,4 +79,4 @@ firn_shared_headers(services
     <string> <unordered_map> <variant> <vector> <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp>
     <boost/asio/io_context.hpp> <boost/asio/post.hpp> <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp>
     <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <boost/json/value.hpp> <fmt/format.h>
-  LINKS Boost::json)
+  LINKS firn::base Boost::json)

@@ -90,4 +90,5 @@ add_library(xxHash::headers INTERFACE IMPORTED GLOBAL)
 
 # Asio and Beast, compiled once. Every target of ours links it (cmake/Layers.cmake).
 add_library(firn_boost_asio STATIC ${CMAKE_SOURCE_DIR}/cmake/boost_asio.cpp ${CMAKE_SOURCE_DIR}/cmake/boost_asio_ssl.cpp)
+set_target_properties(firn_boost_asio PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(firn_boost_asio PUBLIC Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

@@ -87,7 +87,6 @@ set(ALLOW_cli                config gateway node)   # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.
 add_custom_target(firn_layers)
-add_custom_target(firn_fuzzers)
 
 # A module library, firn_<name>, alias firn::<name>.
 #
@@ -100,7 +99,7 @@ add_custom_target(firn_fuzzers)
 #     INCLUDE_DIR client/include                       root of the public headers, default `include`
 #     PRIVATE_DIRS client                              further roots of private headers; the folder itself is always one
 #     PCH <boost/asio.hpp> <string>                    precompile these
-#     PCH_FROM base)                                   or share what another module precompiles
+#     PCH_FROM core)                                   or share what another module precompiles
 function(firn_library name)
   cmake_parse_arguments(A "" "INCLUDE_DIR;PCH_FROM" "SOURCES;HEADERS;DEPS;LINKS;PUBLIC_LINKS;PRIVATE_DIRS;PCH" ${ARGN})
   firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
@@ -151,45 +150,13 @@ function(firn_check_layer name)
 endfunction()
 
 # A binary of tools/: build/<preset>/bin/<name>. Tools may link every module, the servers among them.
-#   firn_tool(firnd SOURCES … DEPS volume metadata gateway LINKS CLI11::CLI11 PCH_FROM base)
+#   firn_tool(firnd SOURCES … DEPS volume metadata gateway LINKS CLI11::CLI11 PCH_FROM services)
 function(firn_tool name)
   cmake_parse_arguments(A "" "PCH_FROM" "SOURCES;DEPS;LINKS;PCH" ${ARGN})
   firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
   add_executable(${name} ${A_SOURCES})
   firn_link_program(${name} "${A_DEPS}" "${A_LINKS}")
   firn_precompile(${name} "${A_PCH}" "${A_PCH_FROM}")
-endfunction()
-
-# A gtest binary, one ctest entry (listing cases at build time would run every binary once more).
-#   firn_test(volume_shard_test SOURCES shard_test.cpp DEPS volume PRIVATE_OF volume LINKS xxHash::xxhash)
-# PRIVATE_OF lets a unit test see a module's private headers, and links the module. LABELS replaces `unit`.
-function(firn_test name)
-  cmake_parse_arguments(A "" "PCH_FROM;TIMEOUT" "SOURCES;DEPS;LINKS;PRIVATE_OF;LABELS;SUPPORT" ${ARGN})
-  firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
-  if(NOT FIRN_TESTS)
-    return()
-  endif()
-  if(NOT A_LABELS)
-    set(A_LABELS unit)
-  endif()
-  if(NOT A_TIMEOUT)
-    set(A_TIMEOUT 300)  # Seconds. A unit test takes milliseconds; this only ends one that hangs.
-  endif()
-  if(FIRN_SANITIZER)
-    math(EXPR A_TIMEOUT "${A_TIMEOUT} * 4")
-  endif()
-  add_executable(${name} ${A_SOURCES})
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  firn_link_program(${name} "${A_DEPS};${A_PRIVATE_OF}" "${A_SUPPORT};${A_LINKS};GTest::gmock;GTest::gtest_main")
-  firn_show_private_headers(${name} "${A_PRIVATE_OF}")
-  if(NOT A_PCH_FROM)
-    set(A_PCH_FROM tests)
-  endif()
-  firn_precompile(${name} "" "${A_PCH_FROM}")
-  add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
-  # ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
-  set_tests_properties(${name} PROPERTIES LABELS "${A_LABELS}" TIMEOUT ${A_TIMEOUT} COST ${A_TIMEOUT})
-  target_compile_definitions(${name} PRIVATE FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 endfunction()
 
 # Precompiles headers that several targets share by PCH_FROM <name>. They must all have the compile definitions of LINKS.
@@ -202,46 +169,8 @@ function(firn_shared_headers name)
   endif()
   file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}_headers.cpp CONTENT "")
   add_library(firn_${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}_headers.cpp)
-  target_link_libraries(firn_${name} PRIVATE firn::base ${A_LINKS} firn_boost_asio firn_warnings)
+  target_link_libraries(firn_${name} PRIVATE ${A_LINKS} firn_boost_asio firn_warnings)
   firn_precompile(firn_${name} "${A_HEADERS}" "")
-endfunction()
-
-# What several test binaries share (a simulated disk, a cluster in one process): name it in firn_test's SUPPORT.
-#   firn_test_support(sim_disk SOURCES sim_disk.cpp sim_disk.h DEPS volume PRIVATE_OF volume)
-# SUPPORT names others that it builds on.
-function(firn_test_support name)
-  cmake_parse_arguments(A "" "PCH_FROM" "SOURCES;DEPS;LINKS;PRIVATE_OF;SUPPORT" ${ARGN})
-  firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
-  if(NOT FIRN_TESTS)
-    return()
-  endif()
-  add_library(${name} STATIC ${A_SOURCES})
-  target_include_directories(${name} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-  set(modules ${A_DEPS} ${A_PRIVATE_OF})
-  list(REMOVE_DUPLICATES modules)
-  list(TRANSFORM modules PREPEND firn::)
-  target_link_libraries(${name} PUBLIC ${modules} ${A_SUPPORT} PRIVATE ${A_LINKS} GTest::gtest firn_boost_asio firn_warnings)
-  firn_show_private_headers(${name} "${A_PRIVATE_OF}")
-  if(NOT A_PCH_FROM)
-    set(A_PCH_FROM tests)
-  endif()
-  firn_precompile(${name} "" "${A_PCH_FROM}")
-endfunction()
-
-# A libFuzzer target, built by `./dev fuzz` alone.
-#   firn_fuzzer(fuzz_http_target SOURCES http_target.cpp PRIVATE_OF gateway)
-function(firn_fuzzer name)
-  cmake_parse_arguments(A "" "" "SOURCES;DEPS;LINKS;PRIVATE_OF" ${ARGN})
-  firn_check_arguments(${name} "${A_UNPARSED_ARGUMENTS}")
-  if(NOT FIRN_FUZZ)
-    return()
-  endif()
-  add_executable(${name} ${A_SOURCES})
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
-  firn_link_program(${name} "${A_DEPS};${A_PRIVATE_OF}" "${A_LINKS}")
-  firn_show_private_headers(${name} "${A_PRIVATE_OF}")
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  add_dependencies(firn_fuzzers ${name})
 endfunction()
 
 # --- shared by the functions above ---

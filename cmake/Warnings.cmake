@@ -24,5 +24,6 @@ target_compile_options(firn_warnings INTERFACE
     -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread  # g++ 12 at -O2: wrong about inlined std containers.
     -Wno-dangling-pointer       # g++ 12 reports coroutine promises.
     -Wno-mismatched-new-delete  # g++ 12 reports coroutine frames: Asio's operator new and delete are both inlined.
+    $<$<BOOL:${FIRN_UNITY}>:-Wno-subobject-linkage>  # A batch includes its sources, so g++ takes them for headers.
     -Wno-tsan>
   $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)

@@ -8,7 +8,9 @@ add_custom_command(
   DEPFILE ${bundle_dir}/inputs.d
   COMMENT "Bundling the web console"
   VERBATIM)
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp PROPERTIES
+  SKIP_PRECOMPILE_HEADERS ON
+  SKIP_UNITY_BUILD_INCLUSION ON)
 
 firn_library(console
   SOURCES

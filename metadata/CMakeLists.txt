@@ -284,11 +284,7 @@ firn_library(metadata
   DEPS base hash metadata_client
   LINKS metadata_proto raft::raft RocksDB::rocksdb
   PRIVATE_DIRS features
-  PCH
-    <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
-    <string_view> <thread> <unordered_map> <utility> <variant> <vector>
-    <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
-    <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
+  PCH_FROM core)
 
 add_subdirectory(features/changes)
 add_subdirectory(features/import)

@@ -9,22 +9,18 @@ if(FIRN_TESTS)
       <gmock/gmock.h> <gtest/gtest.h> <algorithm> <array> <chrono> <filesystem> <fstream> <functional> <map> <memory>
       <optional> <string> <thread> <vector> <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>
       <boost/asio/steady_timer.hpp> <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <firn/base/wait_on.h>
-    LINKS GTest::gmock)
-  foreach(module base hash erasure config volume metadata gateway jobs placement maintenance cluster node admin tools
-                 policy identity cipher)
-    add_subdirectory(unit/${module})
-  endforeach()
-  add_subdirectory(unit/outbound)
-  add_subdirectory(unit/iceberg_format)
-  add_subdirectory(unit/iceberg_model)
-  add_subdirectory(unit/iceberg_catalog)
-  add_subdirectory(unit/iceberg_pins)
-  add_subdirectory(unit/iceberg_stitch)
-  add_subdirectory(unit/iceberg_worker)
-  foreach(module versions changelog lifecycle tier_store tier_mover events iceberg_tiering sites replay)
-    add_subdirectory(unit/${module})
-  endforeach()
-  add_subdirectory(simulation)  # After unit: it uses their ordered map.
+    LINKS firn::base GTest::gmock)
+  firn_test_support(test_main SOURCES unit/main.cpp DEPS base LINKS GTest::gmock)
+
+  firn_test_binary(base_tests unit/base unit/hash unit/config unit/outbound unit/erasure)
+  firn_test_binary(volume_tests unit/volume)
+  firn_test_binary(metadata_tests unit/metadata unit/versions unit/replay unit/sites unit/tier_mover)
+  firn_test_binary(gateway_tests unit/gateway unit/cipher)
+  firn_test_binary(cluster_tests unit/jobs unit/placement unit/maintenance unit/cluster unit/node unit/admin unit/tools)
+  firn_test_binary(feature_tests unit/policy unit/identity unit/changelog unit/lifecycle unit/tier_store unit/events)
+  firn_test_binary(iceberg_tests unit/iceberg_format unit/iceberg_model unit/iceberg_catalog unit/iceberg_pins
+                                 unit/iceberg_stitch unit/iceberg_worker unit/iceberg_tiering)
+  add_subdirectory(simulation)
 endif()
 if(FIRN_FUZZ)
   add_subdirectory(fuzz)

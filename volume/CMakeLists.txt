@@ -44,11 +44,7 @@ firn_library(volume_client
     include/firn/volume/record.h
     include/firn/volume/stripe.h
   DEPS base hash erasure
-  PCH
-    <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
-    <unordered_map> <utility> <variant> <vector>
-    <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
-    <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
+  PCH_FROM core)
 
 firn_library(volume_wire
   SOURCES
@@ -67,7 +63,7 @@ firn_library(volume_wire
     wire/tls_channel.cpp
   DEPS base hash tls erasure volume_client
   LINKS OpenSSL::SSL OpenSSL::Crypto
-  PCH_FROM volume_client)
+  PCH_FROM core)
 
 firn_library(volume_remote
   SOURCES
@@ -83,7 +79,7 @@ firn_library(volume_remote
   HEADERS
     include/firn/volume/remote_drives.h
   DEPS base erasure volume_client volume_wire
-  PCH_FROM volume_client)
+  PCH_FROM core)
 
 firn_library(volume
   SOURCES
@@ -154,4 +150,4 @@ firn_library(volume
     include/firn/volume/shard_server.h
   DEPS base hash erasure volume_client volume_wire
   LINKS Uring::uring RocksDB::rocksdb
-  PCH_FROM volume_client)
+  PCH_FROM core)

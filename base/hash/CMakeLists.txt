@@ -44,3 +44,4 @@ firn_library(hash
     include/firn/hash/md5.h
   DEPS base
   LINKS xxHash::headers)
+set_target_properties(firn_hash PROPERTIES UNITY_BUILD OFF)  # The kernels include one body with different macros.

@@ -61,7 +61,4 @@ firn_library(objects
     include/firn/objects/uncached_read.h
   DEPS base hash metadata_client volume_client
   LINKS OpenSSL::Crypto
-  PCH
-    <algorithm> <array> <chrono> <cstdint> <functional> <memory> <mutex> <optional> <span> <string> <string_view>
-    <utility> <variant> <vector> <boost/asio/awaitable.hpp> <boost/asio/steady_timer.hpp>
-    <boost/asio/use_awaitable.hpp>)
+  PCH_FROM core)

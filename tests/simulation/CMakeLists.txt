@@ -1,5 +1,5 @@
 # A cluster in one thread, from a seed: docs/simulation.md.
-firn_test(simulation_test
+firn_test(simulation_test OWN_BINARY
   SOURCES
     clients.cpp clients.h
     cluster.cpp cluster.h

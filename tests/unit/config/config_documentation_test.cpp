@@ -9,7 +9,7 @@ namespace firn::config {
 namespace {
 
 TEST(ConfigurationPage, IsWhatTheTableOfSettingsSays) {
-  std::ifstream file(FIRN_TEST_SOURCE_DIR "/../../../docs/operations/configuration.md");
+  std::ifstream file(FIRN_REPOSITORY "/docs/operations/configuration.md");
   std::stringstream page;
   page << file.rdbuf();
   EXPECT_EQ(page.str(), settings_markdown())

@@ -20,7 +20,7 @@ using testing::Pair;
 
 /// Written by PyIceberg: samples/generate.py.
 std::string sample(const std::string& name) {
-  std::ifstream file(FIRN_TEST_SOURCE_DIR "/samples/" + name, std::ios::binary);
+  std::ifstream file(FIRN_REPOSITORY "/tests/unit/iceberg_format/samples/" + name, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), {}};
 }
 

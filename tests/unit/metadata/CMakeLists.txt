@@ -67,7 +67,7 @@ firn_test(metadata_groups_test
   PRIVATE_OF metadata
   TIMEOUT 600)
 
-firn_test(metadata_raft_parts_test
+firn_test(metadata_raft_parts_test OWN_BINARY
   SOURCES cluster_clock_test.cpp log_kept_test.cpp raft_members_test.cpp raft_parts_test.cpp
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)

@@ -220,7 +220,7 @@ TEST(TheCommandTable, HasCompleteRowsWithGroupsBeforeTheirMembers) {
 
 TEST(TheCommandTable, IsCoveredByTheOperatorsManual) {
   std::ostringstream page;
-  page << std::ifstream(FIRN_TEST_SOURCE_DIR "/../../../docs/operations/administration.md").rdbuf();
+  page << std::ifstream(FIRN_REPOSITORY "/docs/operations/administration.md").rdbuf();
   for (const Command* command : all_commands()) {
     EXPECT_NE(page.str().find("`firn " + std::string(command->name)), std::string::npos) << command->name;
   }

@@ -2,8 +2,7 @@ firn_test_support(gateway_signed_request
   SOURCES
     signed_request.cpp
     signed_request.h
-  PRIVATE_OF gateway
-  PCH_FROM gateway)
+  PRIVATE_OF gateway)
 
 firn_test(gateway_auth_test
   SOURCES
@@ -18,5 +17,4 @@ firn_test(gateway_auth_test
     signing_time_test.cpp
     uri_encoding_test.cpp
   PRIVATE_OF gateway
-  SUPPORT gateway_signed_request
-  PCH_FROM gateway)
+  SUPPORT gateway_signed_request)

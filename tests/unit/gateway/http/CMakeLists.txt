@@ -16,5 +16,4 @@ firn_test(gateway_http_test
     tls_test.cpp
   PRIVATE_OF gateway
   LINKS Boost::json
-  SUPPORT gateway_fakes gateway_signed_request
-  PCH_FROM gateway)
+  SUPPORT gateway_fakes gateway_signed_request)

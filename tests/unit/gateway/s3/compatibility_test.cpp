@@ -13,7 +13,7 @@
 namespace firn::gateway {
 namespace {
 
-const std::string kRepository = FIRN_TEST_SOURCE_DIR "/../../../../";
+const std::string kRepository = FIRN_REPOSITORY "/";
 const std::string kDocument = kRepository + "docs/s3-compatibility.md";
 
 std::string read_file(const std::string& path) {

@@ -1,5 +1,5 @@
 # Nodes of one process that talk over loopback.
-firn_test(metadata_transport_test
+firn_test(metadata_transport_test OWN_BINARY
   SOURCES
     call_proof_test.cpp
     peer_listener_test.cpp
@@ -9,5 +9,4 @@ firn_test(metadata_transport_test
     transport_rig.h
   DEPS metadata
   PRIVATE_OF metadata_transport
-  SUPPORT peer_certificates
-  PCH_FROM metadata_transport)
+  SUPPORT peer_certificates)

@@ -5,8 +5,7 @@ firn_test_support(volume_client_support
     fake_drive.cpp
     fake_drive.h
   DEPS base erasure
-  PRIVATE_OF volume_client
-  PCH_FROM volume_client)
+  PRIVATE_OF volume_client)
 
 firn_test(volume_client_test
   SOURCES
@@ -22,5 +21,4 @@ firn_test(volume_client_test
     slow_drive_test.cpp
     stripe_test.cpp
   PRIVATE_OF volume_client
-  SUPPORT volume_client_support
-  PCH_FROM volume_client)
+  SUPPORT volume_client_support)

@@ -11,5 +11,4 @@ firn_test(volume_remote_test
     remote_rig.h
   DEPS volume_remote
   PRIVATE_OF volume
-  SUPPORT volume_drive_rig peer_certificates
-  PCH_FROM volume_client)
+  SUPPORT volume_drive_rig peer_certificates)
