@@ -25,7 +25,9 @@ firn_library(base
     src/percent_encoding.cpp
     src/random_bytes.cpp
     src/result.cpp
+    src/retry.cpp
     src/runtime.cpp
+    src/sleep.cpp
     src/spare_threads.cpp
     src/synced_files.cpp
     src/text_codec.cpp
@@ -48,15 +50,19 @@ firn_library(base
     include/firn/base/log.h
     include/firn/base/log_format.h
     include/firn/base/log_history.h
+    include/firn/base/lru_cache.h
     include/firn/base/metrics.h
+    include/firn/base/mutex.h
     include/firn/base/percent_encoding.h
     include/firn/base/random_bytes.h
     include/firn/base/rate_meter.h
     include/firn/base/refusal.h
     include/firn/base/refusal_log.h
     include/firn/base/result.h
+    include/firn/base/retry.h
     include/firn/base/running.h
     include/firn/base/runtime.h
+    include/firn/base/sleep.h
     include/firn/base/spare_threads.h
     include/firn/base/spelled.h
     include/firn/base/synced_files.h

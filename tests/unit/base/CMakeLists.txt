@@ -10,10 +10,13 @@ firn_test(base_test
     gate_test.cpp
     ids_test.cpp
     log_test.cpp
+    lru_cache_test.cpp
     metrics_test.cpp
     refusal_log_test.cpp
     result_test.cpp
+    retry_test.cpp
     runtime_test.cpp
+    sleep_test.cpp
     spare_threads_test.cpp
     text_codec_test.cpp
   SUPPORT temp_directory
