@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/json/array.hpp>
 
 #include "firn/base/gather.h"
+#include "firn/base/sleep.h"
 #include "firn/node/services.h"
 #include "on_demand_jobs.h"
 #include "route.h"
@@ -16,11 +16,9 @@ Task<metadata::UnreadableCount> count_after_reports(const NodeServices& node, ob
   constexpr std::chrono::seconds kTimeout{10};
   constexpr std::chrono::milliseconds kPollInterval{20};
   const auto deadline = std::chrono::steady_clock::now() + kTimeout;
-  boost::asio::steady_timer timer(node.runtime.io(0));
   while (repair.progress().reports_pending > 0) {
     if (node.state.closing() || std::chrono::steady_clock::now() > deadline) co_return Errc::request_timeout;
-    timer.expires_after(kPollInterval);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kPollInterval);
   }
   co_return co_await metadata::count_unreadable(node.runtime, node.metadata_node);
 }

@@ -3,13 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/redirect_error.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 #include "connections.h"
 #include "event_loop.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/sleep.h"
 #include "resolver.h"
 #include "transfer.h"
 
@@ -149,9 +147,7 @@ Task<Response> Client::send(const Request& request) {
   Attempt last = co_await state.attempt(request);
   auto pause = kFirstPause;
   for (int attempts = 1; attempts < kAttemptsMax && request.idempotent && is_transient(last); ++attempts, pause *= 2) {
-    asio::steady_timer timer(state.loop->executor(), pause + pause * random_uuid().bytes[0] / 256);
-    boost::system::error_code ignored;
-    co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+    (void)co_await try_sleep(pause + pause * random_uuid().bytes[0] / 256);
     last = co_await state.attempt(request);
   }
   if (last.end == End::complete) co_return std::move(last.response);

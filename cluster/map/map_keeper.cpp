@@ -11,6 +11,7 @@
 
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 
 namespace firn::server {
@@ -95,8 +96,7 @@ boost::asio::awaitable<void> MapKeeper::carry_out(std::deque<Request> requests) 
     if (recorded) co_return;
     log::error("the cluster map could not be changed ({} {}); trying again", to_string(recorded.error().code),
                recorded.error().detail);
-    boost::asio::steady_timer timer(parts_.runtime.io(0), pause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(pause);
   }
 }
 

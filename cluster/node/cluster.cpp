@@ -1,13 +1,13 @@
 #include "firn/node/cluster.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
 #include <numeric>
 #include <utility>
 
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/sleep.h"
 #include "firn/cluster/recovery/adoption.h"
 #include "firn/cluster/recovery/state.h"
 #include "firn/metadata/peer_transport.h"
@@ -29,11 +29,6 @@ std::vector<std::string> spelled(const std::vector<config::Config::Node>& nodes)
   std::vector<std::string> list;
   for (const auto& node : nodes) list.push_back(node.host + ":" + std::to_string(node.port));
   return list;
-}
-
-boost::asio::awaitable<void> pause(Runtime& runtime) {
-  boost::asio::steady_timer timer(runtime.io(0), kFormingPause);
-  co_await timer.async_wait(boost::asio::use_awaitable);
 }
 
 }  // namespace
@@ -227,7 +222,7 @@ boost::asio::awaitable<Result<FormingStep>> Cluster::settle(Newcomer self, std::
       if (step->why != waits_for_) log::info("waiting: {}", step->why);
       waits_for_ = step->why;
     }
-    co_await pause(runtime_);
+    co_await async_sleep(kFormingPause);
   }
   co_return error(Errc::cancelled, "stopping");
 }
@@ -377,7 +372,7 @@ Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function
       }
     }
     if (!std::exchange(said, true)) log::info("waiting for the cluster map");
-    co_await pause(runtime_);
+    co_await async_sleep(kFormingPause);
   }
   co_return error(Errc::cancelled, "stopping");
 }

@@ -1,12 +1,12 @@
 #include "firn/node/controller.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <utility>
 
 #include "firn/base/log.h"
 #include "firn/base/refusal.h"
+#include "firn/base/sleep.h"
 #include "firn/cluster/membership/departure.h"
 #include "firn/cluster/recovery/reconciler.h"
 #include "firn/maintenance/kept_packs.h"
@@ -187,12 +187,10 @@ boost::asio::awaitable<void> Controller::depart() {
 boost::asio::awaitable<void> Controller::await_writes() {
   auto now = std::chrono::steady_clock::now();
   Departure departure(node_.cluster->own(), now);
-  boost::asio::steady_timer timer(node_.runtime.io(0));
   for (auto led = now; now < led + kLeaderlessTimeout; now = std::chrono::steady_clock::now()) {
     const auto heartbeats = co_await parts_.peers.heartbeats();
     if (departure.may_leave(node_.keeper.current(), heartbeats, std::chrono::steady_clock::now())) co_return;
-    timer.expires_after(kWritesPause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kWritesPause);
     if (node_.metadata_node.leader().value != 0) led = std::chrono::steady_clock::now();
   }
 }
@@ -201,10 +199,8 @@ boost::asio::awaitable<void> Controller::await_drives_out() {
   auto now = std::chrono::steady_clock::now();
   const auto end = now + kDrivesOutTimeout;
   auto led = now;
-  boost::asio::steady_timer timer(node_.runtime.io(0));
   while (has_drives_in(node_.keeper.current(), node_.cluster->own()) && now < end && now < led + kLeaderlessTimeout) {
-    timer.expires_after(kDrivesOutPause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kDrivesOutPause);
     now = std::chrono::steady_clock::now();
     if (node_.metadata_node.leader().value != 0) led = now;
   }

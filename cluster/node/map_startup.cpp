@@ -93,14 +93,14 @@ Task<PendingDrives> start_cluster_map(const NodeServices& node) {
   PendingDrives pending;
   pending.assigned = node.local_drives.assign_unplaced(drives_of_node(map, node.cluster->own()));
   const auto find = [&] { return find_replacements(node, map); };
-  CO_TRY_LET(pending.replaced, co_await until_led<Indexes>(node.runtime, find, closing));
+  CO_TRY_LET(pending.replaced, co_await until_led<Indexes>(find, closing));
   for (const auto index : pending.replaced) node.drives.set_replacing(index, true);
   CO_TRY(co_await node.keeper.start(map, [](MapChange&) {}));
   node.events.set_keeper(&node.keeper);
   if (auto newest = node.cluster->map()) node.keeper.note(*std::move(newest));  // It may have changed meanwhile.
   if (!pending.replaced.empty()) {
     const auto record = [&] { return record_replacements(node, pending.replaced); };
-    CO_TRY(co_await until_led<Unit>(node.runtime, record, closing));
+    CO_TRY(co_await until_led<Unit>(record, closing));
   }
   mark_fenced_out(node);
   co_return pending;

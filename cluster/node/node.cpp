@@ -198,8 +198,7 @@ Task<> Node::start_store() {
 Task<> Node::start_background(PendingDrives pending) {
   const NodeServices& node = *services_;
   make_reconciler();
-  CO_TRY(co_await until_led<Unit>(
-      runtime_, [this] { return start_store(); }, [this] { return !cluster_ || state_.closing(); }));
+  CO_TRY(co_await until_led<Unit>([this] { return start_store(); }, [this] { return !cluster_ || state_.closing(); }));
   jobs_ = std::make_unique<BackgroundJobs>(node, *store_);
   drive_changes_ = std::make_unique<DriveChanges>(node, *jobs_);
   if (cluster_) {

@@ -2,10 +2,10 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <string>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 #include "firn/maintenance/fsck.h"
 
@@ -182,12 +182,10 @@ void Reconciler::start_polling() {
 
 boost::asio::awaitable<void> Reconciler::poll_until_done() {
   const Gate::Pass pass(gate_);
-  boost::asio::steady_timer timer(parts_.runtime.io(0));
   while (pending() && !gate_.closed()) {
     const auto polled = co_await poll();
     if (!polled) log::warn("reconciliation: {} {}", to_string(polled.error().code), polled.error().detail);
-    timer.expires_after(polled ? kPollPause : kRetryPause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(polled ? kPollPause : kRetryPause);
   }
 }
 

@@ -1,14 +1,10 @@
 #pragma once
 
 #include <algorithm>
-#include <boost/asio/redirect_error.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <chrono>
 
-#include "firn/base/random_bytes.h"
 #include "firn/base/result.h"
+#include "firn/base/retry.h"
+#include "firn/base/sleep.h"
 
 namespace firn::iceberg {
 
@@ -18,13 +14,7 @@ class Backoff {
   /// Waits a random, growing time. Errc::slow_down when the attempts are used up.
   Task<> wait() {
     if (++attempts_ == kAttemptsMax) co_return client_error(Errc::slow_down, "Too many concurrent changes. Retry");
-    const int range_ms = std::min(kPauseMaxMs, 4 * attempts_);
-    boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor,
-                                    std::chrono::milliseconds(random_uuid().bytes[0] % range_ms));
-    boost::system::error_code failure;
-    co_await timer.async_wait(boost::asio::redirect_error(boost::asio::use_awaitable, failure));
-    if (failure) co_return Errc::cancelled;
-    co_return Unit{};
+    co_return co_await try_sleep(random_backoff(std::min(kPauseMaxMs, 4 * attempts_)));
   }
 
  private:

@@ -72,29 +72,17 @@ Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const
 }
 
 SharedDocument Documents::find(const metadata::Table& row) {
-  const std::lock_guard lock(mutex_);
-  const auto found = by_id_.find(row.id);
-  if (found == by_id_.end() || found->second->version != row.version) return nullptr;
-  recent_.splice(recent_.begin(), recent_, found->second);
-  return found->second->document;
+  const MutexLock lock(mutex_);
+  const Loaded* const cached = cache_.peek(row.id);
+  return cached != nullptr && cached->version == row.version ? cache_.find(row.id)->document : nullptr;
 }
 
 void Documents::keep(const Loaded& loaded) {
-  std::list<Loaded> evicted;  // Freed after the lock.
-  const std::lock_guard lock(mutex_);
-  const auto evict = [&](std::list<Loaded>::iterator entry) {
-    bytes_ -= cost_bytes(*entry);
-    by_id_.erase(entry->id);
-    evicted.splice(evicted.end(), recent_, entry);
-  };
-  if (const auto found = by_id_.find(loaded.id); found != by_id_.end()) {
-    if (found->second->version >= loaded.version) return;
-    evict(found->second);
-  }
-  if (cost_bytes(loaded) > bytes_max_) return;
-  by_id_[loaded.id] = recent_.insert(recent_.begin(), loaded);
-  bytes_ += cost_bytes(loaded);
-  while (bytes_ > bytes_max_) evict(std::prev(recent_.end()));
+  Cache::Entries evicted;  // Freed after the lock.
+  const MutexLock lock(mutex_);
+  const Loaded* const cached = cache_.peek(loaded.id);
+  if (cached != nullptr && cached->version >= loaded.version) return;
+  evicted = cache_.put(loaded.id, loaded, cost_bytes(loaded));
 }
 
 }  // namespace firn::iceberg

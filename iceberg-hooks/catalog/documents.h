@@ -1,11 +1,10 @@
 #pragma once
 
-#include <list>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <string_view>
 
+#include "firn/base/lru_cache.h"
+#include "firn/base/mutex.h"
 #include "firn/iceberg/catalog.h"
 #include "turns.h"
 
@@ -19,7 +18,7 @@ using SharedDocument = std::shared_ptr<const Document>;
 class Documents {
  public:
   Documents(Runtime& runtime, objects::Store& store, std::size_t cache_bytes)
-      : runtime_(runtime), store_(store), bytes_max_(cache_bytes) {}
+      : runtime_(runtime), store_(store), cache_(cache_bytes) {}
 
   /// Serializes the metadata. Errc::invalid_argument if it is too large to be read back.
   Result<SharedDocument> share(TableMetadata table) const;
@@ -32,17 +31,16 @@ class Documents {
   void keep(const Loaded& loaded);
 
  private:
+  using Cache = LruCache<metadata::TableId, Loaded>;
+
   Result<SharedDocument> share(Document document) const;
   SharedDocument find(const metadata::Table& row);
 
   Runtime& runtime_;
   objects::Store& store_;
-  const std::size_t bytes_max_;
   Turns reads_;
-  std::mutex mutex_;
-  std::list<Loaded> recent_;                                        // GUARDED_BY(mutex_); the newest first.
-  std::map<metadata::TableId, std::list<Loaded>::iterator> by_id_;  // GUARDED_BY(mutex_)
-  std::size_t bytes_ = 0;                                           // GUARDED_BY(mutex_)
+  Mutex mutex_;
+  Cache cache_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::iceberg

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "expiry_records.h"
-#include "firn/base/random_bytes.h"
+#include "firn/base/retry.h"
+#include "firn/base/sleep.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/json_shape.h"
-#include "firn/iceberg/pause.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/wording.h"
 #include "firn/objects/names.h"
@@ -213,7 +213,7 @@ class Expiry {
       const bool repeats =
           ambiguous ? ambiguous_commits_ < kAmbiguousCommitsMax : committed.code() == Errc::commit_conflict;
       if (!repeats || attempt == kCommitAttemptsMax) co_return committed.error();
-      CO_TRY(co_await pause(std::chrono::milliseconds(random_uuid().bytes[0] % (8 * attempt))));
+      CO_TRY(co_await try_sleep(random_backoff(8 * attempt)));
     }
   }
 

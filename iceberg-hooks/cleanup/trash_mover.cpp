@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/base/sleep.h"
 #include "firn/iceberg/own_objects.h"
-#include "firn/iceberg/pause.h"
 #include "firn/iceberg/pin_owners.h"
 #include "firn/objects/store.h"
 #include "firn/objects/text_body.h"
@@ -113,7 +113,7 @@ Task<> TrashMover::move_all(std::vector<std::string> keys) {
     if (again.empty()) continue;
     ++slow_rounds;
     keys.insert(keys.end(), again.begin(), again.end());
-    CO_TRY(co_await pause(kSlowPause));
+    CO_TRY(co_await try_sleep(kSlowPause));
   }
   co_return Unit{};
 }

@@ -27,7 +27,6 @@ firn_library(iceberg_pins
   HEADERS
     include/firn/iceberg/other_formats.h
     include/firn/iceberg/own_objects.h
-    include/firn/iceberg/pause.h
     include/firn/iceberg/pin_owners.h
     include/firn/iceberg/pins.h
     include/firn/iceberg/reachable_set.h

@@ -4,6 +4,7 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/redirect_error.hpp>
 
+#include "firn/base/sleep.h"
 #include "release.h"
 
 namespace firn::iceberg {
@@ -34,7 +35,7 @@ Task<ReleaseQueue::TimePoint> ReleaseQueue::await_at_home(BucketId bucket, metad
     CO_TRY(context_.check_running());
     if (std::chrono::steady_clock::now() >= deadline) co_return timed_out();
     if (running_.contains(id) || running_.size() < running_max) break;
-    CO_TRY(co_await pause(kAdmissionPause));
+    CO_TRY(co_await try_sleep(kAdmissionPause));
   }
   const bool starts = !running_.contains(id);
   if (starts && !gate_.enter()) co_return Errc::cancelled;

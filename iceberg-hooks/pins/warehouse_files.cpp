@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <boost/asio/redirect_error.hpp>
-#include <boost/asio/steady_timer.hpp>
-
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/read_object.h"
@@ -129,7 +127,7 @@ Task<AvroFileSlot> admit(PinContext& context) {
     AvroFileSlot slot(&context);
     if (admitted) co_return slot;
     slot.reset();
-    CO_TRY(co_await pause(kAdmissionPause));
+    CO_TRY(co_await try_sleep(kAdmissionPause));
   }
 }
 
@@ -138,14 +136,6 @@ Task<AvroFileSlot> admit(PinContext& context) {
 Result<> PinContext::check_running() const {
   if (stopping) return error(Errc::cancelled, "the node is stopping");
   return Unit{};
-}
-
-Task<> pause(std::chrono::steady_clock::duration duration) {
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, duration);
-  boost::system::error_code interrupted;
-  co_await timer.async_wait(boost::asio::redirect_error(boost::asio::use_awaitable, interrupted));
-  if (interrupted) co_return Errc::cancelled;
-  co_return Unit{};
 }
 
 Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,

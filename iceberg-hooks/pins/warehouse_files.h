@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "firn/base/runtime.h"
-#include "firn/iceberg/pause.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"

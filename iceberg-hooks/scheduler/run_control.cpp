@@ -1,10 +1,8 @@
 #include "run_control.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
+#include "firn/base/sleep.h"
 #include "table_metrics.h"
 
 namespace firn::iceberg {
@@ -26,7 +24,7 @@ Task<> RunControl::checkpoint() {
     const auto now = context_.clock.steady_now();
     if (budget_ == nullptr || budget_->resume_at() <= now) co_return Unit{};
     const auto pause = std::min<std::chrono::nanoseconds>(budget_->resume_at() - now, kPauseMax);
-    co_await pause_for(pause);
+    co_await async_sleep(pause);
     table_metrics().pauses.observe(std::chrono::duration<double>(pause).count());
   }
   co_return interruption_.value_or(Errc::cancelled);
@@ -46,11 +44,6 @@ void RunControl::set_progress(std::uint64_t done, std::uint64_t total, std::stri
 void RunControl::begin(JobId job) {
   progress_ = {.job = job};
   cpu_ = {};
-}
-
-boost::asio::awaitable<void> pause_for(std::chrono::nanoseconds duration) {
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, duration);
-  co_await timer.async_wait(boost::asio::use_awaitable);
 }
 
 }  // namespace firn::iceberg

@@ -54,6 +54,4 @@ class RunControl final : public JobControl {
   std::chrono::nanoseconds cpu_{0};
 };
 
-boost::asio::awaitable<void> pause_for(std::chrono::nanoseconds duration);
-
 }  // namespace firn::iceberg

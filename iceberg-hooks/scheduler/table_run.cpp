@@ -7,6 +7,7 @@
 
 #include "due_times.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
@@ -286,7 +287,7 @@ Task<> TableRun::release(Changes changes) {
     const auto released = co_await context_.metadata.execute(command);
     if (released || released.code() == Errc::stale_attempt) co_return Unit{};
     if (context_.stopping || attempt == kReleaseAttemptsMax) co_return released.error();
-    co_await pause_for(std::chrono::milliseconds(500));
+    co_await async_sleep(std::chrono::milliseconds(500));
   }
 }
 

@@ -6,12 +6,13 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <chrono>
-#include <span>
 #include <utility>
 
 #include "firn/base/aead.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
@@ -24,16 +25,8 @@ namespace {
 namespace asio = boost::asio;
 
 /// Only writers on different nodes collide, and one of them always wins.
-constexpr unsigned kWriteAttemptsMax = 100;
-constexpr unsigned kBackoffMsMax = 50;
-
-asio::awaitable<void> back_off(unsigned attempt) {
-  unsigned random = 0;
-  fill_random(std::as_writable_bytes(std::span(&random, 1)));
-  asio::steady_timer timer(co_await asio::this_coro::executor);
-  timer.expires_after(std::chrono::milliseconds(random % std::min(attempt * 4 + 1, kBackoffMsMax)));
-  co_await timer.async_wait(asio::use_awaitable);
-}
+constexpr int kWriteAttemptsMax = 100;
+constexpr int kBackoffMsMax = 50;
 
 Error managed_elsewhere(const std::string& site) {
   return client_error(Errc::read_only_replica,
@@ -175,11 +168,11 @@ Task<> Directory::State::write(Edit edit, Writer writer) {
   if (client.needs_barrier()) CO_TRY(co_await client.barrier());
   Turn::Held turn;
   while (!turn) turn = co_await writing.take_or_wait();
-  for (unsigned attempt = 0; attempt < kWriteAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < kWriteAttemptsMax; ++attempt) {
     // This node has applied the command that it lost against, so a retry needs no further barrier.
     const Result<> written = co_await try_write(edit, writer);
     if (written.code() != Errc::revision_mismatch) co_return written;
-    co_await back_off(attempt);
+    co_await async_sleep(random_backoff(std::min(attempt * 4 + 1, kBackoffMsMax)));
   }
   co_return error(Errc::slow_down, "too many concurrent changes of identities");
 }

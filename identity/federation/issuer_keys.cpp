@@ -3,11 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
+#include "firn/base/sleep.h"
 #include "firn/outbound/client.h"
 
 namespace firn::federation {
@@ -89,9 +87,7 @@ Task<std::shared_ptr<const KeySet>> IssuerKeys::find(identity::OidcProvider prov
   const std::string name = provider.url + "\n" + provider.ca_pem;
   Step step = next_step(name, key_id);
   for (; step == Step::wait; step = next_step(name, key_id)) {
-    const auto executor = co_await boost::asio::this_coro::executor;
-    boost::asio::steady_timer timer(executor, kWaitStep);
-    co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
+    (void)co_await try_sleep(kWaitStep);
   }
   Result<KeySet> fetched;
   if (step == Step::fetch) fetched = co_await fetch_keys(provider);

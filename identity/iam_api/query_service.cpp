@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "checks.h"
+#include "firn/base/retry.h"
 #include "handlers.h"
 
 namespace firn::iam_api {
@@ -176,10 +177,8 @@ class QueryService final : public gateway::Service {
       CO_TRY(co_await (*sts)(call));
       co_return call.xml.written();
     }
-    for (int attempt = 1;; ++attempt) {
-      auto result = co_await run_iam(request, action, form);
-      if (result.code() != Errc::source_changed || attempt == kAttemptsMax) co_return result;
-    }
+    const auto attempt = [&] { return run_iam(request, action, form); };
+    co_return co_await retry_on<Errc::source_changed>(kAttemptsMax, attempt);
   }
 
   Task<std::string> run_iam(const ServiceRequest& request, const Action& action, const Form& form) {

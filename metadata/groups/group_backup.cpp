@@ -1,13 +1,12 @@
 #include "groups/group_backup.h"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <string>
 
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "groups/groups_node.h"
 #include "groups/on_drives.h"
@@ -57,12 +56,10 @@ Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
 }
 
 Task<> GroupsNode::backup(std::filesystem::path file) {
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     CO_TRY_LET(const bool written, co_await run_blocking<bool>(runtime_, [&] { return try_backup(file); }));
     if (written) co_return Unit{};
-    timer.expires_after(kPause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kPause);
   }
   co_return client_error(Errc::slow_down, "Buckets or drives kept changing during the backup. Try again later.");
 }

@@ -1,10 +1,9 @@
 #include "server/cluster_node.h"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <algorithm>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "groups/group_backup.h"
 #include "groups/groups_node.h"
@@ -275,17 +274,11 @@ Task<std::uint64_t> ClusterNode::await_closest_voter() {
   const auto end = std::chrono::steady_clock::now() + kHeartbeatPatience;
   std::uint64_t closest = closest_voter();
   while (closest == 0 && is_leader() && std::chrono::steady_clock::now() < end) {
-    CO_TRY(co_await pause(kLookPeriod));
+    co_await async_sleep(kLookPeriod);
     closest = closest_voter();
   }
   if (closest == 0) co_return error(Errc::durability_unavailable, "no other voter is available");
   co_return closest;
-}
-
-Task<> ClusterNode::pause(std::chrono::milliseconds time) {
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, time);
-  co_await timer.async_wait(boost::asio::use_awaitable);
-  co_return Unit{};
 }
 
 Task<> ClusterNode::change_members(MemberChange change, NodeId node) {
@@ -297,7 +290,7 @@ Task<> ClusterNode::change_members(MemberChange change, NodeId node) {
     if (!member) co_return error(Errc::not_found, "node " + std::to_string(node.value) + " is not a member");
     if (!is_leader() || std::chrono::steady_clock::now() > end) co_return not_leading();
     if (look % kLooksPerRequest == 0) firn_raft_change(log().raft(), kind_of(change), member->id);
-    CO_TRY(co_await pause(kLookPeriod));
+    co_await async_sleep(kLookPeriod);
   }
   co_return Unit{};
 }
@@ -317,7 +310,7 @@ Task<> ClusterNode::transfer_leadership(NodeId to) {
   const auto end = std::chrono::steady_clock::now() + kHandOverPatience;
   while (is_leader()) {
     if (std::chrono::steady_clock::now() > end) co_return error(Errc::request_timeout, "leadership transfer timed out");
-    CO_TRY(co_await pause(kLookPeriod));
+    co_await async_sleep(kLookPeriod);
   }
   co_return Unit{};
 }

@@ -90,7 +90,6 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   std::optional<FirnRaftMember> find_member(NodeId node) const;
   std::uint64_t closest_voter() const;
   Task<std::uint64_t> await_closest_voter();
-  Task<> pause(std::chrono::milliseconds time);
   void hand_over();
 
   const ClusterOptions cluster_;

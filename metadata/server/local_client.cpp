@@ -1,13 +1,12 @@
 #include "server/local_client.h"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <algorithm>
 #include <span>
 
 #include "apply/entries.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/metadata/versions.h"
 #include "rows/record.h"
@@ -78,10 +77,8 @@ Task<> LocalClient::catch_up() {
   // What the log had before this start may have raised the epoch that commands are made under.
   if (parts_.log.reads_need_barrier()) CO_TRY(co_await await_read_barrier(parts_.log));
   const auto end = std::chrono::steady_clock::now() + kTimePatience;
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
   while (!parts_.time_is_known() && std::chrono::steady_clock::now() < end) {
-    timer.expires_after(kTimeLook);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kTimeLook);
   }
   caught_up_ = true;
   co_return Unit{};

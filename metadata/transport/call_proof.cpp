@@ -104,16 +104,11 @@ Result<> CallJudge::check(const CallHeader& header, const CallSubject& subject) 
 }
 
 bool CallJudge::is_new(const Caller& caller, std::uint64_t sequence) {
-  const std::lock_guard lock(mutex_);
-  const auto known = std::ranges::find(callers_, caller, &Known::caller);
-  if (known == callers_.end()) {
-    // A caller that was forgotten could be replayed: so many processes with the key are not there.
-    if (callers_.size() == kCallersMax) callers_.pop_back();
-    callers_.push_front({.caller = caller, .window = {}});
-  } else {
-    callers_.splice(callers_.begin(), callers_, known);
-  }
-  return callers_.front().window.take(sequence);
+  const MutexLock lock(mutex_);
+  if (SequenceWindow* const window = callers_.find(caller)) return window->take(sequence);
+  // A caller that was forgotten could be replayed: so many processes with the key are not there.
+  callers_.put(caller, {});
+  return callers_.find(caller)->take(sequence);
 }
 
 std::string answer_proof(std::string_view key, const CallHeader& call, std::string_view answer) {

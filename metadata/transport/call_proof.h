@@ -2,13 +2,14 @@
 
 #include <array>
 #include <cstdint>
-#include <list>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "firn/base/cluster_identity.h"
+#include "firn/base/lru_cache.h"
+#include "firn/base/mutex.h"
 #include "firn/base/result.h"
 
 // How a call proves who makes it: docs/formats/metadata-protocol.md. Decisions only, no gRPC.
@@ -85,17 +86,13 @@ class CallJudge {
  private:
   static constexpr std::size_t kCallersMax = 1024;
   using Caller = std::array<std::uint8_t, 16>;
-  struct Known {
-    Caller caller;
-    SequenceWindow window;
-  };
   bool is_new(const Caller& caller, std::uint64_t sequence);
 
   const std::string key_;
   const NodeId own_;
   const Nonce nonce_;
-  std::mutex mutex_;
-  std::list<Known> callers_;  ///< The latest first.
+  Mutex mutex_;
+  LruCache<Caller, SequenceWindow> callers_ FIRN_GUARDED_BY(mutex_){kCallersMax};
 };
 
 /// The serving side's proof: that it has the key too, and answered this very call with `answer`.

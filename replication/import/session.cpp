@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
+
+#include "firn/base/sleep.h"
 
 namespace firn::importing {
 namespace {
@@ -58,10 +57,8 @@ Result<> Session::running() const {
 
 Task<> Session::pause(SteadyClock::duration duration) const {
   const SteadyClock::time_point end = SteadyClock::now() + duration;
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
   while (!aborted_ && SteadyClock::now() < end) {
-    timer.expires_at(std::min<SteadyClock::time_point>(end, SteadyClock::now() + kAbortPoll));
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep_until(std::min<SteadyClock::time_point>(end, SteadyClock::now() + kAbortPoll));
   }
   co_return running();
 }

@@ -224,7 +224,7 @@ Result<> Process::open(const config::Services& services) {
   node_open_ = true;
   if (auto keyed = security_.open_keys(); !keyed) return keyed;
   auto root = wait_on(runtime_.io(0), until_led<config::Config::Credential>(
-                                          runtime_, [this] { return known_root(); },
+                                          [this] { return known_root(); },
                                           [this] { return !config_.cluster || node_.state().closing(); }));
   if (!root) return std::move(root).error();
   root_ = *std::move(root);
@@ -274,8 +274,7 @@ Result<> Process::announce_root(const config::Config::Credential& pair) {
 void Process::create_buckets() {
   const auto create = [this] { return create_default_buckets(node_.store(), config_.default_buckets); };
   const auto created =
-      wait_on(runtime_.io(0),
-              until_led<Unit>(runtime_, create, [this] { return !config_.cluster || node_.state().closing(); }));
+      wait_on(runtime_.io(0), until_led<Unit>(create, [this] { return !config_.cluster || node_.state().closing(); }));
   if (!created)
     log::error("cannot create the default buckets: {} {}", to_string(created.error().code), created.error().detail);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/sleep.h"
 #include "firn/base/spare_threads.h"
 #include "wire/frame_writer.h"
 #include "wire/handshake.h"
@@ -130,15 +131,13 @@ Task<std::vector<asio::ip::address>> DialAttempt::look_up(const std::string& hos
   if (!not_numeric) co_return std::vector{address};
   looking_up_ = true;
   const std::shared_ptr<const NameLookup> lookup = dial_.look_up(host);
-  asio::steady_timer pause(co_await asio::this_coro::executor);
   while (!shared_->ended) {
     if (auto answer = lookup->answer()) {
       looking_up_ = false;
       if (!*answer) co_return failure(answer->error().detail);
       co_return *std::move(*answer);
     }
-    pause.expires_after(kLookEvery);
-    co_await pause.async_wait(asio::as_tuple(asio::use_awaitable));
+    (void)co_await try_sleep(kLookEvery);
   }
   give_up_on_call();
   co_return failure("connection attempt cancelled");

@@ -4,6 +4,8 @@
 #include <span>
 #include <utility>
 
+#include "firn/base/sleep.h"
+
 namespace firn::volume {
 
 using wire::FrameKind;
@@ -31,8 +33,7 @@ Task<> PeerDrive::ask(Call& call, std::uint64_t record_bytes) {
   for (auto pause = kRefusedPauseMin;; pause = std::min(2 * pause, kRefusedPauseMax)) {
     co_await peer_->ask(call);
     if (call.outcome().code() != Errc::slow_down) co_return call.outcome();
-    boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, pause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(pause);
     call.begin_again();
   }
 }

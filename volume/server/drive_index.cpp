@@ -5,6 +5,7 @@
 #include <span>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 #include "server/local_drive.h"
 
@@ -350,8 +351,7 @@ Task<> LocalDrive::write_epochs() {
     written = co_await disk_->replace_small(path, content);
   }
   while (written.code() == Errc::slow_down && !stopping_) {
-    boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor, kDescriptorPause);
-    co_await pause.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kDescriptorPause);
     written = co_await disk_->replace_small(path, content);
   }
   if (written) run_in_background(&LocalDrive::keep_reserve);

@@ -1,10 +1,8 @@
 #include "server/pace.h"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
+
+#include "firn/base/sleep.h"
 
 namespace firn::volume {
 namespace {
@@ -22,10 +20,8 @@ boost::asio::awaitable<void> Pace::spent(std::uint64_t bytes) {
   const double seconds = static_cast<double>(bytes) / static_cast<double>(bytes_per_second_);
   due_ = std::max(due_, begun) +
          std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::duration<double>(seconds));
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
   for (auto now = begun; due_ - now >= kSleepMin && !stopping_; now = std::chrono::steady_clock::now()) {
-    timer.expires_at(std::min(due_, now + kSleepMax));
-    co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
+    (void)co_await try_sleep(std::min<std::chrono::nanoseconds>(due_ - now, kSleepMax));
   }
 }
 

@@ -204,9 +204,8 @@ void DriveChanges::finish_replacement(DriveIndex drive) { node_.state.spawn(queu
 
 boost::asio::awaitable<void> DriveChanges::queue_missing_shards(DriveIndex drive) {
   const std::function<bool()> closing = [this] { return node_.state.closing(); };
-  const auto done = co_await until_led<Unit>(
-      node_.runtime, [&] { return settle_replacement(node_.metadata, drive, closing); },
-      [&] { return !node_.cluster || closing(); });
+  const auto done = co_await until_led<Unit>([&] { return settle_replacement(node_.metadata, drive, closing); },
+                                             [&] { return !node_.cluster || closing(); });
   if (done.code() == Errc::cancelled) co_return;  // The next start resumes it.
   if (!done) {
     log::error("{}: cannot queue missing shards for repair: {} {}; the next start retries", spelled(drive),

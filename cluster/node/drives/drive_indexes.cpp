@@ -1,9 +1,9 @@
 #include "drives/drive_indexes.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 
 namespace firn::server {
@@ -51,11 +51,9 @@ Task<> queue_missing_records(const NodeServices& node, volume::Drive& drive, obj
 
 boost::asio::awaitable<void> watch_drive_indexes(const NodeServices& node, const DriveChanges& changes,
                                                  objects::Repair& repair) {
-  boost::asio::steady_timer timer(node.runtime.io(0));
   std::chrono::steady_clock::time_point rests_until;
   while (!node.state.closing()) {
-    timer.expires_after(kTick);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kTick);
     const Drives all = node.drives.local();
     for (const auto& [index, drive] : all) {
       if (node.state.closing() || drive->fenced() || !node.volumes.map()->is_in(index)) continue;

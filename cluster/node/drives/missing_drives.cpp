@@ -1,12 +1,11 @@
 #include "drives/missing_drives.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <map>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 #include "firn/cluster/map/until_led.h"
 #include "firn/node/drives/node_plan.h"
@@ -46,9 +45,8 @@ boost::asio::awaitable<void> open_assigned(const NodeServices& node, DriveChange
     co_return;
   }
   for (const auto index : assigned) {
-    const auto opened = co_await until_led<Unit>(
-        node.runtime, [&changes, index] { return changes.replace(index, {}); },
-        [&node] { return node.state.closing(); });
+    const auto opened = co_await until_led<Unit>([&changes, index] { return changes.replace(index, {}); },
+                                                 [&node] { return node.state.closing(); });
     if (!opened) warn_of_missing(index, opened.error().detail);
   }
 }
@@ -66,12 +64,10 @@ boost::asio::awaitable<bool> has_returned(const NodeServices& node, const DriveP
 boost::asio::awaitable<void> watch_missing_drives(const NodeServices& node, DriveChanges& changes,
                                                   std::vector<DriveIndex> assigned) {
   if (!assigned.empty()) co_await open_assigned(node, changes, assigned);
-  boost::asio::steady_timer timer(node.runtime.io(0));
   auto pause = kPause;
   std::map<DriveIndex, std::chrono::steady_clock::time_point> reopened_at;  // Of drives that were fenced.
   for (auto waited = pause * 0; !node.state.closing(); waited += kTick) {
-    timer.expires_after(kTick);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kTick);
     if (waited < pause || changes.busy()) continue;
     waited = pause * 0;
     const auto places = node.local_drives.plan().places;  // A copy: drives may be retired meanwhile.

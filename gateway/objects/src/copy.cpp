@@ -1,3 +1,4 @@
+#include "firn/base/retry.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "src/copied_body.h"
@@ -120,10 +121,8 @@ Task<CopyResult> Store::copy(CopyRequest request) {
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
   const GuardedWrite write{metadata_, pin_releaser_};
-  for (int attempt = 1;; ++attempt) {
-    auto copied = co_await copy_once(*this, write, to, request);
-    if (copied.code() != Errc::source_changed || attempt == kSourceAttemptsMax) co_return copied;
-  }
+  const auto attempt = [&] { return copy_once(*this, write, to, request); };
+  co_return co_await retry_on<Errc::source_changed>(kSourceAttemptsMax, attempt);
 }
 
 }  // namespace firn::objects

@@ -1,3 +1,4 @@
+#include "firn/base/retry.h"
 #include "firn/objects/store.h"
 #include "src/body_writer.h"
 #include "src/copied_body.h"
@@ -102,10 +103,8 @@ Task<metadata::Part> Store::copy_part(PartCopyRequest request) {
              co_await protect_part(*this, request.bucket, encryption, request.customer_key));
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
-  for (int attempt = 1;; ++attempt) {
-    auto copied = co_await copy_part_once(*this, metadata_, to, request);
-    if (copied.code() != Errc::source_changed || attempt == kSourceAttemptsMax) co_return copied;
-  }
+  const auto attempt = [&] { return copy_part_once(*this, metadata_, to, request); };
+  co_return co_await retry_on<Errc::source_changed>(kSourceAttemptsMax, attempt);
 }
 
 }  // namespace firn::objects

@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/identity/model.h"
 #include "firn/metadata/checked_change.h"
@@ -154,13 +155,10 @@ Task<Reply> put_object_acl(Request& request) {
   CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const AclContext context, co_await load_context(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
-  Result<metadata::VersionId> changed = Errc::source_changed;
-  for (int attempt = 0; attempt < kAttemptsMax && changed.code() == Errc::source_changed; ++attempt) {
-    changed = co_await replace_object_acl(request, context, document.text, version);
-  }
-  if (!changed) co_return changed.error();
+  const auto attempt = [&] { return replace_object_acl(request, context, document.text, version); };
+  CO_TRY_LET(const metadata::VersionId changed, co_await retry_on<Errc::source_changed>(kAttemptsMax, attempt));
   Reply reply;
-  add_version_id(reply, *changed, version);
+  add_version_id(reply, changed, version);
   co_return reply;
 }
 

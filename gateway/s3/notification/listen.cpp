@@ -1,15 +1,13 @@
 // ListenBucketNotification: one line of JSON for each event, until the client leaves.
 #include <algorithm>
 #include <atomic>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <boost/json/serialize.hpp>
 #include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/events/record.h"
 #include "firn/objects/store.h"
@@ -96,10 +94,7 @@ class EventStream final : public OpenEndedBody {
 
   Task<ByteView> next() override {
     lines_.clear();
-    if (idle_) {
-      boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor, kPollInterval);
-      co_await pause.async_wait(boost::asio::use_awaitable);
-    }
+    if (idle_) co_await async_sleep(kPollInterval);
     CO_TRY_LET(const auto changes, co_await watch_.poll());
     idle_ = changes.empty();
     for (const metadata::Change& change : changes) append(change);

@@ -12,7 +12,6 @@
 namespace firn::iceberg {
 namespace {
 
-constexpr std::size_t kOpenFilesMax = 16;
 constexpr int kAttemptsMax = 3;
 
 Error bad_file(const std::string& path, std::string_view problem) {
@@ -33,18 +32,15 @@ Task<std::string> TaskFiles::read(const protocol::ReadRequest& request) {
     co_return protocol_violation("invalid range");
   }
   for (int attempt = 1;; ++attempt) {
-    CO_TRY(co_await open(request.path));
-    auto bytes = co_await read_open(request);
+    CO_TRY_LET(const metadata::FoundObject* const found, co_await open(request.path));
+    auto bytes = co_await read_open(*found, request);
     if (bytes.code() != Errc::not_found || attempt == kAttemptsMax) co_return bytes;
-    open_.pop_front();  // An extent is gone: the record is stale.
+    open_.erase(request.path);  // An extent is gone: the record is stale.
   }
 }
 
-Task<> TaskFiles::open(const std::string& path) {
-  if (const auto cached = std::ranges::find(open_, path, &Open::path); cached != open_.end()) {
-    open_.splice(open_.begin(), open_, cached);
-    co_return Unit{};
-  }
+Task<const metadata::FoundObject*> TaskFiles::open(const std::string& path) {
+  if (const metadata::FoundObject* const cached = open_.find(path)) co_return cached;
   CO_TRY_LET(const std::string_view key, key_of(job_, path));
   auto found = co_await job_.store.find_with_bodies(job_.bucket.id, key);
   if (found.code() == Errc::no_such_key) co_return bad_file(path, "does not exist");
@@ -60,13 +56,11 @@ Task<> TaskFiles::open(const std::string& path) {
   }
   if (!expected.etag.empty() && expected.etag != object.etag) co_return bad_file(path, "changed while it was read");
   expected.etag = object.etag;
-  if (open_.size() == kOpenFilesMax) open_.pop_back();
-  open_.push_front({path, *std::move(found)});
-  co_return Unit{};
+  open_.put(path, *std::move(found));
+  co_return open_.peek(path);
 }
 
-Task<std::string> TaskFiles::read_open(const protocol::ReadRequest& request) {
-  const metadata::FoundObject& found = open_.front().found;
+Task<std::string> TaskFiles::read_open(const metadata::FoundObject& found, const protocol::ReadRequest& request) {
   const std::uint64_t offset = std::min<std::uint64_t>(request.offset, found.object.size_bytes);
   const ByteRange range{offset, std::min<std::uint64_t>(request.length, found.object.size_bytes - offset)};
   std::string bytes;

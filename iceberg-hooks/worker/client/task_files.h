@@ -1,11 +1,11 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <map>
 #include <optional>
 #include <string>
 
+#include "firn/base/lru_cache.h"
 #include "firn/base/result.h"
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/table_job.h"
@@ -31,17 +31,15 @@ class TaskFiles {
     std::optional<std::int64_t> size_bytes;
     std::string etag;  ///< From the first read.
   };
-  struct Open {
-    std::string path;
-    metadata::FoundObject found;
-  };
-  /// Moves the file's record to the front of `open_`.
-  Task<> open(const std::string& path);
-  Task<std::string> read_open(const protocol::ReadRequest& request);
+  static constexpr std::size_t kOpenFilesMax = 16;
+
+  /// The file's record, valid until the next call.
+  Task<const metadata::FoundObject*> open(const std::string& path);
+  Task<std::string> read_open(const metadata::FoundObject& found, const protocol::ReadRequest& request);
 
   const TableJob& job_;
   std::map<std::string, Expected> allowed_;
-  std::list<Open> open_;
+  LruCache<std::string, metadata::FoundObject> open_{kOpenFilesMax};
 };
 
 }  // namespace firn::iceberg

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
@@ -31,6 +32,18 @@ metadata::ChangeConsumers replacement(BucketId bucket, const StoredConfiguration
     command.entries.push_back(put_generation(next, target));
   }
   return command;
+}
+
+Task<> write_configuration_once(metadata::Client& metadata, BucketId bucket, Configuration& configuration) {
+  CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
+  if (old.configuration.rules == configuration.rules) co_return Unit{};
+  configuration.generation = old.configuration.generation + 1;
+  const metadata::GetBinding binding{bucket};
+  CO_TRY_LET(const auto bound, co_await metadata.read(binding));
+  if (bound) configuration.after_sequence = bound->head.sequence;
+  const metadata::ChangeConsumers command = replacement(bucket, old, configuration);
+  CO_TRY(co_await metadata.execute(command));
+  co_return Unit{};
 }
 
 }  // namespace
@@ -71,19 +84,8 @@ Task<StoredConfiguration> read_configuration(metadata::Client& metadata, BucketI
 }
 
 Task<> write_configuration(metadata::Client& metadata, BucketId bucket, Configuration configuration) {
-  for (int attempt = 1;; ++attempt) {
-    CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
-    if (old.configuration.rules == configuration.rules) co_return Unit{};
-    configuration.generation = old.configuration.generation + 1;
-    const metadata::GetBinding binding{bucket};
-    CO_TRY_LET(const auto bound, co_await metadata.read(binding));
-    if (bound) configuration.after_sequence = bound->head.sequence;
-    const metadata::ChangeConsumers command = replacement(bucket, old, configuration);
-    const auto written = co_await metadata.execute(command);
-    if (written) co_return Unit{};
-    const bool repeatable = written.code() == Errc::revision_mismatch || written.code() == Errc::ambiguous;
-    if (!repeatable || attempt == kAttemptsMax) co_return written.error();
-  }
+  const auto attempt = [&] { return write_configuration_once(metadata, bucket, configuration); };
+  co_return co_await retry_on_conflict(kAttemptsMax, attempt);
 }
 
 }  // namespace firn::events

@@ -1,10 +1,9 @@
 #include "range_stream.h"
 
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <utility>
+
+#include "firn/base/sleep.h"
 
 namespace firn::tiers {
 namespace {
@@ -17,8 +16,7 @@ constexpr std::chrono::milliseconds kRetryPause{200};
 Task<> Retries::after(Error failure) {
   if (failure.code != Errc::io_error || ++failures_ >= kAttemptsMax) co_return failure;
   if (failures_ == 1) co_return Unit{};
-  boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor, kRetryPause);
-  co_await pause.async_wait(boost::asio::use_awaitable);
+  co_await async_sleep(kRetryPause);
   co_return Unit{};
 }
 

@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <pugixml.hpp>
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/sleep.h"
 #include "firn/outbound/url.h"
 #include "firn/push/configuration.h"
 
@@ -48,8 +47,7 @@ Error unsuitable(std::string message) { return client_error(Errc::invalid_bucket
 
 Destination::Destination(const boost::asio::any_io_executor& executor, Target target,
                          std::chrono::seconds stall_timeout)
-    : executor_(executor),
-      target_(std::move(target)),
+    : target_(std::move(target)),
       s3_(executor, limits_of(target_, stall_timeout),
           {target_.bucket, target_.region, target_.access_key, target_.secret_key}) {}
 
@@ -140,10 +138,7 @@ Task<> Destination::pace(std::size_t bytes) {
   // A timer that fires late must not lower the rate.
   const SteadyClock::time_point start = std::max(paced_until_, now - std::chrono::milliseconds(50));
   paced_until_ = start + std::chrono::nanoseconds(bytes * 1'000'000'000 / target_.bytes_per_second);
-  if (start > now) {
-    boost::asio::steady_timer timer(executor_, start);
-    co_await timer.async_wait(boost::asio::use_awaitable);
-  }
+  if (start > now) co_await async_sleep_until(start);
   if (closed_) co_return Errc::cancelled;
   co_return Unit{};
 }

@@ -59,7 +59,6 @@ class Destination {
   outbound::Request sign(Call call) const;
   Task<> check_onward(std::string source_identity);
 
-  const boost::asio::any_io_executor executor_;
   const Target target_;
   outbound::S3Client s3_;
   std::chrono::steady_clock::time_point paced_until_;

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <exception>
 #include <memory>
 #include <span>
@@ -13,6 +11,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/base/gate.h"
+#include "firn/base/sleep.h"
 #include "firn/base/wait_on.h"
 #include "firn/metadata/changes.h"
 
@@ -224,8 +223,7 @@ class MultipartUpload {
       }
       const bool transient = sent.code() == Errc::io_error || sent.code() == Errc::request_timeout;
       if (!transient || attempt == kPartAttemptsMax) co_return sent.error();
-      boost::asio::steady_timer pause(link_.runtime.io(0), std::chrono::seconds(attempt - 1));
-      co_await pause.async_wait(boost::asio::use_awaitable);
+      co_await async_sleep(std::chrono::seconds(attempt - 1));
     }
   }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/random_bytes.h"
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/entry_value.h"
@@ -104,6 +105,17 @@ Result<metadata::ChangeConsumers> replacement(BucketId bucket, const StoredConfi
   return command;
 }
 
+/// False if there was nothing to write.
+Task<bool> write_configuration_once(metadata::Client& metadata, BucketId bucket, Configuration& configuration) {
+  CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
+  if (old.revision == metadata::kAbsent && configuration.rules.empty()) co_return false;
+  configuration.id = old.revision == metadata::kAbsent ? random_uuid() : old.configuration.id;
+  configuration.targets = active_targets(old.configuration, configuration);
+  CO_TRY_LET(const metadata::ChangeConsumers command, replacement(bucket, old, configuration));
+  CO_TRY(co_await metadata.execute(command));
+  co_return true;
+}
+
 }  // namespace
 
 std::uint64_t Configuration::generation_of(std::string_view target) const {
@@ -131,17 +143,9 @@ Task<StoredConfiguration> read_configuration(metadata::Client& metadata, BucketI
 }
 
 Task<> write_configuration(metadata::Client& metadata, BucketId bucket, Configuration configuration) {
-  for (int attempt = 1;; ++attempt) {
-    CO_TRY_LET(const StoredConfiguration old, co_await read_configuration(metadata, bucket));
-    if (old.revision == metadata::kAbsent && configuration.rules.empty()) co_return Unit{};
-    configuration.id = old.revision == metadata::kAbsent ? random_uuid() : old.configuration.id;
-    configuration.targets = active_targets(old.configuration, configuration);
-    CO_TRY_LET(const metadata::ChangeConsumers command, replacement(bucket, old, configuration));
-    const auto written = co_await metadata.execute(command);
-    if (written) break;
-    const bool repeatable = written.code() == Errc::revision_mismatch || written.code() == Errc::ambiguous;
-    if (!repeatable || attempt == kAttemptsMax) co_return written.error();
-  }
+  const auto attempt = [&] { return write_configuration_once(metadata, bucket, configuration); };
+  CO_TRY_LET(const bool written, co_await retry_on_conflict(kAttemptsMax, attempt));
+  if (!written) co_return Unit{};
   // At a replica the configuration is not logged, so nothing else would start the scan of existing objects.
   for (const ActiveTarget& target : configuration.targets) {
     CO_TRY(co_await refresh_stream(metadata, bucket, target.name, false));

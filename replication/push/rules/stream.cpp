@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 
@@ -148,12 +149,8 @@ Task<> restart_consumer(metadata::Client& metadata, Consumer lost) {
 }
 
 Task<> refresh_stream(metadata::Client& metadata, BucketId bucket, std::string target, bool resync) {
-  for (int attempt = 1;; ++attempt) {
-    const Result<> done = co_await refresh_once(metadata, bucket, target, resync);
-    const auto code = done.code();
-    const bool repeatable = code == Errc::revision_mismatch || code == Errc::consumer_lost || code == Errc::ambiguous;
-    if (!repeatable || attempt == kAttemptsMax) co_return done;
-  }
+  const auto attempt = [&] { return refresh_once(metadata, bucket, target, resync); };
+  co_return co_await retry_on_conflict<Errc::consumer_lost>(kAttemptsMax, attempt);
 }
 
 Task<Status> read_status(metadata::Client& metadata, BucketId bucket, const Configuration& configuration,

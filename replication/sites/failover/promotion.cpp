@@ -1,7 +1,4 @@
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -11,6 +8,7 @@
 #include "failover/selection.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/metadata/former_replicas.h"
 #include "firn/replication/failover.h"
 #include "firn/replication/identities.h"
@@ -114,12 +112,10 @@ class Promoter {
     const auto deadline = std::chrono::steady_clock::now() + kCatchUpMax;
     CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
     CO_TRY(co_await read_peers());
-    boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
     while (true) {
       CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
       if (!force || !is_catching_up() || std::chrono::steady_clock::now() >= deadline) break;
-      timer.expires_after(kPollInterval);
-      co_await timer.async_wait(boost::asio::use_awaitable);
+      co_await async_sleep(kPollInterval);
     }
     Promotion report = describe();
     if (!force) co_return report;

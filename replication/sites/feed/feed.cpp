@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "feed/bodies.h"
 #include "feed/bucket_keys.h"
 #include "feed/served_bucket.h"
+#include "firn/base/sleep.h"
 #include "firn/replication/calls.h"
 #include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
@@ -154,14 +153,12 @@ Task<BoundBucket> await_changes(const Services& services, const Caller& caller, 
                              (request.through && bucket.head.sequence >= *request.through);
   if (must_not_wait || request.wait_ms == 0) co_return bucket;
   const auto deadline = std::chrono::steady_clock::now() + std::min(milliseconds(request.wait_ms), kWaitMax);
-  const auto executor = co_await boost::asio::this_coro::executor;
-  boost::asio::steady_timer timer(executor);
   for (milliseconds pause = kPollMin; true; pause = std::min(2 * pause, kPollMax)) {
-    timer.expires_at(std::min(deadline, std::chrono::steady_clock::now() + pause));
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    const auto wake_at = std::min(deadline, std::chrono::steady_clock::now() + pause);
+    co_await async_sleep_until(wake_at);
     if (services.peers.stopped()) co_return Errc::cancelled;
     CO_TRY_LET(bucket, co_await read_served(services, caller, request.bucket, bucket.binding.bucket));
-    if (bucket.head != request.after || timer.expiry() == deadline) co_return bucket;
+    if (bucket.head != request.after || wake_at == deadline) co_return bucket;
   }
 }
 

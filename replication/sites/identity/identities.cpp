@@ -1,9 +1,6 @@
 #include "firn/replication/identities.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <string_view>
 #include <utility>
 
@@ -12,6 +9,7 @@
 #include "firn/base/aead.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/identity/replication.h"
 #include "firn/replication/calls.h"
@@ -262,10 +260,8 @@ Task<> require_identity(const Services& services, const Member& source, std::str
   CO_TRY_LET(const Membership membership, co_await require_membership(services.metadata));
   if (!shares_identities(membership.own())) co_return Unit{};
   CO_TRY_LET(const Standing standing, co_await services.identities.standing());
-  boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor);
   for (auto waited = 0ms; !reached && standing.source.peer != source.id && waited < kJobWaitMax; waited += kJobPoll) {
-    timer.expires_after(kJobPoll);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kJobPoll);
     CO_TRY_LET(reached, co_await has_reached(services.identities, wanted));
   }
   if (reached) co_return Unit{};

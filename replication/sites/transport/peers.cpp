@@ -6,8 +6,6 @@
 #include <array>
 #include <atomic>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <optional>
 #include <span>
 #include <utility>
@@ -16,6 +14,7 @@
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/sleep.h"
 #include "transport/bandwidth.h"
 #include "transport/envelope.h"
 #include "transport/links.h"
@@ -205,9 +204,7 @@ Task<> Exchange::receive_payload(MutableBytes into) {
   if (!is_bulk()) co_return Unit{};
   const auto due = shared_.bandwidth.charge(into.size());
   while (SteadyClock::now() < due && !shared_.stopped) {
-    const auto executor = co_await boost::asio::this_coro::executor;
-    boost::asio::steady_timer timer(executor, std::min(due, SteadyClock::now() + kPauseMax));
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep_until(std::min(due, SteadyClock::now() + kPauseMax));
   }
   co_return Unit{};
 }

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -15,6 +13,7 @@
 
 #include "firn/base/metrics.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/sleep.h"
 #include "firn/replication/summary.h"
 #include "transport/envelope.h"
 #include "transport/sealed_reader.h"
@@ -95,9 +94,7 @@ std::string_view header_of(const ServiceRequest& request, std::string_view name)
 Task<> ResponseMemory::reserve(std::size_t bytes) {
   for (std::chrono::milliseconds waited{0}; *peer_bytes_ + bytes > kPeerMemoryBytesMax; waited += kMemoryPoll) {
     if (waited >= kMemoryWaitMax) co_return error(Errc::slow_down, "too many responses are waiting to be read");
-    const auto executor = co_await boost::asio::this_coro::executor;
-    boost::asio::steady_timer timer(executor, kMemoryPoll);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kMemoryPoll);
   }
   resize(bytes);
   co_return Unit{};

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -9,14 +7,14 @@
 
 #include "firn/base/log.h"
 #include "firn/base/result.h"
-#include "firn/base/runtime.h"
+#include "firn/base/sleep.h"
 
 namespace firn::server {
 
 /// Does `step` of a start again for as long as no node leads the metadata, or nobody knows what became of it: that is a
 /// matter of time, and no reason to end. `step` may take effect more than once. On io thread 0.
 template <class T>
-Task<T> until_led(Runtime& runtime, std::function<Task<T>()> step, std::function<bool()> give_up) {
+Task<T> until_led(std::function<Task<T>()> step, std::function<bool()> give_up) {
   constexpr std::chrono::milliseconds kPause{200};
   std::string said;
   for (;;) {
@@ -26,8 +24,7 @@ Task<T> until_led(Runtime& runtime, std::function<Task<T>()> step, std::function
       co_return done;
     }
     if (std::exchange(said, done.error().detail) != done.error().detail) log::info("waiting: {}", said);
-    boost::asio::steady_timer timer(runtime.io(0), kPause);
-    co_await timer.async_wait(boost::asio::use_awaitable);
+    co_await async_sleep(kPause);
   }
 }
 
