@@ -1,27 +1,14 @@
 #include "route.h"
 
-#include <charconv>
+#include "firn/base/numbers.h"
+#include "firn/base/percent_decoding.h"
 
 namespace firn::server {
 namespace {
 
-/// The gateway has already rejected paths with invalid escapes.
-std::string percent_decoded(std::string_view text) {
-  std::string decoded;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    auto byte = static_cast<unsigned char>(text[at]);
-    if (byte == '%' && at + 2 < text.size()) {
-      std::from_chars(text.data() + at + 1, text.data() + at + 3, byte, 16);
-      at += 2;
-    }
-    decoded.push_back(static_cast<char>(byte));
-  }
-  return decoded;
-}
-
 bool match_segment(std::string_view pattern, std::string_view segment, PathValues& values) {
   if (pattern == "{name}") {
-    values.name = percent_decoded(segment);
+    values.name = percent_decoded_leniently(segment, PlusSign::plus);  // The gateway has rejected bad escapes.
     return !segment.empty();
   }
   if (pattern != "{id}") return pattern == segment;
@@ -47,9 +34,7 @@ std::optional<PathValues> match_path(std::string_view pattern, std::string_view 
 }
 
 Result<std::uint64_t> parse_number(std::string_view text, std::string_view name) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure == std::errc{} && end == text.data() + text.size()) return value;
+  if (const auto value = firn::parse_number(text)) return *value;
   return client_error(Errc::invalid_argument, std::string(name) + " must be a number");
 }
 

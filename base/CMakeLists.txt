@@ -22,6 +22,7 @@ firn_library(base
     src/ids.cpp
     src/log.cpp
     src/metrics.cpp
+    src/percent_decoding.cpp
     src/percent_encoding.cpp
     src/random_bytes.cpp
     src/result.cpp
@@ -31,9 +32,11 @@ firn_library(base
     src/spare_threads.cpp
     src/synced_files.cpp
     src/text_codec.cpp
+    src/time_formats.cpp
     src/wait_on.cpp
   HEADERS
     include/firn/base/aead.h
+    include/firn/base/ascii.h
     include/firn/base/assert.h
     include/firn/base/await_descriptor.h
     include/firn/base/buffer.h
@@ -53,6 +56,8 @@ firn_library(base
     include/firn/base/lru_cache.h
     include/firn/base/metrics.h
     include/firn/base/mutex.h
+    include/firn/base/numbers.h
+    include/firn/base/percent_decoding.h
     include/firn/base/percent_encoding.h
     include/firn/base/random_bytes.h
     include/firn/base/rate_meter.h
@@ -67,6 +72,7 @@ firn_library(base
     include/firn/base/spelled.h
     include/firn/base/synced_files.h
     include/firn/base/thrown_log.h
+    include/firn/base/time_formats.h
     include/firn/base/try.h
     include/firn/base/wait_on.h
   LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core

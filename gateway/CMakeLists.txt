@@ -165,7 +165,6 @@ firn_library(gateway
     s3/s3_errors.h
     s3/tagging.cpp
     s3/tagging.h
-    s3/timestamps.cpp
     s3/timestamps.h
     s3/unanswered.cpp
     s3/upload_checksum.cpp

@@ -1,13 +1,13 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
-#include <cctype>
-#include <ctime>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/percent_encoding.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/gateway/explain.h"
 #include "firn/identity/decision.h"
@@ -32,15 +32,11 @@ class GivenContext final : public policy::Context {
       const std::size_t equals = pair.find('=');
       if (equals == std::string::npos) return iceberg::invalid("A condition key must have the form KEY=VALUE.");
       std::string key = pair.substr(0, equals);
-      std::transform(key.begin(), std::ranges::find(key, '/'), key.begin(),
-                     [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+      std::transform(key.begin(), std::ranges::find(key, '/'), key.begin(), [](char c) { return lower_case(c); });
       context.given_.emplace_back(std::move(key), pair.substr(equals + 1));
     }
-    const std::time_t seconds = request.now / 1000;
-    std::tm fields{};
-    std::string time(32, '\0');
-    time.resize(std::strftime(time.data(), time.size(), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &fields)));
-    context.known_ = {{"aws:currenttime", time}, {"aws:epochtime", std::to_string(seconds)}};
+    context.known_ = {{"aws:currenttime", iso8601_seconds(request.now)},
+                      {"aws:epochtime", std::to_string(request.now / 1000)}};
     return context;
   }
 

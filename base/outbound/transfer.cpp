@@ -6,10 +6,11 @@
 #include <algorithm>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <cctype>
 #include <cstring>
 #include <new>
 #include <utility>
+
+#include "firn/base/ascii.h"
 
 namespace firn::outbound {
 namespace {
@@ -30,12 +31,6 @@ constexpr std::size_t kUnreadBytesMax = 64 << 10;
 /// Child processes must not inherit the socket.
 curl_socket_t open_socket(void*, curlsocktype, curl_sockaddr* address) {
   return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
 }
 
 /// Copies as much as fits, and advances `room`.
@@ -189,7 +184,7 @@ void Transfer::set_request() {
   if (streaming_.response) set(CURLOPT_BUFFERSIZE, kReceiveBufferBytes);
   // libcurl drops "name: ", and sends "name;" as a header without a value.
   for (const auto& [name, value] : request_.headers) {
-    headers_.add(trimmed(value).empty() ? name + ";" : name + ": " + value);
+    headers_.add(trimmed(value, kWhiteSpace).empty() ? name + ";" : name + ": " + value);
   }
   headers_.add("Expect:");
   set(CURLOPT_HTTPHEADER, headers_.list.get());
@@ -241,7 +236,7 @@ std::size_t Transfer::on_header(char* bytes, std::size_t, std::size_t size, void
   self.active_ = SteadyClock::now();
   self.header_bytes_ += size;
   if (self.header_bytes_ > kHeaderBytesMax) return 0;
-  if (!self.has_head_) self.add_header_line(trimmed({bytes, size}));
+  if (!self.has_head_) self.add_header_line(trimmed({bytes, size}, kWhiteSpace));
   return size;
 }
 
@@ -250,9 +245,7 @@ void Transfer::add_header_line(std::string_view line) {
   if (line.starts_with("HTTP/")) {
     response.headers.clear();  // Those of an interim response.
   } else if (const std::size_t colon = line.find(':'); colon != std::string_view::npos) {
-    std::string name(line.substr(0, colon));
-    for (char& letter : name) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    response.headers.emplace_back(std::move(name), trimmed(line.substr(colon + 1)));
+    response.headers.emplace_back(lower_case(line.substr(0, colon)), trimmed(line.substr(colon + 1), kWhiteSpace));
   } else if (line.empty()) {
     long status = 0;
     curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &status);

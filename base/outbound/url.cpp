@@ -4,10 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <memory>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/percent_encoding.h"
 
 namespace firn::outbound {
@@ -50,9 +50,9 @@ Result<Url> parse_url(std::string_view text) {
           .path = part_of(parsed.get(), CURLUPART_PATH)};
   std::string& host = url.origin.host;
   if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  for (char& letter : host) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  const std::string port = part_of(parsed.get(), CURLUPART_PORT);
-  std::from_chars(port.data(), port.data() + port.size(), url.origin.port);
+  host = lower_case(host);
+  url.origin.port =
+      parse_leading_number<std::uint16_t>(part_of(parsed.get(), CURLUPART_PORT)).value_or(url.origin.port);
   if (host.empty() || url.origin.port == 0 || !url.path.starts_with('/')) return invalid("is malformed");
   return url;
 }

@@ -1,8 +1,7 @@
-#include <array>
-#include <ctime>
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/time_formats.h"
 #include "firn/tls/tls_files.h"
 
 namespace firn {
@@ -31,14 +30,7 @@ Result<> check_validity(const TlsFile& file, const TlsMaterial& material) {
 
 }  // namespace
 
-std::string format_utc(std::chrono::sys_seconds time) {
-  const std::time_t seconds = time.time_since_epoch().count();
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 32> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts);
-  return text.data();
-}
+std::string format_utc(std::chrono::sys_seconds time) { return readable_utc(time.time_since_epoch().count() * 1000); }
 
 TlsReloader::TlsReloader(std::string purpose, TlsPaths paths, Install install)
     : purpose_(std::move(purpose)), paths_(std::move(paths)), install_(std::move(install)) {}

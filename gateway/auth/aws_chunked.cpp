@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cstring>
 
-#include "s3/header_value.h"
+#include "firn/base/ascii.h"
 
 namespace firn::gateway {
 namespace {
@@ -14,14 +14,6 @@ constexpr std::string_view kTrailerSignature = "x-amz-trailer-signature";
 constexpr std::string_view kChunkAlgorithm = "AWS4-HMAC-SHA256-PAYLOAD";
 constexpr std::string_view kTrailerAlgorithm = "AWS4-HMAC-SHA256-TRAILER";
 constexpr std::string_view kEmptySha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
 
 Error signature_mismatch() {
   return client_error(Errc::signature_does_not_match,

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
-#include "s3/header_value.h"
+#include "firn/base/numbers.h"
 
 namespace firn::gateway {
 namespace {
@@ -53,12 +53,10 @@ Result<CallerCredential> verify_bearer_token(const CredentialSource& credentials
   const std::size_t key_dot = token.find('.', kVersion.size());
   const std::size_t mac_dot = token.rfind('.');
   if (key_dot == std::string_view::npos || mac_dot == key_dot) return invalid_token();
-  std::int64_t expiry_seconds = 0;
-  const auto [end, failure] = std::from_chars(token.data() + kVersion.size(), token.data() + key_dot, expiry_seconds);
+  const auto expiry_seconds = parse_number<std::int64_t>(token.substr(kVersion.size(), key_dot - kVersion.size()));
   std::string access_key;
   CallerCredential caller;
-  if (failure != std::errc{} || end != token.data() + key_dot ||
-      !read_subject(token.substr(key_dot + 1, mac_dot - key_dot - 1), access_key, caller.token)) {
+  if (!expiry_seconds || !read_subject(token.substr(key_dot + 1, mac_dot - key_dot - 1), access_key, caller.token)) {
     return invalid_token();
   }
   auto found = credentials.find(access_key, caller.token);
@@ -68,7 +66,7 @@ Result<CallerCredential> verify_bearer_token(const CredentialSource& credentials
   const std::string_view secret = caller.credential ? caller.credential->secret_key : std::string_view();
   const std::string mac = mac_of(secret, token.substr(0, mac_dot));
   if (!equal_in_constant_time(mac, token.substr(mac_dot + 1)) || !caller.credential) return invalid_token();
-  if (now / 1000 >= expiry_seconds) return client_error(Errc::unauthenticated, "The bearer token has expired.");
+  if (now / 1000 >= *expiry_seconds) return client_error(Errc::unauthenticated, "The bearer token has expired.");
   return caller;
 }
 

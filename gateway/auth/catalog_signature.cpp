@@ -7,6 +7,7 @@
 
 #include "auth/signed_variants.h"
 #include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "s3/header_value.h"

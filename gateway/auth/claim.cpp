@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
+#include "firn/base/time_formats.h"
 #include "s3/error_elements.h"
 #include "s3/header_value.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {

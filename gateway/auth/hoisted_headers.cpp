@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <array>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/metadata/checksum.h"
 #include "http/header_lines.h"
 #include "s3/checksum_headers.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
 
 namespace firn::gateway {
 namespace {

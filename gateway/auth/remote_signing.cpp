@@ -9,6 +9,8 @@
 
 #include "auth/hoisted_headers.h"
 #include "auth/signature_v4.h"
+#include "firn/base/ascii.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/gateway/client_auth.h"
 #include "firn/identity/directory.h"
@@ -20,7 +22,6 @@
 #include "s3/copy_source.h"
 #include "s3/header_value.h"
 #include "s3/operation.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {

@@ -9,8 +9,8 @@
 #include "auth/authenticator.h"
 #include "auth/bearer_token.h"
 #include "firn/base/aead.h"
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
-#include "s3/header_value.h"
 
 namespace firn::gateway {
 namespace {

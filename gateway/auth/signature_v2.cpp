@@ -9,6 +9,7 @@
 
 #include "auth/claim.h"
 #include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
 #include "http/header_lines.h"
 #include "s3/header_value.h"
 #include "s3/operations.h"

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
 #include "s3/header_value.h"
 
 namespace firn::gateway {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "s3/timestamps.h"
+#include "firn/base/time_formats.h"
 
 namespace firn::gateway {
 

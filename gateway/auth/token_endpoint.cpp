@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "auth/bearer_token.h"
-#include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/gateway/client_auth.h"
 #include "http/target.h"
 

@@ -5,13 +5,6 @@
 
 namespace firn::gateway {
 
-/// What a '+' stands for: itself in a path, a space in a query (as S3 reads forms).
-enum class PlusSign : bool { plus, space };
-
-/// Appends `text` with every %XX replaced by its byte. False when a '%' is not followed by two hexadecimal digits;
-/// `out` then holds the part before it.
-[[nodiscard]] bool append_percent_decoded(std::string& out, std::string_view text, PlusSign plus);
-
 /// Appends `text` with all but A-Z a-z 0-9 - . _ ~ and the bytes in `kept` as upper-case %XX.
 void append_percent_encoded(std::string& out, std::string_view text, std::string_view kept = {});
 

@@ -1,9 +1,9 @@
 #include "http/body_framing.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
+#include "firn/base/numbers.h"
 #include "http/limits.h"
 
 namespace firn::gateway {
@@ -62,13 +62,9 @@ Result<> BodyFraming::end_line() {
 }
 
 Result<> BodyFraming::begin_chunk() {
-  const char* const begin = line_.data();
-  const char* const size_end = begin + std::min(line_.find(';'), line_.size());
-  const auto [parsed, failure] = std::from_chars(begin, size_end, payload_left_bytes_, 16);
-  if (begin == size_end || parsed != size_end || failure != std::errc{}) {
-    payload_left_bytes_ = 0;
-    return malformed();
-  }
+  const auto size_bytes = parse_number<std::uint64_t, 16>(std::string_view(line_).substr(0, line_.find(';')));
+  payload_left_bytes_ = size_bytes.value_or(0);
+  if (!size_bytes) return malformed();
   state_ = payload_left_bytes_ == 0 ? State::trailer : State::payload;
   return {};
 }

@@ -4,10 +4,11 @@
 #include <array>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <charconv>
 #include <cstring>
 #include <utility>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "s3/error_elements.h"
 #include "s3/header_value.h"
 
@@ -19,12 +20,8 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 Result<std::uint64_t> decoded_length(const Fields& headers) {
   const std::string_view text = header(headers, "x-amz-decoded-content-length");
   if (text.empty()) return error(Errc::missing_content_length, "no x-amz-decoded-content-length");
-  std::uint64_t bytes = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), bytes);
-  if (end != text.data() + text.size() || failure != std::errc{}) {
-    return client_error(Errc::invalid_argument, "x-amz-decoded-content-length is not a number.");
-  }
-  return bytes;
+  if (const auto bytes = parse_number(text)) return *bytes;
+  return client_error(Errc::invalid_argument, "x-amz-decoded-content-length is not a number.");
 }
 
 /// The names in x-amz-trailer: lower case, separated by commas.
@@ -35,7 +32,7 @@ std::vector<std::string> announced_names(std::string_view list) {
     if (c == ',') {
       if (!name.empty()) names.push_back(std::exchange(name, {}));
     } else if (c != ' ' && c != '\t') {
-      name.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+      name.push_back(lower_case(c));
     }
   }
   if (!name.empty()) names.push_back(std::move(name));

@@ -9,11 +9,11 @@
 #include "auth/signature_v4.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/names.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include <iterator>
-#include "s3/header_value.h"
+#include "firn/base/ascii.h"
 
 namespace firn::gateway {
 namespace {

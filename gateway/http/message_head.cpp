@@ -1,11 +1,11 @@
 #include "http/message_head.h"
 
-#include <charconv>
 #include <iterator>
 #include <utility>
 
 #include <algorithm>
 #include <boost/beast/http/rfc7230.hpp>
+#include "firn/base/numbers.h"
 #include "http/limits.h"
 
 namespace firn::gateway {
@@ -95,13 +95,9 @@ Result<> MessageHead::read_framing() {
     return {};
   }
   if (lengths == 0) return {};
-  const std::string_view text = view(fields()[http::field::content_length]);
-  std::uint64_t bytes = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), bytes);
-  if (text.empty() || end != text.data() + text.size() || failure != std::errc{}) {
-    return malformed("Content-Length is not a number.");
-  }
-  content_length_ = bytes;
+  const auto bytes = parse_number(view(fields()[http::field::content_length]));
+  if (!bytes) return malformed("Content-Length is not a number.");
+  content_length_ = *bytes;
   return {};
 }
 

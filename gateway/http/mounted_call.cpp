@@ -8,8 +8,8 @@
 
 #include "auth/bearer_token.h"
 #include "auth/scrape_token.h"
-#include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
 #include "firn/gateway/authorized_bucket.h"
 #include "firn/gateway/scrape.h"

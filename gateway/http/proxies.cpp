@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
-#include <charconv>
 #include <optional>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "http/header_lines.h"
-#include "s3/header_value.h"
 
 namespace firn::gateway {
 namespace {
@@ -46,16 +46,11 @@ Result<TrustedProxies> TrustedProxies::parse(std::span<const std::string> ranges
     const std::string_view host = text.substr(0, text.find('/'));
     const auto address = parse_address(host);
     const unsigned bits_max = host.find(':') == std::string_view::npos ? kVersion4Bits : kVersion6Bits;
-    unsigned bits = bits_max;
-    bool valid = address.has_value();
-    if (host.size() < text.size()) {
-      const auto [end, failure] = std::from_chars(text.data() + host.size() + 1, text.data() + text.size(), bits);
-      valid = valid && failure == std::errc{} && end == text.data() + text.size() && bits <= bits_max;
-    }
-    if (!valid) {
+    const auto bits = host.size() < text.size() ? parse_number<unsigned>(text.substr(host.size() + 1)) : bits_max;
+    if (!address || !bits || *bits > bits_max) {
       return error(Errc::invalid_argument, "trusted proxy " + std::string(text) + " is not an address or a CIDR range");
     }
-    proxies.ranges_.push_back({address->to_bytes(), bits + kVersion6Bits - bits_max});
+    proxies.ranges_.push_back({address->to_bytes(), *bits + kVersion6Bits - bits_max});
   }
   return proxies;
 }

@@ -3,7 +3,7 @@
 #include <boost/beast/http/status.hpp>
 #include <charconv>
 
-#include "s3/timestamps.h"
+#include "firn/base/time_formats.h"
 
 namespace firn::gateway {
 namespace {

@@ -3,20 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/objects/names.h"
 #include "http/limits.h"
 
 namespace firn::gateway {
 namespace {
 
-using boost::beast::iequals;
-
 Error invalid_uri() { return client_error(Errc::invalid_uri, "Couldn't parse the specified URI."); }
-
-bool equal_ignoring_case(std::string_view a, std::string_view b) {
-  return iequals({a.data(), a.size()}, {b.data(), b.size()});
-}
 
 /// Appends the decoded form if it is text a name may hold.
 bool decode_text(std::string& out, std::string_view raw, PlusSign plus) {
@@ -72,7 +67,7 @@ Result<> decode_path(std::string_view raw_path, std::string_view host_bucket, st
   std::string_view rest = raw_path.substr(1);
   if (!host_bucket.empty()) {
     // Host names have no case, bucket names are lower case.
-    for (const char c : host_bucket) bucket.push_back(c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+    for (const char c : host_bucket) bucket.push_back(lower_case(c));
     return decode_text(key, rest, PlusSign::plus) ? Result<>{} : invalid_uri();
   }
   if (raw_path == "//") return {};  // The service: the client appended "/" to an endpoint that ends with one.

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/objects/encryption.h"
@@ -19,7 +20,6 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
-#include "s3/timestamps.h"
 #include "s3/upload_checksum.h"
 #include "s3/upload_id.h"
 #include "s3/version_ids.h"

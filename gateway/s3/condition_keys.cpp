@@ -4,13 +4,13 @@
 #include <array>
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/metadata/versions.h"
 #include "s3/copy_source.h"
 #include "s3/header_value.h"
 #include "s3/lock_headers.h"
 #include "s3/operation.h"
 #include "s3/tagging.h"
-#include "s3/timestamps.h"
 #include "s3/version_documents.h"
 
 namespace firn::gateway {

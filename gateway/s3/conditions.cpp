@@ -4,10 +4,10 @@
 #include <array>
 #include <string>
 
+#include "firn/base/ascii.h"
+#include "firn/base/time_formats.h"
 #include "firn/objects/store.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 

@@ -1,3 +1,4 @@
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
 #include "s3/access/new_object.h"
@@ -13,7 +14,6 @@
 #include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 

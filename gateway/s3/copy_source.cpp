@@ -1,6 +1,6 @@
 #include "s3/copy_source.h"
 
-#include "auth/uri_encoding.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"

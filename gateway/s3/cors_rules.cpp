@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/join.hpp>
-#include <charconv>
 #include <cstdint>
-#include <locale>
 #include <optional>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/metadata/entry_value.h"
-#include "s3/header_value.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -45,12 +43,7 @@ struct Rules {
 Error invalid(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
 /// Without the white space of indented XML.
-std::string_view text_of(const XmlElement& element) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  std::string_view text = element.text();
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
+std::string_view text_of(const XmlElement& element) { return trimmed(element.text(), kWhiteSpace); }
 
 Result<> read_element(const XmlElement& element, Rule& rule) {
   const std::string_view name = element.name();
@@ -71,10 +64,9 @@ Result<> read_element(const XmlElement& element, Rule& rule) {
     }
     rule.exposed_headers.push_back(text);
   } else if (name == "MaxAgeSeconds" && !rule.max_age_seconds) {
-    std::int32_t seconds = 0;
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), seconds);
-    if (failure != std::errc{} || end != text.data() + text.size() || seconds < 0) return Errc::malformed_xml;
-    rule.max_age_seconds = seconds;
+    const auto seconds = parse_number<std::int32_t>(text);
+    if (!seconds || *seconds < 0) return Errc::malformed_xml;
+    rule.max_age_seconds = *seconds;
   } else if (name == "ID" && rule.id.empty()) {
     if (text.size() > kIdBytesMax) return invalid("The ID of a CORS rule cannot be longer than 255 characters.");
     rule.id = text;
@@ -83,8 +75,6 @@ Result<> read_element(const XmlElement& element, Rule& rule) {
   }
   return Unit{};
 }
-
-std::string lower(std::string_view text) { return boost::to_lower_copy(std::string(text), std::locale::classic()); }
 
 /// A pattern has at most one '*', which matches any text.
 bool matches(std::string_view pattern, std::string_view text) {
@@ -98,7 +88,7 @@ Texts requested_headers(std::string_view list) {
   Texts names;
   while (!list.empty() && names.size() <= kRequestedHeadersMax) {
     const std::string_view item = list.substr(0, list.find(','));
-    if (!trimmed(item).empty()) names.push_back(lower(trimmed(item)));
+    if (!trimmed(item).empty()) names.push_back(lower_case(trimmed(item)));
     list.remove_prefix(std::min(item.size() + 1, list.size()));
   }
   return names;
@@ -107,7 +97,7 @@ Texts requested_headers(std::string_view list) {
 bool allows_headers(const Rule& rule, Texts names) {
   for (const std::string& allowed : rule.headers) {
     if (names.empty()) break;
-    std::erase_if(names, [pattern = lower(allowed)](const std::string& name) { return matches(pattern, name); });
+    std::erase_if(names, [pattern = lower_case(allowed)](const std::string& name) { return matches(pattern, name); });
   }
   return names.empty();
 }

@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include "firn/base/ascii.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
@@ -9,14 +11,12 @@
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
-#include "s3/header_value.h"
 #include "s3/lock_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"

@@ -1,5 +1,6 @@
 #include "firn/gateway/documents.h"
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/policy/policy.h"
 #include "s3/access/access_settings.h"
@@ -12,7 +13,6 @@
 #include "s3/object_headers.h"
 #include "s3/s3_errors.h"
 #include "s3/tagging.h"
-#include "s3/timestamps.h"
 #include "s3/version_documents.h"
 
 namespace firn::gateway::documents {

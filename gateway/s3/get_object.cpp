@@ -1,4 +1,5 @@
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
@@ -14,7 +15,6 @@
 #include "s3/part_range.h"
 #include "s3/ranges.h"
 #include "s3/replication/status_header.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {

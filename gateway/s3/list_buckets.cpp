@@ -1,3 +1,4 @@
+#include "firn/base/time_formats.h"
 #include "firn/objects/store.h"
 #include "s3/access/access_settings.h"
 #include "s3/bucket_region.h"
@@ -6,7 +7,6 @@
 #include "s3/list_token.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
-#include "s3/timestamps.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {

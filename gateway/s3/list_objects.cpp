@@ -2,6 +2,7 @@
 #include <span>
 #include <vector>
 
+#include "firn/base/time_formats.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/access/accounts.h"
@@ -15,7 +16,6 @@
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_checks.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 

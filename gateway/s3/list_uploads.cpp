@@ -1,3 +1,4 @@
+#include "firn/base/time_formats.h"
 #include "firn/objects/store.h"
 #include "s3/access/accounts.h"
 #include "s3/authorization.h"
@@ -10,7 +11,6 @@
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
-#include "s3/timestamps.h"
 #include "s3/upload_id.h"
 #include "s3/xml_writer.h"
 

@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/error_elements.h"
-#include "s3/timestamps.h"
 #include "s3/version_documents.h"
 
 namespace firn::gateway {

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 
+#include "firn/base/time_formats.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
 #include "s3/authorization.h"
@@ -12,7 +13,6 @@
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
-#include "s3/timestamps.h"
 #include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 

@@ -5,12 +5,12 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/beast/core/string.hpp>
 
+#include "firn/base/ascii.h"
+#include "firn/base/time_formats.h"
 #include "s3/encryption/sse_headers.h"
 #include "s3/error_reply.h"
-#include "s3/header_value.h"
 #include "s3/lock_headers.h"
 #include "s3/tagging.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 

@@ -5,8 +5,8 @@
 #include <limits>
 #include <string>
 
+#include "firn/base/ascii.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
 
 namespace firn::gateway {
 

@@ -1,5 +1,6 @@
 #include "s3/request.h"
 
+#include "firn/base/ascii.h"
 #include "s3/header_value.h"
 
 namespace firn::gateway {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "auth/uri_encoding.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/objects/names.h"
 #include "s3/error_elements.h"
 #include "s3/xml_reader.h"

@@ -1,6 +1,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
 #include "s3/access/new_object.h"
@@ -14,7 +15,6 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
-#include "s3/timestamps.h"
 #include "s3/upload_id.h"
 #include "s3/xml_writer.h"
 

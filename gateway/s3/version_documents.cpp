@@ -1,14 +1,14 @@
 #include "s3/version_documents.h"
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
 #include <utility>
 #include <vector>
 
+#include "firn/base/numbers.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "s3/error_elements.h"
-#include "s3/timestamps.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 
@@ -41,11 +41,8 @@ Result<XmlDocument> parse_root(std::string_view document, Names roots, Names chi
 }
 
 Result<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, value);
-  if (failure != std::errc() || stop != end) return Errc::malformed_xml;
-  return value;
+  if (const auto value = parse_number<std::int64_t>(text)) return *value;
+  return Errc::malformed_xml;
 }
 
 Result<metadata::DefaultRetention> parse_rule(const XmlElement& rule) {

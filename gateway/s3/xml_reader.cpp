@@ -1,12 +1,12 @@
 #include "s3/xml_reader.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <pugixml.hpp>
 #include <string>
 #include <utility>
 
+#include "firn/base/numbers.h"
 #include "firn/objects/names.h"
 
 namespace firn::gateway {
@@ -45,10 +45,8 @@ bool is_known(std::string_view reference) {
   if (!reference.starts_with('#')) return false;
   const bool hexadecimal = reference.starts_with("#x");
   const std::string_view digits = reference.substr(hexadecimal ? 2 : 1);
-  std::uint32_t code = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [rest, failure] = std::from_chars(digits.data(), end, code, hexadecimal ? 16 : 10);
-  return failure == std::errc{} && rest == end && is_character(code);
+  const auto code = hexadecimal ? parse_number<std::uint32_t, 16>(digits) : parse_number<std::uint32_t>(digits);
+  return code && is_character(*code);
 }
 
 /// The parser leaves what it does not know as it is, and ends a text at &#0;: a key would become another.

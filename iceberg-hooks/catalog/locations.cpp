@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
+#include "firn/base/numbers.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
@@ -33,9 +33,7 @@ std::string as_directory(std::string_view path) {
 std::uint32_t version_of(std::string_view file) {
   file.remove_prefix(file.rfind('/') + 1);
   if (file.starts_with('v')) file.remove_prefix(1);
-  std::uint32_t version = 0;
-  std::from_chars(file.data(), file.data() + file.size(), version);
-  return version;
+  return parse_leading_number<std::uint32_t>(file).value_or(0);
 }
 
 }  // namespace

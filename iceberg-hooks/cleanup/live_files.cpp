@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/metadata/catalog.h"
@@ -26,26 +27,11 @@ ReachableSet new_set(std::size_t capacity) {
   return {capacity, std::uint64_t{random()} << 32 | random()};
 }
 
-/// Leaves an invalid escape as it is.
-std::string percent_decoded(std::string_view text) {
-  std::string plain, byte;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    byte.clear();
-    if (text[i] == '%' && i + 2 < text.size() && from_hex(text.substr(i + 1, 2), byte)) {
-      plain += byte;
-      i += 2;
-    } else {
-      plain += text[i];
-    }
-  }
-  return plain;
-}
-
 /// The form that all spellings of a key share: decoded, and without empty, "." and ".." segments.
 std::string canonical(std::string_view path) {
   std::string plain(path);
   for (int round = 0; round < kDecodingsMax && plain.find('%') != std::string::npos; ++round) {
-    plain = percent_decoded(plain);
+    plain = percent_decoded_leniently(plain, PlusSign::plus);
   }
   std::ranges::replace(plain, '+', ' ');
   std::string joined;

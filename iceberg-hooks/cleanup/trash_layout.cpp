@@ -2,47 +2,30 @@
 
 #include <fmt/format.h>
 
-#include <array>
-#include <charconv>
-#include <ctime>
-
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
+#include "firn/base/time_formats.h"
 #include "firn/objects/names.h"
 
 namespace firn::iceberg::cleanup {
 namespace {
 
 constexpr std::size_t kStampBytes = 20;
-
-int digits_at(std::string_view text, std::size_t offset, std::size_t count) {
-  int value = 0;
-  std::from_chars(text.data() + offset, text.data() + offset + count, value);
-  return value;
-}
+constexpr std::size_t kSecondsBytes = 15;  // "20260212T093000"
 
 }  // namespace
 
 std::string trash_prefix(std::string_view uuid) { return fmt::format("{}{}/", kTrashRoot, uuid); }
 
 std::string format_stamp(UnixMs time) {
-  const std::time_t seconds = time / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 32> text{};
-  const std::size_t length = std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%S", &parts);
-  return fmt::format("{}.{:03}Z", std::string_view(text.data(), length), time % 1000);
+  return fmt::format("{}.{:03}Z", amz_date(time).substr(0, kSecondsBytes), time % 1000);
 }
 
 std::optional<UnixMs> parse_stamp(std::string_view name) {
   if (name.size() < kStampBytes) return std::nullopt;
-  std::tm parts{};
-  parts.tm_year = digits_at(name, 0, 4) - 1900;
-  parts.tm_mon = digits_at(name, 4, 2) - 1;
-  parts.tm_mday = digits_at(name, 6, 2);
-  parts.tm_hour = digits_at(name, 9, 2);
-  parts.tm_min = digits_at(name, 11, 2);
-  parts.tm_sec = digits_at(name, 13, 2);
-  const UnixMs time = UnixMs{timegm(&parts)} * 1000 + digits_at(name, 16, 3);
+  const auto second = parse_amz_date(std::string(name.substr(0, kSecondsBytes)) + 'Z');
+  if (!second) return std::nullopt;
+  const UnixMs time = *second + parse_number<int>(name.substr(kSecondsBytes + 1, 3)).value_or(0);
   // The round trip rejects everything that is not a valid time in this form.
   if (time < 0 || format_stamp(time) != name.substr(0, kStampBytes)) return std::nullopt;
   return time;

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
+#include "firn/base/numbers.h"
 #include "firn/base/random_bytes.h"
 #include "firn/iceberg/s3_path.h"
 
@@ -71,9 +70,8 @@ bool is_written_by_firn(std::string_view path) {
 std::uint32_t stitched_row_groups(std::string_view path) {
   if (!is_written_by_firn(path)) return 0;
   const std::string_view suffix = file_name(path).substr(kPrefix.size() + kUuidDigits);
-  std::uint32_t count = 0;
-  if (suffix.starts_with(kStitched)) std::from_chars(suffix.data() + kStitched.size(), suffix.end(), count);
-  return count;
+  if (!suffix.starts_with(kStitched)) return 0;
+  return parse_leading_number<std::uint32_t>(suffix.substr(kStitched.size())).value_or(0);
 }
 
 }  // namespace firn::iceberg::compaction

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <set>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg {
@@ -63,18 +63,6 @@ Result<std::int64_t> resolve_id(const json::array& list, std::string_view id_nam
   const std::int64_t resolved = id == kLastAdded ? *last_added : id;
   if (!find_by_id(list, id_name, resolved)) return invalid("Unknown {}: {}", id_name, resolved);
   return resolved;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return lower;
-}
-
-std::optional<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t value = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return code == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
 Result<> check_uuid(std::string_view uuid) {

@@ -49,8 +49,6 @@ void remove_items(json::array& list, Predicate remove) {
   list.resize(kept);
 }
 
-std::string lower_case(std::string_view text);
-std::optional<std::int64_t> parse_integer(std::string_view text);
 Result<> check_uuid(std::string_view uuid);
 /// The requirements assert-table-uuid and assert-view-uuid. `label` begins the message.
 Result<> require_uuid(const json::object& requirement, std::string_view uuid, std::string_view label);

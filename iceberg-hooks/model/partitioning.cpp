@@ -6,6 +6,8 @@
 #include <set>
 
 #include "document.h"
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg {
@@ -41,7 +43,7 @@ const Transform* find_transform(const json::object& field) {
   if (found == kTransforms.end() || found->has_width != (open != std::string::npos)) return nullptr;
   if (!found->has_width) return found;
   if (!given.ends_with(']')) return nullptr;
-  const auto width = parse_integer(std::string_view(given).substr(open + 1, given.size() - open - 2));
+  const auto width = parse_number<std::int64_t>(std::string_view(given).substr(open + 1, given.size() - open - 2));
   return width && *width > 0 && std::in_range<std::int32_t>(*width) ? found : nullptr;
 }
 

@@ -5,6 +5,8 @@
 #include <set>
 
 #include "document.h"
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg {
@@ -26,7 +28,7 @@ constexpr auto kFormat3Types =
 std::optional<std::int64_t> parse_parameter(std::string_view digits) {
   while (digits.starts_with(' ')) digits.remove_prefix(1);
   while (digits.ends_with(' ')) digits.remove_suffix(1);
-  const auto value = parse_integer(digits);
+  const auto value = parse_number<std::int64_t>(digits);
   return value && *value >= 0 && std::in_range<std::int32_t>(*value) ? value : std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "document.h"
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "partitioning.h"
 #include "schema.h"

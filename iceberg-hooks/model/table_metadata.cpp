@@ -6,6 +6,7 @@
 #include <set>
 
 #include "document.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "partitioning.h"
 #include "schema.h"
@@ -103,7 +104,7 @@ Result<json::object> with_fresh_sources(const json::object& request, std::string
 void log_previous_file(json::object& table, std::string_view file, UnixMs written) {
   const auto stated = optional_text(child(table, "properties"), "write.metadata.previous-versions-max");
   const auto size_max = static_cast<std::size_t>(
-      std::max<std::int64_t>(1, parse_integer(stated.value_or("")).value_or(kDefaultMetadataLogSize)));
+      std::max<std::int64_t>(1, parse_number<std::int64_t>(stated.value_or("")).value_or(kDefaultMetadataLogSize)));
   json::array& log = list_in(table, "metadata-log");
   log.push_back(json::object{{"timestamp-ms", written}, {"metadata-file", file}});
   if (log.size() > size_max) log.erase(log.begin(), log.end() - size_max);
@@ -132,7 +133,7 @@ Result<TableMetadata> TableMetadata::create(const json::object& request, const C
 
   json::object properties = child(request, "properties");
   const auto stated_version = optional_text(properties, "format-version");
-  const auto version = stated_version ? parse_integer(*stated_version) : kDefaultFormatVersion;
+  const auto version = stated_version ? parse_number<std::int64_t>(*stated_version) : kDefaultFormatVersion;
   if (!version) return invalid("Invalid format-version: {}", *stated_version);
   for (const std::string_view name : kReservedProperties) properties.erase(name);
   properties.emplace("write.parquet.compression-codec", "zstd");  // Without it Java writes gzip.

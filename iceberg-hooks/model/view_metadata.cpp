@@ -5,6 +5,8 @@
 #include <set>
 
 #include "document.h"
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "schema.h"
 
@@ -147,7 +149,7 @@ class ViewEditor {
   /// Keeps the current version, those of this commit, and the newest others up to the limit.
   Result<> expire_versions() {
     const auto stated = optional_text(child(view_, "properties"), "version.history.num-entries");
-    const auto limit = stated ? parse_integer(*stated) : kDefaultVersionsKept;
+    const auto limit = stated ? parse_number<std::int64_t>(*stated) : kDefaultVersionsKept;
     if (!limit || *limit <= 0) return invalid("version.history.num-entries must be a positive integer");
     json::array& versions = list_in(view_, "versions");
     std::set<std::int64_t, std::greater<>> newest_first;

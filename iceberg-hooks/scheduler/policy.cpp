@@ -7,6 +7,7 @@
 #include <chrono>
 #include <span>
 
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
 #include "firn/iceberg/cleanup.h"
@@ -172,7 +173,7 @@ Result<bool> parse_switch(std::string_view name, std::string_view text) {
 }
 
 Result<std::uint64_t> parse_count(std::string_view name, std::string_view text) {
-  const auto count = config::parse_number(text);
+  const auto count = parse_number(text);
   if (!count || *count == 0 || *count > kCountMax) {
     return must_be(name, fmt::format("a number from 1 to {}", kCountMax));
   }

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "firn/base/numbers.h"
 #include "firn/metadata/table_queue.h"
 
 namespace firn::iceberg {
@@ -104,9 +104,7 @@ std::string request_id(metadata::GroupId group, UnixMs time, std::string_view ra
 
 std::pair<UnixMs, std::string> split_timed_key(std::string_view key) {
   const std::string_view digits = key.substr(0, metadata::kTimeKeyBytes);
-  UnixMs time = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), time, 16);
-  return {time, std::string(key.substr(digits.size()))};
+  return {parse_leading_number<UnixMs, 16>(digits).value_or(0), std::string(key.substr(digits.size()))};
 }
 
 }  // namespace firn::iceberg

@@ -6,6 +6,8 @@
 #include <span>
 #include <vector>
 
+#include "firn/base/ascii.h"
+
 namespace firn::identity {
 namespace {
 
@@ -30,18 +32,12 @@ constexpr auto kSessionActions = std::to_array<std::string_view>({"sts:GetSessio
 constexpr auto kWebIdentityActions =
     std::to_array<std::string_view>({"sts:AssumeRoleWithWebIdentity", "sts:TagSession"});
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
-bool same_name(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, [](char x, char y) { return lower(x) == lower(y); });
-}
-
 bool is_among(std::string_view action, std::span<const std::string_view> actions) {
-  return std::ranges::any_of(actions, [&](std::string_view known) { return same_name(known, action); });
+  return std::ranges::any_of(actions, [&](std::string_view known) { return equal_ignoring_case(known, action); });
 }
 
 bool has_service(std::string_view action, std::string_view service) {
-  return same_name(action.substr(0, service.size()), service);
+  return equal_ignoring_case(action.substr(0, service.size()), service);
 }
 
 bool is_root(const Principal& principal) {
@@ -63,7 +59,7 @@ class FullContext final : public policy::Context {
     const std::size_t before = values.size();
     if (principal_ != nullptr) {
       for (const auto& [name, value] : principal_->context) {
-        if (same_name(name, key)) values.push_back(value);
+        if (equal_ignoring_case(name, key)) values.push_back(value);
       }
     }
     if (values.size() != before) return;
@@ -220,8 +216,8 @@ std::string_view table_action(const TableScope& scope, const Question& question)
   if (!path.starts_with(kS3Arn) || !path.substr(kS3Arn.size()).starts_with(scope.bucket)) return {};
   path.remove_prefix(kS3Arn.size() + scope.bucket.size());
   if (path.empty()) {
-    if (same_name(question.action, "s3:GetBucketLocation")) return kReadTable;
-    if (!same_name(question.action, "s3:ListBucket")) return {};
+    if (equal_ignoring_case(question.action, "s3:GetBucketLocation")) return kReadTable;
+    if (!equal_ignoring_case(question.action, "s3:ListBucket")) return {};
     std::vector<std::string> prefixes;
     question.context.find("s3:prefix", prefixes);
     if (prefixes.empty()) prefixes.emplace_back();
@@ -275,7 +271,8 @@ std::string statement_of(const Decision& decision) {
 }  // namespace
 
 Decision decide(const Principal* principal, const Question& question, const Target& target) {
-  if (principal != nullptr && same_name(question.action, "sts:GetCallerIdentity")) return {true, Reason::owner};
+  if (principal != nullptr && equal_ignoring_case(question.action, "sts:GetCallerIdentity"))
+    return {true, Reason::owner};
   const bool is_bucket = question.resource.find('/') == std::string_view::npos;
   if (!is_bucket && !question.resource.ends_with('/')) return decide_resource(principal, question, target);
   Question asked = question;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "validation.h"

@@ -4,13 +4,14 @@
 
 #include <algorithm>
 #include <atomic>
-#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/identity/sessions.h"
 
@@ -21,14 +22,6 @@ constexpr std::string_view kTagPrefix = "aws:principaltag/";
 
 Error gone() {
   return client_error(Errc::access_denied, "The session's principal was deleted, or its sessions revoked.");
-}
-
-std::string iso_time(UnixMs time_ms) {
-  const std::time_t seconds = time_ms / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
-                     parts.tm_hour, parts.tm_min, parts.tm_sec);
 }
 
 void set_names(Principal& principal, const char* type, const std::string& user_id) {
@@ -168,7 +161,7 @@ class Builder {
   /// A session tag replaces the principal's tag of that name. No other key of the principal can be replaced.
   void add_session_context() {
     NameValues& context = principal_.context;
-    if (session_.expires_ms != 0) context.emplace_back("aws:tokenissuetime", iso_time(session_.issued_ms));
+    if (session_.expires_ms != 0) context.emplace_back("aws:tokenissuetime", iso8601_seconds(session_.issued_ms));
     NameValues added;
     for (const auto& pair : session_.context) {
       const std::string name = lower_case(pair.first);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/ascii.h"
 #include "firn/identity/directory.h"
 #include "records.h"
 

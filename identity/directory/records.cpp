@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
@@ -180,14 +181,6 @@ std::string key_index(std::string_view account, std::string_view user, std::stri
 }
 std::string provider_index(std::string_view account, std::string_view url) {
   return joined('O', account, without_scheme(url));
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
 }
 
 std::string_view without_scheme(std::string_view url) {

@@ -117,7 +117,6 @@ std::string policy_index(std::string_view account, std::string_view name);
 std::string key_index(std::string_view account, std::string_view user, std::string_view id);
 std::string provider_index(std::string_view account, std::string_view url);
 
-std::string lower_case(std::string_view text);
 std::string_view without_scheme(std::string_view url);
 /// Null if no policy has exactly this ARN.
 const Record* find_policy(const Records& records, std::string_view arn);

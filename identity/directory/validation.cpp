@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "firn/policy/policy.h"
 #include "records.h"

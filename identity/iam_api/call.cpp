@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 
 namespace firn::iam_api {

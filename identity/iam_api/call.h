@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actions.h"
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "firn/gateway/authorizer.h"
 #include "firn/identity/directory.h"

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <boost/locale/utf.hpp>
-#include <charconv>
 #include <set>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
 
 namespace firn::iam_api {
@@ -89,20 +91,8 @@ std::size_t count_characters(std::string_view utf8) {
 Error malformed(std::string message) { return client_error(Errc::validation_error, std::move(message)); }
 
 Result<std::string> decode(std::string_view text) {
-  std::string decoded;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] != '%') {
-      decoded += text[at] == '+' ? ' ' : text[at];
-      continue;
-    }
-    std::string byte;
-    if (text.size() - at < 3 || !from_hex(text.substr(at + 1, 2), byte)) {
-      return malformed("The request has an invalid percent escape.");
-    }
-    decoded += byte;
-    at += 2;
-  }
-  return decoded;
+  if (auto decoded = percent_decoded(text, PlusSign::space)) return std::move(*decoded);
+  return malformed("The request has an invalid percent escape.");
 }
 
 /// Removes and returns the text before the first separator.
@@ -121,14 +111,6 @@ Error invalid_parameter(std::string_view name, std::string_view constraint) {
 
 Result<> check_name(std::string_view parameter, std::string_view name, std::size_t bytes_max) {
   return check_rule({parameter, 1, bytes_max, is_name, kNameConstraint}, name);
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
 }
 
 Result<Form> Form::parse(std::string_view body, const Pairs& query) {
@@ -191,14 +173,11 @@ std::string Form::text(std::string_view name, std::string_view otherwise) const 
 Result<std::uint32_t> Form::number(std::string_view name, std::uint32_t min, std::uint32_t max,
                                    std::uint32_t otherwise) const {
   if (!has(name)) return otherwise;
-  const std::string digits = text(name);
-  const char* const end = digits.data() + digits.size();
-  std::uint32_t value = 0;
-  const auto parsed = std::from_chars(digits.data(), end, value);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || value < min || value > max) {
+  const auto value = parse_number<std::uint32_t>(text(name));
+  if (!value || *value < min || *value > max) {
     return invalid_parameter(name, fmt::format("be a number from {} to {}", min, max));
   }
-  return value;
+  return *value;
 }
 
 std::size_t Form::count_with_prefix(const std::string& prefix) const {

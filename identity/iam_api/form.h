@@ -53,7 +53,5 @@ class Form {
 Error invalid_parameter(std::string_view name, std::string_view constraint);
 /// AWS's rule for the name of a new record.
 Result<> check_name(std::string_view parameter, std::string_view name, std::size_t bytes_max);
-/// ASCII only. IAM compares names and tag keys in this form.
-std::string lower_case(std::string_view text);
 
 }  // namespace firn::iam_api

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "checks.h"
+#include "firn/base/ascii.h"
 #include "firn/iam_api/web_sign_in.h"
 #include "firn/identity/sessions.h"
 #include "handlers.h"

@@ -1,9 +1,7 @@
 #include "xml_writer.h"
 
-#include <array>
-#include <ctime>
-
 #include "firn/base/percent_encoding.h"
+#include "firn/base/time_formats.h"
 
 namespace firn::iam_api {
 
@@ -36,13 +34,7 @@ void XmlWriter::text(std::string_view name, std::string_view value) {
   }
 }
 
-void XmlWriter::time(std::string_view name, UnixMs value) {
-  const std::time_t seconds = value / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 40> formatted{};
-  text(name, {formatted.data(), std::strftime(formatted.data(), formatted.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)});
-}
+void XmlWriter::time(std::string_view name, UnixMs value) { text(name, iso8601_seconds(value)); }
 
 void XmlWriter::policy(std::string_view name, std::string_view document) {
   const Element element = open(name);

@@ -147,14 +147,6 @@ Result<std::optional<std::string>> policy_at(const json::object& object, std::st
                          : R"({"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]})");
 }
 
-std::string format_time(UnixMs time) {
-  const std::time_t seconds = time / 1000;
-  std::tm fields{};
-  gmtime_r(&seconds, &fields);
-  std::array<char, 40> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &fields)};
-}
-
 json::array to_array(const std::vector<std::string>& texts) { return json::array(texts.begin(), texts.end()); }
 
 std::string join_names(const std::vector<std::string>& names) {

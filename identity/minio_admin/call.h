@@ -65,8 +65,6 @@ Result<std::optional<UnixMs>> expiry_at(const json::object& object, std::string_
 /// A service account's policy. The empty text stands for the parent's rights, which MinIO writes as a blank policy.
 Result<std::optional<std::string>> policy_at(const json::object& object, std::string_view name);
 
-/// RFC 3339.
-std::string format_time(UnixMs time);
 json::array to_array(const std::vector<std::string>& texts);
 /// MinIO lists policies as "a,b".
 std::string join_names(const std::vector<std::string>& names);

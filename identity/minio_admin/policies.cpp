@@ -2,6 +2,7 @@
 #include <map>
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "route_table.h"
 
@@ -29,7 +30,7 @@ Reply change_attachments(const Call& call, Transaction& transaction, bool attach
   if (changed.empty()) return fail(kAlreadyApplied, "The specified policy change is already in effect.");
   TRY(transaction.put(std::move(entity)));
   return json::value(json::object{{attach ? "policiesAttached" : "policiesDetached", std::move(changed)},
-                                  {"updatedAt", format_time(call.http.received_ms)}});
+                                  {"updatedAt", iso8601_seconds(call.http.received_ms)}});
 }
 
 json::object group_mapping(const View& view, const Entity& group) {
@@ -134,7 +135,7 @@ Reply policy_entities(const Call& call, const View& view) {
     if (group != nullptr) group_rows.push_back(group_mapping(view, *group));
   }
   if (!policies.empty() || (users.empty() && groups.empty())) policy_rows = policy_mappings(view, policies);
-  return json::value(json::object{{"timestamp", format_time(call.http.received_ms)},
+  return json::value(json::object{{"timestamp", iso8601_seconds(call.http.received_ms)},
                                   {"userMappings", std::move(user_rows)},
                                   {"groupMappings", std::move(group_rows)},
                                   {"policyMappings", std::move(policy_rows)}});

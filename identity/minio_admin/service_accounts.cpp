@@ -2,6 +2,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "route_table.h"
 
@@ -61,7 +62,7 @@ json::object summary(const Call& call, const View& view, const AccessKey& key) {
                    {"impliedPolicy", key.policy.empty()},
                    {"name", key.name},
                    {"description", key.description}};
-  if (key.expires_ms != 0) row["expiration"] = format_time(key.expires_ms);
+  if (key.expires_ms != 0) row["expiration"] = iso8601_seconds(key.expires_ms);
   return row;
 }
 
@@ -159,7 +160,7 @@ Reply add_service_account(const Call& call, Transaction& transaction) {
   TRY(read_fields(call, {"secretKey", "name", "description", "policy", "expiration"}, key));
   TRY_LET(key, transaction.put(std::move(key)));
   json::object credentials{
-      {"accessKey", key.id}, {"secretKey", key.secret}, {"expiration", format_time(key.expires_ms)}};
+      {"accessKey", key.id}, {"secretKey", key.secret}, {"expiration", iso8601_seconds(key.expires_ms)}};
   json::object reply;
   reply["credentials"] = std::move(credentials);
   return json::value(std::move(reply));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "route_table.h"
 
@@ -25,7 +26,7 @@ json::object user_json(const View& view, const Entity& user) {
   return {{"status", status_of(user)},
           {"policyName", join_names(attached_names(view, user))},
           {"memberOf", to_array(group_names(view, user))},
-          {"updatedAt", format_time(user.created_ms)}};
+          {"updatedAt", iso8601_seconds(user.created_ms)}};
 }
 
 Reply set_status(Transaction& transaction, Entity entity, std::string_view status) {
@@ -149,7 +150,7 @@ Reply group_info(const Call& call, const View& view) {
                                   {"status", status_of(group)},
                                   {"members", std::move(members)},
                                   {"policy", join_names(attached_names(view, group))},
-                                  {"updatedAt", format_time(group.created_ms)}});
+                                  {"updatedAt", iso8601_seconds(group.created_ms)}});
 }
 
 Reply list_groups(const Call& /*call*/, const View& view) {

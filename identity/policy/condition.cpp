@@ -3,12 +3,12 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <optional>
 
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
 
 namespace firn::policy {
 namespace {
@@ -79,22 +79,14 @@ std::optional<Condition::Operator> operator_of(std::string_view name) {
   return found;
 }
 
-template <class Number>
-std::optional<Number> parse_all(std::string_view text) {
-  Number number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-std::optional<double> parse_number(std::string_view text) {
-  const std::optional<double> number = parse_all<double>(text);
+std::optional<double> parse_finite(std::string_view text) {
+  const std::optional<double> number = parse_number<double>(text);
   return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 bool consume_digits(std::string_view& text, std::size_t count, unsigned max, unsigned& value) {
   if (text.size() < count) return false;
-  const std::optional<unsigned> number = parse_all<unsigned>(text.substr(0, count));
+  const std::optional<unsigned> number = parse_number<unsigned>(text.substr(0, count));
   if (!number || *number > max) return false;
   value = *number;
   text.remove_prefix(count);
@@ -108,7 +100,7 @@ std::optional<double> parse_time(std::string_view text) {
   double seconds = hour * 3600.0 + minute * 60.0;
   if (consume(text, ":")) {
     const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789."));
-    const std::optional<double> second = parse_number(digits);
+    const std::optional<double> second = parse_finite(digits);
     if (!second || *second >= 61) return {};
     seconds += *second;
     text.remove_prefix(digits.size());
@@ -123,7 +115,7 @@ std::optional<double> parse_time(std::string_view text) {
 
 // Seconds since 1970, or the W3C profile of ISO 8601.
 std::optional<double> parse_date(std::string_view text) {
-  if (const std::optional<double> seconds = parse_number(text)) return seconds;
+  if (const std::optional<double> seconds = parse_finite(text)) return seconds;
   unsigned year = 0, month = 0, day = 1;
   if (!consume_digits(text, 4, 9999, year) || !consume(text, "-") || !consume_digits(text, 2, 12, month)) return {};
   if (!text.empty() && (!consume(text, "-") || !consume_digits(text, 2, 31, day))) return {};
@@ -148,7 +140,7 @@ std::optional<Network> parse_network(std::string_view text) {
   if (inet_pton(network.is_v4 ? AF_INET : AF_INET6, terminated.data(), network.address.data()) != 1) return {};
   network.bits = network.is_v4 ? 32 : 128;
   if (host.size() < text.size()) {
-    const std::optional<unsigned> bits = parse_all<unsigned>(text.substr(host.size() + 1));
+    const std::optional<unsigned> bits = parse_number<unsigned>(text.substr(host.size() + 1));
     if (!bits || *bits > network.bits) return {};
     network.bits = *bits;
   }
@@ -196,7 +188,7 @@ Result<Condition> Condition::parse(std::string_view operator_name, std::string_v
 bool Condition::add_value(std::string_view value, bool variables) {
   const Type type = operator_.type;
   if (type == Type::number || type == Type::date) {
-    const std::optional<double> number = type == Type::date ? parse_date(value) : parse_number(value);
+    const std::optional<double> number = type == Type::date ? parse_date(value) : parse_finite(value);
     if (number) numbers_.push_back(*number);
     return number.has_value();
   }
@@ -220,7 +212,7 @@ bool Condition::add_value(std::string_view value, bool variables) {
 bool Condition::matches_any(std::string_view value, const Context& context) const {
   const Type type = operator_.type;
   if (type == Type::number || type == Type::date) {
-    const std::optional<double> given = type == Type::date ? parse_date(value) : parse_number(value);
+    const std::optional<double> given = type == Type::date ? parse_date(value) : parse_finite(value);
     return given && std::ranges::any_of(numbers_, [&](double number) {
              if (*given == number) return (operator_.orders & kEqual) != 0;
              return (operator_.orders & (*given < number ? kLess : kGreater)) != 0;

@@ -6,6 +6,7 @@
 #include <initializer_list>
 #include <set>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "s3_actions.h"
 #include "statement.h"
@@ -209,7 +210,7 @@ bool applies_to(Kind kind, std::string_view lower, const Pattern& action) {
   if (kind == Kind::identity || lower == "*") return true;
   if (kind == Kind::trust) return lower.starts_with("sts:");
   return lower.starts_with("s3tables:") || std::ranges::any_of(kS3Actions, [&](std::string_view known) {
-           return matches(action.symbols(), to_lower(known));
+           return matches(action.symbols(), lower_case(known));
          });
 }
 
@@ -219,7 +220,7 @@ Result<> parse_actions(const json::object& object, const Dialect& dialect, State
   if (names.empty()) return dialect.error("Policy statement must contain actions.", "Missing required field Action");
   statement.not_action = element.negated;
   for (const std::string_view name : names) {
-    const std::string lower = to_lower(name);
+    const std::string lower = lower_case(name);
     if (!is_action(lower)) {
       return dialect.error("Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc.",
                            "Policy has invalid action");

@@ -1,5 +1,7 @@
 #include "pattern.h"
 
+#include "firn/base/ascii.h"
+
 namespace firn::policy {
 namespace {
 
@@ -18,12 +20,6 @@ std::size_t next_character(std::string_view text, std::size_t at) {
   ++at;
   while (at < text.size() && (symbol_of(text[at]) & 0xC0) == 0x80) ++at;
   return at;
-}
-
-std::string_view trimmed(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  while (text.ends_with(' ')) text.remove_suffix(1);
-  return text;
 }
 
 // After a mismatch only the latest '*' takes more text: an earlier one could not reach a position that it cannot.
@@ -75,18 +71,12 @@ bool matches_arn(Symbols pattern, std::string_view arn, Extent extent) {
 
 bool equals_ignoring_case(Symbols literal, std::string_view text) {
   return std::ranges::equal(literal, text,
-                            [](char16_t a, char b) { return to_lower(static_cast<char>(a)) == to_lower(b); });
-}
-
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = to_lower(c);
-  return lower;
+                            [](char16_t a, char b) { return lower_case(static_cast<char>(a)) == lower_case(b); });
 }
 
 std::string normal_key(std::string_view key) {
   const std::size_t slash = std::min(key.find('/'), key.size());
-  return to_lower(key.substr(0, slash)).append(key.substr(slash));
+  return lower_case(key.substr(0, slash)).append(key.substr(slash));
 }
 
 std::optional<Pattern> Pattern::parse(std::string_view text, Syntax syntax) {
@@ -111,7 +101,7 @@ std::optional<Pattern> Pattern::parse(std::string_view text, Syntax syntax) {
 bool Pattern::add_variable(std::string_view& rest) {
   const std::size_t end = rest.find_first_of(",}");
   if (end == std::string_view::npos) return false;
-  const std::string_view key = trimmed(rest.substr(0, end));
+  const std::string_view key = trimmed(rest.substr(0, end), " ");
   const bool has_fallback = rest[end] == ',';
   rest.remove_prefix(end + 1);
   if (!has_fallback && (key == "*" || key == "?" || key == "$")) {

@@ -30,8 +30,6 @@ bool matches(Symbols pattern, std::string_view text, Extent extent = Extent::exa
 bool matches_arn(Symbols pattern, std::string_view arn, Extent extent = Extent::exact);
 bool equals_ignoring_case(Symbols literal, std::string_view text);
 
-constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-std::string to_lower(std::string_view text);
 /// A condition key as Context::find takes it.
 std::string normal_key(std::string_view key);
 

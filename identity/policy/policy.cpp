@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "statement.h"
 
@@ -112,7 +113,7 @@ class CompiledPolicy final : public Policy {
   Verdict evaluate(const Question& question) const override {
     const std::uint32_t action =
         1U << (std::ranges::find(kFrequentActions, question.action) - kFrequentActions.begin());
-    const std::string other_action = action == kOtherAction ? to_lower(question.action) : std::string();
+    const std::string other_action = action == kOtherAction ? lower_case(question.action) : std::string();
     const bool is_prefix = question.any_below || question.all_below;
     Verdict verdict;
     const Statement* tried = nullptr;
@@ -157,7 +158,7 @@ class CompiledPolicy final : public Policy {
     has_keys_ = has_keys_ || uses(statement, "");
     std::uint32_t actions = kOtherAction;
     for (std::size_t i = 0; i < kFrequentActions.size(); ++i) {
-      if (has_action(statement, to_lower(kFrequentActions[i]))) actions |= 1U << i;
+      if (has_action(statement, lower_case(kFrequentActions[i]))) actions |= 1U << i;
     }
     for (const Pattern& resource : statement.resources) {
       Filter filter{.actions = actions, .statement = index};

@@ -4,6 +4,7 @@
 #include "apply/table_queue.h"
 #include "changes/catalog_changes.h"
 #include "changes/change_rows.h"
+#include "firn/base/ascii.h"
 #include "firn/metadata/former_replicas.h"
 #include "query/table_locations.h"
 #include "typed/define.h"
@@ -195,10 +196,7 @@ Result<> note_dropped(Context& context, const Table& table) {
   if (table.kind != TableKind::table || table.pointer.uuid.size() > kEntryKeyBytesMax) return {};
   TRY_LET(const LogHead head, load_head(context.state, table.bucket));
   if (head.mode == LogMode::local) return {};
-  std::string uuid = table.pointer.uuid;
-  for (char& letter : uuid) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
+  const std::string uuid = lower_case(table.pointer.uuid);
   const Entry entry{.revision = revision_of(context), .modified_ms = context.now_ms};
   kEntryRows.put(context.state, table.bucket, entry_suffix(kDroppedTableKind, uuid), entry);
   return {};

@@ -1,7 +1,6 @@
 #include "firn/metadata/versions.h"
 
-#include <charconv>
-
+#include "firn/base/numbers.h"
 #include "firn/metadata/entry_value.h"
 
 namespace firn::metadata {
@@ -16,11 +15,7 @@ void append_hex(std::string& out, std::uint64_t number) {
   for (int shift = 60; shift >= 0; shift -= 4) out.push_back(kHexDigits[number >> shift & 0xF]);
 }
 
-std::uint64_t parse_hex(std::string_view digits) {
-  std::uint64_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  return number;
-}
+std::uint64_t parse_hex(std::string_view digits) { return parse_leading_number<std::uint64_t, 16>(digits).value_or(0); }
 
 }  // namespace
 

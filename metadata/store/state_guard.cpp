@@ -1,12 +1,12 @@
 #include "store/state_guard.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <regex>
 
 #include "firn/base/log.h"
+#include "firn/base/numbers.h"
 #include "firn/base/spelled.h"
 #include "firn/base/try.h"
 #include "firn/hash/checksum.h"
@@ -20,11 +20,7 @@ constexpr std::string_view kMarksMagic = "FIRNVER2";
 /// XXH3 of the tables and blob files that were read back, by the number in their names.
 using Marks = std::map<std::uint64_t, std::uint64_t>;
 
-std::uint64_t number_of(std::string_view name) {
-  std::uint64_t number = 0;
-  std::from_chars(name.data(), name.data() + name.size(), number);
-  return number;
-}
+std::uint64_t number_of(std::string_view name) { return parse_leading_number(name).value_or(0); }
 
 /// Nothing for files that RocksDB keeps no checksum of.
 std::optional<std::uint64_t> sum_of(const RocksStore::LiveFile& file) {

@@ -12,11 +12,11 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cerrno>
-#include <charconv>
 #include <system_error>
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/numbers.h"
 #include "firn/base/wait_on.h"
 
 namespace firn::metadata::transport {
@@ -90,8 +90,7 @@ tcp::endpoint endpoint_of(std::string_view peer) {
   replace(host, "%5B", "");
   replace(host, "%5D", "");
   replace(host, "%25", "%");
-  std::uint16_t port = 0;
-  std::from_chars(peer.data() + colon + 1, peer.data() + peer.size(), port);
+  const std::uint16_t port = parse_leading_number<std::uint16_t>(peer.substr(colon + 1)).value_or(0);
   error_code failure;
   const auto address = asio::ip::make_address(host, failure);
   return failure ? tcp::endpoint() : tcp::endpoint(address, port);

@@ -1,7 +1,6 @@
 #include "responses.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <map>
 #include <pugixml.hpp>
@@ -9,6 +8,8 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
 #include "firn/gateway/documents.h"
 #include "firn/objects/checksum_names.h"
@@ -47,18 +48,7 @@ bool is_named(pugi::xml_node node, std::string_view name) { return node.name() =
 /// Stores that ignore `encoding-type=url` do not name it in the response.
 std::optional<std::string> decode_key(std::string_view text, bool encoded) {
   if (!encoded) return std::string(text);
-  std::string key, byte;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] != '%') {
-      key += text[at] == '+' ? ' ' : text[at];
-      continue;
-    }
-    byte.clear();
-    if (text.size() - at < 3 || !from_hex(text.substr(at + 1, 2), byte)) return std::nullopt;
-    key += byte;
-    at += 2;
-  }
-  return key;
+  return percent_decoded(text, PlusSign::space);
 }
 
 struct Row {
@@ -168,13 +158,6 @@ Result<> check_servable(const metadata::Attributes& attributes) {
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> parse_number(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 std::string_view unquoted(std::string_view etag) {
   if (etag.size() < 2 || !etag.starts_with('"') || !etag.ends_with('"')) return etag;

@@ -73,6 +73,5 @@ Result<ObjectHeaders> parse_object_headers(const outbound::Response& response);
 /// The number of parts that an entity tag names; 0 for a plain MD5. Nothing if it has neither form.
 std::optional<std::uint32_t> parts_of_etag(std::string_view etag);
 std::string_view unquoted(std::string_view etag);
-std::optional<std::uint64_t> parse_number(std::string_view text);
 
 }  // namespace firn::importing

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "encryption.h"
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"
 #include "firn/objects/encryption.h"
@@ -100,11 +102,6 @@ std::string checksum_of_parts(const std::vector<Part>& parts, ChecksumAlgorithm 
 }
 
 Error wrong_range() { return client_error(Errc::invalid_part, "the source does not serve the requested range"); }
-
-std::string lower_case(std::string text) {
-  for (char& letter : text) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter | 0x20) : letter;
-  return text;
-}
 
 /// The copy of one version that has bytes.
 class Transfer {

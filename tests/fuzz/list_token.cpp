@@ -4,11 +4,11 @@
 #include <string_view>
 
 #include "firn/base/assert.h"
+#include "firn/base/time_formats.h"
 #include "s3/copy_source.h"
 #include "s3/list_token.h"
 #include "s3/ranges.h"
 #include "s3/tagging.h"
-#include "s3/timestamps.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace firn::gateway;

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "firn/base/assert.h"
-#include "s3/timestamps.h"
+#include "firn/base/time_formats.h"
 #include "s3/version_ids.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

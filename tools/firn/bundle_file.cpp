@@ -6,11 +6,11 @@
 #include <zip.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <memory>
 #include <system_error>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 
 namespace firn::cli {
@@ -20,8 +20,7 @@ constexpr mode_t kOwnerOnly = S_IRUSR | S_IWUSR;
 constexpr std::string_view kRedacted = "[redacted]";
 
 bool ends_with_web_scheme(std::string_view text) {
-  std::string last(text.substr(text.size() - std::min<std::size_t>(text.size(), 5)));
-  std::ranges::transform(last, last.begin(), [](unsigned char letter) { return std::tolower(letter); });
+  const std::string last = lower_case(text.substr(text.size() - std::min<std::size_t>(text.size(), 5)));
   return last.ends_with("http") || last == "https";
 }
 

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/config/ellipses.h"
 #include "firn/config/settings.h"
@@ -112,20 +114,18 @@ Result<> take_drives(const Values& values, Config& config) {
 Result<> take_listen(const Values& values, Config& config) {
   const auto text = text_of(values, Key::listen);
   const auto colon = text.rfind(':');
-  std::uint16_t port = 0;
-  const char* end = text.data() + text.size();
   if (colon == std::string::npos || colon + 1 == text.size()) {
     return bad_value(values, Key::listen, "\"" + text + "\" is not HOST:PORT");
   }
-  const auto parsed = std::from_chars(text.data() + colon + 1, end, port);
-  if (parsed.ec != std::errc{} || parsed.ptr != end) {
+  const auto port = parse_number<std::uint16_t>(text.substr(colon + 1));
+  if (!port) {
     return bad_value(values, Key::listen, "\"" + text + "\" has no port between 0 and 65535");
   }
   std::string host = text.substr(0, colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   config.listen_host = host.empty() || host == "*" ? "0.0.0.0" : host;
   config.listen_everywhere = host.empty() && has_minio_syntax(values, Key::listen);
-  config.listen_port = port;
+  config.listen_port = *port;
   return {};
 }
 
@@ -168,7 +168,7 @@ Result<> take_switches(const Values& values, Config& config) {
 
 Result<> take_log_level(const Values& values, Config& config) {
   const auto text = text_of(values, Key::log_level);
-  auto level = to_lower(text);
+  auto level = lower_case(text);
   if (level == "warning") level = "warn";
   if (level == "err") level = "error";
   if (level == "none") level = "off";
@@ -253,7 +253,7 @@ Result<> take_resources(const Values& values, Config& config) {
                   .body_cache = given(values, Key::body_cache).has_value(),
                   .connections_max = given(values, Key::connections_max).has_value(),
                   .table_worker_memory = given(values, Key::table_worker_memory).has_value()};
-  const auto backend = to_lower(text_of(values, Key::io_backend));
+  const auto backend = lower_case(text_of(values, Key::io_backend));
   if (backend == "io_uring") {
     config.io_backend = Config::IoBackend::io_uring;
   } else if (backend == "threads") {
@@ -266,7 +266,7 @@ Result<> take_resources(const Values& values, Config& config) {
 
 Result<> take_tables(const Values& values, Config& config) {
   constexpr std::uint64_t kDelayMax = 86'400, kJobsMax = 64, kWorkerMemoryMin = 64ULL << 20;
-  const auto mode = to_lower(text_of(values, Key::table_maintenance));
+  const auto mode = lower_case(text_of(values, Key::table_maintenance));
   if (mode != "auto" && mode != "manual") {
     return bad_value(values, Key::table_maintenance, "must be auto or manual, not \"" + mode + "\"");
   }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
 #include "nodes.h"
@@ -28,7 +29,7 @@ std::optional<Console> parse_address(const std::string& text) {
 }
 
 std::string public_url(const Values& values, Warnings& warnings) {
-  auto url = to_lower(text_of(values, Key::console_url));
+  auto url = lower_case(text_of(values, Key::console_url));
   if (url.ends_with('/')) url.pop_back();
   if (url.empty() || is_server_url(url)) return url;
   warnings.push_back(name_of(values, Key::console_url) +
@@ -58,7 +59,7 @@ Result<> take_oidc(const Values& values, Console& console) {
 Result<std::optional<Console>> understand_console(const Values& values, Warnings& warnings) {
   std::optional<Console> console;
   const auto address = text_of(values, Key::console_address);
-  if (address.empty() || to_lower(address) == "off") return console;
+  if (address.empty() || lower_case(address) == "off") return console;
   const auto enabled = parse_boolean(text_of(values, Key::console));
   if (!enabled) warnings.push_back("the console is off: " + name_of(values, Key::console) + " is neither on nor off");
   if (enabled != true) return console;

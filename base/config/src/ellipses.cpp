@@ -1,8 +1,9 @@
 #include "firn/config/ellipses.h"
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
+
+#include "firn/base/numbers.h"
 
 namespace firn::config {
 namespace {
@@ -15,13 +16,6 @@ struct Range {
 };
 
 constexpr std::string_view kDots = "...";
-
-std::optional<std::uint64_t> parse_digits(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 Error not_a_range(std::string_view pattern) {
   return client_error(Errc::invalid_argument,
@@ -38,8 +32,8 @@ Result<std::optional<Range>> find_range(std::string_view pattern) {
     if (dots == std::string_view::npos) continue;
     const auto first_text = inside.substr(0, dots);
     const auto last_text = inside.substr(dots + kDots.size());
-    const auto first = parse_digits(first_text);
-    const auto last = parse_digits(last_text);
+    const auto first = parse_number(first_text);
+    const auto last = parse_number(last_text);
     if (!first || !last || *first > *last || *last - *first >= kExpandedMax) return not_a_range(pattern);
     const bool padded = first_text.size() > 1 && first_text.front() == '0';
     return std::optional(Range{open, close + 1, *first, *last, padded ? first_text.size() : 0});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "text.h"
 
 namespace firn::config {
@@ -54,7 +55,7 @@ Result<EnvFile> parse_env_file(std::string_view bytes, const std::string& path, 
     const auto where = path + ", line " + std::to_string(++number) + ": ";
     line = trim(line);
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
-    if (const auto start = to_lower(line.substr(0, 7)); start == "export " || start == "export\t")
+    if (const auto start = lower_case(line.substr(0, 7)); start == "export " || start == "export\t")
       line.remove_prefix(7);
     const auto equals = line.find('=');
     const auto name = canonical_name(trim(line.substr(0, equals)));

@@ -5,6 +5,8 @@
 #include <system_error>
 #include <utility>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/config/quantities.h"
 #include "nodes.h"
 #include "paths.h"
@@ -141,7 +143,7 @@ Result<> take_default_buckets(const Values& values, Config& config) {
   for (const auto& entry : split_at(text_of(values, Key::default_buckets), " ;")) {
     const auto colon = entry.find(':');
     config.default_buckets.push_back(entry.substr(0, colon));
-    const auto policy = colon == std::string::npos ? "" : to_lower(entry.substr(colon + 1));
+    const auto policy = colon == std::string::npos ? "" : lower_case(entry.substr(colon + 1));
     if (policy.empty() || policy == "none" || policy == "private") continue;
     config.warnings.push_back(name_of(values, Key::default_buckets) + ": the policy in \"" + entry +
                               "\" is ignored, so the bucket is private; share it with a bucket policy");
@@ -150,7 +152,7 @@ Result<> take_default_buckets(const Values& values, Config& config) {
 }
 
 Result<> take_server_url(const Values& values, Config& config) {
-  auto url = to_lower(text_of(values, Key::server_url));
+  auto url = lower_case(text_of(values, Key::server_url));
   if (url.empty()) return {};
   if (url.ends_with('/')) url.pop_back();
   if (!is_server_url(url)) {

@@ -1,12 +1,12 @@
 #include "nodes.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
 #include "firn/config/ellipses.h"
 
 namespace firn::config {
@@ -24,10 +24,8 @@ struct Endpoint {
 };
 
 std::optional<std::uint16_t> parse_port(std::string_view text) {
-  std::uint16_t port = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), port);
-  if (text.empty() || failure != std::errc{} || end != text.data() + text.size() || port == 0) return std::nullopt;
-  return port;
+  const auto port = parse_number<std::uint16_t>(text);
+  return port == 0 ? std::nullopt : port;
 }
 
 Result<Endpoint> parse_url(std::string_view url, std::uint16_t default_port) {

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <span>
 #include <string>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "text.h"
 
 namespace firn::config {
@@ -39,7 +40,7 @@ constexpr auto kTimeUnits = std::to_array<Unit>({{"ms", 1},
 
 bool is_listed(std::string_view names, std::string_view word) {
   const auto list = split_at(names, " ");
-  return std::ranges::find(list, to_lower(word)) != list.end();
+  return std::ranges::find(list, lower_case(word)) != list.end();
 }
 
 /// A number and its unit, as "1.5" and "GiB".
@@ -75,13 +76,6 @@ std::optional<std::uint64_t> amount_of(const Term& term, std::span<const Unit> u
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> parse_number(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (text.empty() || failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {
   text = trim(text);

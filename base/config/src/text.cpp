@@ -120,12 +120,6 @@ bool has_outer_quote(std::string_view text) {
       kQuotes, [&](const auto& pair) { return text.starts_with(pair.first) || text.ends_with(pair.second); });
 }
 
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 std::string to_upper(std::string_view text) {
   std::string upper(text);
   for (char& c : upper) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;

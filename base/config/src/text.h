@@ -28,7 +28,6 @@ std::string_view unquote(std::string_view text);
 /// Whether the first or the last character is a quote.
 bool has_outer_quote(std::string_view text);
 
-std::string to_lower(std::string_view text);
 std::string to_upper(std::string_view text);
 
 /// Splits at any of `separators` and drops empty words.

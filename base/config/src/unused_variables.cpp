@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/numbers.h"
 #include "firn/config/quantities.h"
 #include "text.h"
 

@@ -1,5 +1,7 @@
 #include "values.h"
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/config/quantities.h"
 #include "text.h"
 
@@ -66,7 +68,7 @@ Result<std::uint64_t> number_of(const Values& values, Key key) {
 Result<bool> boolean_of(const Values& values, Key key) {
   const auto text = text_of(values, key);
   if (key == Key::metrics_public && has_minio_syntax(values, key)) {
-    const auto type = to_lower(text);
+    const auto type = lower_case(text);
     if (type == "public" || type == "jwt") return type == "public";
     return bad_value(values, key, "\"" + text + "\" is neither public nor jwt");
   }

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <string_view>
 
+#include "firn/base/ascii.h"
 #include "text.h"
 #include "values.h"
 
@@ -100,7 +101,7 @@ Result<Values> read_map(const std::string& path, const YAML::Node& root, const E
 }  // namespace
 
 const Setting* find_yaml_key(std::string_view name) {
-  auto key = to_lower(trim(name));
+  auto key = lower_case(trim(name));
   std::ranges::replace(key, '-', '_');
   const auto* row = std::ranges::find(kSettings, key, &Setting::yaml);
   return row == kSettings.end() ? nullptr : row;

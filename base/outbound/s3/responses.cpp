@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <pugixml.hpp>
 #include <utility>
+
+#include "firn/base/numbers.h"
 
 namespace firn::outbound {
 namespace {
@@ -25,7 +26,7 @@ pugi::xml_node load(pugi::xml_document& document, std::string_view xml, std::siz
 
 std::optional<S3Entry> parse_entry(pugi::xml_node node, bool delete_marker) {
   S3Entry entry{node.child_value("Key"), node.child_value("VersionId"), 0, delete_marker};
-  const auto size = delete_marker ? std::optional<std::uint64_t>(0) : parse_decimal(node.child_value("Size"));
+  const auto size = delete_marker ? std::optional<std::uint64_t>(0) : parse_number(node.child_value("Size"));
   if (entry.key.empty() || !size) return std::nullopt;
   entry.size_bytes = *size;
   return entry;
@@ -45,13 +46,6 @@ Errc classify(unsigned status, std::string_view code) {
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> parse_decimal(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 std::optional<S3Page> parse_listing(std::string_view xml) {
   pugi::xml_document document;
@@ -94,9 +88,9 @@ std::optional<ContentRange> parse_content_range(std::string_view text) {
   constexpr std::string_view kUnit = "bytes ";
   const std::size_t dash = text.find('-'), slash = text.find('/');
   if (!text.starts_with(kUnit) || slash == std::string_view::npos || dash > slash) return std::nullopt;
-  const auto first = parse_decimal(text.substr(kUnit.size(), dash - kUnit.size()));
-  const auto last = parse_decimal(text.substr(dash + 1, slash - dash - 1));
-  const auto total = parse_decimal(text.substr(slash + 1));
+  const auto first = parse_number(text.substr(kUnit.size(), dash - kUnit.size()));
+  const auto last = parse_number(text.substr(dash + 1, slash - dash - 1));
+  const auto total = parse_number(text.substr(slash + 1));
   if (!first || !last || !total || *first > *last || *last >= *total) return std::nullopt;
   return ContentRange{{*first, *last - *first + 1}, *total};
 }

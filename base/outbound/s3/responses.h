@@ -28,6 +28,4 @@ struct ContentRange {
 };
 std::optional<ContentRange> parse_content_range(std::string_view text);
 
-std::optional<std::uint64_t> parse_decimal(std::string_view text);
-
 }  // namespace firn::outbound

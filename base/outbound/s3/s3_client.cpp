@@ -6,6 +6,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
 #include "s3/chunked_body.h"
 #include "s3/responses.h"
 #include "s3/signer.h"
@@ -30,7 +31,7 @@ std::string range_header(S3Range range) {
 /// Nothing unless the response carries exactly the part of `wanted` that lies within the object.
 std::optional<ContentRange> served_range(const Response& response, S3Range wanted) {
   std::optional<ContentRange> served = parse_content_range(response.header("content-range"));
-  if (const auto bytes = parse_decimal(response.header("content-length")); response.status == 200 && bytes && !served) {
+  if (const auto bytes = parse_number(response.header("content-length")); response.status == 200 && bytes && !served) {
     served = {{0, *bytes}, *bytes};
   }
   if (!served) return std::nullopt;
@@ -107,7 +108,7 @@ Task<std::uint64_t> S3Client::head(const std::string& key) {
   CO_TRY_LET(const Response response, co_await http_.send(request));
   if (response.status == 404) co_return client_error(Errc::no_such_key, rejection(response).message);
   if (!is_success(response)) co_return rejection(response);
-  const auto bytes = parse_decimal(response.header("content-length"));
+  const auto bytes = parse_number(response.header("content-length"));
   if (!bytes) co_return invalid_response("the response has no Content-Length");
   co_return *bytes;
 }

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "firn/base/numbers.h"
+
 namespace firn::server {
 namespace {
 
@@ -78,9 +80,7 @@ bool shows(const Mount& mount, const Membership& member) {
 std::optional<std::uint64_t> next_number(std::istream& in) {
   std::string word;
   in >> word;
-  std::uint64_t number = 0;
-  const auto [end, failure] = std::from_chars(word.data(), word.data() + word.size(), number);
-  return failure == std::errc{} && end == word.data() + word.size() ? std::optional(number) : std::nullopt;
+  return parse_number(word);
 }
 
 std::optional<std::uint64_t> number_in(const fs::path& path) {

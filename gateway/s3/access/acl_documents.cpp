@@ -5,10 +5,10 @@
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "firn/identity/model.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
 #include "s3/tagging.h"
 
 namespace firn::gateway {
@@ -26,13 +26,6 @@ constexpr auto kHeaderFields =
                                      "content-md5", "content-type", "expires"});
 constexpr auto kSignatureFields = std::to_array<std::string_view>(
     {"x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-security-token", "x-amz-signature"});
-
-std::string lower_case(std::string text) {
-  for (char& c : text) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return text;
-}
 
 /// The parameter `name` of a header value such as: form-data; name="key". Browsers do not escape backslashes.
 std::optional<std::string_view> parameter(std::string_view value, std::string_view name) {
@@ -163,7 +156,7 @@ Result<FormHead> parse_form_head(std::string_view start, std::string_view delimi
     rest.remove_prefix(kLineEnd.size());
     const auto disposition = take_part_headers(rest);
     if (!disposition) return ends_early();
-    std::string name = lower_case(std::string(parameter(*disposition, "name").value_or("")));
+    std::string name = lower_case(parameter(*disposition, "name").value_or(""));
     if (name.empty()) return Errc::malformed_post_request;
     if (name == "file") {
       form.bytes = start.size() - rest.size();

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "s3/error_elements.h"
-#include "s3/header_value.h"
 #include "s3/ranges.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {

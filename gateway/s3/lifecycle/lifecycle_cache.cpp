@@ -11,10 +11,10 @@
 
 #include "auth/uri_encoding.h"
 #include "firn/base/metrics.h"
+#include "firn/base/time_formats.h"
 #include "firn/lifecycle/evaluation.h"
 #include "firn/metadata/due_keys.h"
 #include "firn/objects/store.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {

@@ -1,15 +1,16 @@
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <utility>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "s3/error_elements.h"
 #include "s3/lifecycle/rules_xml.h"
-#include "s3/timestamps.h"
 #include "s3/xml_reader.h"
 
 namespace firn::gateway {
@@ -41,15 +42,9 @@ Result<> expect_children(const XmlElement& element, Names single, Names repeated
   return {};
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
 /// As `expect_children`, and the element has no text of its own: <Filter>logs/</Filter> must not select everything.
 Result<> expect_only(const XmlElement& element, Names single, Names repeated = {}) {
-  if (!trimmed(element.text()).empty()) return Errc::malformed_xml;
+  if (!trimmed(element.text(), kWhiteSpace).empty()) return Errc::malformed_xml;
   return expect_children(element, single, repeated);
 }
 
@@ -64,11 +59,9 @@ template <class Integer>
 Result<std::optional<Integer>> read_integer(const XmlElement& parent, std::string_view name) {
   TRY_LET(const auto text, read_text(parent, name));
   if (!text) return std::optional<Integer>();
-  const std::string_view digits = trimmed(*text);
-  Integer value = 0;
-  const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (failure != std::errc() || end != digits.data() + digits.size()) return Errc::malformed_xml;
-  return std::optional<Integer>(value);
+  const auto value = parse_number<Integer>(trimmed(*text, kWhiteSpace));
+  if (!value) return Errc::malformed_xml;
+  return value;
 }
 
 /// `least` is 0 or 1.
@@ -91,7 +84,7 @@ Result<std::uint32_t> read_newer_versions(const XmlElement& action) {
 Result<std::optional<UnixMs>> read_date(const XmlElement& action) {
   TRY_LET(const auto given, read_text(action, "Date"));
   if (!given) return std::optional<UnixMs>();
-  std::string text(trimmed(*given));
+  std::string text(trimmed(*given, kWhiteSpace));
   if (text.ends_with("+00:00")) text.erase(text.rfind('+'));
   if (text.find('T') == std::string::npos) text += "T00:00:00";
   if (!text.ends_with('Z')) text += 'Z';
@@ -144,8 +137,8 @@ Result<> read_expiration(const XmlElement& element, Rule& rule) {
   TRY(expect_only(element, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
   TRY_LET(const auto marker, read_text(element, "ExpiredObjectDeleteMarker"));
   if (marker) {
-    if (trimmed(*marker) != "true" && trimmed(*marker) != "false") return Errc::malformed_xml;
-    rule.expired_delete_marker = trimmed(*marker) == "true";
+    if (trimmed(*marker, kWhiteSpace) != "true" && trimmed(*marker, kWhiteSpace) != "false") return Errc::malformed_xml;
+    rule.expired_delete_marker = trimmed(*marker, kWhiteSpace) == "true";
   }
   const std::size_t children = element.children().size();
   if (children == 0 || children > (rule.expired_delete_marker == false ? 2 : 1)) return Errc::malformed_xml;
@@ -176,7 +169,7 @@ Result<> read_transition(const XmlElement& element, Rule& rule) {
   TRY(expect_only(element, {days, current ? "Date" : "NewerNoncurrentVersions", "StorageClass"}));
   Transition transition;
   TRY_LET(const auto tier, read_text(element, "StorageClass"));
-  transition.tier = trimmed(tier.value_or(""));
+  transition.tier = trimmed(tier.value_or(""), kWhiteSpace);
   if (transition.tier.empty() || (element.child("Date") && element.child(days))) return Errc::malformed_xml;
   TRY_LET(transition.days, read_count(element, days, 0));
   TRY_LET(transition.date_ms, read_date(element));

@@ -1,7 +1,7 @@
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "s3/lifecycle/rules_xml.h"
-#include "s3/timestamps.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/ids.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
@@ -27,12 +28,7 @@ constexpr auto kTags = std::to_array<Tags>({{"QueueConfiguration", "Queue"},
                                             {"CloudFunctionConfiguration", "CloudFunction"}});
 
 /// Without the white space of indented XML.
-std::string word_of(const XmlElement& element) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  std::string_view text = element.text();
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return std::string(text.substr(0, text.find_last_not_of(kSpace) + 1));
-}
+std::string word_of(const XmlElement& element) { return std::string(trimmed(element.text(), kWhiteSpace)); }
 
 Result<> read_filter(const XmlElement& filter, Rule& rule) {
   for (const XmlElement& key : filter.children()) {

@@ -1,12 +1,13 @@
 #include "s3/replication/document.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <utility>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "s3/tagging.h"
 #include "s3/xml_reader.h"
@@ -27,15 +28,9 @@ Error unsupported(std::string_view name) {
   return client_error(Errc::not_implemented, std::string(name) + " is not supported in a replication rule.");
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
 /// The element has no text and no other children. An unknown element could be a condition, so it is never ignored.
 Result<> expect_only(const XmlElement& element, Names single, std::string_view repeated = {}) {
-  if (!trimmed(element.text()).empty()) return Errc::malformed_xml;
+  if (!trimmed(element.text(), kWhiteSpace).empty()) return Errc::malformed_xml;
   std::uint32_t seen = 0;
   for (const XmlElement& child : element.children()) {
     if (!repeated.empty() && child.name() == repeated) continue;
@@ -148,12 +143,10 @@ Result<> check_schema(const XmlElement& element, const Rule& rule) {
 
 Result<std::uint32_t> read_priority(const XmlElement& element) {
   TRY_LET(const std::string text, read_text(element, "Priority"));
-  const std::string_view digits = trimmed(text);
-  std::int32_t value = 0;
-  const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (failure != std::errc() || end != digits.data() + digits.size()) return Errc::malformed_xml;
-  if (value < 0) return rejected("Priority must be between 0 and 2147483647.");
-  return static_cast<std::uint32_t>(value);
+  const auto value = parse_number<std::int32_t>(trimmed(text, kWhiteSpace));
+  if (!value) return Errc::malformed_xml;
+  if (*value < 0) return rejected("Priority must be between 0 and 2147483647.");
+  return static_cast<std::uint32_t>(*value);
 }
 
 Result<Rule> read_rule(const XmlElement& element) {

@@ -1,6 +1,6 @@
-#include <charconv>
 
 #include "firn/base/digest.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/namespaces.h"
 #include "firn/iceberg/s3_path.h"
@@ -34,9 +34,8 @@ Result<> read_paging(const gateway::ServiceRequest& request, NameQuery& query) {
   }
   const std::string* size = request.parameter("pageSize");
   if (!size) return {};
-  std::uint32_t limit = 0;
-  const char* end = size->data() + size->size();
-  if (std::from_chars(size->data(), end, limit).ptr != end || limit == 0) return invalid("Invalid pageSize");
+  const std::uint32_t limit = parse_number<std::uint32_t>(*size).value_or(0);
+  if (limit == 0) return invalid("Invalid pageSize");
   if (token) query.limit = std::min(limit, query.limit);
   return {};
 }

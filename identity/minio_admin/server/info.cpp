@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -8,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/numbers.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "server/firn_api.h"
 
@@ -54,9 +55,7 @@ void add_unknown_counts(json::object& info, const std::string& reason) {
 /// The m of "k+m".
 std::uint64_t parity_of(const json::value& status) {
   const std::string erasure = text_in(status, "erasure");
-  std::uint64_t parity = 0;
-  std::from_chars(erasure.data() + (erasure.find('+') + 1), erasure.data() + erasure.size(), parity);
-  return parity;
+  return parse_leading_number(erasure.substr(erasure.find('+') + 1)).value_or(0);
 }
 
 struct Slot {
@@ -198,7 +197,7 @@ json::object usage_json(const json::value& usage, UnixMs now) {
                                                       {"deleteMarkersCount", own.delete_markers}};
   }
   const Usage total = total_of(usage);
-  return {{"lastUpdate", format_time(now)},
+  return {{"lastUpdate", iso8601_seconds(now)},
           {"objectsCount", total.objects},
           {"objectsTotalSize", total.bytes},
           {"bucketsCount", rows_in(usage, "buckets").size()},

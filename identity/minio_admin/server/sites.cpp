@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/objects/store.h"
@@ -181,7 +182,7 @@ json::object metrics_json(const json::value& status) {
     if (text_in(site, "name") == text_in(status, "site")) continue;
     json::object link{{"endpoint", text_in(site, "url")}, {"isOnline", flag_in(site, "reachable")}};
     const auto contact = static_cast<UnixMs>(number_in(site, "last_contact_unix_ms"));
-    if (contact != 0) link["lastOnline"] = format_time(contact);
+    if (contact != 0) link["lastOnline"] = iso8601_seconds(contact);
     links[text_in(site, "name")] = std::move(link);
   }
   std::uint64_t changes = 0, bytes = 0;

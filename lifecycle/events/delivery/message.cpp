@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "firn/base/time_formats.h"
 #include "firn/events/record.h"
 #include "firn/outbound/url.h"
 
@@ -25,7 +26,7 @@ std::optional<Message> make_message(const metadata::Change& change, const Config
 }
 
 std::string test_message(UnixMs now_ms) {
-  return json::serialize(json::object{{"Service", "Amazon S3"}, {"Event", "s3:TestEvent"}, {"Time", iso_time(now_ms)}});
+  return json::serialize(json::object{{"Service", "Amazon S3"}, {"Event", "s3:TestEvent"}, {"Time", rfc3339(now_ms)}});
 }
 
 }  // namespace firn::events

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <ctime>
 #include <string>
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/metadata/checked_change.h"
 
 namespace firn::events {
@@ -88,7 +88,7 @@ json::object event_record(const Change& change, EventType type, const RecordCont
   json::object record{{"eventVersion", version_of(type)},
                       {"eventSource", "aws:s3"},
                       {"awsRegion", context.region},
-                      {"eventTime", iso_time(change.time_ms)},
+                      {"eventTime", rfc3339(change.time_ms)},
                       {"eventName", event_name(type)}};
   record["userIdentity"] = member("principalId", json::string(principal_of(change.cause)));
   record["requestParameters"] = member("sourceIPAddress", json::string(change.cause.source_address));
@@ -105,14 +105,6 @@ json::object event_record(const Change& change, EventType type, const RecordCont
         member("restoreEventData", member("lifecycleRestoreStorageClass", json::string(change.value)));
   }
   return record;
-}
-
-std::string iso_time(UnixMs time_ms) {
-  const std::time_t seconds = time_ms / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday,
-                     utc.tm_hour, utc.tm_min, utc.tm_sec, time_ms % 1000);
 }
 
 }  // namespace firn::events

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/predicate.hpp>
-#include <locale>
 #include <set>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
 
 namespace firn::events {
@@ -54,22 +54,9 @@ bool selects(const Rule& rule, const EventName& event) {
   return std::ranges::any_of(rule.events, [&event](const std::string& pattern) { return selects(pattern, event); });
 }
 
-bool is_named(const FilterRule& filter, std::string_view name) {
-  return boost::iequals(filter.name, name, std::locale::classic());
-}
+bool is_named(const FilterRule& filter, std::string_view name) { return equal_ignoring_case(filter.name, name); }
 
-std::string url_decoded(std::string_view text) {
-  std::string decoded;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (std::string byte; text[i] == '%' && i + 2 < text.size() && from_hex(text.substr(i + 1, 2), byte)) {
-      decoded += byte;
-      i += 2;
-    } else {
-      decoded += text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return decoded;
-}
+std::string url_decoded(std::string_view text) { return percent_decoded_leniently(text, PlusSign::space); }
 
 bool accepts(const FilterRule& filter, std::string_view key) {
   const auto has = [key, prefix = is_named(filter, "prefix")](std::string_view value) {

@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "firn/base/clock.h"
+#include "firn/base/time_formats.h"
 #include "firn/metadata/versions.h"
 #include "firn/outbound/url.h"
 
@@ -62,11 +62,8 @@ bool is_replica_of(const Response& head, const Object& version) {
 
 /// Rounded up to a second. Such texts compare like their times.
 std::string retain_until(const metadata::Retention& retention) {
-  const std::time_t seconds = (retention.until_ms + 999) / 1000;
-  std::tm time{};
-  gmtime_r(&seconds, &time);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.000Z", time.tm_year + 1900, time.tm_mon + 1, time.tm_mday,
-                     time.tm_hour, time.tm_min, time.tm_sec);
+  std::string text = iso8601_seconds(retention.until_ms + 999);  // Rounding can reach the year 10000.
+  return text.insert(text.size() - 1, ".000");
 }
 
 bool is_in_force(const metadata::Retention& retention) {

@@ -1,5 +1,6 @@
 firn_test(base_test
   SOURCES
+    ascii_test.cpp
     assert_test.cpp
     buffer_test.cpp
     clock_test.cpp
@@ -12,6 +13,8 @@ firn_test(base_test
     log_test.cpp
     lru_cache_test.cpp
     metrics_test.cpp
+    numbers_test.cpp
+    percent_decoding_test.cpp
     refusal_log_test.cpp
     result_test.cpp
     retry_test.cpp
@@ -19,6 +22,7 @@ firn_test(base_test
     sleep_test.cpp
     spare_threads_test.cpp
     text_codec_test.cpp
+    time_formats_test.cpp
   SUPPORT temp_directory
   PRIVATE_OF base)
 

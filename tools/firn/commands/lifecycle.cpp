@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
-#include <ctime>
 #include <string>
 
 #include "command.h"
+#include "firn/base/time_formats.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -23,11 +23,8 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
 
 std::string format_time(std::uint64_t time_ms, std::uint64_t now_ms) {
   if (time_ms <= now_ms) return "now";
-  const auto seconds = static_cast<std::time_t>(time_ms / 1000);
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  return fmt::format("{}-{:02}-{:02} {:02}:{:02}", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour,
-                     utc.tm_min);
+  const std::string text = readable_utc(static_cast<UnixMs>(time_ms));
+  return text.substr(0, text.rfind(':'));
 }
 
 std::string describe_action(const boost::json::object& action) {

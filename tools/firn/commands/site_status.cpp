@@ -1,13 +1,12 @@
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <cstddef>
 #include <cstdint>
-#include <ctime>
 #include <string>
 #include <string_view>
 
 #include "command.h"
+#include "firn/base/time_formats.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -26,9 +25,7 @@ bool is_known(const object& row, std::string_view name) {
   return value != nullptr && !value->is_null();
 }
 
-std::string format_time(std::uint64_t unix_ms) {
-  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(unix_ms / 1'000)));
-}
+std::string format_time(std::uint64_t unix_ms) { return readable_utc(static_cast<UnixMs>(unix_ms)); }
 
 std::string sites_text(const object& status, std::string& notes) {
   Table table({"SITE", "URL", "TAKES", "CONTACT"});

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <bit>
 #include <cctype>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <set>
 #include <string_view>
 #include <type_traits>
 
+#include "firn/base/ascii.h"
+#include "firn/base/numbers.h"
 #include "values.h"
 
 namespace firn::iceberg::worker::rewriting {
@@ -24,23 +25,16 @@ constexpr std::size_t kDefaultColumns = 100;
 /// Also limits the mode `full`, so that a huge value does not end up in a manifest.
 constexpr std::size_t kLengthMax = 4096;
 
-std::optional<std::size_t> parse_size(std::string_view text) {
-  std::size_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
-}
-
 /// As in Java, an invalid mode is ignored.
 Mode mode_of(const Properties& properties, const std::string& name, Mode fallback) {
   const auto property = properties.find("write.metadata.metrics." + name);
   if (property == properties.end()) return fallback;
-  std::string text = property->second;
-  for (char& letter : text) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  const std::string text = lower_case(property->second);
   if (text == "none") return std::nullopt;
   if (text == "counts") return 0;
   if (text == "full") return kLengthMax;
   if (!text.starts_with("truncate(") || !text.ends_with(')')) return fallback;
-  const std::size_t length = parse_size(text.substr(9, text.size() - 10)).value_or(0);
+  const std::size_t length = parse_number<std::size_t>(text.substr(9, text.size() - 10)).value_or(0);
   return length > 0 ? std::min(length, kLengthMax) : fallback;
 }
 
@@ -57,7 +51,8 @@ std::vector<Mode> column_modes(const Table& table) {
   const auto limit = table.properties.find("write.metadata.metrics.max-inferred-column-defaults");
   const bool limited = limit != table.properties.end();
   std::set<std::int32_t> first{};
-  select_first(table.root, limited ? parse_size(limit->second).value_or(kDefaultColumns) : kDefaultColumns, first);
+  select_first(table.root,
+               limited ? parse_number<std::size_t>(limit->second).value_or(kDefaultColumns) : kDefaultColumns, first);
   first.insert({kRowId, kLastUpdatedSequenceNumber});
   const bool configured = table.properties.contains("write.metadata.metrics.default");
   const Mode usual = mode_of(table.properties, "default", kDefaultLength);

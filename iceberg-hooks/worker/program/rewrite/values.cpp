@@ -4,8 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
+
+#include "firn/base/numbers.h"
 
 namespace firn::iceberg::worker::rewriting {
 namespace {
@@ -21,13 +22,6 @@ bool is_big_endian(const Type& type) { return type.kind == Kind::decimal && type
 
 void append_big_endian(Int128 value, std::size_t width, std::string& out) {
   for (std::size_t i = width; i-- > 0;) out.push_back(static_cast<char>(value >> (8 * i)));
-}
-
-template <class T, class... Base>
-std::optional<T> parse_number(std::string_view text, Base... base) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base...);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
 /// Days since 1970 of `2017-11-16`.
@@ -89,7 +83,7 @@ std::optional<std::string> parse_hex(const Type& type, std::string text) {
   if (text.size() % 2 != 0 || (type.width != 0 && text.size() / 2 != type.width)) return std::nullopt;
   std::string bytes;
   for (std::size_t i = 0; i < text.size(); i += 2) {
-    const auto byte = parse_number<std::uint8_t>(std::string_view(text).substr(i, 2), 16);
+    const auto byte = parse_number<std::uint8_t, 16>(std::string_view(text).substr(i, 2));
     if (!byte) return std::nullopt;
     bytes.push_back(static_cast<char>(*byte));
   }

@@ -4,12 +4,13 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <optional>
 #include <string>
 #include <utility>
+
+#include "firn/base/numbers.h"
 
 namespace firn::iceberg::worker::rewriting {
 namespace {
@@ -43,9 +44,7 @@ class PropertyReader {
   T number(const std::string& name, T fallback, T floor = 0) {
     const std::string* text = find(name);
     if (!text) return fallback;
-    T value{};
-    const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
-    if (error == std::errc() && end == text->data() + text->size() && value > floor) return value;
+    if (const auto value = parse_number<T>(*text); value && *value > floor) return *value;
     reject(name);
     return fallback;
   }

@@ -1,5 +1,5 @@
 #include "auth/signing_time.h"
-#include "s3/timestamps.h"
+#include "firn/base/time_formats.h"
 
 #include <gtest/gtest.h>
 

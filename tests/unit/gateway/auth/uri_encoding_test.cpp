@@ -4,6 +4,8 @@
 
 #include <optional>
 
+#include "firn/base/percent_decoding.h"
+
 namespace firn::gateway {
 namespace {
 

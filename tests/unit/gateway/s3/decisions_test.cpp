@@ -10,7 +10,6 @@
 #include "s3/ranges.h"
 #include "s3/s3_errors.h"
 #include "s3/tagging.h"
-#include "s3/timestamps.h"
 
 namespace firn::gateway {
 namespace {
@@ -108,29 +107,6 @@ TEST(Conditions, ReadListsAndWeakTags) {
   EXPECT_FALSE(names_etag("", "b"));
 }
 
-TEST(Date, IsWrittenAsS3AndHttpWriteIt) {
-  EXPECT_EQ(iso8601(784'111'777'042), "1994-11-06T08:49:37.000Z") << "as the next, whose second it is";
-  EXPECT_EQ(http_date(784'111'777'042), "Sun, 06 Nov 1994 08:49:37 GMT");
-  EXPECT_EQ(http_date(1'709'164'800'000), "Thu, 29 Feb 2024 00:00:00 GMT");
-  EXPECT_EQ(iso8601(0), "1970-01-01T00:00:00.000Z");
-}
-
-TEST(Date, IsReadInEverySpelling) {
-  for (const char* text : {"Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT",
-                           "Sun Nov  6 08:49:37 1994", "1994-11-06T08:49:37Z", "1994-11-06T08:49:37.999Z"}) {
-    EXPECT_EQ(parse_date(text), 784'111'777'000) << text;
-  }
-  EXPECT_EQ(parse_date("Sun Nov 16 08:49:37 1994"), 784'975'777'000);
-}
-
-TEST(Date, IsNoneWhenItIsNonsense) {
-  for (const char* text :
-       {"", "yesterday", "Sun, 06 Nov 1994", "Sun, 31 Feb 1994 08:49:37 GMT", "Sun, 06 Nov 1994 25:49:37 GMT",
-        "Sun, 06 Nov 1994 08:49:37 GMT.", "1994-13-06T08:49:37Z", "784111777"}) {
-    EXPECT_EQ(parse_date(text), std::nullopt) << text;
-  }
-}
-
 TEST(ListToken, ComesBackAsItWas) {
   for (const std::string& key : {std::string("a"), std::string("a/b c+\n\x01"), std::string(1024, '\xFF')}) {
     const std::string token = encode_list_token(key);
@@ -221,17 +197,6 @@ TEST(StorageClass, OfATierNeverMakesClientsSkipTheObject) {
   EXPECT_EQ(storage_class_of_tier("COLD"), "COLD");
   for (const std::string_view archive : {"GLACIER", "DEEP_ARCHIVE"})
     EXPECT_EQ(storage_class_of_tier(archive), "GLACIER_IR");
-}
-
-TEST(RetentionDate, KeepsMillisecondsAndHonoursOffsets) {
-  for (const char* text : {"2030-01-02T03:04:05.5Z", "2030-01-02T03:04:05.500999Z", "2030-01-02T08:34:05.50+05:30",
-                           "2030-01-01T23:04:05.500-04:00"}) {
-    EXPECT_EQ(rfc3339(parse_rfc3339(text).value_or(0)), "2030-01-02T03:04:05.500Z") << text;
-  }
-  for (const char* text : {"", "2030-01-02", "2030-01-02T03:04:05", "2030-01-02T03:04:05.Z",
-                           "2030-01-02T03:04:05+24:00", "1969-12-31T23:59:59Z", "9999-12-31T23:59:59-01:00"}) {
-    EXPECT_FALSE(parse_rfc3339(text)) << text;
-  }
 }
 
 TEST(S3Errors, NameEveryFailureOnce) {

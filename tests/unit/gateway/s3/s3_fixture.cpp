@@ -4,8 +4,8 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <cstring>
 
-#include "auth/uri_encoding.h"
 #include "firn/base/digest.h"
+#include "firn/base/percent_decoding.h"
 #include "run.h"
 #include "s3/authorization.h"
 #include "s3/error_reply.h"

@@ -8,9 +8,6 @@
 
 namespace firn::config {
 
-/// Decimal digits.
-std::optional<std::uint64_t> parse_number(std::string_view text);
-
 /// Bytes: 1048576, 512Mi, 1.5GiB, 1G. K, M, G and T are powers of 1000; Ki, Mi, Gi and Ti are powers of 1024.
 std::optional<std::uint64_t> parse_size(std::string_view text);
 

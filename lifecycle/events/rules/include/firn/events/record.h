@@ -22,7 +22,4 @@ struct RecordContext {
 /// One element of "Records" in AWS's JSON.
 boost::json::object event_record(const metadata::Change& change, EventType type, const RecordContext& context);
 
-/// The format of an event's time.
-std::string iso_time(UnixMs time_ms);
-
 }  // namespace firn::events

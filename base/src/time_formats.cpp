@@ -1,16 +1,15 @@
-#include "s3/timestamps.h"
+#include "firn/base/time_formats.h"
 
 #include <array>
-#include <charconv>
 #include <chrono>
 
-namespace firn::gateway {
+namespace firn {
 
 namespace {
 
-constexpr std::array<std::string_view, 7> kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-constexpr std::array<std::string_view, 12> kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                                      "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+constexpr std::array<std::string_view, 7> kWeekdayNames = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+constexpr std::array<std::string_view, 12> kMonthNames = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
 
 struct Calendar {
   int year = 1970;
@@ -46,9 +45,9 @@ void put_digits(char* out, unsigned value, int digits) {
 }
 
 /// Reads a date piece by piece; every step fails for good once one has failed.
-class Scanner {
+class DateScanner {
  public:
-  explicit Scanner(std::string_view text) : text_(text) {}
+  explicit DateScanner(std::string_view text) : text_(text) {}
   bool done() const { return ok_ && text_.empty(); }
   void literal(std::string_view expected) {
     ok_ = ok_ && text_.starts_with(expected);
@@ -65,9 +64,9 @@ class Scanner {
     return value;
   }
   unsigned month() {
-    for (unsigned i = 0; ok_ && i < kMonths.size(); ++i) {
-      if (!text_.starts_with(kMonths[i])) continue;
-      text_.remove_prefix(kMonths[i].size());
+    for (unsigned i = 0; ok_ && i < kMonthNames.size(); ++i) {
+      if (!text_.starts_with(kMonthNames[i])) continue;
+      text_.remove_prefix(kMonthNames[i].size());
       return i + 1;
     }
     ok_ = false;
@@ -116,7 +115,7 @@ class Scanner {
 
 /// "Sun, 06 Nov 1994 08:49:37 GMT"
 std::optional<UnixMs> parse_rfc1123(std::string_view text) {
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   scan.skip_past(", ");
   c.day = scan.number(2);
@@ -133,7 +132,7 @@ std::optional<UnixMs> parse_rfc1123(std::string_view text) {
 /// "Sunday, 06-Nov-94 08:49:37 GMT"
 std::optional<UnixMs> parse_rfc850(std::string_view text) {
   constexpr int kPivot = 70;  // Two-digit years from here on are of the last century: before 1970 there is no UnixMs.
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   scan.skip_past(", ");
   c.day = scan.number(2);
@@ -150,7 +149,7 @@ std::optional<UnixMs> parse_rfc850(std::string_view text) {
 
 /// "Sun Nov  6 08:49:37 1994"
 std::optional<UnixMs> parse_asctime(std::string_view text) {
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   scan.skip_past(" ");
   c.month = scan.month();
@@ -170,7 +169,7 @@ std::optional<UnixMs> parse_asctime(std::string_view text) {
 
 /// "1994-11-06T08:49:37Z", with any fraction of a second.
 std::optional<UnixMs> parse_iso8601(std::string_view text) {
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   scan.date_and_time(c);
   if (scan.next_is('.')) {
@@ -198,9 +197,9 @@ std::string iso8601(UnixMs time) {
 std::string http_date(UnixMs time) {
   const Calendar c = calendar_of(time);
   std::string text = "Thu, 01 Jan 1970 00:00:00 GMT";
-  text.replace(0, 3, kDays[c.weekday]);
+  text.replace(0, 3, kWeekdayNames[c.weekday]);
   put_digits(text.data() + 5, c.day, 2);
-  text.replace(8, 3, kMonths[c.month - 1]);
+  text.replace(8, 3, kMonthNames[c.month - 1]);
   put_digits(text.data() + 12, static_cast<unsigned>(c.year), 4);
   put_digits(text.data() + 17, c.hour, 2);
   put_digits(text.data() + 20, c.minute, 2);
@@ -213,6 +212,21 @@ std::string amz_date(UnixMs time) {
   text.replace(text.find('.'), std::string::npos, "Z");
   std::erase_if(text, [](char c) { return c == '-' || c == ':'; });
   return text;
+}
+
+std::string iso8601_seconds(UnixMs time) {
+  // The calendar repeats every 400 years. std::chrono::year ends at 32767.
+  constexpr UnixMs kCycleMs = 146'097LL * 86'400'000;
+  const UnixMs in_cycle = to_whole_seconds(time) % kCycleMs;
+  const std::int64_t year = calendar_of(in_cycle).year + to_whole_seconds(time) / kCycleMs * 400;
+  return iso8601(in_cycle).erase(19, 4).replace(0, 4, std::to_string(year));
+}
+
+std::string readable_utc(UnixMs time) {
+  std::string text = iso8601_seconds(time);
+  text[text.find('T')] = ' ';
+  text.pop_back();
+  return text + " UTC";
 }
 
 std::optional<UnixMs> parse_date(std::string_view text) {
@@ -230,7 +244,7 @@ std::string rfc3339(UnixMs time) {
 
 std::optional<UnixMs> parse_rfc3339(std::string_view text) {
   constexpr UnixMs kYear10000 = 253'402'300'800'000;
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   scan.date_and_time(c);
   UnixMs shift_ms = 0;
@@ -255,7 +269,7 @@ std::optional<UnixMs> parse_rfc3339(std::string_view text) {
 }
 
 std::optional<UnixMs> parse_amz_date(std::string_view text) {
-  Scanner scan(text);
+  DateScanner scan(text);
   Calendar c;
   c.year = static_cast<int>(scan.number(4));
   c.month = scan.number(2);
@@ -268,4 +282,4 @@ std::optional<UnixMs> parse_amz_date(std::string_view text) {
   return scan.done() ? time_of(c) : std::nullopt;
 }
 
-}  // namespace firn::gateway
+}  // namespace firn
