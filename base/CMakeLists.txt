@@ -28,6 +28,7 @@ firn_library(base
     src/result.cpp
     src/retry.cpp
     src/runtime.cpp
+    src/sigv4.cpp
     src/sleep.cpp
     src/spare_threads.cpp
     src/synced_files.cpp
@@ -67,6 +68,7 @@ firn_library(base
     include/firn/base/retry.h
     include/firn/base/running.h
     include/firn/base/runtime.h
+    include/firn/base/sigv4.h
     include/firn/base/sleep.h
     include/firn/base/spare_threads.h
     include/firn/base/spelled.h

@@ -21,7 +21,6 @@ firn_library(gateway
     auth/remote_signing.cpp
     auth/request_credentials.cpp
     auth/request_credentials.h
-    auth/request_signer.cpp
     auth/scrape_token.cpp
     auth/scrape_token.h
     auth/session_cookie.cpp
@@ -165,7 +164,6 @@ firn_library(gateway
     s3/s3_errors.h
     s3/tagging.cpp
     s3/tagging.h
-    s3/timestamps.h
     s3/unanswered.cpp
     s3/upload_checksum.cpp
     s3/upload_checksum.h
@@ -191,7 +189,6 @@ firn_library(gateway
     include/firn/gateway/documents.h
     include/firn/gateway/explain.h
     include/firn/gateway/line_log.h
-    include/firn/gateway/request_signer.h
     include/firn/gateway/s3_traffic.h
     include/firn/gateway/scrape.h
     include/firn/gateway/server.h

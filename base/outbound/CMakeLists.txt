@@ -15,7 +15,6 @@ firn_library(outbound
     s3/responses.h
     s3/s3_client.cpp
     s3/signer.cpp
-    s3/signer.h
     shared_client.cpp
     transfer.cpp
     transfer.h
@@ -25,7 +24,8 @@ firn_library(outbound
     include/firn/outbound/client.h
     include/firn/outbound/s3_client.h
     include/firn/outbound/shared_client.h
+    include/firn/outbound/signer.h
     include/firn/outbound/url.h
   DEPS base
-  LINKS CURL::libcurl pugixml::pugixml Boost::json  # Boost::json only to match the precompiled headers.
+  LINKS CURL::libcurl OpenSSL::SSL pugixml::pugixml Boost::json  # Boost::json only to match the precompiled headers.
   PCH_FROM services)

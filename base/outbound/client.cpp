@@ -84,7 +84,7 @@ struct Client::State {
   State(const asio::any_io_executor& executor, Target given)
       : target(std::move(given)),
         loop(std::make_shared<EventLoop>(executor, target.connections_max)),
-        resolver(executor, target.origin.host),
+        resolver(executor, target),
         connections(executor, target) {}
 
   Connections::Time stream_deadline() const { return std::chrono::steady_clock::now() + target.stall_timeout; }
@@ -106,6 +106,7 @@ struct Client::State {
   /// Tries the addresses in turn, until one accepts a connection. The transfer may have ended.
   asio::awaitable<std::unique_ptr<Transfer>> connect(const Request& request, Streaming streaming) {
     if (connections.closed()) co_return never_started(request, End::cancelled, "cancelled");
+    if (target.trace != nullptr) *target.trace = {};
     const auto addresses = co_await resolver.addresses(target.stall_timeout);
     if (connections.closed()) co_return never_started(request, End::cancelled, "cancelled");
     if (!addresses) co_return never_started(request, End::failed, addresses.error().detail);

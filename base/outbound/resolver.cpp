@@ -25,20 +25,22 @@ constexpr std::chrono::seconds kCacheTime{30};
 /// Each address that does not respond costs a connect timeout.
 constexpr std::size_t kAddressesMax = 4;
 
-Result<Addresses> look_up(const std::string& host) {
+Result<Addresses> look_up(const std::string& host, bool any_address, Trace::Fault& fault) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* first = nullptr;
   if (const int code = getaddrinfo(host.c_str(), nullptr, &hints, &first); code != 0) {
+    fault = code == EAI_AGAIN ? Trace::Fault::name_server : Trace::Fault::unknown_host;
     return error(Errc::io_error, fmt::format("cannot resolve the name: {}", gai_strerror(code)));
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(first, freeaddrinfo);
   Addresses allowed;
-  for (const addrinfo* each = first; each != nullptr && allowed.size() < kAddressesMax; each = each->ai_next) {
+  for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {
     std::array<char, NI_MAXHOST> text{};
     if (getnameinfo(each->ai_addr, each->ai_addrlen, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST) != 0)
       continue;
-    if (is_allowed_address(text.data())) allowed.emplace_back(text.data());
+    if (any_address || (allowed.size() < kAddressesMax && is_allowed_address(text.data())))
+      allowed.emplace_back(text.data());
   }
   if (allowed.empty())
     return error(Errc::io_error, "link-local, multicast and cloud metadata addresses are not allowed");
@@ -50,7 +52,8 @@ Result<Addresses> look_up(const std::string& host) {
 struct Resolver::Lookup {
   std::mutex mutex;
   std::optional<Result<Addresses>> result;
-  std::function<void()> notify;  ///< Cleared before the io thread's context is destroyed.
+  Trace::Fault fault = Trace::Fault::other;  ///< Written before `result`.
+  std::function<void()> notify;              ///< Cleared before the io thread's context is destroyed.
 
   std::optional<Result<Addresses>> read() {
     const std::lock_guard lock(mutex);
@@ -58,8 +61,8 @@ struct Resolver::Lookup {
   }
 };
 
-Resolver::Resolver(const asio::any_io_executor& executor, std::string host)
-    : host_(std::move(host)), finished_(std::make_shared<asio::steady_timer>(executor)) {}
+Resolver::Resolver(const asio::any_io_executor& executor, const Target& target)
+    : target_(target), finished_(std::make_shared<asio::steady_timer>(executor)) {}
 
 Resolver::~Resolver() {
   if (!lookup_) return;
@@ -75,8 +78,8 @@ void Resolver::start_lookup() {
       if (const auto timer = weak.lock()) timer->cancel();
     });
   };
-  run_on_spare_thread([lookup = lookup_, host = host_] {
-    Result<Addresses> result = look_up(host);
+  run_on_spare_thread([lookup = lookup_, host = target_.origin.host, any_address = target_.command_line] {
+    Result<Addresses> result = look_up(host, any_address, lookup->fault);
     const std::lock_guard lock(lookup->mutex);
     lookup->result = std::move(result);
     if (lookup->notify) std::exchange(lookup->notify, nullptr)();
@@ -100,6 +103,7 @@ Task<Addresses> Resolver::addresses(std::chrono::milliseconds timeout) {
     co_await finished_->async_wait(asio::redirect_error(asio::use_awaitable, ignored));
     result = lookup->read();
   }
+  if (target_.trace != nullptr) target_.trace->fault = lookup->fault;
   if (lookup_ == lookup) {
     lookup_ = nullptr;
     finished_->cancel();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "firn/base/result.h"
+#include "firn/outbound/client.h"
 
 namespace firn::outbound {
 
@@ -16,7 +17,8 @@ namespace firn::outbound {
 /// Threads: one io thread. At most one lookup runs at a time, even if it hangs.
 class Resolver {
  public:
-  Resolver(const boost::asio::any_io_executor& executor, std::string host);
+  /// `target` must outlive the resolver.
+  Resolver(const boost::asio::any_io_executor& executor, const Target& target);
   ~Resolver();
 
   /// Numeric addresses, at least one. Errc::io_error or cancelled.
@@ -31,7 +33,7 @@ class Resolver {
   struct Lookup;
   void start_lookup();
 
-  const std::string host_;
+  const Target& target_;
   bool closed_ = false;
   std::shared_ptr<Lookup> lookup_;  ///< Shared with the spare thread, which may outlive the resolver.
   std::shared_ptr<boost::asio::steady_timer> finished_;  ///< A queued completion refers to it weakly.

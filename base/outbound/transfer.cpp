@@ -1,12 +1,14 @@
 #include "transfer.h"
 
 #include <fmt/format.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cstring>
+#include <limits>
 #include <new>
 #include <utility>
 
@@ -57,8 +59,10 @@ Transfer::Transfer(EventLoop& loop, const Target& target, const Request& request
 Transfer::~Transfer() { loop_.remove(easy_.get()); }
 
 asio::awaitable<void> Transfer::connect(const std::string& address) {
+  trace_phase(Trace::Phase::connecting);
   set_connection(address);
   set_request();
+  if (target_.command_line) set_command_line_rules();
   set_callbacks();
   if (!configured_) {
     end(End::failed, "libcurl rejected an option");
@@ -116,7 +120,8 @@ asio::awaitable<void> Transfer::wait_for(Goal goal) {
   active_ = SteadyClock::now();
   const auto deadline = active_ + target_.timeout;
   while (!has_reached(goal)) {
-    const auto stall = attempt_.sent ? target_.stall_timeout : std::min(target_.stall_timeout, kConnectTimeout);
+    const auto stall = attempt_.sent || target_.command_line ? target_.stall_timeout
+                                                             : std::min(target_.stall_timeout, kConnectTimeout);
     wake_.expires_at(std::min(deadline, active_ + stall));
     if (cancellation.cancelled() != asio::cancellation_type::none) {
       end(End::cancelled, "cancelled");
@@ -190,6 +195,24 @@ void Transfer::set_request() {
   set(CURLOPT_HTTPHEADER, headers_.list.get());
 }
 
+void Transfer::set_command_line_rules() {
+  const char* const none = nullptr;
+  set(CURLOPT_CONNECTTIMEOUT_MS, long{std::numeric_limits<int>::max()});  // 0 would mean five minutes.
+  set(CURLOPT_USERAGENT, none);
+  headers_.add("Accept:");
+  headers_.add("Content-Type:");
+  set(CURLOPT_CAINFO, none);
+  set(CURLOPT_CAPATH, none);
+  set(CURLOPT_SSL_OPTIONS, long{CURLSSLOPT_NO_PARTIALCHAIN});
+  // `on_tls_context` makes OpenSSL check the host name. A libcurl with another TLS library must not be used.
+  const char* const library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+  if (target_.origin.tls && (library == nullptr || !std::string_view(library).starts_with("OpenSSL")))
+    configured_ = false;
+  set(CURLOPT_SSL_CTX_FUNCTION, &Transfer::on_tls_context);
+  set(CURLOPT_SSL_CTX_DATA, this);
+  set(CURLOPT_SSL_VERIFYHOST, 0L);
+}
+
 void Transfer::set_callbacks() {
   set(CURLOPT_ERRORBUFFER, error_text_.data());
   set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
@@ -205,10 +228,25 @@ void Transfer::set_callbacks() {
   }
 }
 
+/// Called between the TCP connection and the TLS handshake.
+CURLcode Transfer::on_tls_context(CURL*, void* context, void* data) {
+  auto& self = *static_cast<Transfer*>(data);
+  self.trace_phase(Trace::Phase::handshake);
+  auto* const tls = static_cast<SSL_CTX*>(context);
+  if (self.target_.ca_pem.empty() && SSL_CTX_set_default_verify_paths(tls) != 1) return CURLE_SSL_CACERT_BADFILE;
+  X509_VERIFY_PARAM* const expected = SSL_CTX_get0_param(tls);
+  const std::string& host = self.target_.origin.host;
+  const bool named = X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) == 1 ||
+                     X509_VERIFY_PARAM_set1_host(expected, host.data(), host.size()) == 1;
+  return named ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
+}
+
 /// Called before the first byte of the request is written.
 int Transfer::on_connected(void* data, char*, char*, int, int) {
   auto& self = *static_cast<Transfer*>(data);
   self.attempt_.sent = true;
+  const bool has_body = self.streaming_.request_bytes.value_or(self.request_.body.size()) > 0;
+  self.trace_phase(has_body ? Trace::Phase::sending : Trace::Phase::waiting);
   self.active_ = SteadyClock::now();
   self.wake_.cancel();
   return CURL_PREREQFUNC_OK;
@@ -277,16 +315,36 @@ std::size_t Transfer::on_body(char* bytes, std::size_t, std::size_t size, void* 
   return size;
 }
 
-int Transfer::on_progress(void* data, curl_off_t, curl_off_t, curl_off_t, curl_off_t uploaded) {
+int Transfer::on_progress(void* data, curl_off_t, curl_off_t, curl_off_t total, curl_off_t uploaded) {
   auto& self = *static_cast<Transfer*>(data);
   const curl_off_t more = uploaded - std::exchange(self.uploaded_, uploaded);
   if (more <= 0) return 0;
+  if (uploaded >= total) self.trace_phase(Trace::Phase::waiting);
   self.active_ = SteadyClock::now();
   if (self.target_.meter != nullptr) self.target_.meter->count_sent(static_cast<std::size_t>(more));
   return 0;
 }
 
+void Transfer::trace_phase(Trace::Phase phase) {
+  if (target_.trace != nullptr) target_.trace->phase = phase;
+}
+
+void Transfer::trace_end(CURLcode code) {
+  using Fault = Trace::Fault;
+  Trace& trace = *target_.trace;
+  long socket_errno = 0;
+  curl_easy_getinfo(easy_.get(), CURLINFO_OS_ERRNO, &socket_errno);
+  trace.socket_errno = static_cast<int>(socket_errno);
+  trace.response_started = header_bytes_ > 0;
+  const bool closed = code == CURLE_GOT_NOTHING || code == CURLE_PARTIAL_FILE || (code == CURLE_OK && !has_head_);
+  if (closed) trace.fault = Fault::closed;
+  if (code == CURLE_PEER_FAILED_VERIFICATION) trace.fault = Fault::untrusted;
+  if (code == CURLE_UNSUPPORTED_PROTOCOL) trace.fault = Fault::not_http;
+  if (code == CURLE_WRITE_ERROR && has_head_) trace.fault = Fault::too_large;
+}
+
 void Transfer::conclude(CURLcode code) {
+  if (target_.trace != nullptr) trace_end(code);
   const std::string reason = error_text_[0] != '\0' ? error_text_.data() : curl_easy_strerror(code);
   switch (code) {
     case CURLE_OK:

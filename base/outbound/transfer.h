@@ -73,14 +73,18 @@ class Transfer {
   boost::asio::awaitable<void> wait_for(Goal goal);
   void resume();
   void conclude(CURLcode code);
+  void trace_phase(Trace::Phase phase);
+  void trace_end(CURLcode code);
   void add_header_line(std::string_view line);
 
   template <class Value>
   void set(CURLoption option, Value value);
   void set_connection(const std::string& address);
+  void set_command_line_rules();
   void set_request();
   void set_callbacks();
 
+  static CURLcode on_tls_context(CURL*, void* context, void* data);
   static int on_connected(void* data, char*, char*, int, int);
   static std::size_t on_send(char* buffer, std::size_t, std::size_t size, void* data);
   static std::size_t on_header(char* bytes, std::size_t, std::size_t size, void* data);

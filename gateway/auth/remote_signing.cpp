@@ -130,7 +130,7 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   return effect;
 }
 
-Result<std::string> authorization_for(const RequestToSign& sent, KeyPair keys, std::string_view region) {
+Result<std::string> authorization_for(const RequestToSign& sent, const sigv4::Signer& signer) {
   std::set<std::string> names;
   for (const auto& field : sent.headers) {
     std::string name = boost::to_lower_copy(std::string(field.name_string()), std::locale::classic());
@@ -144,7 +144,7 @@ Result<std::string> authorization_for(const RequestToSign& sent, KeyPair keys, s
   }
   const auto time = SigningTime::from_amz_date(header(sent.headers, "x-amz-date"));
   if (!time) return error(Errc::internal, "the clock is out of range");
-  return authorization_header(keys, *time, region, signed_headers, canonical);
+  return sigv4::authorization_header(signer, time->text(), signed_headers, canonical);
 }
 
 Result<identity::TemporaryCredentials> signing_keys(const ServiceRequest& caller, const RemoteSignRequest& request) {
@@ -172,7 +172,7 @@ Result<RemoteSignature> sign_for_caller(const ServiceRequest& caller, const Remo
                            .headers = *fields};
   auto result = describe(caller, *url, sent);
   if (!result) return result;
-  auto authorization = authorization_for(sent, {keys.access_key, keys.secret_key}, request.region);
+  auto authorization = authorization_for(sent, {keys.access_key, keys.secret_key, request.region});
   if (!authorization) return std::move(authorization).error();
   for (const auto& field : *fields) result->headers.emplace_back(field.name_string(), field.value());
   result->headers.emplace_back("Authorization", *std::move(authorization));

@@ -1,20 +1,15 @@
 #include "auth/signature_v4.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstring>
 #include <functional>
 #include <vector>
 
 #include "auth/uri_encoding.h"
-#include "firn/base/digest.h"
 
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
-constexpr std::string_view kTerminator = "aws4_request";
 constexpr std::string_view kSignatureParameter = "X-Amz-Signature";
 
 /// The next piece of `rest` up to `separator`, taken off it.
@@ -101,8 +96,6 @@ bool append_canonical_headers(std::string& out, const Fields& headers, std::stri
   return true;
 }
 
-void copy_key(SigningKey& key, std::string_view raw) { std::copy_n(raw.begin(), key.size(), key.begin()); }
-
 }  // namespace
 
 bool append_canonical_request(std::string& out, const RequestToSign& request, std::string_view signed_headers,
@@ -128,40 +121,8 @@ std::optional<CredentialScope> parse_scope(std::string_view text) {
   CredentialScope scope{.text = text, .day = take_piece(rest, '/'), .region = {}, .service = {}};
   scope.region = take_piece(rest, '/');
   scope.service = take_piece(rest, '/');
-  if (rest != kTerminator || scope.day.empty() || scope.service.empty()) return std::nullopt;
+  if (rest != sigv4::kScopeTerminator || scope.day.empty() || scope.service.empty()) return std::nullopt;
   return scope;
-}
-
-SigningKey derive_signing_key(std::string_view secret_key, const CredentialScope& scope) {
-  std::string raw = hmac_sha256(std::string("AWS4").append(secret_key), scope.day);
-  raw = hmac_sha256(raw, scope.region);
-  raw = hmac_sha256(raw, scope.service);
-  raw = hmac_sha256(raw, kTerminator);
-  SigningKey key;
-  copy_key(key, raw);
-  return key;
-}
-
-std::string sign(const SigningKey& key, std::string_view string_to_sign) {
-  return to_hex(hmac_sha256({key.data(), key.size()}, string_to_sign));
-}
-
-void append_string_to_sign(std::string& out, const SigningTime& time, std::string_view scope,
-                           std::string_view canonical_request) {
-  out.append(kAlgorithm).push_back('\n');
-  out.append(time.text()).push_back('\n');
-  out.append(scope).push_back('\n');
-  out.append(to_hex(sha256(as_bytes(canonical_request))));
-}
-
-std::string authorization_header(KeyPair keys, const SigningTime& time, std::string_view region,
-                                 std::string_view signed_headers, std::string_view canonical_request) {
-  const std::string scope = fmt::format("{}/{}/s3/{}", time.day(), region, kTerminator);
-  std::string to_sign;
-  append_string_to_sign(to_sign, time, scope, canonical_request);
-  const SigningKey key = derive_signing_key(keys.secret_key, {scope, time.day(), region, "s3"});
-  return fmt::format("{} Credential={}/{}, SignedHeaders={}, Signature={}", kAlgorithm, keys.access_key, scope,
-                     signed_headers, sign(key, to_sign));
 }
 
 SigningKeyCache& SigningKeyCache::for_this_thread() {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,6 +8,7 @@
 
 #include "auth/credentials.h"
 #include "auth/signing_time.h"
+#include "firn/base/sigv4.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
@@ -40,33 +40,18 @@ enum class PathSpelling : std::uint8_t { reencoded, as_sent };
 /// A head is at most 32 KiB and encoding at most triples it; more only comes from a list naming a header many times.
 inline constexpr std::size_t kCanonicalBytesMax = 128 * 1024;
 
-/// "20130524/us-east-1/s3/aws4_request" in its parts.
-struct CredentialScope {
-  std::string_view text;
-  std::string_view day;
-  std::string_view region;
-  std::string_view service;
-};
+using sigv4::CredentialScope;
+using sigv4::derive_signing_key;
+using sigv4::sign;
+using sigv4::SigningKey;
+
 /// Nothing when the form is wrong or the last part is not "aws4_request". The region may be empty.
 std::optional<CredentialScope> parse_scope(std::string_view text);
 
-/// Key of one secret for one scope: what signs requests and chunks on that day. 32 raw bytes.
-using SigningKey = std::array<char, 32>;
-SigningKey derive_signing_key(std::string_view secret_key, const CredentialScope& scope);
-
-/// Lower-case hexadecimal HMAC of a string to sign.
-std::string sign(const SigningKey& key, std::string_view string_to_sign);
-
-/// The string to sign of a request: algorithm, time, scope, hash of its canonical form.
-void append_string_to_sign(std::string& out, const SigningTime& time, std::string_view scope,
-                           std::string_view canonical_request);
-
-struct KeyPair {
-  std::string_view access_key, secret_key;
-};
-/// The Authorization header for a canonical request to the service "s3". `region` must not contain '/'.
-std::string authorization_header(KeyPair keys, const SigningTime& time, std::string_view region,
-                                 std::string_view signed_headers, std::string_view canonical_request);
+inline void append_string_to_sign(std::string& out, const SigningTime& time, std::string_view scope,
+                                  std::string_view canonical_request) {
+  sigv4::append_string_to_sign(out, time.text(), scope, canonical_request);
+}
 
 /// Signing keys in use, by credential, day and region: a key costs four HMACs, half the price of checking a signature.
 ///

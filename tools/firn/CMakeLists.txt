@@ -79,8 +79,8 @@ firn_library(cli
     text.h
     watch.cpp
     watch.h
-  DEPS base tls config gateway node
-  LINKS CLI11::CLI11 pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto Zip::zip
+  DEPS base tls config gateway node outbound
+  LINKS CLI11::CLI11 pugixml::pugixml Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(help.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

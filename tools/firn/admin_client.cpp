@@ -5,7 +5,7 @@
 #include <pugixml.hpp>
 
 #include "firn/base/clock.h"
-#include "firn/gateway/request_signer.h"
+#include "firn/outbound/signer.h"
 #include "progress.h"
 #include "text.h"
 
@@ -23,7 +23,7 @@ Errc code_of(unsigned status) {
 }
 
 /// What the server says in S3's XML.
-Error refusal(const HttpAnswer& answer) {
+Error refusal(const outbound::Response& answer) {
   pugi::xml_document document;
   const bool parsed = document.load_buffer(answer.body.data(), answer.body.size());
   const auto root = document.child("Error");
@@ -35,7 +35,7 @@ Error refusal(const HttpAnswer& answer) {
                       printable(root.child_value("Code")) + ": " + printable(root.child_value("Message")));
 }
 
-Result<boost::json::object> parse_answer(const HttpAnswer& answer) {
+Result<boost::json::object> parse_answer(const outbound::Response& answer) {
   if (answer.status >= kFirstFailure) return refusal(answer);
   boost::system::error_code failure;
   auto value = boost::json::parse(answer.body, failure);
@@ -53,13 +53,13 @@ Result<boost::json::object> AdminClient::call(const std::string& method, const s
       terminal_, "Waiting for " + url(),
       method == "GET" ? "Nothing was changed." : "The request may still take effect on the server.");
   auto request =
-      gateway::sign_request({.method = method,
-                             .host = http_.endpoint().authority(),
-                             .path = std::string(kPrefix) + path,
-                             .parameters = std::move(parameters),
-                             .body = body},
-                            {credential_.access_key, credential_.secret_key}, system_clock_source().now_unix_ms());
-  const auto answer = http_.exchange({method, std::move(request.target), std::move(request.headers), body});
+      outbound::sign_v4({.method = method,
+                         .path = std::string(kPrefix) + path,
+                         .query = std::move(parameters),
+                         .headers = {{"host", http_.endpoint().authority()}},
+                         .body = body},
+                        {credential_.access_key, credential_.secret_key}, system_clock_source().now_unix_ms());
+  const auto answer = http_.exchange(std::move(request));
   if (!answer) return answer.error();
   return parse_answer(*answer);
 }

@@ -27,8 +27,9 @@ class AdminClient {
   AdminClient(HttpClient http, Credential credential, Terminal terminal)
       : http_(std::move(http)), credential_(std::move(credential)), terminal_(terminal) {}
 
-  /// `path` is what follows /firn/admin/v1/. A rejection is an Error with the server's message: Errc::access_denied
-  /// for 403, Errc::conditional_request_conflict for 409, Errc::slow_down for 5xx, and otherwise Errc::invalid_request.
+  /// `path` follows /firn/admin/v1/ and is not percent-encoded. A rejection is an Error with the server's message:
+  /// Errc::access_denied for 403, Errc::conditional_request_conflict for 409, Errc::slow_down for 5xx, and otherwise
+  /// Errc::invalid_request.
   /// A slow request shows a spinner, unless the caller has a Progress.
   Result<boost::json::object> call(const std::string& method, const std::string& path, Parameters parameters,
                                    const std::string& body = {}) const;

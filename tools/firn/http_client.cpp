@@ -1,121 +1,98 @@
 #include "http_client.h"
 
 #include <fmt/format.h>
-#include <openssl/ssl.h>
 
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/context.hpp>
-#include <boost/asio/ssl/host_name_verification.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <boost/asio/use_future.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/read.hpp>
-#include <boost/beast/http/string_body.hpp>
-#include <boost/beast/http/write.hpp>
-#include <boost/beast/ssl/ssl_stream.hpp>
+#include <cerrno>
 #include <charconv>
-#include <future>
-#include <stdexcept>
+#include <exception>
+#include <optional>
+#include <system_error>
 
 #include "firn/tls/tls_files.h"
 
 namespace firn::cli {
 namespace {
 
-namespace asio = boost::asio;
-namespace beast = boost::beast;
+using Phase = outbound::Trace::Phase;
 
 /// A usage report of a hundred thousand buckets is some 10 MiB.
 constexpr std::uint64_t kAnswerBytesMax = 64ULL << 20;
-constexpr int kHttp11 = 11;
 constexpr std::chrono::milliseconds kTick{100};
+/// Disables the outbound client's timeouts, which count the time during which this process is stopped.
+constexpr std::chrono::hours kNoOutboundTimeout{24 * 365};
 
-enum class Phase : std::uint8_t { resolving, connecting, handshake, sending, waiting };
-
-/// One request on its way. It must outlive the io_context that runs it.
-struct Attempt {
-  const Endpoint& endpoint;
-  const std::string& ca_file;
-  const HttpRequest& request;
-  Phase phase = Phase::resolving;
-  std::future<HttpAnswer> answer = {};
-
-  bool has_ended() const {
-    return answer.valid() && answer.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+/// A request that advances while its io_context runs. It is never marked idempotent, so it is sent once.
+class PendingRequest {
+ public:
+  PendingRequest(boost::asio::io_context& context, outbound::Target target, outbound::Request request)
+      : context_(context), request_(std::move(request)), client_(context.get_executor(), traced(std::move(target))) {
+    request_.headers.emplace_back("connection", "close");
+    request_.response_bytes_max = kAnswerBytesMax;
+    boost::asio::co_spawn(context, client_.send(request_),
+                          [this](const std::exception_ptr& thrown, Result<outbound::Response> result) {
+                            result_ = std::move(result);
+                            if (thrown) std::rethrow_exception(thrown);
+                          });
   }
+  ~PendingRequest() {
+    client_.close();
+    while (!result_) context_.run_one();
+  }
+
+  const outbound::Trace& trace() const { return trace_; }
+  /// Empty until the request has ended.
+  std::optional<Result<outbound::Response>>& result() { return result_; }
+
+ private:
+  outbound::Target traced(outbound::Target target) {
+    target.trace = &trace_;
+    return target;
+  }
+
+  boost::asio::io_context& context_;
+  outbound::Request request_;
+  outbound::Trace trace_;
+  outbound::Client client_;
+  std::optional<Result<outbound::Response>> result_;
 };
 
-beast::http::request<beast::http::string_body> to_beast(const HttpRequest& request) {
-  beast::http::request<beast::http::string_body> message;
-  message.version(kHttp11);
-  message.method_string(request.method);
-  message.target(request.target);
-  for (const auto& [name, value] : request.headers) message.set(name, value);
-  message.set(beast::http::field::connection, "close");
-  message.body() = request.body;
-  message.prepare_payload();
-  return message;
-}
-
-template <class Stream>
-asio::awaitable<HttpAnswer> ask(Stream& stream, Attempt& attempt) {
-  const auto message = to_beast(attempt.request);
-  attempt.phase = Phase::sending;
-  co_await beast::http::async_write(stream, message, asio::use_awaitable);
-  attempt.phase = Phase::waiting;
-  beast::flat_buffer buffer;
-  beast::http::response_parser<beast::http::string_body> parser;
-  parser.body_limit(kAnswerBytesMax);
-  co_await beast::http::async_read(stream, buffer, parser, asio::use_awaitable);
-  co_return HttpAnswer{parser.get().result_int(), std::move(parser.get().body())};
-}
-
-asio::awaitable<HttpAnswer> ask_tls(beast::tcp_stream stream, Attempt& attempt) {
-  const Endpoint& endpoint = attempt.endpoint;
-  const std::string& ca_file = attempt.ca_file;
-  attempt.phase = Phase::handshake;
-  asio::ssl::context context(asio::ssl::context::tls_client);
-  if (ca_file.empty()) {
-    context.set_default_verify_paths();
-  } else {
-    const auto trusted = read_tls_authorities({ca_file, "--ca-file"});
-    if (!trusted) throw std::runtime_error(trusted.error().detail);
-    context.add_certificate_authority(asio::buffer(*trusted));
+/// Scripts match these texts, so they do not follow libcurl's. `reason` is the outbound client's own text.
+std::string describe_fault(const outbound::Trace& trace, bool tls, const std::string& reason) {
+  using enum outbound::Trace::Fault;
+  switch (trace.fault) {
+    case unknown_host:
+      return "Host not found (authoritative)";
+    case name_server:
+      return "Host not found (non-authoritative), try again later";
+    case untrusted:
+      return "certificate verify failed (SSL routines)";
+    case not_http:
+      return "bad version";
+    case too_large:
+      return "body limit exceeded";
+    case closed:
+    case other:
+      break;
   }
-  context.set_verify_mode(asio::ssl::verify_peer);
-  beast::ssl_stream<beast::tcp_stream> tls(std::move(stream), context);
-  tls.set_verify_callback(asio::ssl::host_name_verification(endpoint.host));
-  SSL_set_tlsext_host_name(tls.native_handle(), endpoint.host.c_str());
-  co_await tls.async_handshake(asio::ssl::stream_base::client, asio::use_awaitable);
-  co_return co_await ask(tls, attempt);
+  if (trace.socket_errno != 0) return std::generic_category().message(trace.socket_errno);
+  if (trace.fault == closed)
+    return tls ? "stream truncated" : trace.response_started ? "partial message" : "end of stream";
+  if (reason.find("SSL_ERROR_SYSCALL") != std::string::npos) return "stream truncated";
+  constexpr std::string_view kOpenSslMark = "SSL routines::";
+  const std::size_t mark = reason.find(kOpenSslMark);
+  if (mark == std::string::npos) return reason;
+  const std::string rest = reason.substr(mark + kOpenSslMark.size());
+  return rest.substr(0, rest.find(", errno")) + " (SSL routines)";
 }
 
-asio::awaitable<HttpAnswer> converse(Attempt& attempt) {
-  const Endpoint& endpoint = attempt.endpoint;
-  const auto executor = co_await asio::this_coro::executor;
-  asio::ip::tcp::resolver resolver(executor);
-  const auto addresses =
-      co_await resolver.async_resolve(endpoint.host, std::to_string(endpoint.port), asio::use_awaitable);
-  beast::tcp_stream stream(executor);
-  attempt.phase = Phase::connecting;
-  co_await stream.async_connect(addresses, asio::use_awaitable);
-  if (endpoint.tls) co_return co_await ask_tls(std::move(stream), attempt);
-  co_return co_await ask(stream, attempt);
-}
-
-/// Any HTTP response shows that the process is running.
-bool has_responded(Attempt& probe) {
-  try {
-    probe.answer.get();
-    return true;
-  } catch (const std::runtime_error&) {
-    return false;
-  }
+Error no_response(const Endpoint& endpoint, const outbound::Trace& trace, const Error& failure) {
+  const std::string reason = failure.message.substr(failure.message.find(": ") + 2);  // After the origin.
+  return client_error(
+      trace.socket_errno == ECONNREFUSED ? Errc::drive_unreachable : Errc::io_error,
+      fmt::format("no response from {}: {}", endpoint.url(), describe_fault(trace, endpoint.tls, reason)));
 }
 
 std::string describe_timeout(Phase phase, bool is_alive, std::chrono::seconds limit) {
@@ -141,40 +118,43 @@ std::string describe_timeout(Phase phase, bool is_alive, std::chrono::seconds li
       after, step);
 }
 
-Error timed_out(const Attempt& attempt, bool is_alive, std::chrono::seconds limit) {
-  const bool may_change = attempt.phase >= Phase::sending && attempt.request.method != "GET";
-  return client_error(Errc::request_timeout, fmt::format("no response from {}: {}{}", attempt.endpoint.url(),
-                                                         describe_timeout(attempt.phase, is_alive, limit),
-                                                         may_change ? " The request may still take effect." : ""));
-}
-
-/// Throws what Asio throws.
-Result<HttpAnswer> exchange_in_time(const Endpoint& endpoint, const HttpClient::Options& options,
-                                    const HttpRequest& request) {
+Result<outbound::Response> exchange_in_time(const Endpoint& endpoint, const HttpClient::Options& options,
+                                            const outbound::Target& target, outbound::Request request) {
   using Clock = std::chrono::steady_clock;
-  const HttpRequest health{"GET", "/firn/health/live", {{"Host", endpoint.authority()}}};
-  Attempt attempt{endpoint, options.ca_file, request}, probe{endpoint, options.ca_file, health};
-  asio::io_context context(1);
-  attempt.answer = asio::co_spawn(context, converse(attempt), asio::use_future);
+  const bool is_change = request.method != "GET";
+  const outbound::Request health{.path = "/firn/health/live", .headers = {{"host", endpoint.authority()}}};
+  boost::asio::io_context context(1);
+  PendingRequest attempt(context, target, std::move(request));
+  std::optional<PendingRequest> probe;
+  const auto timed_out = [&](bool is_alive, std::chrono::seconds limit) {
+    const Phase phase = attempt.trace().phase;
+    return client_error(
+        Errc::request_timeout,
+        fmt::format("no response from {}: {}{}", endpoint.url(), describe_timeout(phase, is_alive, limit),
+                    is_change && phase >= Phase::sending ? " The request may still take effect." : ""));
+  };
   const Clock::duration probe_pause = Clock::duration(options.silence_max) / 3;
   Clock::duration waited{0}, heard{0}, probed{0};
-  for (auto before = Clock::now(); !attempt.has_ended();) {
+  for (auto before = Clock::now();;) {
     context.run_one_for(kTick);
     // The time during which this process was stopped, as by Ctrl-Z, is not the server's.
     const auto now = Clock::now();
     waited += std::min<Clock::duration>(now - std::exchange(before, now), 10 * kTick);
-    if (probe.has_ended() && has_responded(probe)) heard = waited;
-    if (attempt.has_ended()) break;
-    if (waited - heard > options.silence_max) return timed_out(attempt, false, options.silence_max);
-    if (waited > options.duration_max) {
-      return timed_out(attempt, waited - heard < 2 * probe_pause, options.duration_max);
+    if (probe && probe->result()) {
+      if (*probe->result()) heard = waited;  // Any HTTP response shows that the process is running.
+      probe.reset();
     }
-    if (attempt.phase >= Phase::sending && !probe.answer.valid() && waited - probed > probe_pause) {
+    if (attempt.result()) break;
+    if (waited - heard > options.silence_max) return timed_out(false, options.silence_max);
+    if (waited > options.duration_max) return timed_out(waited - heard < 2 * probe_pause, options.duration_max);
+    if (attempt.trace().phase >= Phase::sending && !probe && waited - probed > probe_pause) {
       probed = waited;
-      probe.answer = asio::co_spawn(context, converse(probe), asio::use_future);
+      probe.emplace(context, target, health);
     }
   }
-  return attempt.answer.get();
+  Result<outbound::Response>& result = *attempt.result();
+  if (!result) return no_response(endpoint, attempt.trace(), result.error());
+  return std::move(result);
 }
 
 Error bad_endpoint(const std::string& url) {
@@ -220,16 +200,20 @@ HttpClient HttpClient::at(const std::string& address) const {
   return {std::move(other), options_};
 }
 
-Result<HttpAnswer> HttpClient::exchange(const HttpRequest& request) const {
-  // Asynchronous inside, for that alone has deadlines; Asio's failures end here.
+Result<outbound::Response> HttpClient::exchange(outbound::Request request) const {
+  outbound::Target target{.origin = {endpoint_.tls, endpoint_.host, endpoint_.port},
+                          .stall_timeout = kNoOutboundTimeout,
+                          .timeout = kNoOutboundTimeout,
+                          .command_line = true};
+  if (endpoint_.tls && !options_.ca_file.empty()) {
+    auto trusted = read_tls_authorities({options_.ca_file, "--ca-file"});
+    if (!trusted) return client_error(Errc::io_error, trusted.error().detail);
+    target.ca_pem = *std::move(trusted);
+  }
   try {
-    return exchange_in_time(endpoint_, options_, request);
-  } catch (const boost::system::system_error& failure) {
-    const bool refused = failure.code() == asio::error::connection_refused;
-    return client_error(refused ? Errc::drive_unreachable : Errc::io_error,
-                        "no response from " + endpoint_.url() + ": " + failure.code().message());
-  } catch (const std::runtime_error& failure) {
-    return client_error(Errc::io_error, failure.what());
+    return exchange_in_time(endpoint_, options_, target, std::move(request));
+  } catch (const boost::system::system_error& failure) {  // Asio throws if the process has no descriptors left.
+    return client_error(Errc::io_error, "no response from " + endpoint_.url() + ": " + failure.code().message());
   }
 }
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "firn/base/result.h"
+#include "firn/outbound/client.h"
 
 namespace firn::cli {
 
@@ -22,17 +22,6 @@ struct Endpoint {
 };
 /// Errc::invalid_argument with a message for people.
 Result<Endpoint> parse_endpoint(const std::string& url);
-
-struct HttpRequest {
-  std::string method;
-  std::string target;
-  std::vector<std::pair<std::string, std::string>> headers;
-  std::string body = {};
-};
-struct HttpAnswer {
-  unsigned status = 0;
-  std::string body;
-};
 
 /// One request over a connection of its own. During a long wait, health probes tell a busy server from a frozen one.
 ///
@@ -55,7 +44,7 @@ class HttpClient {
   HttpClient at(const std::string& address) const;
   /// Without a response: Errc::request_timeout, Errc::drive_unreachable if the connection was refused, or
   /// Errc::io_error. The message is for the user.
-  Result<HttpAnswer> exchange(const HttpRequest& request) const;
+  Result<outbound::Response> exchange(outbound::Request request) const;
 
  private:
   Endpoint endpoint_;

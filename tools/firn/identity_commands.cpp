@@ -9,7 +9,6 @@
 #include <sstream>
 #include <utility>
 
-#include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
 #include "firn/gateway/admin.h"
@@ -51,7 +50,7 @@ std::string format_field(const json::object& record, std::string_view member) {
 
 Result<std::string> path_of_name(std::string_view collection, const std::string& name) {
   if (name.empty() || name.find('/') != std::string::npos) return usage("a name must not be empty or contain '/'");
-  return std::string(collection) + "/" + percent_encoded(name, kUnreservedMarks);
+  return std::string(collection) + "/" + name;
 }
 
 AdminClient::Parameters account_parameter(const Arguments& arguments) {

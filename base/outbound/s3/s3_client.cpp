@@ -7,9 +7,9 @@
 #include "firn/base/clock.h"
 #include "firn/base/digest.h"
 #include "firn/base/numbers.h"
+#include "firn/outbound/signer.h"
 #include "s3/chunked_body.h"
 #include "s3/responses.h"
-#include "s3/signer.h"
 
 namespace firn::outbound {
 namespace {
@@ -49,8 +49,10 @@ S3Client::S3Client(const boost::asio::any_io_executor& executor, const Target& t
 Request S3Client::sign(std::string method, std::string_view key, Fields query, Fields headers) const {
   headers.emplace_back("host", host_header(origin_));
   const std::string path = fmt::format("/{}{}{}", bucket_.name, key.empty() ? "" : "/", key);
-  Request request = sign_v4({std::move(method), path, std::move(query), std::move(headers)}, bucket_,
-                            system_clock_source().now_unix_ms());
+  std::ranges::sort(query);
+  Request request =
+      sign_v4({std::move(method), path, std::move(query), std::move(headers)},
+              {bucket_.access_key, bucket_.secret_key, bucket_.region}, system_clock_source().now_unix_ms());
   request.idempotent = true;
   request.response_bytes_max = key.empty() ? kListingBytesMax : kErrorBytesMax;
   return request;

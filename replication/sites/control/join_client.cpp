@@ -11,9 +11,9 @@
 #include "control/join.h"
 #include "control/site_view.h"
 #include "firn/base/digest.h"
-#include "firn/gateway/request_signer.h"
 #include "firn/metadata/wire.h"
 #include "firn/outbound/client.h"
+#include "firn/outbound/signer.h"
 
 namespace firn::replication {
 namespace {
@@ -93,17 +93,14 @@ Task<JoinResponse> send_join(const JoinRequest& request, const gateway::RootCred
   const Member& site = request.invited;
   CO_TRY_LET(const outbound::Url url, outbound::parse_url(site.url));
   const std::string origin = url.origin.text();
-  const gateway::OutgoingRequest plain{
-      .method = "POST",
-      .host = origin.substr(origin.find("//") + 2),
-      .path = "/firn/admin/v1/site/join",
-      .body = boost::json::serialize(boost::json::object{{"message", to_base64(metadata::wire::encode(request))}})};
-  auto sealed = gateway::sign_request(plain, administrator, system_clock_source().now_unix_ms());
-  const outbound::Request http{.method = plain.method,
-                               .path = std::move(sealed.target),
-                               .headers = std::move(sealed.headers),
-                               .body = plain.body,
-                               .response_bytes_max = kJoinResponseBytesMax};
+  outbound::Request http = outbound::sign_v4(
+      {.method = "POST",
+       .path = "/firn/admin/v1/site/join",
+       .query = {},
+       .headers = {{"host", origin.substr(origin.find("//") + 2)}},
+       .body = boost::json::serialize(boost::json::object{{"message", to_base64(metadata::wire::encode(request))}})},
+      {administrator.access_key, administrator.secret_key}, system_clock_source().now_unix_ms());
+  http.response_bytes_max = kJoinResponseBytesMax;
   CO_TRY_LET(const outbound::Response response, co_await exchange(site, http, kJoinTimeout));
   if (response.status != 200) co_return rejection(site, response);
   JoinResponse decoded;

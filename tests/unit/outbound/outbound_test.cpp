@@ -19,8 +19,8 @@
 #include "firn/base/wait_on.h"
 #include "firn/outbound/address_rule.h"
 #include "firn/outbound/client.h"
+#include "firn/outbound/signer.h"
 #include "s3/responses.h"
-#include "s3/signer.h"
 
 namespace firn::outbound {
 namespace {
@@ -285,9 +285,9 @@ TEST_F(OutboundClient, ADownloadThatNobodyReadsPausesAndYieldsItsConnection) {
 }
 
 TEST(SignatureV4, MatchesTheExampleOfAws) {
-  const S3Bucket bucket{"", "us-east-1", "AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
+  const sigv4::Signer signer{"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
   const Request request =
-      sign_v4({"GET", "/test.txt", {}, {{"range", "bytes=0-9"}, {"host", "examplebucket.s3.amazonaws.com"}}}, bucket,
+      sign_v4({"GET", "/test.txt", {}, {{"range", "bytes=0-9"}, {"host", "examplebucket.s3.amazonaws.com"}}}, signer,
               1'369'353'600'000);
   EXPECT_THAT(request.headers.back().second,
               testing::EndsWith("f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"));

@@ -16,5 +16,6 @@ firn_test(gateway_auth_test
     signature_v4_test.cpp
     signing_time_test.cpp
     uri_encoding_test.cpp
+  DEPS outbound
   PRIVATE_OF gateway
   SUPPORT gateway_signed_request)

@@ -26,6 +26,17 @@ class Meter {
   virtual void count_received(std::size_t bytes) = 0;
 };
 
+/// The progress of the latest attempt, for a caller that writes its own error messages.
+struct Trace {
+  enum class Phase : std::uint8_t { resolving, connecting, handshake, sending, waiting };
+  enum class Fault : std::uint8_t { other, unknown_host, name_server, untrusted, closed, not_http, too_large };
+
+  Phase phase = Phase::resolving;  ///< `handshake` is reported only for a target with `command_line`.
+  Fault fault = Fault::other;
+  int socket_errno = 0;
+  bool response_started = false;
+};
+
 /// A server that an administrator has named, and the limits of each Client for it.
 struct Target {
   Origin origin;
@@ -35,6 +46,11 @@ struct Target {
   std::chrono::milliseconds stall_timeout{30'000};  ///< Without a byte sent or received.
   std::chrono::milliseconds timeout{300'000};       ///< For one attempt or one piece of a stream, however busy.
   Meter* meter = nullptr;                           ///< Must outlive the client.
+  Trace* trace = nullptr;                           ///< Must outlive the client. Send one request at a time.
+  /// The user of a command-line program named the server. Never set this in a server. Any address is allowed, and
+  /// connecting may take all of `stall_timeout`. No User-Agent, Accept or Content-Type is added. OpenSSL's rules apply
+  /// to certificates in place of libcurl's, including SSL_CERT_FILE and SSL_CERT_DIR.
+  bool command_line = false;
 };
 
 struct Request {

@@ -1,3 +1,0 @@
-#pragma once
-
-#include "firn/base/time_formats.h"
