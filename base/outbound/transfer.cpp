@@ -201,13 +201,13 @@ void Transfer::set_command_line_rules() {
   set(CURLOPT_USERAGENT, none);
   headers_.add("Accept:");
   headers_.add("Content-Type:");
+  if (!target_.origin.tls) return;
   set(CURLOPT_CAINFO, none);
   set(CURLOPT_CAPATH, none);
   set(CURLOPT_SSL_OPTIONS, long{CURLSSLOPT_NO_PARTIALCHAIN});
   // `on_tls_context` makes OpenSSL check the host name. A libcurl with another TLS library must not be used.
   const char* const library = curl_version_info(CURLVERSION_NOW)->ssl_version;
-  if (target_.origin.tls && (library == nullptr || !std::string_view(library).starts_with("OpenSSL")))
-    configured_ = false;
+  if (library == nullptr || !std::string_view(library).starts_with("OpenSSL")) configured_ = false;
   set(CURLOPT_SSL_CTX_FUNCTION, &Transfer::on_tls_context);
   set(CURLOPT_SSL_CTX_DATA, this);
   set(CURLOPT_SSL_VERIFYHOST, 0L);

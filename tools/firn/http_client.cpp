@@ -77,6 +77,8 @@ std::string describe_fault(const outbound::Trace& trace, bool tls, const std::st
     case other:
       break;
   }
+  // After a reset, libcurl still writes TLS's closing alert, and reports the error of that write.
+  if (trace.socket_errno == EPIPE && trace.phase == Phase::waiting) return std::generic_category().message(ECONNRESET);
   if (trace.socket_errno != 0) return std::generic_category().message(trace.socket_errno);
   if (trace.fault == closed)
     return tls ? "stream truncated" : trace.response_started ? "partial message" : "end of stream";
