@@ -16,7 +16,7 @@
 namespace firn::cli {
 namespace {
 
-using Phase = outbound::Trace::Phase;
+using RequestPhase = outbound::Trace::Phase;
 
 /// A usage report of a hundred thousand buckets is some 10 MiB.
 constexpr std::uint64_t kAnswerBytesMax = 64ULL << 20;
@@ -78,7 +78,8 @@ std::string describe_fault(const outbound::Trace& trace, bool tls, const std::st
       break;
   }
   // After a reset, libcurl still writes TLS's closing alert, and reports the error of that write.
-  if (trace.socket_errno == EPIPE && trace.phase == Phase::waiting) return std::generic_category().message(ECONNRESET);
+  if (trace.socket_errno == EPIPE && trace.phase == RequestPhase::waiting)
+    return std::generic_category().message(ECONNRESET);
   if (trace.socket_errno != 0) return std::generic_category().message(trace.socket_errno);
   if (trace.fault == closed)
     return tls ? "stream truncated" : trace.response_started ? "partial message" : "end of stream";
@@ -97,17 +98,17 @@ Error no_response(const Endpoint& endpoint, const outbound::Trace& trace, const 
       fmt::format("no response from {}: {}", endpoint.url(), describe_fault(trace, endpoint.tls, reason)));
 }
 
-std::string describe_timeout(Phase phase, bool is_alive, std::chrono::seconds limit) {
+std::string describe_timeout(RequestPhase phase, bool is_alive, std::chrono::seconds limit) {
   const std::string after = fmt::format("timed out after {} s", limit.count());
-  if (phase == Phase::resolving) return after + " looking up the host name. Check the name and the DNS server.";
-  if (phase == Phase::connecting) {
+  if (phase == RequestPhase::resolving) return after + " looking up the host name. Check the name and the DNS server.";
+  if (phase == RequestPhase::connecting) {
     return after +
            " connecting. The machine is down or overloaded, or a firewall drops the packets. Try another node "
            "with --endpoint.";
   }
-  const char* const step = phase == Phase::handshake ? "in the TLS handshake"
-                           : phase == Phase::sending ? "sending the request"
-                                                     : "waiting for the response";
+  const char* const step = phase == RequestPhase::handshake ? "in the TLS handshake"
+                           : phase == RequestPhase::sending ? "sending the request"
+                                                            : "waiting for the response";
   if (is_alive) {
     return fmt::format(
         "{} {}. The node passes its health check, so it is busy or waits for another node. Run 'firn status' to find "
@@ -129,11 +130,11 @@ Result<outbound::Response> exchange_in_time(const Endpoint& endpoint, const Http
   PendingRequest attempt(context, target, std::move(request));
   std::optional<PendingRequest> probe;
   const auto timed_out = [&](bool is_alive, std::chrono::seconds limit) {
-    const Phase phase = attempt.trace().phase;
+    const RequestPhase phase = attempt.trace().phase;
     return client_error(
         Errc::request_timeout,
         fmt::format("no response from {}: {}{}", endpoint.url(), describe_timeout(phase, is_alive, limit),
-                    is_change && phase >= Phase::sending ? " The request may still take effect." : ""));
+                    is_change && phase >= RequestPhase::sending ? " The request may still take effect." : ""));
   };
   const Clock::duration probe_pause = Clock::duration(options.silence_max) / 3;
   Clock::duration waited{0}, heard{0}, probed{0};
@@ -149,7 +150,7 @@ Result<outbound::Response> exchange_in_time(const Endpoint& endpoint, const Http
     if (attempt.result()) break;
     if (waited - heard > options.silence_max) return timed_out(false, options.silence_max);
     if (waited > options.duration_max) return timed_out(waited - heard < 2 * probe_pause, options.duration_max);
-    if (attempt.trace().phase >= Phase::sending && !probe && waited - probed > probe_pause) {
+    if (attempt.trace().phase >= RequestPhase::sending && !probe && waited - probed > probe_pause) {
       probed = waited;
       probe.emplace(context, target, health);
     }
