@@ -23,13 +23,13 @@ Result<AccessKey> named_key(const IdentityRequest& request, const View& view) {
   return client_error(Errc::no_such_entity, "The access key " + request.name() + " does not exist.");
 }
 
-json::object details(const View& view, const AccessKey& key) {
+json::object key_details(const View& view, const AccessKey& key) {
   json::object shown = key_json(view, key);
   shown["policy"] = key.policy;
   return shown;
 }
 
-Result<> set_fields(const IdentityRequest& request, AccessKey& key) {
+Result<> set_key_fields(const IdentityRequest& request, AccessKey& key) {
   constexpr std::int64_t kLifetimeSecondsMax = std::int64_t{100} * 365 * 86'400;
   if (request.has("enabled")) key.active = request.flag("enabled");
   if (request.has("description")) key.description = request.text("description");
@@ -65,7 +65,7 @@ JsonResult list_keys(const IdentityRequest& request, const View& view) {
 
 JsonResult show_key(const IdentityRequest& request, const View& view) {
   TRY_LET(const AccessKey key, named_key(request, view));
-  return details(view, key);
+  return key_details(view, key);
 }
 
 JsonResult add_key(const IdentityRequest& request, Transaction& transaction) {
@@ -82,9 +82,9 @@ JsonResult add_key(const IdentityRequest& request, Transaction& transaction) {
     key.user = user.id;
   }
   TRY(check_key_owner(request.caller(), key));
-  TRY(set_fields(request, key));
+  TRY(set_key_fields(request, key));
   TRY_LET(key, transaction.put(std::move(key)));
-  json::object added = details(transaction, key);
+  json::object added = key_details(transaction, key);
   added["secret_key"] = key.secret;
   return added;
 }
@@ -96,9 +96,9 @@ JsonResult change_key(const IdentityRequest& request, Transaction& transaction) 
                       {"description", Shape::string, kOptional}}));
   TRY_LET(AccessKey key, named_key(request, transaction));
   TRY(check_key_owner(request.caller(), key));
-  TRY(set_fields(request, key));
+  TRY(set_key_fields(request, key));
   TRY_LET(key, transaction.put(std::move(key)));
-  return details(transaction, key);
+  return key_details(transaction, key);
 }
 
 JsonResult remove_key(const IdentityRequest& request, Transaction& transaction) {

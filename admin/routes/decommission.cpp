@@ -12,7 +12,7 @@ Leaving drive_of(const RouteRequest& request) {
   return target;
 }
 
-Leaving node_of(const RouteRequest& request) {
+Leaving leaving_node_of(const RouteRequest& request) {
   Leaving target;
   target.node = NodeId{request.path.id};
   return target;
@@ -41,11 +41,11 @@ Task<> retire_drive(const RouteRequest& request, Controller* controller) {
 }
 
 Task<> drain_node(const RouteRequest& request, Controller* controller) {
-  return drain(request, controller, node_of(request));
+  return drain(request, controller, leaving_node_of(request));
 }
 
 Task<> retire_node(const RouteRequest& request, Controller* controller) {
-  return retire(request, controller, node_of(request));
+  return retire(request, controller, leaving_node_of(request));
 }
 
 }  // namespace firn::server

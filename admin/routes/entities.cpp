@@ -29,7 +29,7 @@ Result<Entity> named_entity(const IdentityRequest& request, const View& view) {
   return require_entity(view, kind_of(request), request.account, request.name());
 }
 
-json::object summary(const View& view, const Entity& entity) {
+json::object entity_summary(const View& view, const Entity& entity) {
   json::object row{{"name", entity.name},
                    {"arn", arn_of(entity)},
                    {"enabled", entity.enabled},
@@ -45,8 +45,8 @@ json::object to_object(const identity::NameValues& pairs) {
   return object;
 }
 
-json::object details(const View& view, const Entity& entity) {
-  json::object shown = summary(view, entity);
+json::object entity_details(const View& view, const Entity& entity) {
+  json::object shown = entity_summary(view, entity);
   shown["inline_policies"] = to_object(entity.inline_policies);
   if (entity.kind == EntityKind::group) {
     shown["members"] = names_of(members_of(view, entity));
@@ -66,7 +66,7 @@ json::object details(const View& view, const Entity& entity) {
 }
 
 /// Adding and changing take the same members.
-Result<> check_body(const IdentityRequest& request) {
+Result<> check_entity_body(const IdentityRequest& request) {
   constexpr iceberg::Member kEnabled{"enabled", Shape::boolean, kOptional},
       kAttach{"attach", Shape::string_list, kOptional}, kDetach{"detach", Shape::string_list, kOptional};
   if (kind_of(request) == EntityKind::user) {
@@ -87,7 +87,7 @@ Result<> check_body(const IdentityRequest& request) {
                          {"max_session_seconds", Shape::count, kOptional}});
 }
 
-Result<> set_fields(const IdentityRequest& request, const View& view, Entity& entity) {
+Result<> set_entity_fields(const IdentityRequest& request, const View& view, Entity& entity) {
   if (request.has("enabled")) entity.enabled = request.flag("enabled");
   if (request.has("trust_policy")) entity.trust_policy = request.text("trust_policy");
   if (const auto seconds = iceberg::optional_number(request.body, "max_session_seconds")) {
@@ -123,13 +123,13 @@ Result<> set_members(const IdentityRequest& request, Transaction& transaction, c
 }
 
 JsonResult store(const IdentityRequest& request, Transaction& transaction, Entity entity) {
-  TRY(check_body(request));
-  TRY(set_fields(request, transaction, entity));
+  TRY(check_entity_body(request));
+  TRY(set_entity_fields(request, transaction, entity));
   TRY_LET(entity, transaction.put(std::move(entity)));
   TRY(set_members(request, transaction, entity));
-  if (!request.flag("add_key")) return details(transaction, entity);
+  if (!request.flag("add_key")) return entity_details(transaction, entity);
   TRY_LET(const auto key, transaction.put(identity::AccessKey{.account = entity.account, .user = entity.id}));
-  json::object stored = details(transaction, entity);
+  json::object stored = entity_details(transaction, entity);
   stored["access_key"] = key.id;
   stored["secret_key"] = key.secret;
   return stored;
@@ -139,13 +139,14 @@ JsonResult store(const IdentityRequest& request, Transaction& transaction, Entit
 
 JsonResult list_entities(const IdentityRequest& request, const View& view) {
   json::array rows;
-  for (const Entity* entity : view.entities(kind_of(request), request.account)) rows.push_back(summary(view, *entity));
+  for (const Entity* entity : view.entities(kind_of(request), request.account))
+    rows.push_back(entity_summary(view, *entity));
   return json::object{{request.route.http.path, std::move(rows)}};
 }
 
 JsonResult show_entity(const IdentityRequest& request, const View& view) {
   TRY_LET(const Entity entity, named_entity(request, view));
-  return details(view, entity);
+  return entity_details(view, entity);
 }
 
 JsonResult add_entity(const IdentityRequest& request, Transaction& transaction) {
@@ -161,7 +162,7 @@ JsonResult end_sessions(const IdentityRequest& request, Transaction& transaction
   TRY_LET(Entity entity, named_entity(request, transaction));
   ++entity.generation;
   TRY_LET(entity, transaction.put(std::move(entity)));
-  return summary(transaction, entity);
+  return entity_summary(transaction, entity);
 }
 
 JsonResult remove_entity(const IdentityRequest& request, Transaction& transaction) {

@@ -17,15 +17,14 @@ namespace firn::server {
 namespace {
 
 namespace json = boost::json;
-using events::Target;
 using iceberg::kOptional;
 using iceberg::Shape;
 
 /// Without the credentials.
-json::object target_json(const std::string& name, const Target& target) {
+json::object event_target_json(const std::string& name, const events::Target& target) {
   json::object row{
       {"name", name}, {"type", events::type_name(target.type)}, {"arn", events::format_arn(name, target.type)}};
-  if (target.type == Target::Type::webhook) {
+  if (target.type == events::Target::Type::webhook) {
     row["url"] = target.url;
     row["auth"] = target.secret.empty() ? "none" : "bearer";
   } else {
@@ -39,7 +38,7 @@ json::object target_json(const std::string& name, const Target& target) {
 
 json::object status_json(const events::TargetStatus& status) {
   json::object row{{"name", status.name}, {"type", "missing"}};
-  if (status.target) row = target_json(status.name, *status.target);
+  if (status.target) row = event_target_json(status.name, *status.target);
   json::array buckets;
   events::BucketStatus total;
   for (const events::BucketStatus& bucket : status.buckets) {
@@ -64,7 +63,7 @@ json::object status_json(const events::TargetStatus& status) {
   return row;
 }
 
-Result<Target> target_of(const json::object& body) {
+Result<events::Target> event_target_of(const json::object& body) {
   TRY(iceberg::check_shape(body, "request",
                            {{"url", Shape::string, kOptional},
                             {"brokers", Shape::string, kOptional},
@@ -82,15 +81,15 @@ Result<Target> target_of(const json::object& body) {
   if (member("url").empty() == member("brokers").empty()) {
     return iceberg::invalid("give either a webhook's URL or Kafka's brokers");
   }
-  return Target{.type = member("url").empty() ? Target::Type::kafka : Target::Type::webhook,
-                .url = member("url"),
-                .brokers = member("brokers"),
-                .topic = member("topic"),
-                .tls = iceberg::flag(body, "tls"),
-                .sasl = member("sasl"),
-                .user = member("user"),
-                .secret = member("secret"),
-                .ca_pem = member("ca_pem")};
+  return events::Target{.type = member("url").empty() ? events::Target::Type::kafka : events::Target::Type::webhook,
+                        .url = member("url"),
+                        .brokers = member("brokers"),
+                        .topic = member("topic"),
+                        .tls = iceberg::flag(body, "tls"),
+                        .sasl = member("sasl"),
+                        .user = member("user"),
+                        .secret = member("secret"),
+                        .ca_pem = member("ca_pem")};
 }
 
 }  // namespace
@@ -105,11 +104,11 @@ Task<json::object> list_event_targets(events::Notifier& notifier) {
 /// The settings come in the body, because the access log records the query.
 Task<json::object> add_event_target(const RouteRequest& request, events::Notifier& notifier) {
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
-  CO_TRY_LET(const Target target, target_of(body));
+  CO_TRY_LET(const events::Target target, event_target_of(body));
   const events::Targets::AddOptions options{.replace = iceberg::flag(body, "replace"),
                                             .connect = !iceberg::flag(body, "skip_check")};
   CO_TRY(co_await notifier.targets().add(request.path.name, target, options));
-  co_return target_json(request.path.name, target);
+  co_return event_target_json(request.path.name, target);
 }
 
 Task<json::object> remove_event_target(const RouteRequest& request, events::Notifier& notifier) {

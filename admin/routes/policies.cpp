@@ -14,7 +14,7 @@ using identity::ManagedPolicy;
 using identity::Transaction;
 using identity::View;
 
-json::object summary(const ManagedPolicy& policy) {
+json::object policy_summary(const ManagedPolicy& policy) {
   return {{"name", policy.name},
           {"arn", arn_of(policy)},
           {"built_in", is_built_in(policy)},
@@ -27,7 +27,7 @@ JsonResult list_policies(const IdentityRequest& request, const View& view) {
   json::array rows;
   for (const ManagedPolicy* policy : view.policies(request.account)) {
     // Leaves out a built-in one that the account has replaced.
-    if (view.policy_by_name(request.account, policy->name) == policy) rows.push_back(summary(*policy));
+    if (view.policy_by_name(request.account, policy->name) == policy) rows.push_back(policy_summary(*policy));
   }
   return json::object{{"policies", std::move(rows)}};
 }
@@ -38,7 +38,7 @@ JsonResult show_policy(const IdentityRequest& request, const View& view) {
   for (const identity::Entity* holder : holders_of(view, request.account, policy)) {
     holders.emplace_back(std::string(name_of(holder->kind)) + "/" + holder->name);
   }
-  json::object shown = summary(policy);
+  json::object shown = policy_summary(policy);
   shown["attached_to"] = std::move(holders);
   shown["document"] = document_of(policy);
   return shown;
@@ -50,14 +50,14 @@ JsonResult add_policy(const IdentityRequest& request, Transaction& transaction) 
     return client_error(Errc::entity_already_exists, "The policy " + request.name() + " already exists.");
   }
   TRY_LET(const auto policy, put_policy(transaction, request.account, request.name(), request.text("document")));
-  return summary(policy);
+  return policy_summary(policy);
 }
 
 JsonResult remove_policy(const IdentityRequest& request, Transaction& transaction) {
   TRY_LET(const ManagedPolicy policy, require_policy(transaction, request.account, request.name()));
   if (is_built_in(policy)) return iceberg::invalid("The policy {} is built in.", policy.name);
   TRY(transaction.remove(policy));
-  return summary(policy);
+  return policy_summary(policy);
 }
 
 }  // namespace firn::server

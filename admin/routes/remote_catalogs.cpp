@@ -32,7 +32,7 @@ json::object catalog_json(const iceberg::RemoteCatalog& catalog) {
           {"added_unix_ms", catalog.added_ms}};
 }
 
-Result<iceberg::CatalogSettings> settings_of(const json::object& body) {
+Result<iceberg::CatalogSettings> catalog_settings_of(const json::object& body) {
   TRY(iceberg::check_shape(body, "request",
                            {{"url", Shape::string},
                             {"warehouse", Shape::string, kOptional},
@@ -62,7 +62,7 @@ Result<iceberg::CatalogSettings> settings_of(const json::object& body) {
 }
 
 /// These would be reported as Firn's own 500 or 403, although the request or the other catalog is at fault.
-Error as_bad_request(Error failure) {
+Error as_bad_catalog_request(Error failure) {
   constexpr std::array kCodes{Errc::not_found, Errc::already_exists, Errc::io_error, Errc::access_denied};
   if (!failure.message.empty() && std::ranges::count(kCodes, failure.code) != 0) failure.code = Errc::invalid_request;
   return failure;
@@ -85,15 +85,15 @@ Task<json::object> list_catalogs(iceberg::RemoteCatalogs& catalogs, metadata::Cl
 /// The settings come in the body, because the access log records the query.
 Task<json::object> add_catalog(const RouteRequest& request, iceberg::RemoteCatalogs& catalogs) {
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
-  CO_TRY_LET(iceberg::CatalogSettings settings, settings_of(body));
+  CO_TRY_LET(iceberg::CatalogSettings settings, catalog_settings_of(body));
   const auto added = co_await catalogs.add(request.path.name, std::move(settings), iceberg::flag(body, "replace"));
-  if (!added) co_return as_bad_request(added.error());
+  if (!added) co_return as_bad_catalog_request(added.error());
   co_return catalog_json(*added);
 }
 
 Task<json::object> remove_catalog(const RouteRequest& request, iceberg::RemoteCatalogs& catalogs) {
   const auto removed = co_await catalogs.remove(request.path.name);
-  if (!removed) co_return as_bad_request(removed.error());
+  if (!removed) co_return as_bad_catalog_request(removed.error());
   co_return json::object{{"name", request.path.name}};
 }
 

@@ -18,10 +18,9 @@ namespace {
 namespace json = boost::json;
 using iceberg::kOptional;
 using iceberg::Shape;
-using push::Target;
 
 /// Without the credentials.
-json::object target_json(const std::string& name, const Target& target) {
+json::object replication_target_json(const std::string& name, const push::Target& target) {
   return {{"name", name},
           {"arn", push::format_arn(name, target)},
           {"url", target.url},
@@ -46,7 +45,7 @@ json::object bucket_json(const push::BucketStatus& status) {
           {"failures", std::move(failures)}};
 }
 
-Result<Target> target_of(const json::object& body) {
+Result<push::Target> replication_target_of(const json::object& body) {
   TRY(iceberg::check_shape(body, "request",
                            {{"url", Shape::string},
                             {"bucket", Shape::string},
@@ -60,14 +59,15 @@ Result<Target> target_of(const json::object& body) {
   const auto member = [&body](std::string_view name) {
     return std::string(iceberg::optional_text(body, name).value_or(""));
   };
-  return Target{.url = member("url"),
-                .bucket = member("bucket"),
-                .region = member("region"),
-                .access_key = member("access_key"),
-                .secret_key = member("secret_key"),
-                .ca_pem = member("ca_pem"),
-                .bytes_per_second = static_cast<std::uint64_t>(iceberg::optional_number(body, "bandwidth").value_or(0)),
-                .allow_onward = iceberg::flag(body, "allow_onward_replication")};
+  return push::Target{
+      .url = member("url"),
+      .bucket = member("bucket"),
+      .region = member("region"),
+      .access_key = member("access_key"),
+      .secret_key = member("secret_key"),
+      .ca_pem = member("ca_pem"),
+      .bytes_per_second = static_cast<std::uint64_t>(iceberg::optional_number(body, "bandwidth").value_or(0)),
+      .allow_onward = iceberg::flag(body, "allow_onward_replication")};
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ Task<json::object> list_replication_targets(const RouteRequest&, push::Pusher& p
   CO_TRY_LET(const auto all, co_await pusher.targets().list());
   json::array rows;
   for (const push::TargetStatus& status : all) {
-    json::object row = status.target ? target_json(status.name, *status.target) : json::object();
+    json::object row = status.target ? replication_target_json(status.name, *status.target) : json::object();
     row["name"] = status.name;
     row["missing"] = !status.target;
     json::array buckets;
@@ -90,10 +90,10 @@ Task<json::object> list_replication_targets(const RouteRequest&, push::Pusher& p
 /// The settings come in the body, because the access log records the query.
 Task<json::object> add_replication_target(const RouteRequest& request, push::Pusher& pusher) {
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
-  CO_TRY_LET(const Target target, target_of(body));
+  CO_TRY_LET(const push::Target target, replication_target_of(body));
   CO_TRY_LET(const auto added,
              co_await pusher.targets().add(request.path.name, target, iceberg::flag(body, "replace")));
-  json::object row = target_json(request.path.name, added.target);
+  json::object row = replication_target_json(request.path.name, added.target);
   row["warning"] = added.warning;
   co_return row;
 }

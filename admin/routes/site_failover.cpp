@@ -18,12 +18,12 @@ constexpr auto kStates = std::to_array<std::string_view>({"syncing", "catching_u
 
 json::array names_json(const std::vector<std::string>& names) { return json::array(names.begin(), names.end()); }
 
-json::value time_or_null(UnixMs time_ms) { return time_ms == 0 ? json::value() : json::value(time_ms); }
+json::value nonzero_time_or_null(UnixMs time_ms) { return time_ms == 0 ? json::value() : json::value(time_ms); }
 
-json::object bucket_json(const replication::PromotedBucket& bucket) {
+json::object promoted_bucket_json(const replication::PromotedBucket& bucket) {
   return {{"name", bucket.name},
           {"previous_writer", bucket.writer},
-          {"last_change_unix_ms", time_or_null(bucket.last_change_ms)},
+          {"last_change_unix_ms", nonzero_time_or_null(bucket.last_change_ms)},
           {"missing_changes", bucket.missing_changes},
           {"missing_bytes", bucket.missing_bytes},
           {"ahead_site", bucket.ahead_site},
@@ -35,7 +35,7 @@ json::object peer_json(const replication::PeerContact& peer) {
           {"reachable", peer.reachable},
           {"previous_writer", peer.is_writer},
           {"informed", peer.informed},
-          {"last_contact_unix_ms", time_or_null(peer.last_contact_ms)}};
+          {"last_contact_unix_ms", nonzero_time_or_null(peer.last_contact_ms)}};
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ Task<json::object> promote_site(const RouteRequest& request, const replication::
   const bool force = request.http.parameter("force") == "true";
   CO_TRY_LET(const auto report, co_await replication::promote(services, request.http.parameter("bucket"), force));
   json::array buckets, sites;
-  for (const replication::PromotedBucket& bucket : report.buckets) buckets.push_back(bucket_json(bucket));
+  for (const replication::PromotedBucket& bucket : report.buckets) buckets.push_back(promoted_bucket_json(bucket));
   for (const replication::PeerContact& peer : report.peers) sites.push_back(peer_json(peer));
   co_return json::object{{"site", report.site},
                          {"promoted", force},

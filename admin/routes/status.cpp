@@ -12,7 +12,7 @@
 namespace firn::server {
 namespace {
 
-boost::json::object to_json(const TrafficHistory::Sample& sample) {
+boost::json::object sample_json(const TrafficHistory::Sample& sample) {
   boost::json::object json{{"end_ms", sample.end_ms},
                            {"duration_ms", sample.duration.count()},
                            {"requests", sample.requests},
@@ -44,7 +44,7 @@ Task<boost::json::object> get_traffic(const RouteRequest& request, const Traffic
   }
   boost::json::array samples;
   for (const auto& sample : history.samples()) {
-    if (static_cast<std::uint64_t>(sample.end_ms) > after_ms) samples.push_back(to_json(sample));
+    if (static_cast<std::uint64_t>(sample.end_ms) > after_ms) samples.push_back(sample_json(sample));
   }
   boost::json::object json{{"node", nullptr},
                            {"interval_ms", std::chrono::milliseconds(TrafficHistory::kInterval).count()},

@@ -41,7 +41,7 @@ json::object tier_json(const tiers::Tier& tier) {
           {"added_unix_ms", tier.record.added_ms}};
 }
 
-Result<tiers::TierSettings> settings_of(const json::object& body) {
+Result<tiers::TierSettings> tier_settings_of(const json::object& body) {
   TRY(iceberg::check_shape(body, "request",
                            {{"url", Shape::string},
                             {"bucket", Shape::string},
@@ -126,7 +126,7 @@ Task<json::object> list_tiers(tiers::RemoteTiers& remotes, tiers::Mover& mover) 
 /// The settings come in the body, because the access log records the query.
 Task<json::object> add_tier(const RouteRequest& request, tiers::RemoteTiers& remotes, tiers::Mover& mover) {
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
-  CO_TRY_LET(const tiers::TierSettings settings, settings_of(body));
+  CO_TRY_LET(const tiers::TierSettings settings, tier_settings_of(body));
   const std::string& name = request.path.name;
   const std::function<Task<>()> admit = [&mover, &name] { return mover.admit(name); };
   const bool replace = iceberg::flag(body, "replace");

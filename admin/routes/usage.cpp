@@ -7,7 +7,7 @@
 namespace firn::server {
 namespace {
 
-boost::json::object to_json(const std::string& bucket, const metadata::BucketUsage& used) {
+boost::json::object usage_json(const std::string& bucket, const metadata::BucketUsage& used) {
   return {{"bucket", bucket},
           {"objects", used.objects},
           {"bytes", used.bytes},
@@ -37,7 +37,7 @@ Task<boost::json::object> get_usage(const RouteRequest& request, metadata::Clien
       CO_TRY_LET(const auto used, co_await metadata.usage(each.id));
       objects += used.objects;
       bytes += used.bytes;
-      rows.push_back(to_json(each.name, used));
+      rows.push_back(usage_json(each.name, used));
     }
   }
   if (!bucket.empty() && rows.empty()) co_return Errc::no_such_bucket;

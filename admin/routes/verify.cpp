@@ -16,7 +16,7 @@
 namespace firn::server {
 namespace {
 
-boost::json::array to_json(const std::vector<std::string>& lines) {
+boost::json::array lines_json(const std::vector<std::string>& lines) {
   return boost::json::array(lines.begin(), lines.end());
 }
 
@@ -28,7 +28,7 @@ boost::asio::awaitable<boost::json::object> unreadable_objects(const NodeService
   const auto found =
       co_await find_unreadable_objects(node.metadata, std::move(extents), [&node] { return node.state.closing(); });
   if (!found) co_return boost::json::object{{"why_unknown", describe_failure(found.error())}};
-  co_return boost::json::object{{"count", found->count}, {"more", more}, {"names", to_json(found->names)}};
+  co_return boost::json::object{{"count", found->count}, {"more", more}, {"names", lines_json(found->names)}};
 }
 
 Task<boost::json::object> verify(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
@@ -53,14 +53,14 @@ Task<boost::json::object> verify(OnDemandJobs& jobs, const NodeServices& node, o
                                   {"parts", metadata.parts},
                                   {"problems", metadata.problems},
                                   {"copies_repaired", metadata.copies_repaired},
-                                  {"details", to_json(metadata.details)}}},
+                                  {"details", lines_json(metadata.details)}}},
                                 {"extents",
                                  {{"checked", extents.extents},
                                   {"bytes", extents.bytes},
                                   {"damaged", extents.damaged},
                                   {"unreadable", extents.unreadable},
                                   {"short_of_a_drive", extents.short_of_a_drive},
-                                  {"details", to_json(extents.details)}}}};
+                                  {"details", lines_json(extents.details)}}}};
 }
 
 Task<boost::json::object> fsck(OnDemandJobs& jobs, const NodeServices& node, objects::Repair& repair) {
@@ -80,7 +80,7 @@ Task<boost::json::object> fsck(OnDemandJobs& jobs, const NodeServices& node, obj
       {"orphaned",
        {{"extents", report.orphaned_extents}, {"records", report.orphaned_records}, {"bytes", report.orphaned_bytes}}},
       {"unchecked_drives", drive_numbers(report.unchecked_drives)},
-      {"details", to_json(report.details)}};
+      {"details", lines_json(report.details)}};
 }
 
 }  // namespace

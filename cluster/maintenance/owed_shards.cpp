@@ -8,9 +8,9 @@ namespace firn::server {
 namespace {
 
 /// One list and one command: enough to share a flush, little enough not to hold up clients' commits.
-constexpr std::size_t kBatch = 1'000;
+constexpr std::size_t kOwedBatch = 1'000;
 
-erasure::ShardMask shards_on(const metadata::SetRecord& set, DriveIndex drive) {
+erasure::ShardMask recorded_shards_on(const metadata::SetRecord& set, DriveIndex drive) {
   erasure::ShardMask mask = 0;
   for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
     if (set.members[shard] == drive) mask |= erasure::ShardMask{1} << shard;
@@ -26,8 +26,8 @@ Task<> record_owed(metadata::Client& metadata, SetId set, erasure::ShardMask owe
   bool more = owed != 0;
   while (more) {
     if (ends && ends()) co_return error(Errc::cancelled, "stopping");
-    CO_TRY_LET(auto extents, co_await metadata.list_extents(set, after, kBatch));
-    more = extents.size() == kBatch;
+    CO_TRY_LET(auto extents, co_await metadata.list_extents(set, after, kOwedBatch));
+    more = extents.size() == kOwedBatch;
     if (extents.empty()) break;
     after = extents.back().extent;
     for (auto& extent : extents) extent.missing = owed;
@@ -85,7 +85,7 @@ Task<std::vector<DriveIndex>> note_replacements(metadata::Client& metadata, cons
 
 Task<> settle_replacement(metadata::Client& metadata, DriveIndex drive, std::function<bool()> ends) {
   CO_TRY_LET(const auto map, co_await metadata.cluster_map());
-  for (const auto& set : map.sets) CO_TRY(co_await record_owed(metadata, set.id, shards_on(set, drive), ends));
+  for (const auto& set : map.sets) CO_TRY(co_await record_owed(metadata, set.id, recorded_shards_on(set, drive), ends));
   co_return co_await metadata.put_config(replacement_entry(drive), {});
 }
 

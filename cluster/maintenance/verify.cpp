@@ -9,7 +9,7 @@ namespace firn::server {
 namespace {
 
 /// Extents listed at once; each is read whole, so the list is no cost.
-constexpr std::size_t kBatch = 100;
+constexpr std::size_t kVerifyBatch = 100;
 
 struct Clients {
   metadata::Client& metadata;
@@ -74,14 +74,14 @@ Task<ExtentsVerified> verify_extents(metadata::Client& metadata, volume::Client&
   for (const auto& [id, set] : map->sets) {
     ExtentId after;
     for (;;) {
-      CO_TRY_LET(const auto extents, co_await metadata.list_extents(id, after, kBatch));
+      CO_TRY_LET(const auto extents, co_await metadata.list_extents(id, after, kVerifyBatch));
       for (const auto& extent : extents) {
         if (closing()) co_return error(Errc::cancelled, "stopping");
         CO_TRY(co_await verify_extent(clients, extent, verified));
         after = extent.extent;
         advance(verified.bytes);
       }
-      if (extents.size() < kBatch) break;
+      if (extents.size() < kVerifyBatch) break;
     }
   }
   co_return verified;

@@ -14,7 +14,7 @@ namespace {
 constexpr NodeId kFirstNode{1};
 using Answers = std::map<NodeId, Result<Hello>>;
 
-std::string spelled(NodeId node) { return "node " + std::to_string(node.value); }
+std::string node_name(NodeId node) { return "node " + std::to_string(node.value); }
 
 FormingStep wait_for(std::string why) { return {.kind = FormingStep::Kind::wait, .why = std::move(why)}; }
 
@@ -26,9 +26,9 @@ Result<Uuid> only_cluster(const Newcomer& self, const Answers& answers) {
     if (!answer || answer->cluster == Uuid{}) continue;
     if (cluster == Uuid{}) {
       cluster = answer->cluster;
-      whose = spelled(node);
+      whose = node_name(node);
     } else if (answer->cluster != cluster) {
-      return refusal(whose + " and " + spelled(node) + " belong to different clusters (" + to_string(cluster) +
+      return refusal(whose + " and " + node_name(node) + " belong to different clusters (" + to_string(cluster) +
                      " and " + to_string(answer->cluster) + ")");
     }
   }
@@ -38,11 +38,11 @@ Result<Uuid> only_cluster(const Newcomer& self, const Answers& answers) {
 std::string why_silent(NodeId node, const Error& failure) {
   switch (failure.code) {
     case Errc::access_denied:
-      return spelled(node) + " has a different cluster key";
+      return node_name(node) + " has a different cluster key";
     case Errc::unsupported_version:
-      return spelled(node) + " runs an incompatible version (" + failure.detail + ")";
+      return node_name(node) + " runs an incompatible version (" + failure.detail + ")";
     default:
-      return spelled(node) + " " + (failure.message.empty() ? "is not responding" : failure.message);
+      return node_name(node) + " " + (failure.message.empty() ? "is not responding" : failure.message);
   }
 }
 
@@ -54,18 +54,18 @@ std::string not_ready(const Newcomer& self, const Answers& answers) {
     if (node == self.node) continue;
     const auto found = answers.find(node);
     if (found == answers.end()) {
-      add(spelled(node) + " has not been contacted yet");
+      add(node_name(node) + " has not been contacted yet");
     } else if (!found->second) {
       add(why_silent(node, found->second.error()));
     } else if (found->second->list_hash != self.list_hash) {
-      add(spelled(node) + " has a different --nodes list");
+      add(node_name(node) + " has a different --nodes list");
     } else if (found->second->metadata_groups != self.metadata_groups) {
-      add(spelled(node) +
+      add(node_name(node) +
           " has a different number of metadata groups: " + std::to_string(found->second->metadata_groups));
     } else if (found->second->begun) {
-      add(spelled(node) + " is already a cluster member and has not registered this node's drives yet");
+      add(node_name(node) + " is already a cluster member and has not registered this node's drives yet");
     } else if (found->second->shape && self.shape && *found->second->shape != *self.shape) {
-      add(spelled(node) + " is configured with erasure coding " + config::to_string(*found->second->shape));
+      add(node_name(node) + " is configured with erasure coding " + config::to_string(*found->second->shape));
     }
   }
   return why;
@@ -106,7 +106,7 @@ Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
 }
 
 Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
-  if (!peer.shape) return wait_for(spelled(peer.node) + " does not know the cluster's erasure coding yet");
+  if (!peer.shape) return wait_for(node_name(peer.node) + " does not know the cluster's erasure coding yet");
   if (self.shape && *self.shape != *peer.shape) {
     return refusal("--erasure " + config::to_string(*self.shape) + ": the cluster has " +
                    config::to_string(*peer.shape) + ", which is fixed");
@@ -168,7 +168,7 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
     const bool speaks = !answer && (answer.error().code != Errc::drive_unreachable || !answer.error().message.empty());
     if (speaks) refused += "; " + why_silent(node, answer.error());
   }
-  return wait_for("the cluster has not formed yet; " + spelled(kFirstNode) +
+  return wait_for("the cluster has not formed yet; " + node_name(kFirstNode) +
                   " bootstraps it once all nodes have responded" + refused);
 }
 

@@ -25,7 +25,7 @@ constexpr std::chrono::milliseconds kHelloDeadline{1'000};
 /// Between questions while a cluster forms: people watch.
 constexpr std::chrono::milliseconds kFormingPause{200};
 
-std::vector<std::string> spelled(const std::vector<config::Config::Node>& nodes) {
+std::vector<std::string> node_addresses(const std::vector<config::Config::Node>& nodes) {
   std::vector<std::string> list;
   for (const auto& node : nodes) list.push_back(node.host + ":" + std::to_string(node.port));
   return list;
@@ -36,7 +36,7 @@ std::vector<std::string> spelled(const std::vector<config::Config::Node>& nodes)
 Cluster::Cluster(Runtime& runtime, Options options)
     : runtime_(runtime),
       options_(std::move(options)),
-      list_hash_(list_hash(spelled(options_.cluster.nodes))),
+      list_hash_(list_hash(node_addresses(options_.cluster.nodes))),
       roster_(options_.cluster.nodes),
       roots_(options_.root_digest),
       clocks_(system_clock_source()) {

@@ -17,7 +17,7 @@ constexpr std::size_t kSetsPerDrive = 4;
 /// That take new extents at a time in a cluster, if there can be so many: enough for all drives to have some.
 constexpr std::ptrdiff_t kOpenSetsMin = 8;
 
-std::string domain_of(DriveIndex drive) { return "drive-" + std::to_string(drive.value + 1); }
+std::string drive_domain_name(DriveIndex drive) { return "drive-" + std::to_string(drive.value + 1); }
 
 bool has_member(const metadata::SetRecord& set, DriveIndex drive) {
   return std::find(set.members.begin(), set.members.end(), drive) != set.members.end();
@@ -116,7 +116,7 @@ metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& driv
   metadata::MapRecord map{.version = 1, .cluster = cluster};
   const auto count = static_cast<std::uint16_t>(drives.size());
   for (std::uint16_t i = 0; i < count; ++i) {
-    map.drives.push_back({DriveIndex{i}, drives[i], domain_of(DriveIndex{i}), false});
+    map.drives.push_back({DriveIndex{i}, drives[i], drive_domain_name(DriveIndex{i}), false});
   }
   for (std::uint32_t first = 0; first < kSetsPerDrive * count; ++first) {
     metadata::SetRecord set{SetId{first + 1}, SetEpoch{1}, shape.data, shape.parity, {}, true};

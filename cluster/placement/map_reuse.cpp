@@ -9,7 +9,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::size_t kNone = SIZE_MAX;
+constexpr std::size_t kUnmatched = SIZE_MAX;
 
 /// A set that is to do without the drives that are gone. By shard, as numbers of drives:
 struct Draft {
@@ -43,7 +43,7 @@ class Reuse {
       if (chosen.size() == count) break;
       if (!house(draft)) continue;
       for (const std::size_t drive : draft.takes) {
-        if (drive != kNone) load_[drive] += 1 / drives_[drive].weight;
+        if (drive != kUnmatched) load_[drive] += 1 / drives_[drive].weight;
       }
       chosen.push_back(std::move(draft));
     }
@@ -69,7 +69,7 @@ class Reuse {
   erasure::Shape shape() const { return {map_.sets.front().data_shards, map_.sets.front().parity_shards}; }
   std::size_t number_of(DriveIndex index) const {
     const auto found = std::ranges::find(drives_, index, &PlacementDrive::index);
-    return found == drives_.end() ? kNone : static_cast<std::size_t>(found - drives_.begin());
+    return found == drives_.end() ? kUnmatched : static_cast<std::size_t>(found - drives_.begin());
   }
   bool is_gone(std::size_t drive) const { return gone_.contains(drives_[drive].index); }
   std::size_t zone_of(std::size_t drive) const { return spread_.domains[spread_.domain_of[drive]].zone; }
@@ -77,11 +77,11 @@ class Reuse {
   std::optional<Draft> begin(const metadata::SetRecord& set) const {
     Draft draft{.set = &set, .takes = {}, .keeps = {}, .homeless = {}};
     for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
-      std::size_t member = number_of(set.members[shard]), from = kNone;
+      std::size_t member = number_of(set.members[shard]), from = kUnmatched;
       const auto move = std::ranges::find(set.moves, shard, &metadata::MoveRecord::shard);
       const bool moves = move != set.moves.end() && !move->done;
       if (moves) from = number_of(move->from);
-      if (member == kNone || (moves && from == kNone)) return std::nullopt;  // Nobody knows its zone.
+      if (member == kUnmatched || (moves && from == kUnmatched)) return std::nullopt;  // Nobody knows its zone.
       if (is_gone(member)) {
         // A shard that moves lies on two drives: the other one may take it, or none.
         if (moves && (drives_[from].leaving || move->from_uuid == Uuid{})) return std::nullopt;
@@ -93,7 +93,7 @@ class Reuse {
     }
     // What is on a drive that leaves stays there for now, and counts for its node and zone.
     const auto well_placed = [&](std::size_t drive) {
-      return drive == kNone || drives_[drive].leaving || fits(draft, drive);
+      return drive == kUnmatched || drives_[drive].leaving || fits(draft, drive);
     };
     return std::ranges::all_of(draft.takes, well_placed) ? std::optional(std::move(draft)) : std::nullopt;
   }
@@ -104,7 +104,7 @@ class Reuse {
     const auto& domain = spread_.domains[number];
     std::size_t on_drive = 0, on_domain = 0, in_zone = 0;
     for (const std::size_t other : draft.takes) {
-      if (other == kNone) continue;
+      if (other == kUnmatched) continue;
       on_drive += other == drive ? 1 : 0;
       on_domain += spread_.domain_of[other] == number ? 1 : 0;
       in_zone += zone_of(other) == domain.zone ? 1 : 0;
@@ -118,7 +118,7 @@ class Reuse {
       std::size_t count = 0;
       for (std::size_t shard = 0; shard < draft.takes.size(); ++shard) {
         const std::size_t takes = draft.takes[shard], keeps = draft.keeps[shard];
-        count += (takes != kNone && there(takes)) || (keeps != kNone && there(keeps)) ? 1 : 0;
+        count += (takes != kUnmatched && there(takes)) || (keeps != kUnmatched && there(keeps)) ? 1 : 0;
       }
       return count;
     };
@@ -134,14 +134,14 @@ class Reuse {
       const auto order = [&](std::size_t drive) {
         return std::tuple(load_[drive], mixed(std::uint64_t{draft.set->id.value} * 0x10001 + drive));
       };
-      std::size_t best = kNone;
+      std::size_t best = kUnmatched;
       for (std::size_t drive = 0; drive < drives_.size(); ++drive) {
-        if (drives_[drive].leaving || (best != kNone && order(best) < order(drive))) continue;
+        if (drives_[drive].leaving || (best != kUnmatched && order(best) < order(drive))) continue;
         draft.takes[shard] = drive;
         if (fits(draft, drive) && bears_its_loss(draft, drive)) best = drive;
       }
       draft.takes[shard] = best;
-      if (best == kNone) return false;
+      if (best == kUnmatched) return false;
     }
     return true;
   }
@@ -162,7 +162,7 @@ std::size_t MapChange::reuse_sets(const std::set<DriveIndex>& without, std::size
   const auto sets = reuse.choose(count, serving_);
   for (const auto& draft : sets) {
     for (std::size_t shard = 0; shard < draft.takes.size(); ++shard) {
-      if (draft.takes[shard] == kNone) continue;
+      if (draft.takes[shard] == kUnmatched) continue;
       move_place(draft.set->id, static_cast<std::uint8_t>(shard), reuse.index_of(draft.takes[shard]));
     }
   }

@@ -13,7 +13,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::size_t kPage = 1'000;
+constexpr std::size_t kLeftoverPage = 1'000;
 /// Between walks over a drive that holds shards which may yet be needed; longer ones are a tenth of the time.
 constexpr std::chrono::minutes kKeptPause{5};
 constexpr int kKeptPauseShare = 10;
@@ -54,8 +54,8 @@ Task<std::set<ExtentId>> short_of_shards(metadata::Client& metadata, const Exten
   std::set<ExtentId> extents;
   ExtentId after{first.lease, first.counter - 1};  // Counters begin at 1.
   for (bool more = true; more;) {
-    CO_TRY_LET(const auto page, co_await metadata.list_degraded(after, kPage));
-    more = page.size() == kPage && page.back().extent < last;
+    CO_TRY_LET(const auto page, co_await metadata.list_degraded(after, kLeftoverPage));
+    more = page.size() == kLeftoverPage && page.back().extent < last;
     for (const auto& extent : page) extents.insert(extent.extent);
     if (more) after = page.back().extent;
   }
@@ -200,11 +200,11 @@ Task<bool> Mover::remove_leftovers_of(volume::DriveService& drive) {
   volume::RecordKey after;
   for (bool more = !left.empty(); more;) {
     if (stopping_) co_return error(Errc::cancelled, "stopping");
-    CO_TRY_LET(const auto page, co_await drive.list(after, kPage));
+    CO_TRY_LET(const auto page, co_await drive.list(after, kLeftoverPage));
     CO_TRY_LET(const bool whole_page, co_await remove_page(drive.index(), page, left, map));
     all &= whole_page;
     if (!page.empty()) after = page.back().key;
-    more = page.size() == kPage;
+    more = page.size() == kLeftoverPage;
   }
   CO_TRY(co_await drive.sync_index());
   co_return all;

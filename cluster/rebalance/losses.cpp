@@ -16,7 +16,7 @@ namespace {
 
 /// Of 100: fuller drives spend their time making room, and clients need some, too.
 constexpr std::uint64_t kFullestPercent = 85;
-constexpr std::size_t kPage = 1'000;
+constexpr std::size_t kLossPage = 1'000;
 /// Between two studies; longer ones are a tenth of the time.
 constexpr std::chrono::seconds kPauseMin{10};
 constexpr int kPauseShare = 10;
@@ -153,8 +153,8 @@ Task<std::set<SetId>> Losses::sets_under_repair() {
   std::set<SetId> sets;
   ExtentId after;
   for (bool more = true; more && !gate_.closed();) {
-    CO_TRY_LET(const auto page, co_await parts_.metadata.list_degraded(after, kPage));
-    more = page.size() == kPage;
+    CO_TRY_LET(const auto page, co_await parts_.metadata.list_degraded(after, kLossPage));
+    more = page.size() == kLossPage;
     if (!page.empty()) after = page.back().extent;
     const auto& map = parts_.keeper.current();
     for (const auto& extent : page) {

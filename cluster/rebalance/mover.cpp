@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPause{2'000};
 /// Records listed at once, and copied between two flushes.
-constexpr std::size_t kPage = 1'000;
+constexpr std::size_t kMovePage = 1'000;
 
 using Epochs = std::map<volume::RecordKey, SetEpoch>;
 
@@ -28,13 +28,13 @@ using Epochs = std::map<volume::RecordKey, SetEpoch>;
 Task<Epochs> records_between(volume::DriveService& drive, volume::RecordKey before, volume::RecordKey last) {
   Epochs records;
   for (bool more = true; more;) {
-    CO_TRY_LET(const auto page, co_await drive.list(before, kPage));
+    CO_TRY_LET(const auto page, co_await drive.list(before, kMovePage));
     for (const auto& record : page) {
       if (record.key > last) co_return records;
       records.emplace(record.key, record.set_epoch);
       before = record.key;
     }
-    more = page.size() == kPage;
+    more = page.size() == kMovePage;
   }
   co_return records;
 }
@@ -157,10 +157,10 @@ Task<> Mover::pull(const Source& source) {
   volume::RecordKey after;
   for (bool more = true; more;) {
     if (stopping_) co_return error(Errc::cancelled, "stopping");
-    CO_TRY_LET(const auto page, co_await source.service->list(after, kPage));
+    CO_TRY_LET(const auto page, co_await source.service->list(after, kMovePage));
     if (!page.empty()) CO_TRY(co_await pull_page(source, after, page));
     if (!page.empty()) after = page.back().key;
-    more = page.size() == kPage;
+    more = page.size() == kMovePage;
   }
   // What the walk found there may have been left unsynced by one that broke off.
   CO_TRY(co_await sync_targets(source));

@@ -8,7 +8,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::size_t kPage = 1'000;
+constexpr std::size_t kCensusPage = 1'000;
 /// Each page costs the leader a thousand metadata lookups; more at once would only delay clients.
 constexpr std::size_t kDrivesAtOnce = 16;
 
@@ -42,8 +42,8 @@ Task<Holdings> count_drive(const CensusInput& input, volume::DriveService& drive
   volume::RecordKey after;
   for (bool more = true; more;) {
     if (input.cancelled.load()) co_return error(Errc::cancelled, "stopping");
-    CO_TRY_LET(auto page, co_await drive.list(after, kPage));
-    more = page.size() == kPage;
+    CO_TRY_LET(auto page, co_await drive.list(after, kCensusPage));
+    more = page.size() == kCensusPage;
     if (more) after = page.back().key;
     CO_TRY(co_await count_page(input, std::move(page), holdings));
   }
@@ -54,8 +54,8 @@ Task<> count_listed_missing(const CensusInput& input, Census& census) {
   ExtentId after;
   for (bool more = true; more;) {
     if (input.cancelled.load()) co_return error(Errc::cancelled, "stopping");
-    CO_TRY_LET(const auto page, co_await input.metadata.list_degraded(after, kPage));
-    more = page.size() == kPage;
+    CO_TRY_LET(const auto page, co_await input.metadata.list_degraded(after, kCensusPage));
+    more = page.size() == kCensusPage;
     for (const auto& extent : page) {
       after = extent.extent;
       if (!predates_recovery(input, extent.extent)) continue;

@@ -11,9 +11,9 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kVersion = "firn1.";
+constexpr std::string_view kBearerVersion = "firn1.";
 /// Allows for a session token.
-constexpr std::size_t kTokenBytesMax = 16 * 1024;
+constexpr std::size_t kBearerBytesMax = 16 * 1024;
 
 std::string mac_of(std::string_view secret_key, std::string_view claims) {
   return to_hex(hmac_sha256(hmac_sha256(secret_key, "firn bearer token"), claims));
@@ -36,24 +36,25 @@ std::optional<std::string_view> credentials_of_scheme(std::string_view authoriza
   return trimmed(authorization.substr(space));
 }
 
-bool is_own_bearer_token(std::string_view token) { return token.starts_with(kVersion); }
+bool is_own_bearer_token(std::string_view token) { return token.starts_with(kBearerVersion); }
 
 bool is_rejected_credential(Errc code) {
   return code == Errc::invalid_token || code == Errc::expired_token || code == Errc::access_denied;
 }
 
 std::string make_bearer_token(const CallerCredential& caller, UnixMs expiry) {
-  std::string claims = fmt::format("{}{}.{}", kVersion, expiry / 1000, to_hex(caller.credential->access_key));
+  std::string claims = fmt::format("{}{}.{}", kBearerVersion, expiry / 1000, to_hex(caller.credential->access_key));
   if (!caller.token.empty()) claims.append(".").append(to_base64(caller.token));
   return claims + '.' + mac_of(caller.credential->secret_key, claims);
 }
 
 Result<CallerCredential> verify_bearer_token(const CredentialSource& credentials, std::string_view token, UnixMs now) {
-  if (token.size() > kTokenBytesMax || !is_own_bearer_token(token)) return invalid_token();
-  const std::size_t key_dot = token.find('.', kVersion.size());
+  if (token.size() > kBearerBytesMax || !is_own_bearer_token(token)) return invalid_token();
+  const std::size_t key_dot = token.find('.', kBearerVersion.size());
   const std::size_t mac_dot = token.rfind('.');
   if (key_dot == std::string_view::npos || mac_dot == key_dot) return invalid_token();
-  const auto expiry_seconds = parse_number<std::int64_t>(token.substr(kVersion.size(), key_dot - kVersion.size()));
+  const auto expiry_seconds =
+      parse_number<std::int64_t>(token.substr(kBearerVersion.size(), key_dot - kBearerVersion.size()));
   std::string access_key;
   CallerCredential caller;
   if (!expiry_seconds || !read_subject(token.substr(key_dot + 1, mac_dot - key_dot - 1), access_key, caller.token)) {

@@ -16,7 +16,7 @@ namespace {
 using boost::beast::iequals;
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
-constexpr std::string_view kService = "s3";
+constexpr std::string_view kScopeService = "s3";
 constexpr std::string_view kNoSignature = "no signature";
 constexpr std::string_view kAmzPrefix = "x-amz-";
 
@@ -62,7 +62,7 @@ Result<SignatureClaim> read_header_claim(const RequestToSign& request, std::stri
   if (auto read = read_authorization_fields(authorization.substr(kAlgorithm.size()), claim); !read) {
     return std::move(read).error();
   }
-  if (claim.scope.service != kService && std::ranges::find(services, claim.scope.service) == services.end()) {
+  if (claim.scope.service != kScopeService && std::ranges::find(services, claim.scope.service) == services.end()) {
     return header_malformed("incorrect service. This endpoint belongs to \"s3\".");
   }
   const std::string_view amz_date = trimmed(header(request.headers, "x-amz-date"));
@@ -124,7 +124,7 @@ Result<SignatureClaim> read_presigned_claim(const RequestToSign& request, UnixMs
         "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "
         "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\".");
   }
-  if (claim.scope.service != kService) {
+  if (claim.scope.service != kScopeService) {
     return query_malformed(
         "Error parsing the X-Amz-Credential parameter; incorrect service. This endpoint belongs to "
         "\"s3\".");

@@ -50,13 +50,10 @@ bool is_one_of(const std::array<std::string_view, N>& names, std::string_view na
   return std::ranges::any_of(names, [name](std::string_view known) { return iequals(known, name); });
 }
 
-bool has_prefix(std::string_view name, std::string_view prefix) {
-  return iequals(name.substr(0, prefix.size()), prefix);
-}
-
 bool is_safeguard(std::string_view name) {
-  return is_one_of(kSafeguards, name) ||
-         std::ranges::any_of(kSafeguardPrefixes, [name](std::string_view prefix) { return has_prefix(name, prefix); });
+  return is_one_of(kSafeguards, name) || std::ranges::any_of(kSafeguardPrefixes, [name](std::string_view prefix) {
+           return starts_with_ignoring_case(name, prefix);
+         });
 }
 
 /// The AWS SDK for JavaScript puts this checksum into every presigned PUT, whatever body is sent later.
@@ -68,7 +65,8 @@ bool is_checksum_of_empty_body(const Query::Parameter& parameter) {
 
 bool is_hoisted(const Query::Parameter& parameter, Hoisting hoisting) {
   if (is_safeguard(parameter.name)) return !is_checksum_of_empty_body(parameter);
-  return hoisting == Hoisting::all && has_prefix(parameter.name, "x-amz-") && !is_one_of(kNeverHoisted, parameter.name);
+  return hoisting == Hoisting::all && starts_with_ignoring_case(parameter.name, "x-amz-") &&
+         !is_one_of(kNeverHoisted, parameter.name);
 }
 
 /// A decoded parameter may hold bytes that no header has; in an answer they would begin a header of their own.

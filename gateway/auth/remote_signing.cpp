@@ -31,7 +31,7 @@ constexpr std::size_t kRegionBytesMax = 63;
 constexpr auto kReplacedHeaders =
     std::to_array<std::string_view>({"authorization", "host", "x-amz-date", "x-amz-security-token"});
 
-Error invalid(const char* message) { return client_error(Errc::invalid_argument, message); }
+Error invalid_signing_request(const char* message) { return client_error(Errc::invalid_argument, message); }
 
 bool is_name(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) {
@@ -57,7 +57,7 @@ struct Url {
 Result<Url> parse_url(std::string_view uri) {
   const bool https = uri.starts_with("https://");
   if ((!https && !uri.starts_with("http://")) || uri.size() > limits::kHeadBytesMax || has_control_character(uri)) {
-    return invalid("The URI to sign must be an absolute http or https URL.");
+    return invalid_signing_request("The URI to sign must be an absolute http or https URL.");
   }
   uri.remove_prefix(uri.find("//") + 2);
   std::string_view host = uri.substr(0, uri.find_first_of("/?#"));
@@ -66,7 +66,7 @@ Result<Url> parse_url(std::string_view uri) {
   if (host.ends_with(https ? ":443" : ":80")) host = host.substr(0, host.rfind(':'));
   if (host.empty() || host.find_first_of("@ \t") != std::string_view::npos ||
       rest.find('#') != std::string_view::npos) {
-    return invalid("The URI to sign must have a host, and no user or fragment.");
+    return invalid_signing_request("The URI to sign must have a host, and no user or fragment.");
   }
   const std::string_view path = rest.substr(0, rest.find('?'));
   rest.remove_prefix(std::min(path.size() + 1, rest.size()));
@@ -80,7 +80,7 @@ Result<Fields> headers_to_send(const TextPairs& given, std::string_view host, st
     bytes += name.size() + value.size();
     if (bytes > limits::kHeadBytesMax || given.size() > limits::kHeaderFieldsMax || !is_name(name) ||
         has_control_character(value)) {
-      return invalid("The headers to sign are malformed or too large.");
+      return invalid_signing_request("The headers to sign are malformed or too large.");
     }
     const std::string lower = boost::to_lower_copy(name, std::locale::classic());
     if (std::ranges::find(kReplacedHeaders, lower) == kReplacedHeaders.end()) fields.insert(name, value);
@@ -113,14 +113,14 @@ Result<RemoteSignature> describe(const ServiceRequest& caller, const Url& url, c
   if (auto path = decode_path(sent.raw_path, host_bucket, request.bucket, request.key); !path) return path.error();
   // The paths of admin routes and of all mounts but S3 Control begin with invalid bucket names.
   if (request.method == Verb::unknown || !objects::check_bucket_name(request.bucket)) {
-    return invalid("Only S3 requests to a bucket can be signed.");
+    return invalid_signing_request("Only S3 requests to a bucket can be signed.");
   }
   auto hoisted = with_hoisted_headers(sent.query, sent.headers);
   if (!hoisted) return std::move(hoisted).error();
   const Fields& with_query = *hoisted ? **hoisted : sent.headers;
   const std::optional<Fields> combined = with_combined_lines(with_query);
   request.headers = combined ? &*combined : &with_query;
-  if (is_s3_control_request(request)) return invalid("S3 Control requests cannot be signed.");
+  if (is_s3_control_request(request)) return invalid_signing_request("S3 Control requests cannot be signed.");
   const Operation& operation = route(request.method, scope_of(request), request.query, *request.headers);
 
   RemoteSignature effect{
@@ -140,7 +140,7 @@ Result<std::string> authorization_for(const RequestToSign& sent, const sigv4::Si
   std::string canonical;
   if (!append_canonical_request(canonical, sent, signed_headers, trimmed(header(sent.headers, "x-amz-content-sha256")),
                                 PathSpelling::reencoded)) {
-    return invalid("The request to sign is too large.");
+    return invalid_signing_request("The request to sign is too large.");
   }
   const auto time = SigningTime::from_amz_date(header(sent.headers, "x-amz-date"));
   if (!time) return error(Errc::internal, "the clock is out of range");
@@ -157,7 +157,8 @@ Result<identity::TemporaryCredentials> signing_keys(const ServiceRequest& caller
 
 Result<RemoteSignature> sign_for_caller(const ServiceRequest& caller, const RemoteSignRequest& request) {
   TRY_LET(const identity::TemporaryCredentials keys, signing_keys(caller, request));
-  if (!is_name(request.region) || request.region.size() > kRegionBytesMax) return invalid("The region is not valid.");
+  if (!is_name(request.region) || request.region.size() > kRegionBytesMax)
+    return invalid_signing_request("The region is not valid.");
   const auto url = parse_url(request.uri);
   if (!url) return url.error();
   const auto query = parse_query(url->target.raw_query);

@@ -21,7 +21,7 @@ namespace {
 namespace json = boost::json;
 
 /// mc's tokens have about 200 bytes.
-constexpr std::size_t kTokenBytesMax = 2048;
+constexpr std::size_t kScrapeTokenBytesMax = 2048;
 constexpr std::size_t kJsonDepthMax = 4;
 
 std::string to_base64url(std::string_view raw) {
@@ -47,7 +47,7 @@ json::object decode_object(std::string_view part) {
   return value.is_object() ? std::move(value.get_object()) : json::object();
 }
 
-std::string_view text_of(const json::object& object, std::string_view name) {
+std::string_view claim_text(const json::object& object, std::string_view name) {
   const json::value* const value = object.if_contains(name);
   return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : std::string_view();
 }
@@ -58,7 +58,7 @@ std::optional<double> seconds_of(const json::object& claims, std::string_view na
   return value->to_number<double>();
 }
 
-std::string signature_of(std::string_view secret_key, std::string_view signed_part) {
+std::string token_signature(std::string_view secret_key, std::string_view signed_part) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> mac{};
   unsigned size = 0;
   const auto* const done =
@@ -70,7 +70,7 @@ std::string signature_of(std::string_view secret_key, std::string_view signed_pa
 
 Result<> check_claims(const json::object& claims, UnixMs now) {
   const auto denied = [](const char* why) { return client_error(Errc::access_denied, why); };
-  if (text_of(claims, "iss") != "prometheus") return denied("The token's issuer is not 'prometheus'.");
+  if (claim_text(claims, "iss") != "prometheus") return denied("The token's issuer is not 'prometheus'.");
   const double now_seconds = static_cast<double>(now) / 1000;
   const auto expiry = seconds_of(claims, "exp");
   if (!expiry) return denied("The token has no expiry.");
@@ -85,21 +85,21 @@ Result<> check_claims(const json::object& claims, UnixMs now) {
 Result<CallerCredential> verify_scrape_token(const CredentialSource& credentials, std::string_view authorization,
                                              UnixMs now) {
   const std::string_view token = credentials_of_scheme(authorization, "Bearer").value_or("");
-  if (token.size() > kTokenBytesMax || std::ranges::count(token, '.') != 2) return Errc::access_denied;
+  if (token.size() > kScrapeTokenBytesMax || std::ranges::count(token, '.') != 2) return Errc::access_denied;
   const std::size_t first_dot = token.find('.');
   const std::size_t last_dot = token.rfind('.');
   const json::object header = decode_object(token.substr(0, first_dot));
   const json::object claims = decode_object(token.substr(first_dot + 1, last_dot - first_dot - 1));
-  const std::string_view access_key = text_of(claims, "sub");
+  const std::string_view access_key = claim_text(claims, "sub");
   // An empty key would match the root credential of a server that has not read its own yet.
-  if (text_of(header, "alg") != "HS512" || header.contains("crit") || access_key.empty()) return Errc::access_denied;
+  if (claim_text(header, "alg") != "HS512" || header.contains("crit") || access_key.empty()) return Errc::access_denied;
 
   auto found = credentials.find(access_key, {});
   if (!found && !is_rejected_credential(found.error().code)) return std::move(found).error();
   CredentialPtr credential = found.value_or(nullptr);
   // An unknown key costs the same time as a wrong signature.
   const std::string_view secret = credential ? std::string_view(credential->secret_key) : "unknown key";
-  const std::string expected = signature_of(secret, token.substr(0, last_dot));
+  const std::string expected = token_signature(secret, token.substr(0, last_dot));
   if (!equal_in_constant_time(expected, token.substr(last_dot + 1)) || !credential) {
     return client_error(Errc::signature_does_not_match, "The token is not signed with the secret of a valid key.");
   }

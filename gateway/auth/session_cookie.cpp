@@ -15,7 +15,7 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kVersion = "1";
+constexpr std::string_view kCookieVersion = "1";
 
 /// Removes the text up to the next separator from `rest`, and returns it.
 std::string_view take_until(std::string_view& rest, char separator) {
@@ -49,7 +49,8 @@ std::string_view find_cookie(std::string_view cookies, std::string_view name) {
 
 std::string seal_session_cookie(const CallerCredential& caller, UnixMs expires_ms) {
   const Credential& credential = *caller.credential;
-  const std::string clear_part = fmt::format("{}.{}.{}.", kVersion, to_base64(credential.access_key), caller.token);
+  const std::string clear_part =
+      fmt::format("{}.{}.{}.", kCookieVersion, to_base64(credential.access_key), caller.token);
   const std::string context = seal_context(clear_part, credential.principal.get());
   return clear_part + to_base64(aead_seal(seal_key(credential), context, std::to_string(expires_ms)));
 }
@@ -57,7 +58,7 @@ std::string seal_session_cookie(const CallerCredential& caller, UnixMs expires_m
 Result<CookieSession> open_session_cookie(const CredentialSource& credentials, std::string_view cookie, UnixMs now) {
   std::string_view rest = cookie;
   std::string access_key, seal;
-  if (cookie.size() > kSessionCookieBytesMax || take_until(rest, '.') != kVersion) return no_session();
+  if (cookie.size() > kSessionCookieBytesMax || take_until(rest, '.') != kCookieVersion) return no_session();
   if (!from_base64(take_until(rest, '.'), access_key) || access_key.empty()) return no_session();
   CookieSession session;
   session.caller.token = take_until(rest, '.');

@@ -17,7 +17,7 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kAmzPrefix = "x-amz-";
+constexpr std::string_view kSignedPrefix = "x-amz-";
 
 /// The parameters that version 2 signs.
 constexpr auto kSigned = std::to_array<std::string_view>({"accelerate",
@@ -56,13 +56,13 @@ constexpr auto kSigned = std::to_array<std::string_view>({"accelerate",
                                                           "versions",
                                                           "website"});
 
-bool is_signed(std::string_view name) { return std::binary_search(kSigned.begin(), kSigned.end(), name); }
+bool is_signed_subresource(std::string_view name) { return std::binary_search(kSigned.begin(), kSigned.end(), name); }
 static_assert(std::is_sorted(kSigned.begin(), kSigned.end()));
 
 /// Whether the parameter makes it another operation than the one whose address was signed. ListObjectsV2 is the same
 /// right as ListObjects, and version 2 clients send its parameter unsigned.
 bool selects_unsigned(std::string_view name) {
-  if (is_signed(name) || name == "list-type") return false;
+  if (is_signed_subresource(name) || name == "list-type") return false;
   const auto rows = operations();
   return std::any_of(rows.begin(), rows.end(), [&](const Operation& row) {
     return row.subresource.substr(0, row.subresource.find('&')) == name;
@@ -73,7 +73,7 @@ bool selects_unsigned(std::string_view name) {
 bool hides_another(std::string_view value) {
   for (std::size_t at = value.find('&'); at != std::string_view::npos; at = value.find('&', at + 1)) {
     const std::string_view rest = value.substr(at + 1);
-    if (is_signed(rest.substr(0, rest.find_first_of("=&")))) return true;
+    if (is_signed_subresource(rest.substr(0, rest.find_first_of("=&")))) return true;
   }
   return false;
 }
@@ -81,9 +81,9 @@ bool hides_another(std::string_view value) {
 Result<> check_parameter(const Query::Parameter& parameter) {
   const bool broken = parameter.name.find_first_of("\r\n") != std::string::npos ||
                       parameter.value.find_first_of("\r\n") != std::string::npos;
-  const bool is_line = boost::algorithm::istarts_with(parameter.name, kAmzPrefix);
+  const bool is_line = boost::algorithm::istarts_with(parameter.name, kSignedPrefix);
   if (is_line && broken) return client_error(Errc::invalid_argument, "A header in the query has a line break.");
-  if (selects_unsigned(parameter.name) || (is_signed(parameter.name) && hides_another(parameter.value))) {
+  if (selects_unsigned(parameter.name) || (is_signed_subresource(parameter.name) && hides_another(parameter.value))) {
     return client_error(Errc::access_denied,
                         "The query names a sub-resource that Signature Version 2 does not cover. Please presign with "
                         "AWS4-HMAC-SHA256.");
@@ -107,13 +107,13 @@ void append_amz_headers(std::string& out, const RequestToSign& request, bool pre
   std::map<std::string, std::string> lines;
   for (const auto& field : request.headers) {
     const std::string_view name(field.name_string().data(), field.name_string().size());
-    if (!boost::algorithm::istarts_with(name, kAmzPrefix)) continue;
+    if (!boost::algorithm::istarts_with(name, kSignedPrefix)) continue;
     const auto [line, is_first] = lines.try_emplace(boost::algorithm::to_lower_copy(std::string(name)));
     if (!is_first) line->second += ',';
     line->second += trimmed({field.value().data(), field.value().size()});
   }
   for (const auto& parameter : request.query.parameters()) {
-    if (!presigned || !boost::algorithm::istarts_with(parameter.name, kAmzPrefix)) continue;
+    if (!presigned || !boost::algorithm::istarts_with(parameter.name, kSignedPrefix)) continue;
     if (request.headers.find(parameter.name) != request.headers.end()) continue;
     const auto [line, is_first] = lines.try_emplace(boost::algorithm::to_lower_copy(parameter.name));
     if (!is_first) line->second += ',';
@@ -131,7 +131,7 @@ void append_resource(std::string& out, const RequestToSign& request, PathSpellin
   }
   std::vector<const Query::Parameter*> parameters;
   for (const auto& parameter : request.query.parameters()) {
-    if (is_signed(parameter.name)) parameters.push_back(&parameter);
+    if (is_signed_subresource(parameter.name)) parameters.push_back(&parameter);
   }
   std::stable_sort(parameters.begin(), parameters.end(),
                    [](const auto* a, const auto* b) { return a->name < b->name; });

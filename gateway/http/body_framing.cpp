@@ -9,7 +9,7 @@
 namespace firn::gateway {
 namespace {
 
-Error malformed() { return client_error(Errc::bad_request, "The chunked transfer coding is malformed."); }
+Error malformed_chunking() { return client_error(Errc::bad_request, "The chunked transfer coding is malformed."); }
 
 }  // namespace
 
@@ -33,7 +33,7 @@ Result<std::size_t> BodyFraming::consume(ByteView bytes) {
   while (at < text.size() && state_ != State::payload && state_ != State::done) {
     const std::size_t newline = text.find('\n', at);
     const std::size_t end = std::min(newline, text.size());
-    if (line_.size() + (end - at) > limits::kTransferLineBytesMax) return malformed();
+    if (line_.size() + (end - at) > limits::kTransferLineBytesMax) return malformed_chunking();
     line_.append(text.substr(at, end - at));
     at = end;
     if (newline == std::string_view::npos) break;
@@ -46,17 +46,17 @@ Result<std::size_t> BodyFraming::consume(ByteView bytes) {
 
 Result<> BodyFraming::end_line() {
   // A bare LF, or a CR elsewhere, is how one server's end of line becomes another's payload.
-  if (line_.empty() || line_.back() != '\r') return malformed();
+  if (line_.empty() || line_.back() != '\r') return malformed_chunking();
   line_.pop_back();
-  if (line_.find('\r') != std::string::npos) return malformed();
+  if (line_.find('\r') != std::string::npos) return malformed_chunking();
   if (state_ == State::size_line) return begin_chunk();
   if (state_ == State::payload_end) {
-    if (!line_.empty()) return malformed();
+    if (!line_.empty()) return malformed_chunking();
     state_ = State::size_line;
     return {};
   }
   trailer_bytes_ += line_.size();
-  if (trailer_bytes_ > limits::kTransferTrailerBytesMax) return malformed();
+  if (trailer_bytes_ > limits::kTransferTrailerBytesMax) return malformed_chunking();
   if (line_.empty()) state_ = State::done;
   return {};
 }
@@ -64,7 +64,7 @@ Result<> BodyFraming::end_line() {
 Result<> BodyFraming::begin_chunk() {
   const auto size_bytes = parse_number<std::uint64_t, 16>(std::string_view(line_).substr(0, line_.find(';')));
   payload_left_bytes_ = size_bytes.value_or(0);
-  if (!size_bytes) return malformed();
+  if (!size_bytes) return malformed_chunking();
   state_ = payload_left_bytes_ == 0 ? State::trailer : State::payload;
   return {};
 }

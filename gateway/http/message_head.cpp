@@ -14,7 +14,7 @@ namespace {
 namespace http = boost::beast::http;
 using boost::beast::iequals;
 
-Error malformed(const char* what) { return client_error(Errc::bad_request, what); }
+Error malformed_head(const char* what) { return client_error(Errc::bad_request, what); }
 
 /// RFC 9112 asks servers to forgive an empty line before the request line; a client that sends many plays with us.
 constexpr std::size_t kLeadingLinesMax = 2;
@@ -59,7 +59,7 @@ Result<> MessageHead::parse(std::string_view head) {
   boost::beast::error_code failure;
   const std::size_t used = parser_->put(boost::asio::const_buffer(head.data(), head.size()), failure);
   if (failure || used != head.size() || !parser_->is_header_done()) {
-    return malformed("The request is not well-formed HTTP.");
+    return malformed_head("The request is not well-formed HTTP.");
   }
   const auto fields_count = std::distance(fields().begin(), fields().end());
   if (fields_count > static_cast<std::ptrdiff_t>(limits::kHeaderFieldsMax)) {
@@ -70,16 +70,17 @@ Result<> MessageHead::parse(std::string_view head) {
   if (auto host = read_host(); !host) return host;
   if (auto framing = read_framing(); !framing) return framing;
   read_expect();
-  if (fields().count(http::field::authorization) > 1) return malformed("There is more than one Authorization header.");
+  if (fields().count(http::field::authorization) > 1)
+    return malformed_head("There is more than one Authorization header.");
   return {};
 }
 
 Result<> MessageHead::read_host() {
   const auto count = fields().count(http::field::host);
-  if (count > 1 || (count == 0 && http_1_1())) return malformed("There must be exactly one Host header.");
+  if (count > 1 || (count == 0 && http_1_1())) return malformed_head("There must be exactly one Host header.");
   host_ = count == 0 ? std::string_view{} : view(fields()[http::field::host]);
   const bool sane = host_.find_first_of(" \t/\\?#@,<>\"") == std::string_view::npos;
-  return sane ? Result<>{} : malformed("The Host header is no host name.");
+  return sane ? Result<>{} : malformed_head("The Host header is no host name.");
 }
 
 Result<> MessageHead::read_framing() {
@@ -87,16 +88,16 @@ Result<> MessageHead::read_framing() {
   const auto codings = fields().count(http::field::transfer_encoding);
   content_length_.reset();
   chunked_ = codings > 0;
-  if (lengths + codings > 1) return malformed("The request says more than once where its body ends.");
+  if (lengths + codings > 1) return malformed_head("The request says more than once where its body ends.");
   if (chunked_) {
     if (!http_1_1() || !iequals(fields()[http::field::transfer_encoding], "chunked")) {
-      return malformed("The only transfer coding understood is chunked, in HTTP/1.1.");
+      return malformed_head("The only transfer coding understood is chunked, in HTTP/1.1.");
     }
     return {};
   }
   if (lengths == 0) return {};
   const auto bytes = parse_number(view(fields()[http::field::content_length]));
-  if (!bytes) return malformed("Content-Length is not a number.");
+  if (!bytes) return malformed_head("Content-Length is not a number.");
   content_length_ = *bytes;
   return {};
 }

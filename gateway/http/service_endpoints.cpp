@@ -92,7 +92,7 @@ class MetricsService final : public Service {
   const ServerContext& context_;
 };
 
-bool has_token(const ServiceRequest& request, std::string_view token) {
+bool has_bearer_token(const ServiceRequest& request, std::string_view token) {
   const std::string* const authorization = request.header("authorization");
   if (token.empty() || !authorization || !authorization->starts_with(kBearer)) return false;
   // Hashes have one length, so not even the token's length shows in the time.
@@ -105,7 +105,7 @@ bool has_token(const ServiceRequest& request, std::string_view token) {
 ServiceRoute scrape_route(const ServiceRequest& request, bool metrics_public, std::string_view metrics_token) {
   return {.operation = "Metrics",
           .action = kScrapeAction,
-          .is_public = metrics_public || has_token(request, metrics_token)};
+          .is_public = metrics_public || has_bearer_token(request, metrics_token)};
 }
 
 ServiceResponse scrape_response(std::string text) {

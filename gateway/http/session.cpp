@@ -28,7 +28,7 @@ constexpr std::string_view kUnrouted = "Unknown";
 constexpr std::string_view kConsoleApi = "/api/";
 constexpr unsigned kFirstError = 400;
 constexpr unsigned kFirstServerError = 500;
-constexpr unsigned kNotImplemented = 501;  // Says something of the request, not of the server.
+constexpr unsigned kStatusNotImplemented = 501;  // Says something of the request, not of the server.
 
 /// Ids unique enough to find one request in a log: a random start per thread, then SplitMix64.
 std::uint64_t next_request_number() {
@@ -311,7 +311,7 @@ Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
   Reply reply = own_format ? mount_error_reply(*mount_, failure, unauthenticated, request_.request_id)
                            : context_.protocol.error_reply(failure, request_);
   if (access_.security().audit != nullptr) error_code_ = s3_error(failure.code).code;
-  if (reply.status >= kFirstServerError && reply.status != kNotImplemented) log_refusal(failure);
+  if (reply.status >= kFirstServerError && reply.status != kStatusNotImplemented) log_refusal(failure);
   return reply;
 }
 

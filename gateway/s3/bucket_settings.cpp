@@ -20,7 +20,7 @@ namespace firn::gateway {
 namespace {
 
 /// S3's limit for a CORS configuration is 64 KB. Fifty tags of the longest characters take 76 KB.
-constexpr std::size_t kDocumentBytesMax = 128 * 1024;
+constexpr std::size_t kSettingBytesMax = 128 * 1024;
 
 struct Setting {
   std::string_view subresource;
@@ -36,7 +36,7 @@ struct Setting {
   std::string_view content_type = "application/xml";
 };
 
-Task<> check_encryption(const Request& request, std::string_view value) {
+Task<> check_encryption_setting(const Request& request, std::string_view value) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   co_return co_await check_bucket_encryption(*request.store, bucket, value);
 }
@@ -46,7 +46,7 @@ constexpr auto kSettings = std::to_array<Setting>({
     {kTagsSetting, "NoSuchTagSet", "The TagSet does not exist", parse_bucket_tags, render_bucket_tags, 204},
     {"encryption", "ServerSideEncryptionConfigurationNotFoundError",
      "The server side encryption configuration was not found", parse_bucket_encryption, render_bucket_encryption, 200,
-     check_encryption},
+     check_encryption_setting},
     {kOwnershipSetting, "OwnershipControlsNotFoundError", "The bucket ownership controls were not found",
      parse_ownership_controls, render_ownership_controls, 200, check_ownership_controls},
     {kPolicySetting, "NoSuchBucketPolicy", "The bucket policy does not exist", parse_bucket_policy,
@@ -109,7 +109,7 @@ Task<Reply> put_bucket_setting(Request& request) {
   const Setting& setting = setting_of(request.operation->subresource);
   if (setting.parse == nullptr) co_return co_await not_implemented(request);
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kSettingBytesMax));
   CO_TRY_LET(std::string value, setting.parse(document.text));
   if (setting.check != nullptr) CO_TRY(co_await setting.check(request, value));
   CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));

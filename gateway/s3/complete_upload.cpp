@@ -31,7 +31,7 @@ namespace firn::gateway {
 namespace {
 
 /// 10,000 parts with a number, a tag and a checksum take some 2 MB; S3's documents are indented at times.
-constexpr std::size_t kDocumentBytesMax = 8 << 20;
+constexpr std::size_t kPartListBytesMax = 8 << 20;
 /// Clients abort twice, and also what has just been completed: S3 says for hours that it is done, and later that it
 /// knows of no such upload.
 constexpr UnixMs kEndedKnownForMs = 24 * 3'600'000;
@@ -193,7 +193,7 @@ Task<Reply> complete_multipart_upload(Request& request) {
   CO_TRY_LET(complete.conditions, write_conditions(request));
   CO_TRY(add_size(request, complete));
   CO_TRY_LET(auto whole, checksum_header(request));  // Here it is the object's, not the document's.
-  CO_TRY_LET(const Document document, co_await read_plain_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_plain_document(request, kPartListBytesMax));
   CO_TRY_LET(complete.parts, parse_parts(document.text));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   complete.bucket = bucket;

@@ -19,7 +19,7 @@ namespace {
 using Value = std::optional<std::string>;
 
 // Sets of operations.
-constexpr unsigned kPut = 1U << 0;
+constexpr unsigned kPutObject = 1U << 0;
 constexpr unsigned kCopy = 1U << 1;
 constexpr unsigned kCreateUpload = 1U << 2;
 constexpr unsigned kPart = 1U << 3;
@@ -32,10 +32,10 @@ constexpr unsigned kRead = 1U << 9;
 constexpr unsigned kPutTags = 1U << 10;
 constexpr unsigned kPutRetention = 1U << 11;
 constexpr unsigned kPutLegalHold = 1U << 12;
-constexpr unsigned kDelete = 1U << 13;
+constexpr unsigned kDeleteObject = 1U << 13;
 constexpr unsigned kRename = 1U << 14;
 constexpr unsigned kForm = 1U << 15;
-constexpr unsigned kCreates = kPut | kForm | kCopy | kCreateUpload;
+constexpr unsigned kCreates = kPutObject | kForm | kCopy | kCreateUpload;
 constexpr unsigned kContinues = kPart | kPartCopy | kComplete;
 constexpr unsigned kSetsAcl = kCreates | kPutAcl | kCreateBucket;
 
@@ -43,7 +43,7 @@ constexpr auto kOperationSets = std::to_array<std::pair<std::string_view, unsign
     {"GetObject", kRead},
     {"HeadObject", kRead},
     {"GetObjectAttributes", kRead},
-    {"PutObject", kPut},
+    {"PutObject", kPutObject},
     {"PostObject", kForm},
     {"CopyObject", kCopy},
     {"CreateMultipartUpload", kCreateUpload},
@@ -60,7 +60,7 @@ constexpr auto kOperationSets = std::to_array<std::pair<std::string_view, unsign
     {"PutObjectTagging", kPutTags},
     {"PutObjectRetention", kPutRetention},
     {"PutObjectLegalHold", kPutLegalHold},
-    {"DeleteObject", kDelete},
+    {"DeleteObject", kDeleteObject},
     {"RenameObject", kRename},
 });
 
@@ -79,7 +79,7 @@ constexpr std::string_view kRetainUntil = "s3:object-lock-retain-until-date";
 constexpr std::string_view kRemainingDays = "s3:object-lock-remaining-retention-days";
 constexpr std::string_view kLegalHold = "s3:object-lock-legal-hold";
 constexpr std::string_view kEncryption = "s3:x-amz-server-side-encryption";
-constexpr std::string_view kKmsKey = "s3:x-amz-server-side-encryption-aws-kms-key-id";
+constexpr std::string_view kKmsKeyCondition = "s3:x-amz-server-side-encryption-aws-kms-key-id";
 constexpr std::string_view kCustomerAlgorithm = "s3:x-amz-server-side-encryption-customer-algorithm";
 constexpr std::string_view kStorageClass = "s3:x-amz-storage-class";
 
@@ -106,11 +106,11 @@ constexpr auto kKeyRows = std::to_array<KeyRow>({
     {"s3:x-amz-copy-source", From::copy_source, kCopy | kPartCopy, 0},
     {"s3:x-amz-metadata-directive", From::header, kCopy, 0},
     {"s3:x-amz-website-redirect-location", From::header, kCreates, 0},
-    {"s3:if-match", From::header, kPut | kCopy | kComplete | kDelete | kRename, 0},
-    {"s3:if-none-match", From::header, kPut | kCopy | kComplete | kRename, 0},
+    {"s3:if-match", From::header, kPutObject | kCopy | kComplete | kDeleteObject | kRename, 0},
+    {"s3:if-none-match", From::header, kPutObject | kCopy | kComplete | kRename, 0},
     {kStorageClass, From::header, kCreates, kContinues},
     {kEncryption, From::header, kCreates, kContinues},
-    {kKmsKey, From::header, kCreates, kContinues},
+    {kKmsKeyCondition, From::header, kCreates, kContinues},
     {kCustomerAlgorithm, From::header, kCreates | kRead, kContinues},
     {kRequestTag, From::tagging_header, kCreates, kContinues | kPutTags},
     {kRequestTagKeys, From::tagging_header, kCreates, kContinues | kPutTags},
@@ -220,7 +220,7 @@ TextPairs upload_keys(const metadata::Attributes& attributes, UnixMs now) {
   if (encryption.mode == EncryptionMode::sse_s3) keys.emplace_back(kEncryption, "AES256");
   if (encryption.mode == EncryptionMode::sse_kms) keys.emplace_back(kEncryption, "aws:kms");
   if (encryption.mode == EncryptionMode::sse_c) keys.emplace_back(kCustomerAlgorithm, "AES256");
-  if (!encryption.kms_key.empty()) keys.emplace_back(kKmsKey, encryption.kms_key);
+  if (!encryption.kms_key.empty()) keys.emplace_back(kKmsKeyCondition, encryption.kms_key);
   return keys;
 }
 

@@ -55,7 +55,7 @@ ReadConditions conditions_of(const Request& request, const HeaderFamily& family)
           .prefix = family.prefix};
 }
 
-Error failed(std::string_view condition, const ReadConditions& conditions) {
+Error precondition_error(std::string_view condition, const ReadConditions& conditions) {
   return error(Errc::precondition_failed, std::string(conditions.prefix).append(condition));
 }
 
@@ -80,17 +80,17 @@ Result<> check_conditions(const ReadConditions& conditions, const metadata::Obje
   if (conditions.empty()) return Unit{};
   const UnixMs modified = to_whole_seconds(object.modified_ms);
   if (conditions.if_match) {
-    if (!names_etag(*conditions.if_match, object.etag)) return failed(kIfMatch, conditions);
+    if (!names_etag(*conditions.if_match, object.etag)) return precondition_error(kIfMatch, conditions);
   } else if (conditions.if_unmodified_since && modified > *conditions.if_unmodified_since) {
-    return failed(kIfUnmodifiedSince, conditions);
+    return precondition_error(kIfUnmodifiedSince, conditions);
   }
   if (conditions.if_none_match) {
     if (!names_etag(*conditions.if_none_match, object.etag)) return Unit{};
-    if (!conditions.prefix.empty()) return failed(kIfNoneMatch, conditions);
+    if (!conditions.prefix.empty()) return precondition_error(kIfNoneMatch, conditions);
     return Errc::not_modified;
   }
   if (conditions.if_modified_since && modified <= *conditions.if_modified_since) {
-    if (!conditions.prefix.empty()) return failed(kIfModifiedSince, conditions);
+    if (!conditions.prefix.empty()) return precondition_error(kIfModifiedSince, conditions);
     return Errc::not_modified;
   }
   return Unit{};
@@ -140,7 +140,7 @@ Result<> check_found_object(const Request& request, const metadata::Object& obje
   if (held.code() != Errc::not_modified) return held;
   // Tags can change while the entity tag stays the same, so a read gets the full response instead of 304.
   if (request.method == Verb::get) return Unit{};
-  return failed(conditions.if_none_match ? kIfNoneMatch : kIfModifiedSince, conditions);
+  return precondition_error(conditions.if_none_match ? kIfNoneMatch : kIfModifiedSince, conditions);
 }
 
 std::string condition_tag(std::optional<std::string_view> stated) {

@@ -19,7 +19,7 @@ constexpr std::string_view kNamespace = "http://awss3control.amazonaws.com/doc/2
 constexpr std::string_view kPathPrefix = "/tags/arn:aws:s3:::";
 constexpr std::size_t kBodyBytesMax = 128 * 1024;
 /// Each failed attempt means that another update succeeded.
-constexpr int kAttemptsMax = 16;
+constexpr int kTagAttemptsMax = 16;
 
 struct Row {
   std::string_view method, operation, action;
@@ -64,7 +64,7 @@ Task<> update_tags(objects::Store& store, BucketId bucket, const std::vector<std
     current.tags.insert(current.tags.end(), added.begin(), added.end());
     CO_TRY_LET(std::string value, encode_bucket_tags(current.tags));
     auto written = co_await write_setting(store, bucket, kTagsSetting, std::move(value), current.revision);
-    if (written.code() != Errc::revision_mismatch || attempt == kAttemptsMax) co_return written;
+    if (written.code() != Errc::revision_mismatch || attempt == kTagAttemptsMax) co_return written;
   }
 }
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kVersionMark = "?versionId=";
 
-Error malformed(std::string_view header) {
+Error malformed_source(std::string_view header) {
   return invalid_argument("Copy Source must mention the source bucket and key: sourcebucket/sourcekey",
                           "x-amz-copy-source", header);
 }
@@ -56,12 +56,12 @@ Result<SourceName> parse_copy_source(std::string_view header) {
     header = header.substr(0, mark);
   }
   std::string decoded;
-  if (!append_percent_decoded(decoded, header, PlusSign::space)) return malformed(header);
+  if (!append_percent_decoded(decoded, header, PlusSign::space)) return malformed_source(header);
   const std::string_view path = std::string_view(decoded).substr(decoded.starts_with('/') ? 1 : 0);
   const auto slash = path.find('/');
-  if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed(header);
+  if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed_source(header);
   SourceName source{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1)), version};
-  if (!objects::is_utf8(source.bucket)) return malformed(header);
+  if (!objects::is_utf8(source.bucket)) return malformed_source(header);
   if (auto key = objects::check_key(source.key); !key) return std::move(key).error();
   return source;
 }

@@ -17,8 +17,8 @@ namespace firn::gateway {
 namespace {
 
 // S3's limits.
-constexpr std::size_t kDocumentBytesMax = 64 * 1024;
-constexpr std::size_t kRulesMax = 100;
+constexpr std::size_t kCorsBytesMax = 64 * 1024;
+constexpr std::size_t kCorsRulesMax = 100;
 constexpr std::size_t kIdBytesMax = 255;
 constexpr auto kMethods = std::to_array<std::string_view>({"GET", "PUT", "POST", "DELETE", "HEAD"});
 /// Bounds the work for an unauthenticated request, which compares each requested header with each pattern.
@@ -28,7 +28,7 @@ using Texts = std::vector<std::string>;
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
 // Stored by member position (wire.h): append only.
-struct Rule {
+struct CorsRule {
   std::string id;
   Texts origins;
   Texts methods;
@@ -37,30 +37,31 @@ struct Rule {
   std::optional<std::uint32_t> max_age_seconds;
 };
 struct Rules {
-  std::vector<Rule> rules;
+  std::vector<CorsRule> rules;
 };
 
-Error invalid(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
+Error invalid_cors(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
 /// Without the white space of indented XML.
 std::string_view text_of(const XmlElement& element) { return trimmed(element.text(), kWhiteSpace); }
 
-Result<> read_element(const XmlElement& element, Rule& rule) {
+Result<> read_element(const XmlElement& element, CorsRule& rule) {
   const std::string_view name = element.name();
   const std::string text(text_of(element));
   if (name == "AllowedOrigin" || name == "AllowedHeader") {
     if (std::ranges::count(text, '*') > 1) {
-      return invalid(std::string(name) + " \"" + text + "\" can not have more than one wildcard.");
+      return invalid_cors(std::string(name) + " \"" + text + "\" can not have more than one wildcard.");
     }
     (name == "AllowedOrigin" ? rule.origins : rule.headers).push_back(text);
   } else if (name == "AllowedMethod") {
     if (std::ranges::find(kMethods, text) == kMethods.end()) {
-      return invalid("Found unsupported HTTP method in CORS config. Unsupported method is " + text);
+      return invalid_cors("Found unsupported HTTP method in CORS config. Unsupported method is " + text);
     }
     rule.methods.push_back(text);
   } else if (name == "ExposeHeader") {
     if (text.find('*') != std::string::npos) {
-      return invalid("ExposeHeader \"" + text + "\" contains wildcard. Wildcards are not supported in ExposeHeader.");
+      return invalid_cors("ExposeHeader \"" + text +
+                          "\" contains wildcard. Wildcards are not supported in ExposeHeader.");
     }
     rule.exposed_headers.push_back(text);
   } else if (name == "MaxAgeSeconds" && !rule.max_age_seconds) {
@@ -68,7 +69,7 @@ Result<> read_element(const XmlElement& element, Rule& rule) {
     if (!seconds || *seconds < 0) return Errc::malformed_xml;
     rule.max_age_seconds = *seconds;
   } else if (name == "ID" && rule.id.empty()) {
-    if (text.size() > kIdBytesMax) return invalid("The ID of a CORS rule cannot be longer than 255 characters.");
+    if (text.size() > kIdBytesMax) return invalid_cors("The ID of a CORS rule cannot be longer than 255 characters.");
     rule.id = text;
   } else {
     return Errc::malformed_xml;
@@ -94,7 +95,7 @@ Texts requested_headers(std::string_view list) {
   return names;
 }
 
-bool allows_headers(const Rule& rule, Texts names) {
+bool allows_headers(const CorsRule& rule, Texts names) {
   for (const std::string& allowed : rule.headers) {
     if (names.empty()) break;
     std::erase_if(names, [pattern = lower_case(allowed)](const std::string& name) { return matches(pattern, name); });
@@ -103,7 +104,7 @@ bool allows_headers(const Rule& rule, Texts names) {
 }
 
 /// `origin` is "*" if the rule allows every origin. Browsers then send no cookies.
-Headers response_headers(const Rule& rule, std::string_view origin, const Texts& requested) {
+Headers response_headers(const CorsRule& rule, std::string_view origin, const Texts& requested) {
   Headers headers;
   const auto add_list = [&headers](const char* name, const Texts& values) {
     if (!values.empty()) headers.emplace_back(name, boost::algorithm::join(values, ", "));
@@ -120,16 +121,16 @@ Headers response_headers(const Rule& rule, std::string_view origin, const Texts&
 }  // namespace
 
 Result<std::string> parse_cors(std::string_view document) {
-  if (document.size() > kDocumentBytesMax) return Errc::max_message_length_exceeded;
+  if (document.size() > kCorsBytesMax) return Errc::max_message_length_exceeded;
   const auto xml = XmlDocument::parse(document);
   if (!xml) return xml.error();
   const std::vector<XmlElement> elements = xml->root().children();
   if (xml->root().name() != "CORSConfiguration" || elements.empty()) return Errc::malformed_xml;
-  if (elements.size() > kRulesMax) return invalid("A CORS configuration cannot have more than 100 rules.");
+  if (elements.size() > kCorsRulesMax) return invalid_cors("A CORS configuration cannot have more than 100 rules.");
   Rules stored;
   for (const XmlElement& element : elements) {
     if (element.name() != "CORSRule") return Errc::malformed_xml;
-    Rule& rule = stored.rules.emplace_back();
+    CorsRule& rule = stored.rules.emplace_back();
     for (const XmlElement& child : element.children()) {
       if (auto read = read_element(child, rule); !read) return std::move(read).error();
     }
@@ -145,7 +146,7 @@ Result<std::string> render_cors(std::string_view value) {
   const auto write_all = [&xml](std::string_view tag, const Texts& texts) {
     for (const std::string& text : texts) xml.element(tag, text);
   };
-  for (const Rule& rule : stored->rules) {
+  for (const CorsRule& rule : stored->rules) {
     xml.open("CORSRule");
     xml.optional("ID", rule.id);
     write_all("AllowedOrigin", rule.origins);
@@ -163,7 +164,7 @@ Result<Headers> match_cors(std::string_view value, const CorsRequest& request) {
   if (!stored) return stored.error();
   const Texts requested = requested_headers(request.headers);
   if (requested.size() > kRequestedHeadersMax) return Headers();
-  for (const Rule& rule : stored->rules) {
+  for (const CorsRule& rule : stored->rules) {
     const auto origin = std::ranges::find_if(
         rule.origins, [&request](const std::string& pattern) { return matches(pattern, request.origin); });
     if (origin == rule.origins.end() || std::ranges::find(rule.methods, request.method) == rule.methods.end() ||

@@ -27,7 +27,7 @@ namespace {
 
 constexpr std::size_t kKeysMax = 1000;  // S3's limit.
 /// A thousand keys of 1,024 bytes, half of them escaped, with tags and version ids.
-constexpr std::size_t kDocumentBytesMax = 4 << 20;
+constexpr std::size_t kKeyListBytesMax = 4 << 20;
 
 constexpr std::string_view kSizeHeader = "x-amz-if-match-size";
 constexpr std::string_view kTimeHeader = "x-amz-if-match-last-modified-time";
@@ -193,7 +193,7 @@ Error delete_failure(const Request& request, const metadata::Deleted& result) {
 // DeleteObjects. The document is taken only with a digest: a flipped bit would delete something else.
 Task<Reply> delete_objects(Request& request) {
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
-  CO_TRY_LET(const Document sent, co_await read_document(request, kDocumentBytesMax, true));
+  CO_TRY_LET(const Document sent, co_await read_document(request, kKeyListBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
   for (Item& item : document.items) CO_TRY(co_await authorize_item(request, item));
   auto deleted = co_await delete_items(request, document.items);

@@ -16,7 +16,7 @@ void append_piece(std::string& detail, std::string_view piece) {
 }
 
 /// Removes a separator and the piece after it from the front of `rest`.
-std::string_view take_piece(std::string_view& rest) {
+std::string_view take_element_piece(std::string_view& rest) {
   if (rest.empty()) return {};
   const std::size_t end = std::min(rest.find(kSeparator, 1), rest.size());
   const std::string_view piece = rest.substr(1, end - 1);
@@ -39,8 +39,8 @@ std::vector<ErrorElement> elements_of(const Error& failure) {
   std::vector<ErrorElement> elements;
   std::string_view rest = failure.detail;
   while (rest.starts_with(kSeparator)) {
-    const std::string_view name = take_piece(rest);
-    elements.push_back({name, std::string(take_piece(rest))});
+    const std::string_view name = take_element_piece(rest);
+    elements.push_back({name, std::string(take_element_piece(rest))});
   }
   return elements;
 }

@@ -25,7 +25,7 @@ using boost::beast::iequals;
 
 constexpr std::string_view kChecksumMode = "x-amz-checksum-mode";
 /// Records read before giving up on an object that is replaced faster than its first byte can be fetched.
-constexpr int kAttemptsMax = 4;
+constexpr int kReadAttemptsMax = 4;
 
 /// An object's bytes as a reply's body.
 class ObjectBody final : public ReplyBody {
@@ -44,7 +44,7 @@ struct Answer {
   std::optional<ByteRange> range;  ///< Of the object's bytes; missing when the reply has none (304, 412, 416).
 };
 
-Answer failed(const Error& failure, const Request& request, const metadata::Object& object) {
+Answer failed_read(const Error& failure, const Request& request, const metadata::Object& object) {
   Answer answer;
   if (failure.code == Errc::invalid_range) {
     const ErrorElement extra[] = {{"RangeRequested", std::string(request.header("Range"))},
@@ -88,18 +88,18 @@ Result<> admit(const Request& request, const metadata::Object& object, std::stri
 
 Answer answer_for(const Request& request, const metadata::Object& object, const AskedVersion& version) {
   if (object.delete_marker) {
-    Answer answer = failed(marker_not_allowed(request), request, object);
+    Answer answer = failed_read(marker_not_allowed(request), request, object);
     answer.reply.add("Last-Modified", http_date(object.modified_ms));
     return answer;
   }
   if (auto held = check_conditions(read_conditions(request), object); !held) {
-    return failed(held.error(), request, object);
+    return failed_read(held.error(), request, object);
   }
   const auto part = asked_part(request, object);
-  if (!part) return failed(part.error(), request, object);
+  if (!part) return failed_read(part.error(), request, object);
   const std::string_view asked = range_counts(request, object) ? request.header("Range") : std::string_view();
   auto range = part->range ? Result<std::optional<ByteRange>>(part->range) : resolve_range(asked, object.size_bytes);
-  if (!range) return failed(range.error(), request, object);
+  if (!range) return failed_read(range.error(), request, object);
 
   Answer answer{.range = range->value_or(ByteRange{0, object.size_bytes})};
   Reply& reply = answer.reply;
@@ -152,7 +152,7 @@ Task<Reply> get_object(Request& request) {
     if (!answer.range) co_return std::move(answer.reply);
     CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));
     const auto prepared = co_await reader->prepare();
-    if (prepared.code() == Errc::not_found && attempt < kAttemptsMax) continue;
+    if (prepared.code() == Errc::not_found && attempt < kReadAttemptsMax) continue;
     CO_TRY(prepared);
     if (may_expire(request, bucket, found.object))
       co_await add_expiration(request, bucket, expiring(found.object), answer.reply);

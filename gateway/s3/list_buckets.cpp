@@ -14,20 +14,20 @@ namespace firn::gateway {
 namespace {
 
 /// S3's largest page, and what it returns when the client names no page size.
-constexpr std::size_t kPageMax = 10'000;
+constexpr std::size_t kBucketsPageMax = 10'000;
 
 struct BucketQuery {
   std::string start_after, prefix, region;
-  std::size_t page = kPageMax;
+  std::size_t page = kBucketsPageMax;
 };
 
-Result<BucketQuery> parse_query(const Request& request) {
+Result<BucketQuery> parse_bucket_query(const Request& request) {
   BucketQuery query;
   if (const auto* prefix = request.query.find("prefix")) query.prefix = *prefix;
   if (const auto* region = request.query.find("bucket-region")) query.region = *region;
   if (const auto* text = request.query.find("max-buckets"); text && !text->empty()) {
     const auto count = parse_decimal(*text);
-    if (!count || *count == 0 || *count > kPageMax) {
+    if (!count || *count == 0 || *count > kBucketsPageMax) {
       return invalid_argument("Argument max-buckets must be an integer between 1 and 10000", "max-buckets", *text);
     }
     query.page = static_cast<std::size_t>(*count);
@@ -77,7 +77,7 @@ Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQ
 
 // ListBuckets.
 Task<Reply> list_buckets(Request& request) {
-  CO_TRY_LET(const auto query, parse_query(request));
+  CO_TRY_LET(const auto query, parse_bucket_query(request));
   CO_TRY_LET(auto buckets, co_await find_buckets(request, query));
   const bool truncated = buckets.size() > query.page;
   if (truncated) buckets.pop_back();

@@ -26,7 +26,7 @@ namespace {
 /// Bytes an entry takes besides its key, measured on listings with owners: the document grows without moving.
 constexpr std::size_t kEntryBytes = 480;
 
-std::string parameter(const Request& request, std::string_view name) {
+std::string query_parameter(const Request& request, std::string_view name) {
   const std::string* value = request.query.find(name);
   return value ? *value : std::string();
 }
@@ -133,11 +133,11 @@ Result<> validate_list_objects(const Request& request) {
 }
 
 Result<> validate_list_objects_v2(const Request& request) {
-  if (const std::string type = parameter(request, "list-type"); type != "2") {
+  if (const std::string type = query_parameter(request, "list-type"); type != "2") {
     return invalid_argument("Invalid List Type specified in Request", "list-type", type);
   }
   if (auto common = validate_list_objects(request); !common) return common;
-  const std::string token = parameter(request, "continuation-token");
+  const std::string token = query_parameter(request, "continuation-token");
   if (token.empty()) return Unit{};
   if (auto key = decode_list_token(token); !key) return std::move(key).error();
   return Unit{};
@@ -145,8 +145,8 @@ Result<> validate_list_objects_v2(const Request& request) {
 
 Result<> validate_list_object_versions(const Request& request) {
   if (auto common = validate_list_objects(request); !common) return common;
-  const std::string version_marker = parameter(request, "version-id-marker");
-  if (parameter(request, "key-marker").empty() && !version_marker.empty()) {
+  const std::string version_marker = query_parameter(request, "version-id-marker");
+  if (query_parameter(request, "key-marker").empty() && !version_marker.empty()) {
     return invalid_argument("A version-id marker cannot be specified without a key marker.", "version-id-marker",
                             version_marker);
   }
@@ -157,7 +157,7 @@ Result<> validate_list_object_versions(const Request& request) {
 // ListObjects: pages by key; NextMarker only with a delimiter, as S3 documents it.
 Task<Reply> list_objects(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
-  const std::string marker = parameter(request, "marker");
+  const std::string marker = query_parameter(request, "marker");
   CO_TRY_LET(const Listing listing, co_await find_page(request, parameters, marker));
   const metadata::ListPage& page = listing.page;
   CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
@@ -180,7 +180,7 @@ Task<Reply> list_objects(Request& request) {
 // ListObjectsV2: pages by an opaque token; owners only when asked for.
 Task<Reply> list_objects_v2(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
-  const std::string start_after = parameter(request, "start-after");
+  const std::string start_after = query_parameter(request, "start-after");
   const std::string* token = request.query.find("continuation-token");
   std::string from = start_after;
   if (token && !token->empty()) {
@@ -202,7 +202,7 @@ Task<Reply> list_objects_v2(Request& request) {
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);
   if (parameters.url_encoded) xml.element("EncodingType", "url");
-  const bool with_owner = boost::beast::iequals(parameter(request, "fetch-owner"), "true");
+  const bool with_owner = boost::beast::iequals(query_parameter(request, "fetch-owner"), "true");
   std::vector<std::string> extra_xml(lists_metadata(request) ? page.entries.size() : 0);
   for (std::size_t i = 0; i < extra_xml.size(); ++i) {
     CO_TRY_LET(extra_xml[i], co_await listed_metadata(request, page.entries[i], std::nullopt));
@@ -215,12 +215,12 @@ Task<Reply> list_objects_v2(Request& request) {
 // ListObjectVersions. In a bucket that was never versioned, each object is the version "null".
 Task<Reply> list_object_versions(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
-  const std::string version_marker = parameter(request, "version-id-marker");
+  const std::string version_marker = query_parameter(request, "version-id-marker");
   CO_TRY_LET(const auto bucket, *request.found_bucket);
   metadata::ListVersions query{.bucket = bucket.id,
                                .prefix = parameters.prefix,
                                .delimiter = parameters.delimiter,
-                               .key_marker = parameter(request, "key-marker"),
+                               .key_marker = query_parameter(request, "key-marker"),
                                .max_keys = parameters.max_keys};
   CO_TRY_LET(query.version_marker, parse_asked_version(version_marker));
   metadata::VersionPage page;

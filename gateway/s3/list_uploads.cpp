@@ -18,7 +18,7 @@ namespace firn::gateway {
 
 namespace {
 
-constexpr std::uint32_t kPartsPageMax = 1000;
+constexpr std::uint32_t kListedPartsMax = 1000;
 
 /// What the client named when it began the upload. What Firn chose is its own business: a copied part may lack it.
 void write_asked_checksum(XmlWriter& xml, const metadata::Upload& upload) {
@@ -104,7 +104,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
 // ListParts.
 Task<Reply> list_parts(Request& request) {
   CO_TRY_LET(const Uuid id, upload_id(request));
-  CO_TRY_LET(const std::uint32_t max_parts, page_size(request, "max-parts", kPartsPageMax));
+  CO_TRY_LET(const std::uint32_t max_parts, page_size(request, "max-parts", kListedPartsMax));
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   std::uint32_t marker = 0;
   if (const auto* text = request.query.find("part-number-marker"); text && !text->empty()) {

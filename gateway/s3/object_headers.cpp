@@ -30,10 +30,6 @@ constexpr auto kStorageClasses =
 constexpr auto kArchives = std::to_array<std::string_view>({"GLACIER", "DEEP_ARCHIVE"});
 
 /// Ignores ASCII case. boost::algorithm::istarts_with goes through std::locale, which took 12 % of a small PUT.
-bool has_prefix(std::string_view name, std::string_view prefix) {
-  return iequals(name.substr(0, prefix.size()), prefix);
-}
-
 /// Content-Encoding without "aws-chunked", which is how the request was framed and no property of the object. The rest
 /// stays as it was spelled.
 std::string stored_content_encoding(std::string_view header) {
@@ -56,7 +52,7 @@ Result<metadata::NameValues> user_metadata(const Request& request) {
   std::size_t bytes = 0;
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
-    if (!has_prefix(name, kMetadataPrefix)) continue;
+    if (!starts_with_ignoring_case(name, kMetadataPrefix)) continue;
     std::string key = boost::algorithm::to_lower_copy(std::string(name.substr(kMetadataPrefix.size())));
     const std::string_view value = field.value();
     bytes += key.size() + value.size();
@@ -224,9 +220,9 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
 Result<> reject_unsupported_write_headers(const Request& request, std::span<const std::string_view> supported) {
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
-    if (!has_prefix(name, "x-amz-")) continue;
+    if (!starts_with_ignoring_case(name, "x-amz-")) continue;
     for (const std::string_view prefix : kUnsupportedPrefixes) {
-      if (!has_prefix(name, prefix)) continue;
+      if (!starts_with_ignoring_case(name, prefix)) continue;
       const auto is_it = [name](std::string_view known) { return iequals(name, known); };
       if (std::ranges::none_of(supported, is_it)) return unsupported_header(name);
     }

@@ -16,7 +16,7 @@ namespace firn::gateway {
 namespace {
 
 /// Ten tags of 128 and 256 characters, escaped.
-constexpr std::size_t kDocumentBytesMax = 64 * 1024;
+constexpr std::size_t kTaggingBytesMax = 64 * 1024;
 
 Task<Reply> replace_tags(const Request& request, metadata::NameValues tags) {
   metadata::ChangeVersion change{.sets_tags = true, .tags = tags};
@@ -47,7 +47,7 @@ Task<Reply> get_object_tagging(Request& request) {
 Task<Reply> put_object_tagging(Request& request) {
   CO_TRY(asked_version(request));
   CO_TRY(reject_conditions(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kTaggingBytesMax));
   CO_TRY_LET(auto tags, parse_tagging_document(document.text));
   TextPairs keys;
   add_tag_keys(keys, tags);

@@ -13,7 +13,7 @@ namespace {
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";  // U+FFFD
 
 /// Per byte: whether it may stand in XML text as it is. Those beyond ASCII may as parts of a character.
-constexpr auto kPlain = [] {
+constexpr auto kPlainCharacters = [] {
   std::array<bool, 256> plain{};
   for (unsigned c = 0; c < 0x80; ++c) plain[c] = c >= 0x20 || c == '\t' || c == '\n';
   for (const unsigned char c : {'&', '<', '>', '"', '\''}) plain[c] = false;
@@ -61,7 +61,7 @@ void append_xml_escaped(std::string& out, std::string_view text) {
   std::size_t from = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const auto c = static_cast<unsigned char>(text[i]);
-    if (kPlain[c]) continue;
+    if (kPlainCharacters[c]) continue;
     const std::size_t character = objects::utf8_character_bytes(text.substr(i));
     if (character > 1) {
       i += character - 1;

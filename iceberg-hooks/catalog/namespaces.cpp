@@ -30,7 +30,7 @@ Properties properties_of(const metadata::Namespace& row) {
   return properties;
 }
 
-Error naming(Error failure, const metadata::NamespaceName& levels) {
+Error naming_namespace(Error failure, const metadata::NamespaceName& levels) {
   return failure.code == Errc::no_such_namespace ? missing(levels) : std::move(failure);
 }
 
@@ -38,7 +38,7 @@ Task<metadata::Namespace> read_row(metadata::Client& client, const Caller& calle
                                    const metadata::NamespaceName& levels) {
   const metadata::GetNamespace query{.bucket = caller.warehouse.id, .levels = levels};
   auto row = co_await client.read(query);
-  if (!row) co_return naming(row.error(), levels);
+  if (!row) co_return naming_namespace(row.error(), levels);
   co_return row;
 }
 
@@ -81,7 +81,7 @@ Task<std::string> update_namespace(metadata::Client& client, const Caller& calle
     CO_TRY_LET(command.properties, stored_form(properties));
     const auto revision = applied(co_await client.execute(std::move(command)));
     if (revision) co_return existed;
-    if (revision.code() != Errc::revision_mismatch) co_return naming(revision.error(), levels);
+    if (revision.code() != Errc::revision_mismatch) co_return naming_namespace(revision.error(), levels);
     CO_TRY(co_await backoff.wait());
   }
 }
@@ -93,7 +93,7 @@ Task<> drop_namespace(metadata::Client& client, const Caller& caller, const meta
   if (revision.code() == Errc::namespace_not_empty) {
     co_return client_error(Errc::namespace_not_empty, fmt::format("Namespace {} is not empty", display_name(levels)));
   }
-  if (!revision) co_return naming(revision.error(), levels);
+  if (!revision) co_return naming_namespace(revision.error(), levels);
   co_return Unit{};
 }
 
@@ -101,12 +101,12 @@ Task<metadata::Page<std::string>> list_names(metadata::Client& client, const Cal
   if (!query.kind) {
     const metadata::ListNamespaces children{caller.warehouse.id, query.parent, query.start_after, query.limit};
     auto names = co_await client.read(children);
-    if (!names) co_return naming(names.error(), query.parent);
+    if (!names) co_return naming_namespace(names.error(), query.parent);
     co_return names;
   }
   const metadata::ListTables tables{caller.warehouse.id, query.parent, *query.kind, query.start_after, query.limit};
   auto page = co_await client.read(tables);
-  if (!page) co_return naming(page.error(), query.parent);
+  if (!page) co_return naming_namespace(page.error(), query.parent);
   metadata::Page<std::string> names{.truncated = page->truncated};
   for (metadata::Table& row : page->rows) names.rows.push_back(std::move(row.name.name));
   co_return names;

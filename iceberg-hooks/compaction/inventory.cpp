@@ -53,7 +53,7 @@ const json::object* find_head(const TableMetadata& table) {
   return nullptr;
 }
 
-SnapshotFiles files_of(const json::object& snapshot) {
+SnapshotFiles files_of_snapshot(const json::object& snapshot) {
   SnapshotFiles files{.id = number(snapshot, "snapshot-id"),
                       .manifest_list = std::string(optional_text(snapshot, "manifest-list").value_or("")),
                       .encrypted = snapshot.contains("key-id")};
@@ -126,7 +126,7 @@ Task<Inventory::Scan> Inventory::scan_head() {
   scan.head = find_head(table);
   scan.types = column_types(table);
   if (scan.head) {
-    const SnapshotFiles files = files_of(*scan.head);
+    const SnapshotFiles files = files_of_snapshot(*scan.head);
     CO_TRY_LET(scan.list, co_await read_manifest_list(job_, files, Projection::all));
     std::vector<std::string_view> paths{files.manifest_list};
     for (const ManifestFile& manifest : scan.list) paths.emplace_back(manifest.path);

@@ -36,7 +36,7 @@ struct Tally {
   }
 };
 
-FileKind kind_of(const DataFile& file) {
+FileKind changed_kind_of(const DataFile& file) {
   if (file.content == FileContent::data) return FileKind::data;
   return file.content_offset ? FileKind::deletion_vector : FileKind::position_deletes;
 }
@@ -68,7 +68,7 @@ Summary summarize(const View& view, const SnapshotChange& change) {
   for (const AddedFile& each : change.added) {
     const DataFile& file = each.file;
     for (Tally* tally : {&added, &total}) {
-      tally->add(kind_of(file), file.record_count, file.content_size_bytes.value_or(file.size_bytes));
+      tally->add(changed_kind_of(file), file.record_count, file.content_size_bytes.value_or(file.size_bytes));
     }
   }
   Summary summary;

@@ -12,7 +12,7 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::chrono::milliseconds kAdmissionPause{20};
+constexpr std::chrono::milliseconds kReleasePause{20};
 
 Error timed_out() {
   return client_error(Errc::slow_down, "The table is still releasing its expired files. Please try again.");
@@ -35,7 +35,7 @@ Task<ReleaseQueue::TimePoint> ReleaseQueue::await_at_home(BucketId bucket, metad
     CO_TRY(context_.check_running());
     if (std::chrono::steady_clock::now() >= deadline) co_return timed_out();
     if (running_.contains(id) || running_.size() < running_max) break;
-    CO_TRY(co_await try_sleep(kAdmissionPause));
+    CO_TRY(co_await try_sleep(kReleasePause));
   }
   const bool starts = !running_.contains(id);
   if (starts && !gate_.enter()) co_return Errc::cancelled;

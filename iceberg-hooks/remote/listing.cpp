@@ -19,7 +19,7 @@ constexpr std::size_t kPageSize = 1000;
 /// A catalog may ignore the page size.
 constexpr std::size_t kResponseBytesMax = 16 << 20;
 /// Bounds the memory of one walk. It holds about 300,000 ordinary names.
-constexpr std::size_t kNameBytesMax = 32 << 20;
+constexpr std::size_t kListedNameBytesMax = 32 << 20;
 constexpr std::size_t kRequestsMax = 100'000;
 constexpr std::chrono::minutes kWalkTimeMax{30};
 
@@ -72,7 +72,8 @@ class Walk {
       CO_TRY_LET(NamePage page, co_await session_.parse(response, parser));
       for (NamespaceName& name : page.names) {
         if (listing.contains(name)) add(listing, std::move(name));
-        if (name_bytes_ > kNameBytesMax) co_return session_.failure(Errc::io_error, "too many tables and namespaces");
+        if (name_bytes_ > kListedNameBytesMax)
+          co_return session_.failure(Errc::io_error, "too many tables and namespaces");
       }
       if (!token.empty() && page.next_token == token) {
         co_return session_.failure(Errc::io_error, "invalid response: the page token does not advance");

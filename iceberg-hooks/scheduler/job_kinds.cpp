@@ -75,7 +75,7 @@ constexpr auto kKinds = std::to_array<JobKind>({
     {JobId::tier, "tier", run_tiering},
 });
 
-boost::json::object to_json(const Counts& counts) {
+boost::json::object counts_json(const Counts& counts) {
   boost::json::object object;
   for (const auto& [name, count] : counts) object[name] = count;
   return object;
@@ -102,8 +102,8 @@ boost::json::object to_json(const JobRecord& record) {
           {"dry_run", record.dry_run},
           {"outcome", to_string(record.outcome)},
           {"reason", record.reason},
-          {"counts", to_json(record.counts)},
-          {"skipped", to_json(record.skipped)},
+          {"counts", counts_json(record.counts)},
+          {"skipped", counts_json(record.skipped)},
           {"manual", record.manual},
           {"node", record.node.value},
           {"started_unix_ms", record.started_ms},

@@ -18,7 +18,7 @@ struct Wait {
 };
 constexpr Wait kWaits[]{{"table-awaits-writer", &metadata::BucketDuties::writes},
                         {"table-awaits-resume", &metadata::BucketDuties::deletes_table_files}};
-constexpr std::size_t kBucketDigits = 16;
+constexpr std::size_t kDutyBucketDigits = 16;
 
 /// Queues the tables before it removes their entries. A run that finds the limit again writes a new revision.
 Task<std::size_t> queue_page(metadata::Client& client, metadata::ListEntries query) {
@@ -27,7 +27,7 @@ Task<std::size_t> queue_page(metadata::Client& client, metadata::ListEntries que
   std::vector<std::string> tables;
   metadata::ChangeEntries removal{.scope = query.scope};
   for (const metadata::Entry& entry : page.rows) {
-    tables.push_back(entry.key.substr(kBucketDigits));
+    tables.push_back(entry.key.substr(kDutyBucketDigits));
     removal.changes.push_back(remove_entry(query.kind, entry.key));
     removal.changes.back().expected = entry.revision;
   }
@@ -44,7 +44,7 @@ Task<std::size_t> queue_waiting(metadata::Client& client, const jobs::Run& run, 
   while (!run.stopping()) {
     CO_TRY_LET(const auto page, co_await client.read(first));
     if (page.rows.empty()) break;
-    const std::string digits = page.rows.front().key.substr(0, kBucketDigits);
+    const std::string digits = page.rows.front().key.substr(0, kDutyBucketDigits);
     first.start_after = digits + '\xFF';
     BucketId bucket;
     std::from_chars(digits.data(), digits.data() + digits.size(), bucket.value, 16);

@@ -103,7 +103,7 @@ Task<FoundObject> find_file(const TableJob& job, const DataFile& file) {
   co_return found;
 }
 
-Task<> load(const TableJob& job, const ManifestEntry& entry, LoadedFiles& files) {
+Task<> load_file(const TableJob& job, const ManifestEntry& entry, LoadedFiles& files) {
   CO_TRY_LET(FoundObject found, co_await find_file(job, entry.file));
   EndReader reader(job.store, found);
   StitchSource source{.entry = &entry};
@@ -118,7 +118,7 @@ Task<> load(const TableJob& job, const ManifestEntry& entry, LoadedFiles& files)
 }
 
 Task<> load_input(const TableJob& job, const ManifestEntry& entry, bool lineage, LoadedFiles& files) {
-  CO_TRY(co_await load(job, entry, files));
+  CO_TRY(co_await load_file(job, entry, files));
   files.tail_bytes += files.sources.back().tail_bytes(lineage);
   if (files.tail_bytes > kStitchFooterBytesMax) co_return obstacle("the footer would be too large");
   co_return Unit{};
@@ -198,7 +198,7 @@ Task<> store_and_verify(const TableJob& job, objects::ComposeRequest request, co
                         const ManifestEntry& entry, bool lineage) {
   CO_TRY(co_await job.store.compose(std::move(request)));
   LoadedFiles output;
-  CO_TRY(co_await load(job, entry, output));
+  CO_TRY(co_await load_file(job, entry, output));
   const std::function<Result<>()> compare = [&] { return compare_stored(inputs, output, lineage); };
   co_return co_await run_charged<Unit>(job, compare);
 }

@@ -25,13 +25,13 @@ std::string noun_of(EntityKind kind) {
   return kind == EntityKind::user ? "user" : kind == EntityKind::group ? "group" : "role";
 }
 
-Error missing(const std::string& noun, std::string_view name) {
+Error missing_record(const std::string& noun, std::string_view name) {
   return client_error(Errc::no_such_entity, "The " + noun + " " + std::string(name) + " cannot be found.");
 }
 Error exists(const std::string& noun, const std::string& name) {
   return client_error(Errc::entity_already_exists, "The " + noun + " " + name + " already exists.");
 }
-Error invalid(std::string message) { return client_error(Errc::validation_error, std::move(message)); }
+Error invalid_edit(std::string message) { return client_error(Errc::validation_error, std::move(message)); }
 Error conflict(std::string message) { return client_error(Errc::delete_conflict, std::move(message)); }
 Error too_many(std::size_t most, const std::string& what) {
   return client_error(Errc::limit_exceeded, "Cannot exceed the limit of " + std::to_string(most) + " " + what + ".");
@@ -87,7 +87,7 @@ std::vector<RecordChange> Editor::changes() const {
 }
 
 Result<> Editor::expect_account(std::string_view id) const {
-  if (account(id) == nullptr) return missing("account", id);
+  if (account(id) == nullptr) return missing_record("account", id);
   return {};
 }
 
@@ -144,7 +144,7 @@ Result<> Editor::check_references(const Entity& entity) const {
   for (const std::string& id : entity.groups) {
     const Entity* const group = entity_by_id(id);
     if (group == nullptr || group->kind != EntityKind::group || group->account != entity.account) {
-      return missing("group", id);
+      return missing_record("group", id);
     }
   }
   return {};
@@ -156,7 +156,7 @@ Result<Entity> Editor::put(Entity entity) {
     entity.id = new_id(entity.kind == EntityKind::user ? "AIDA" : entity.kind == EntityKind::group ? "AGPA" : "AROA");
     entity.created_ms = now_;
   } else if (old == nullptr || old->kind != entity.kind || old->account != entity.account) {
-    return missing(noun_of(entity.kind), entity.name);
+    return missing_record(noun_of(entity.kind), entity.name);
   } else {
     entity.created_ms = old->created_ms;
     entity.generation = std::max(entity.generation, old->generation);
@@ -173,7 +173,7 @@ Result<Entity> Editor::put(Entity entity) {
 
 Result<> Editor::remove(const Entity& entity, bool cascade) {
   const Entity* const found = entity_by_id(entity.id);
-  if (found == nullptr) return missing(noun_of(entity.kind), entity.name);
+  if (found == nullptr) return missing_record(noun_of(entity.kind), entity.name);
   const std::vector<const AccessKey*> its_keys = keys(found->account, found->id);
   std::vector<const Entity*> members;
   if (found->kind == EntityKind::group) members = entities(EntityKind::user, found->account);
@@ -199,17 +199,17 @@ Result<> Editor::remove(const Entity& entity, bool cascade) {
 // --- managed policies ---
 
 Result<ManagedPolicy> Editor::put(ManagedPolicy managed) {
-  if (managed.account == kBuiltInAccount) return invalid("A built-in policy cannot be changed.");
+  if (managed.account == kBuiltInAccount) return invalid_edit("A built-in policy cannot be changed.");
   TRY(expect_account(managed.account));
   const auto* const old = records().get<ManagedPolicy>(record_key(RecordType::policy, managed.id));
   if (managed.id.empty()) {
     managed.id = new_id("ANPA");
     managed.created_ms = now_;
   } else if (old == nullptr || old->account != managed.account) {
-    return missing("policy", managed.name);
+    return missing_record("policy", managed.name);
   } else if (arn_of(*old) != arn_of(managed)) {
     // Entities and sessions refer to it by its ARN.
-    return invalid("The name and path of a policy cannot be changed.");
+    return invalid_edit("The name and path of a policy cannot be changed.");
   } else {
     managed.created_ms = old->created_ms;
   }
@@ -227,8 +227,8 @@ Result<ManagedPolicy> Editor::put(ManagedPolicy managed) {
 Result<> Editor::remove(const ManagedPolicy& managed) {
   const std::string key = record_key(RecordType::policy, managed.id);
   const auto* const found = records().get<ManagedPolicy>(key);
-  if (found == nullptr) return missing("policy", managed.name);
-  if (found->account == kBuiltInAccount) return invalid("A built-in policy cannot be deleted.");
+  if (found == nullptr) return missing_record("policy", managed.name);
+  if (found->account == kBuiltInAccount) return invalid_edit("A built-in policy cannot be deleted.");
   const std::string arn = arn_of(*found);
   for (const EntityKind kind : {EntityKind::user, EntityKind::group, EntityKind::role}) {
     for (const Entity* const each : entities(kind, found->account)) {
@@ -255,7 +255,7 @@ Result<AccessKey> Editor::put(AccessKey key) {
   if (!key.user.empty()) {
     const Entity* const user = entity_by_id(key.user);
     if (user == nullptr || user->kind != EntityKind::user || user->account != key.account) {
-      return missing("user", key.user);
+      return missing_record("user", key.user);
     }
   }
   if (old == nullptr && keys(key.account, key.user).size() >= kKeysPerUserMax) {
@@ -266,7 +266,7 @@ Result<AccessKey> Editor::put(AccessKey key) {
 }
 
 Result<> Editor::remove(const AccessKey& key) {
-  if (this->key(key.id) == nullptr) return missing("access key", key.id);
+  if (this->key(key.id) == nullptr) return missing_record("access key", key.id);
   erase(record_key(RecordType::key, key.id));
   return {};
 }
@@ -281,7 +281,7 @@ Result<OidcProvider> Editor::put(OidcProvider provider) {
     provider.id = new_id("AOPA");
     provider.created_ms = now_;
   } else if (old == nullptr || old->account != provider.account) {
-    return missing("identity provider", provider.url);
+    return missing_record("identity provider", provider.url);
   } else {
     provider.created_ms = old->created_ms;
   }
@@ -295,7 +295,7 @@ Result<OidcProvider> Editor::put(OidcProvider provider) {
 
 Result<> Editor::remove(const OidcProvider& provider) {
   const std::string key = record_key(RecordType::provider, provider.id);
-  if (records().find(key) == nullptr) return missing("identity provider", provider.url);
+  if (records().find(key) == nullptr) return missing_record("identity provider", provider.url);
   erase(key);
   return {};
 }

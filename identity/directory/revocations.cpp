@@ -24,7 +24,7 @@ constexpr std::string_view kPrefix = "s/revoked/";
 constexpr std::string_view kHorizonId = "horizon";
 constexpr std::size_t kRevocationsMax = 50'000;
 constexpr std::size_t kDigestBytes = 8;
-constexpr std::size_t kVersionsMax = 5;
+constexpr std::size_t kRevokedVersionsMax = 5;
 
 /// Stored by position (wire.h): append only.
 struct Revocation {
@@ -182,7 +182,7 @@ void copy_setting(AccessKey& own, const AccessKey& theirs, const std::string& na
 void copy_setting(ManagedPolicy& own, const ManagedPolicy& theirs, const std::string&) {
   std::ranges::sort(own.versions, {}, &PolicyVersion::number);
   own.default_version = own.versions.empty() ? 1 : own.versions.back().number + 1;
-  if (own.versions.size() >= kVersionsMax) own.versions.erase(own.versions.begin());
+  if (own.versions.size() >= kRevokedVersionsMax) own.versions.erase(own.versions.begin());
   own.versions.push_back({.number = own.default_version, .document = default_document(theirs)});
 }
 

@@ -12,10 +12,10 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::chrono::seconds kTimeout{3};
+constexpr std::chrono::seconds kOpaTimeout{3};
 constexpr std::size_t kConnectionsMax = 32;
 constexpr std::size_t kWaitingMax = 4096;
-constexpr unsigned kOk = 200;
+constexpr unsigned kOpaOk = 200;
 
 void add_conditions(const identity::NameValues& pairs, json::object& conditions) {
   for (const auto& [name, value] : pairs) {
@@ -48,7 +48,7 @@ std::string input_of(const identity::ExternalQuestion& question) {
 }
 
 Result<> read_decision(const outbound::Response& response) {
-  if (response.status != kOk)
+  if (response.status != kOpaOk)
     return error(Errc::authorizer_unavailable, fmt::format("OPA returned {}", response.status));
   const json::object body = parse_object(response.body);
   const json::value* result = body.if_contains("result");
@@ -64,8 +64,8 @@ class Opa final : public identity::ExternalAuthorizer {
                           .ca_pem = options.ca_pem,
                           .connections_max = kConnectionsMax,
                           .waiting_max = kWaitingMax,
-                          .stall_timeout = kTimeout,
-                          .timeout = kTimeout}),
+                          .stall_timeout = kOpaTimeout,
+                          .timeout = kOpaTimeout}),
         request_{
             .method = "POST", .path = url.path, .headers = {{"Content-Type", "application/json"}}, .idempotent = true} {
     if (options.token.empty()) return;

@@ -5,7 +5,7 @@
 namespace firn::metadata {
 namespace {
 
-Error invalid(std::string why) { return error(Errc::invalid_argument, std::move(why)); }
+Error invalid_body(std::string why) { return error(Errc::invalid_argument, std::move(why)); }
 
 Result<bool> has_row(const Reader& state, Family family, const std::string& key) {
   std::string ignored;
@@ -35,7 +35,8 @@ Result<std::uint32_t> missing_today(const Context& context, const NewExtent& ext
 
 /// Whether the extent is a new one; then it is registered. False when it has a holder already: a commit tried twice.
 Result<bool> register_extent(Context& context, const NewExtent& extent) {
-  if (extent.extent.lease.value == 0 || extent.extent_bytes == 0) return invalid("extent has no lease or no length");
+  if (extent.extent.lease.value == 0 || extent.extent_bytes == 0)
+    return invalid_body("extent has no lease or no length");
   const std::string key = keys::extent_of_set(extent.set, extent.extent);
   TRY_LET(const bool held, has_row(context.state, Family::extents, key));
   if (held) return false;
@@ -56,20 +57,21 @@ Result<bool> register_extent(Context& context, const NewExtent& extent) {
 Result<> expect_source(const Context& context, const Slice& slice) {
   const Error gone = error(Errc::source_changed, "extent " + to_string(slice.extent) + " is no longer referenced");
   if (slice.is_inline()) {
-    if (slice.set.value != 0) return invalid("inline slice refers to a stripe set");
+    if (slice.set.value != 0) return invalid_body("inline slice refers to a stripe set");
     TRY_LET(const std::optional<HolderRow> held, find_held(context.state, slice.extent));
     if (!held) return gone;
     return held->extent_bytes == slice.extent_bytes ? Result<>()
-                                                    : invalid("slice and extent disagree on the extent's length");
+                                                    : invalid_body("slice and extent disagree on the extent's length");
   }
   TRY_LET(const auto extent_bytes,
           load<std::uint64_t>(context.state, Family::extents, keys::extent_of_set(slice.set, slice.extent)));
   if (!extent_bytes) return gone;
-  return *extent_bytes == slice.extent_bytes ? Result<>() : invalid("slice and extent disagree on the extent's length");
+  return *extent_bytes == slice.extent_bytes ? Result<>()
+                                             : invalid_body("slice and extent disagree on the extent's length");
 }
 
 Result<std::vector<Slice>> store_inline(Context& context, const std::string& bytes) {
-  if (bytes.size() > kInlineBytesMax) return invalid("inline body exceeds the size limit");
+  if (bytes.size() > kInlineBytesMax) return invalid_body("inline body exceeds the size limit");
   // One command stores at most one body, so its log index is a name no other has.
   const std::uint64_t counter = context.order.log_index;
   put_row(context.state, Family::inline_bodies, keys::inline_body(counter), bytes);
@@ -86,11 +88,11 @@ Result<> check_lengths(const std::vector<Slice>& slices, std::uint64_t size_byte
   for (const Slice& slice : slices) {
     if (slice.length == 0 || slice.offset > slice.extent_bytes || slice.length > slice.extent_bytes - slice.offset ||
         slice.length > size_bytes - total) {
-      return invalid("slice exceeds its extent or the body");
+      return invalid_body("slice exceeds its extent or the body");
     }
     total += slice.length;
   }
-  return total == size_bytes ? Result<>() : invalid("slices don't add up to the body");
+  return total == size_bytes ? Result<>() : invalid_body("slices don't add up to the body");
 }
 
 }  // namespace
@@ -98,17 +100,17 @@ Result<> check_lengths(const std::vector<Slice>& slices, std::uint64_t size_byte
 Result<std::vector<Slice>> take_body(Context& context, BodyRef&& body, std::uint64_t size_bytes) {
   if (body.slices.empty()) {
     if (!body.extents.empty() || body.inline_bytes.size() != size_bytes)
-      return invalid("body length does not match the object size");
+      return invalid_body("body length does not match the object size");
     if (size_bytes == 0) return std::vector<Slice>();
     return store_inline(context, body.inline_bytes);
   }
-  if (!body.inline_bytes.empty()) return invalid("body has both inline data and slices");
+  if (!body.inline_bytes.empty()) return invalid_body("body has both inline data and slices");
   TRY(check_lengths(body.slices, size_bytes));
 
   std::vector<NewExtent> fresh = std::move(body.extents);
   const auto id = [](const NewExtent& extent) { return extent.extent; };
   std::ranges::sort(fresh, {}, id);
-  if (std::ranges::adjacent_find(fresh, {}, id) != fresh.end()) return invalid("duplicate new extent");
+  if (std::ranges::adjacent_find(fresh, {}, id) != fresh.end()) return invalid_body("duplicate new extent");
   std::vector<bool> used(fresh.size());
   for (const Slice& slice : body.slices) {
     const auto found = std::ranges::lower_bound(fresh, slice.extent, {}, id);
@@ -117,11 +119,11 @@ Result<std::vector<Slice>> take_body(Context& context, BodyRef&& body, std::uint
       continue;
     }
     if (found->set != slice.set || found->extent_bytes != slice.extent_bytes) {
-      return invalid("slice and extent disagree on the set or length");
+      return invalid_body("slice and extent disagree on the set or length");
     }
     used[static_cast<std::size_t>(found - fresh.begin())] = true;
   }
-  if (std::ranges::find(used, false) != used.end()) return invalid("no slice refers to a new extent");
+  if (std::ranges::find(used, false) != used.end()) return invalid_body("no slice refers to a new extent");
   for (const NewExtent& extent : fresh) TRY(register_extent(context, extent));
   return std::move(body.slices);
 }

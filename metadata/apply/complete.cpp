@@ -177,7 +177,7 @@ Result<> remember(Context& context, const Uuid& upload, const CompletedRow& row)
 }
 
 /// What a complete of an upload that is no more answers: the same again when it was completed.
-Answer replay(const Context& context, const CompleteUpload& complete) {
+Answer replay_completion(const Context& context, const CompleteUpload& complete) {
   TRY_LET(const auto row, load<CompletedRow>(context.state, Family::uploads, keys::completed(complete.upload)));
   if (!row || row->bucket != complete.bucket || row->key != complete.key) return error(Errc::no_such_upload);
   return AnswerValue(row->completed);
@@ -188,7 +188,7 @@ Answer replay(const Context& context, const CompleteUpload& complete) {
 Answer apply(Context& context, CompleteUpload&& complete) {
   TRY(expect_bucket(context, complete.bucket));
   Result<Upload> upload = load_upload(context, complete.bucket, complete.key, complete.upload);
-  if (upload.code() == Errc::no_such_upload) return replay(context, complete);
+  if (upload.code() == Errc::no_such_upload) return replay_completion(context, complete);
   if (!upload) return upload.error();
   TRY_LET(VersionWriter writer, VersionWriter::open(context, complete.bucket));
   TRY(writer.expect_writable());

@@ -10,15 +10,15 @@
 namespace firn::metadata {
 namespace {
 
-using Action = EntryChange::Action;
+using EntryAction = EntryChange::Action;
 
 /// A forced recovery may use log indexes again, under a higher shard epoch. A restore adds 2^32 to the index.
 constexpr unsigned kIndexBits = 48;
 /// Far longer than a proposer repeats a command.
 constexpr std::uint64_t kTokenLifetimeMs = 3'600'000;
 
-Result<> check_form(const EntryChange& change) {
-  if (change.action > Action::remove) return error(Errc::invalid_argument, "unknown action on an entry");
+Result<> check_entry_form(const EntryChange& change) {
+  if (change.action > EntryAction::remove) return error(Errc::invalid_argument, "unknown action on an entry");
   if (change.kind.empty() || change.kind.find('\0') != std::string::npos) {
     return error(Errc::invalid_argument, "an entry's kind is empty or has a zero byte");
   }
@@ -34,9 +34,9 @@ Result<Revision> stored_revision(const Reader& state, BucketId scope, std::strin
 
 /// Call it before the change is made. Only buckets have a log.
 Result<> log_entry_change(Context& context, BucketId scope, const EntryChange& change) {
-  if (change.action == Action::check || within_group(scope.value) == 0) return {};
+  if (change.action == EntryAction::check || within_group(scope.value) == 0) return {};
   Change logged{.kind = Change::Kind::entry_removed, .key = change.key, .entry_kind = change.kind};
-  if (change.action == Action::put) {
+  if (change.action == EntryAction::put) {
     logged.kind = Change::Kind::entry_put;
     logged.value = change.value;
     // A versioned bucket counts from the start, so `load_log_state` alone can tell that a bucket is plain.
@@ -66,7 +66,7 @@ Result<Revision> apply_change_entries(Context& context, const ChangeEntries& com
 
 bool puts_an_entry(const std::any& command) {
   return std::ranges::any_of(std::any_cast<const ChangeEntries&>(command).changes, [](const EntryChange& change) {
-    return change.action == Action::put && !change.kind.starts_with(kTableKindPrefix);
+    return change.action == EntryAction::put && !change.kind.starts_with(kTableKindPrefix);
   });
 }
 
@@ -76,7 +76,7 @@ Result<Bucket> create_bucket_with_entries(Context& context, const CreateBucketWi
   std::vector<EntryChange> changes;
   changes.reserve(command.entries.size());
   for (const InitialEntry& entry : command.entries) {
-    changes.push_back({.action = Action::put, .kind = entry.kind, .key = entry.key, .value = entry.value});
+    changes.push_back({.action = EntryAction::put, .kind = entry.kind, .key = entry.key, .value = entry.value});
   }
   TRY(apply_entry_changes(context, bucket.id, changes));
   return bucket;
@@ -106,7 +106,7 @@ Result<> apply_entry_changes(Context& context, BucketId scope, const std::vector
   TRY(check_limit(changes.size(), kEntryChangesMax, "entries in one command"));
   std::set<std::string> named;
   for (const EntryChange& change : changes) {
-    TRY(check_form(change));
+    TRY(check_entry_form(change));
     const std::string suffix = entry_suffix(change.kind, change.key);
     if (!named.insert(suffix).second) return error(Errc::invalid_argument, "a command names an entry twice");
     if (change.expected) {
@@ -114,8 +114,8 @@ Result<> apply_entry_changes(Context& context, BucketId scope, const std::vector
       if (found != *change.expected) return error(Errc::revision_mismatch, "entry of kind " + change.kind);
     }
     TRY(log_entry_change(context, scope, change));
-    if (change.action == Action::remove) kEntryRows.erase(context.state, scope, suffix);
-    if (change.action != Action::put) continue;
+    if (change.action == EntryAction::remove) kEntryRows.erase(context.state, scope, suffix);
+    if (change.action != EntryAction::put) continue;
     const Entry entry{.value = change.value, .revision = revision_of(context), .modified_ms = context.now_ms};
     kEntryRows.put(context.state, scope, suffix, entry);
   }

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint32_t kPartNumberMax = 10'000;  // AWS's limit.
 
-Holder holder_of(const StoredPart& stored) { return {keys::HolderKind::part, stored.order}; }
+Holder holder_of_part(const StoredPart& stored) { return {keys::HolderKind::part, stored.order}; }
 
 }  // namespace
 
@@ -63,8 +63,8 @@ Answer apply(Context& context, PutPart&& put) {
   StoredPart stored{.part = std::move(put.part), .order = context.order};
   TRY_LET(stored.part.slices, take_body(context, std::move(put.body), stored.part.stored_bytes()));
   stored.part.modified_ms = context.now_ms;
-  TRY(hold(context, holder_of(stored), stored.part.slices));
-  if (replaced) TRY(release(context, holder_of(*replaced), replaced->part.slices));
+  TRY(hold(context, holder_of_part(stored), stored.part.slices));
+  if (replaced) TRY(release(context, holder_of_part(*replaced), replaced->part.slices));
   context.state.put(Family::uploads, row, encode_part(row, stored));
   return AnswerValue(std::move(stored.part));
 }
@@ -78,7 +78,7 @@ Result<std::uint32_t> drop_upload(Context& context, BucketId bucket, const Uploa
     std::uint32_t number = 0;
     if (!keys::parse_part(cursor->key(), number)) return corrupt_row(Family::uploads, cursor->key(), "key");
     TRY_LET(StoredPart stored, decode_part(cursor->key(), number, cursor->value()));
-    dropped.push_back({holder_of(stored), std::move(stored.part.slices)});
+    dropped.push_back({holder_of_part(stored), std::move(stored.part.slices)});
     context.state.erase(Family::uploads, std::string(cursor->key()));
   }
   TRY(cursor->status());

@@ -13,7 +13,7 @@
 namespace firn::metadata {
 namespace {
 
-Result<> check_form(const PutObject& put) {
+Result<> check_put_form(const PutObject& put) {
   std::uint8_t storage_class = 0;
   if (!valid_etag(put.etag)) return error(Errc::invalid_argument, "entity tag " + put.etag);
   if (!storage_class_number(put.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
@@ -28,7 +28,7 @@ Answer put_object(Context& context, PutObject&& put) {
   TRY(check_requested_lock(writer.versioning(), put.attributes, context.command_ms));
   TRY_LET(std::optional<Object> current, load_object(context, put.bucket, put.key));
   TRY(check_conditions(put.conditions, current ? &*current : nullptr));
-  TRY(check_form(put));
+  TRY(check_put_form(put));
   TRY_LET(std::vector<Slice> slices, take_body(context, std::move(put.body), stored_bytes(put.size_bytes, put.cipher)));
   Object object{.order = context.order,
                 .size_bytes = put.size_bytes,

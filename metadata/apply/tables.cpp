@@ -12,10 +12,10 @@
 namespace firn::metadata {
 namespace {
 
-using Action = TableChange::Action;
+using TableAction = TableChange::Action;
 
-Result<> check_form(const TableChange& change) {
-  if (change.action > Action::update || change.kind > TableKind::view || change.id == TableId{}) {
+Result<> check_table_form(const TableChange& change) {
+  if (change.action > TableAction::update || change.kind > TableKind::view || change.id == TableId{}) {
     return error(Errc::invalid_argument, "a table change has an unknown action or kind, or no id");
   }
   TRY(check_pointer(change.pointer));
@@ -42,7 +42,7 @@ Result<> check_no_purge(const Reader& state, BucketId bucket, std::string_view l
 /// The row that `change` starts from, after its comparisons. For `create` it has its name already.
 Result<Table> begin_change(Context& context, BucketId bucket, const TableChange& change) {
   TRY_LET(std::optional<Table> table, query::load_table(context.state, bucket, change.id));
-  if (change.action == Action::create) {
+  if (change.action == TableAction::create) {
     if (table && table->state != TableState::staged) return error(Errc::already_exists, "the table's id is in use");
     if (!table) table = new_table(context, bucket, change.id);
     table->kind = change.kind;
@@ -62,9 +62,9 @@ Result<Table> begin_change(Context& context, BucketId bucket, const TableChange&
 }
 
 Result<> change_table(Context& context, BucketId bucket, const TableChange& change) {
-  TRY(check_form(change));
+  TRY(check_table_form(change));
   TRY_LET(Table table, begin_change(context, bucket, change));
-  if (change.action == Action::check) return {};
+  if (change.action == TableAction::check) return {};
   if (change.needs_pinning && change.pointer.location) {
     TRY(check_no_purge(context.state, bucket, *change.pointer.location));
   }

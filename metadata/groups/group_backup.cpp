@@ -17,7 +17,7 @@ namespace firn::metadata {
 namespace {
 
 /// Buckets are made and drives go out at people's pace: a second try nearly always does.
-constexpr int kAttemptsMax = 50;
+constexpr int kBackupAttemptsMax = 50;
 constexpr std::chrono::milliseconds kPause{100};
 
 }  // namespace
@@ -56,7 +56,7 @@ Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
 }
 
 Task<> GroupsNode::backup(std::filesystem::path file) {
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < kBackupAttemptsMax; ++attempt) {
     CO_TRY_LET(const bool written, co_await run_blocking<bool>(runtime_, [&] { return try_backup(file); }));
     if (written) co_return Unit{};
     co_await async_sleep(kPause);

@@ -5,7 +5,7 @@
 namespace firn::metadata {
 namespace {
 
-constexpr auto kVersion = [](const auto& entry) { return entry.second.version; };
+constexpr auto kVersionOfEntry = [](const auto& entry) { return entry.second.version; };
 
 }  // namespace
 
@@ -16,7 +16,7 @@ void GroupMap::note(GroupId group, const MapRecord& map) {
   const std::lock_guard lock(mutex_);
   known_.insert_or_assign(group, map);
   if (known_.size() < groups_) return;
-  const MapRecord& oldest = std::ranges::min_element(known_, {}, kVersion)->second;
+  const MapRecord& oldest = std::ranges::min_element(known_, {}, kVersionOfEntry)->second;
   if (oldest.version <= counting_) return;
   counting_ = oldest.version;
   if (changed_) changed_(oldest);
@@ -25,7 +25,7 @@ void GroupMap::note(GroupId group, const MapRecord& map) {
 bool GroupMap::is_everywhere() const {
   const std::lock_guard lock(mutex_);
   if (known_.empty()) return true;
-  const auto [oldest, newest] = std::ranges::minmax_element(known_, {}, kVersion);
+  const auto [oldest, newest] = std::ranges::minmax_element(known_, {}, kVersionOfEntry);
   return known_.size() == groups_ && oldest->second.version == newest->second.version;
 }
 

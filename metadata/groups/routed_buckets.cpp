@@ -9,7 +9,7 @@ namespace firn::metadata {
 namespace {
 
 /// Each further one means that the name, or its number, was taken by somebody else in the moment before.
-constexpr int kAttemptsMax = 10;
+constexpr int kRoutingAttemptsMax = 10;
 
 }  // namespace
 
@@ -75,7 +75,7 @@ Task<TypedResponse> RoutingClient::create_replica(CreateReplica command) {
 
 Task<Bucket> RoutingClient::create_in_any_group(std::string name, std::string location, const CreateInGroup& create) {
   const Bucket in_first_group{.name = name, .location = location};
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < kRoutingAttemptsMax; ++attempt) {
     auto found = co_await first().find_bucket(name);
     if (!found && found.code() != Errc::no_such_bucket) co_return found;
     if (!found) {

@@ -11,7 +11,7 @@ namespace {
 
 static_assert(std::endian::native == std::endian::little, "add byte swaps before porting");
 
-constexpr std::uint16_t kVersion = 1;
+constexpr std::uint16_t kLogVersion = 1;
 constexpr std::size_t kLengthBytes = sizeof(std::uint32_t);
 
 constexpr std::uint64_t magic(const char (&text)[9]) {
@@ -23,7 +23,7 @@ constexpr std::uint64_t kFileMagic = magic("FIRNLOG\r");
 constexpr std::uint64_t kBatchMagic = magic("FIRNBAT\r");
 
 /// XXH3-64 of `pages` with the checksum field (bytes 8 to 16 of every header of ours) zero.
-std::uint64_t digest(ByteView pages, std::uint64_t seed) {
+std::uint64_t digest_of_pages(ByteView pages, std::uint64_t seed) {
   constexpr std::size_t kFieldEnd = 2 * sizeof(std::uint64_t);
   // The first part is short: hashing it apart spares a copy of megabytes.
   std::byte head[kFieldEnd];
@@ -33,7 +33,7 @@ std::uint64_t digest(ByteView pages, std::uint64_t seed) {
 }
 
 template <class Header>
-Header load(ByteView page) {
+Header load_header(ByteView page) {
   Header header;
   std::memcpy(&header, page.data(), sizeof header);
   return header;
@@ -46,7 +46,7 @@ void write_file_header(const LogFile& file, const Uuid& identity, MutableBytes p
   std::memset(page.data(), 0, page.size());
   LogFileHeader header{.magic = kFileMagic,
                        .xxh3 = 0,
-                       .version = kVersion,
+                       .version = kLogVersion,
                        .reserved = {},
                        .file_bytes = file.file_bytes,
                        .sequence = file.sequence,
@@ -55,17 +55,17 @@ void write_file_header(const LogFile& file, const Uuid& identity, MutableBytes p
                        .identity = {}};
   std::memcpy(header.identity, identity.bytes.data(), sizeof header.identity);
   std::memcpy(page.data(), &header, sizeof header);
-  header.xxh3 = digest(page, 0);
+  header.xxh3 = digest_of_pages(page, 0);
   std::memcpy(page.data(), &header, sizeof header);
 }
 
 Result<std::optional<LogFile>> read_file_header(ByteView page, const Uuid& identity) {
-  const auto header = load<LogFileHeader>(page);
-  if (header.magic != kFileMagic || header.xxh3 != digest(page.first(kPageBytes), 0) ||
+  const auto header = load_header<LogFileHeader>(page);
+  if (header.magic != kFileMagic || header.xxh3 != digest_of_pages(page.first(kPageBytes), 0) ||
       std::memcmp(header.identity, identity.bytes.data(), sizeof header.identity) != 0) {
     return std::optional<LogFile>();
   }
-  if (header.version != kVersion) {
+  if (header.version != kLogVersion) {
     return error(Errc::unsupported_version, "unsupported metadata log version " + std::to_string(header.version));
   }
   return std::optional<LogFile>(LogFile{.file_bytes = header.file_bytes,
@@ -85,7 +85,7 @@ void write_batch(const BatchPlace& place, const std::vector<std::string_view>& e
   FIRN_ASSERT(pages.size() == batch_bytes(entries) && pages.size() <= kBatchBytesMax && !entries.empty());
   BatchHeader header{.magic = kBatchMagic,
                      .xxh3 = 0,
-                     .version = kVersion,
+                     .version = kLogVersion,
                      .reserved0 = 0,
                      .entries = static_cast<std::uint32_t>(entries.size()),
                      .batch_bytes = static_cast<std::uint32_t>(pages.size()),
@@ -104,12 +104,12 @@ void write_batch(const BatchPlace& place, const std::vector<std::string_view>& e
     out += sizeof length + entry.size();
   }
   std::memset(out, 0, static_cast<std::size_t>(pages.data() + pages.size() - out));
-  header.xxh3 = digest(pages, nonce);
+  header.xxh3 = digest_of_pages(pages, nonce);
   std::memcpy(pages.data(), &header, sizeof header);
 }
 
 std::size_t batch_bytes_at(ByteView page, std::uint64_t first_index) {
-  const auto header = load<BatchHeader>(page);
+  const auto header = load_header<BatchHeader>(page);
   const bool plausible = header.magic == kBatchMagic && header.batch_bytes != 0 &&
                          header.batch_bytes % kPageBytes == 0 && header.batch_bytes <= kBatchBytesMax &&
                          header.first_index >= first_index;
@@ -117,11 +117,12 @@ std::size_t batch_bytes_at(ByteView page, std::uint64_t first_index) {
 }
 
 Result<std::optional<Batch>> read_batch(ByteView pages, std::uint64_t nonce) {
-  const auto header = load<BatchHeader>(pages);
-  if (header.magic != kBatchMagic || header.batch_bytes != pages.size() || header.xxh3 != digest(pages, nonce)) {
+  const auto header = load_header<BatchHeader>(pages);
+  if (header.magic != kBatchMagic || header.batch_bytes != pages.size() ||
+      header.xxh3 != digest_of_pages(pages, nonce)) {
     return std::optional<Batch>();
   }
-  if (header.version != kVersion) {
+  if (header.version != kLogVersion) {
     return error(Errc::unsupported_version, "unsupported metadata log batch version " + std::to_string(header.version));
   }
   Batch batch{.place = {.first_index = header.first_index,

@@ -12,11 +12,12 @@
 namespace firn::metadata {
 namespace {
 
-constexpr std::uint16_t kVersion = 1;
-constexpr std::size_t kMembersMax = 64;  // The retired ones are as many at most: all were named at the first start.
-constexpr char kMagic[] = "FIRNSET\r";
+constexpr std::uint16_t kLogSetVersion = 1;
+constexpr std::size_t kLogSetMembersMax =
+    64;  // The retired ones are as many at most: all were named at the first start.
+constexpr char kLogSetMagic[] = "FIRNSET\r";
 
-struct Page {
+struct LogSetPage {
   std::uint64_t magic;
   std::uint64_t xxh3;
   std::uint16_t version;
@@ -29,25 +30,25 @@ struct Page {
   std::uint8_t forcing;
   std::uint8_t retired_count;
   std::uint8_t reserved[6];
-  std::uint16_t members[kMembersMax];
-  std::uint16_t retired[kMembersMax];
-  std::uint8_t zeros[kPageBytes - 64 - kMembersMax * 4];
+  std::uint16_t members[kLogSetMembersMax];
+  std::uint16_t retired[kLogSetMembersMax];
+  std::uint8_t zeros[kPageBytes - 64 - kLogSetMembersMax * 4];
 };
-static_assert(sizeof(Page) == kPageBytes && std::has_unique_object_representations_v<Page>);
+static_assert(sizeof(LogSetPage) == kPageBytes && std::has_unique_object_representations_v<LogSetPage>);
 
-std::uint64_t digest(Page page) {
+std::uint64_t digest_of_set_page(LogSetPage page) {
   page.xxh3 = 0;
   return xxh3(std::as_bytes(std::span(&page, 1)));
 }
 
 std::filesystem::path path_of(const std::filesystem::path& directory) { return directory / "meta" / "logset"; }
 
-Page page_of(const LogSetRecord& record) {
-  FIRN_ASSERT(!record.members.empty() && record.members.size() <= kMembersMax);
-  FIRN_ASSERT(record.retired.size() <= kMembersMax);
-  Page page{};
-  std::memcpy(&page.magic, kMagic, sizeof page.magic);
-  page.version = kVersion;
+LogSetPage page_of(const LogSetRecord& record) {
+  FIRN_ASSERT(!record.members.empty() && record.members.size() <= kLogSetMembersMax);
+  FIRN_ASSERT(record.retired.size() <= kLogSetMembersMax);
+  LogSetPage page{};
+  std::memcpy(&page.magic, kLogSetMagic, sizeof page.magic);
+  page.version = kLogSetVersion;
   page.drives = record.drives;
   page.losses = record.losses;
   page.member_count = static_cast<std::uint16_t>(record.members.size());
@@ -58,28 +59,28 @@ Page page_of(const LogSetRecord& record) {
   page.retired_count = static_cast<std::uint8_t>(record.retired.size());
   for (std::size_t i = 0; i < record.members.size(); ++i) page.members[i] = record.members[i].value;
   for (std::size_t i = 0; i < record.retired.size(); ++i) page.retired[i] = record.retired[i].value;
-  page.xxh3 = digest(page);
+  page.xxh3 = digest_of_set_page(page);
   return page;
 }
 
 }  // namespace
 
 std::string make_log_set_page(const LogSetRecord& record) {
-  const Page page = page_of(record);
+  const LogSetPage page = page_of(record);
   return {reinterpret_cast<const char*>(&page), sizeof page};
 }
 
 Result<std::optional<LogSetRecord>> parse_log_set_page(ByteView bytes) {
-  Page page;
+  LogSetPage page;
   if (bytes.size() != sizeof page) return std::optional<LogSetRecord>();
   std::memcpy(&page, bytes.data(), sizeof page);
-  if (std::memcmp(&page.magic, kMagic, sizeof page.magic) != 0 || page.xxh3 != digest(page)) {
+  if (std::memcmp(&page.magic, kLogSetMagic, sizeof page.magic) != 0 || page.xxh3 != digest_of_set_page(page)) {
     return std::optional<LogSetRecord>();
   }
-  if (page.version != kVersion) {
+  if (page.version != kLogSetVersion) {
     return error(Errc::unsupported_version, "unsupported log set record version " + std::to_string(page.version));
   }
-  if (page.member_count == 0 || page.member_count > kMembersMax || page.retired_count > kMembersMax) {
+  if (page.member_count == 0 || page.member_count > kLogSetMembersMax || page.retired_count > kLogSetMembersMax) {
     return std::optional<LogSetRecord>();
   }
   LogSetRecord record{
@@ -110,7 +111,7 @@ Result<std::optional<LogSetRecord>> read_log_set(const std::filesystem::path& di
 }
 
 Result<> write_log_set(const std::filesystem::path& directory, const LogSetRecord& record) {
-  const Page page = page_of(record);
+  const LogSetPage page = page_of(record);
   TRY(make_directories(directory / "meta"));
   const bool existed = std::filesystem::exists(path_of(directory));
   TRY_LET(PosixFile file, PosixFile::open(path_of(directory), O_RDWR | O_CREAT));

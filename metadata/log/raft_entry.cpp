@@ -7,13 +7,13 @@
 namespace firn::metadata {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kRaftEntryVersion = 1;
 
 }  // namespace
 
 std::string encode_raft_entry(const LogEntry& entry) {
   std::string body;
-  body.push_back(static_cast<char>(kVersion));
+  body.push_back(static_cast<char>(kRaftEntryVersion));
   body.push_back(static_cast<char>(entry.kind));
   append_little(body, entry.origin.member);
   append_little(body, entry.origin.start);
@@ -31,7 +31,7 @@ Result<LogEntry> decode_raft_entry(std::string_view bytes) {
   const auto digest = in.little<std::uint64_t>();
   if (!in.ok() || digest != xxh3(as_bytes(in.rest()))) return error(Errc::corrupt, "log entry checksum mismatch");
   const auto version = in.little<std::uint8_t>();
-  if (in.ok() && version != kVersion) {
+  if (in.ok() && version != kRaftEntryVersion) {
     return error(Errc::unsupported_version, "unsupported log entry version " + std::to_string(version));
   }
   const auto kind = in.little<std::uint8_t>();

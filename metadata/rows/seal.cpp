@@ -7,7 +7,7 @@
 namespace firn::metadata {
 namespace {
 
-constexpr char kVersion = 1;
+constexpr char kSealVersion = 1;
 constexpr std::size_t kSealBytes = 1 + sizeof(std::uint64_t);
 
 }  // namespace
@@ -19,7 +19,7 @@ std::uint64_t row_seed(Family family, std::string_view key) {
 std::string seal(Family family, std::string_view key, std::string_view payload) {
   std::string value;
   value.reserve(payload.size() + kSealBytes);
-  value.push_back(kVersion);
+  value.push_back(kSealVersion);
   value += payload;
   append_little(value, xxh3(as_bytes(value), row_seed(family, key)));
   return value;
@@ -32,7 +32,7 @@ Result<std::string_view> unseal(Family family, std::string_view key, std::string
   if (in.little<std::uint64_t>() != xxh3(as_bytes(sealed), row_seed(family, key))) {
     return corrupt_row(family, key, "checksum");
   }
-  if (sealed[0] != kVersion)
+  if (sealed[0] != kSealVersion)
     return error(Errc::unsupported_version, "unsupported row version " + std::to_string(sealed[0]));
   return sealed.substr(1);
 }

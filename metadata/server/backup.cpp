@@ -23,13 +23,13 @@
 namespace firn::metadata {
 namespace {
 
-constexpr std::string_view kMagic = "FIRNBAK\r";
+constexpr std::string_view kBackupMagic = "FIRNBAK\r";
 /// What builds with one group read; one of several begins with how many there are.
-constexpr std::uint16_t kVersion = 1;
+constexpr std::uint16_t kBackupVersion = 1;
 constexpr std::uint16_t kGroupsVersion = 2;
 /// From feature level 2 on: the number of groups, then the level. A release without that level rejects the header.
 constexpr std::uint16_t kLevelVersion = 3;
-constexpr std::size_t kBlockBytes = 1 << 20;
+constexpr std::size_t kBackupBlockBytes = 1 << 20;
 /// More than any backup block can be: a row is an object's record of 10,000 parts at most, some 2 MiB.
 constexpr std::uint32_t kBlockBytesMax = 64 << 20;
 constexpr std::size_t kBlockHeadBytes = 16;
@@ -41,15 +41,15 @@ constexpr std::uint64_t kLeasesPerMs = 16;
 std::string header_page(BackupHeader header) {
   const std::uint16_t groups = header.groups;
   const bool has_level = header.feature_level > 1;
-  std::string page(kMagic);
+  std::string page(kBackupMagic);
   append_little(page, std::uint64_t{0});
-  const std::uint16_t version_of_level_1 = groups == 1 ? kVersion : kGroupsVersion;
+  const std::uint16_t version_of_level_1 = groups == 1 ? kBackupVersion : kGroupsVersion;
   append_little(page, has_level ? kLevelVersion : version_of_level_1);
   if (has_level || groups != 1) append_little(page, groups);
   if (has_level) append_little(page, header.feature_level);
   page.resize(kPageBytes);
   const std::uint64_t digest = xxh3(as_bytes(page));
-  std::memcpy(page.data() + kMagic.size(), &digest, sizeof digest);
+  std::memcpy(page.data() + kBackupMagic.size(), &digest, sizeof digest);
   return page;
 }
 
@@ -65,7 +65,7 @@ class Writer {
     append_little(payload_, static_cast<std::uint32_t>(value.size()));
     payload_.append(key).append(value);
     ++rows_;
-    return payload_.size() >= kBlockBytes ? write_block() : Result<>();
+    return payload_.size() >= kBackupBlockBytes ? write_block() : Result<>();
   }
 
   /// All rows of a group were added.

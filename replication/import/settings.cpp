@@ -21,7 +21,7 @@ namespace {
 
 namespace documents = gateway::documents;
 using Action = metadata::EntryChange::Action;
-using State = metadata::Versioning::State;
+using VersioningState = metadata::Versioning::State;
 
 struct Unsupported {
   const char* subresource;
@@ -67,7 +67,7 @@ Task<metadata::Versioning> read_source_versioning(Session& session, Source& sour
     session.report.note(bucket, "MFA delete and prefixes that are excluded from versioning are not imported.");
   }
   versioning.state = parsed->state;
-  if (versioning.state != State::enabled) co_return versioning;
+  if (versioning.state != VersioningState::enabled) co_return versioning;
   CO_TRY_LET(const auto lock, co_await source.document("object-lock"));
   if (!lock || !configures_something(*lock)) co_return versioning;
   const auto retention = documents::lock_configuration(*lock);
@@ -81,7 +81,7 @@ Task<metadata::Versioning> read_source_versioning(Session& session, Source& sour
 }
 
 Task<> Settings::copy(const metadata::Versioning& versioning) {
-  if (versioning.state != State::off) {
+  if (versioning.state != VersioningState::off) {
     metadata::InitialEntry entry{std::string(metadata::kVersioningKind), "", metadata::encode_value(versioning)};
     CO_TRY(co_await write("versioning", std::move(entry)));
   }

@@ -25,7 +25,7 @@ bool ends_with_web_scheme(std::string_view text) {
 }
 
 /// `rest` follows "://".
-std::string redact(std::string_view rest) {
+std::string redact_rest(std::string_view rest) {
   // A password may contain a slash and a path an "@", so no part of such a URL is known to be the host.
   if (rest.find('@') != std::string_view::npos) return std::string(kRedacted);
   const std::size_t end = rest.find_first_of("/?#");
@@ -86,7 +86,7 @@ std::string redact_urls(std::string_view text) {
     text.remove_prefix(at + kSeparator.size());
     if (!is_web) continue;
     const std::string_view rest = text.substr(0, text.find_first_of(" \n"));
-    safe += redact(rest);
+    safe += redact_rest(rest);
     text.remove_prefix(rest.size());
   }
   return safe += text;

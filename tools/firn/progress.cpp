@@ -46,7 +46,7 @@ std::string format_short(std::uint64_t seconds) {
   return fmt::format("{}h{:02}m", seconds / 3600, seconds / 60 % 60);
 }
 
-std::string format_numbers(const Activity& activity, const Timing& timing) {
+std::string format_progress_numbers(const Activity& activity, const Timing& timing) {
   std::string text;
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
   if (!activity.unit.empty()) {
@@ -114,7 +114,8 @@ std::string format_activity(const Activity& activity, const Timing& timing, cons
     used += 2;
   }
   if (columns < used + 2) return {};
-  return lead + split_to_width(text + format_numbers(activity, timing), columns - used, terminal.unicode).front();
+  return lead +
+         split_to_width(text + format_progress_numbers(activity, timing), columns - used, terminal.unicode).front();
 }
 
 Progress::Progress(Terminal terminal, std::string title, std::string on_interrupt)

@@ -14,14 +14,14 @@ namespace utf = boost::locale::utf;
 /// No character below U+1100 takes two columns.
 constexpr utf::code_point kFirstWide = 0x1100;
 
-std::string_view value_of(const Environment& environment, const char* name) {
+std::string_view terminal_variable(const Environment& environment, const char* name) {
   const char* value = environment(name);
   return value == nullptr ? "" : value;
 }
 
 bool has_utf8_locale(const Environment& environment) {
   for (const char* name : {"LC_ALL", "LC_CTYPE", "LANG"}) {
-    const std::string_view locale = value_of(environment, name);
+    const std::string_view locale = terminal_variable(environment, name);
     if (!locale.empty()) return locale.ends_with("UTF-8") || locale.ends_with("utf8") || locale.ends_with("utf-8");
   }
   return false;
@@ -42,7 +42,7 @@ bool is_safe(utf::code_point code, bool unicode) {
 }  // namespace
 
 bool can_redraw(int descriptor, const Environment& environment) {
-  const std::string_view term = value_of(environment, "TERM");
+  const std::string_view term = terminal_variable(environment, "TERM");
   return isatty(descriptor) == 1 && !term.empty() && term != "dumb";
 }
 
@@ -56,7 +56,7 @@ Terminal detect_terminal(const Arguments& arguments, const Environment& environm
   } else {
     terminal.mode = can_redraw(STDERR_FILENO, environment) ? live : plain;
   }
-  terminal.colour = terminal.mode == live && value_of(environment, "NO_COLOR").empty();
+  terminal.colour = terminal.mode == live && terminal_variable(environment, "NO_COLOR").empty();
   return terminal;
 }
 

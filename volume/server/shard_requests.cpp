@@ -46,7 +46,7 @@ Task<> append(PeersDrives drives, FrameKind kind, wire::AppendRequest asked, Buf
   co_return co_await drive->append(asked.append);
 }
 
-Task<RecordBytes> read_record(PeersDrives drives, wire::ReadRequest asked) {
+Task<RecordBytes> read_requested_record(PeersDrives drives, wire::ReadRequest asked) {
   CO_TRY_LET(const auto drive, drives.use(asked.drive, asked.range.length));
   co_return co_await drive->read(asked.key, asked.range);
 }
@@ -129,7 +129,8 @@ Result<> ShardConnection::take_plain(const wire::Frame& frame) {
   asio::awaitable<void> work;
   switch (kind) {
     case FrameKind::read:
-      if (const auto asked = wire::decode_read(frame.body)) work = read(self, request, read_record(drives, *asked));
+      if (const auto asked = wire::decode_read(frame.body))
+        work = read(self, request, read_requested_record(drives, *asked));
       break;
     case FrameKind::remove:
       if (auto asked = wire::decode_remove(frame.body)) {

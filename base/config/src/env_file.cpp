@@ -9,7 +9,7 @@
 namespace firn::config {
 namespace {
 
-Error invalid(std::string why) { return client_error(Errc::invalid_argument, std::move(why)); }
+Error invalid_env_file(std::string why) { return client_error(Errc::invalid_argument, std::move(why)); }
 
 /// Position of the quote that ends the value: only white space or a comment may follow it.
 std::size_t closing_quote(std::string_view text) {
@@ -26,7 +26,7 @@ Result<std::string> parse_value(std::string_view text, const Environment& enviro
     return expand_variables(trim(text.substr(0, std::min(text.find(" #"), text.find("\t#")))), environment);
   }
   const auto end = closing_quote(trimmed);
-  if (end == std::string_view::npos) return invalid("the value's quote is not closed at the end of the line");
+  if (end == std::string_view::npos) return invalid_env_file("the value's quote is not closed at the end of the line");
   const auto inside = trimmed.substr(1, end - 1);
   if (trimmed.front() == '\'') return std::string(inside);
   return expand_variables(inside, environment);
@@ -42,7 +42,7 @@ std::string canonical_name(std::string_view name) {
 
 Result<EnvFile> parse_env_file(std::string_view bytes, const std::string& path, const Environment& environment) {
   const auto text = decode_text(bytes);
-  if (!text) return invalid(path + ": " + text.error().message);
+  if (!text) return invalid_env_file(path + ": " + text.error().message);
   EnvFile file;
   const Environment visible = [&](const char* name) {
     const auto found = file.variables.find(name);
@@ -59,10 +59,12 @@ Result<EnvFile> parse_env_file(std::string_view bytes, const std::string& path, 
       line.remove_prefix(7);
     const auto equals = line.find('=');
     const auto name = canonical_name(trim(line.substr(0, equals)));
-    if (equals == std::string_view::npos || !is_variable_name(name)) return invalid(where + "expected NAME=value");
+    if (equals == std::string_view::npos || !is_variable_name(name))
+      return invalid_env_file(where + "expected NAME=value");
     auto value = parse_value(line.substr(equals + 1), visible);
-    if (!value) return invalid(where + name + ": " + value.error().message);
-    if ((value_bytes += value->size()) > kFileBytesMax) return invalid(where + "the expanded values are too long");
+    if (!value) return invalid_env_file(where + name + ": " + value.error().message);
+    if ((value_bytes += value->size()) > kFileBytesMax)
+      return invalid_env_file(where + "the expanded values are too long");
     if (const auto earlier = file.variables.find(name); earlier != file.variables.end() && earlier->second != *value) {
       file.warnings.push_back(where + name + " is set again; the last value is used");
     }

@@ -24,7 +24,7 @@ Value literal_value(const Setting& row, Source source, const std::string& text) 
 }
 
 /// The first document counts, and the last of repeated keys.
-void read_map(const YAML::Node& root, LiteralSettings& literal) {
+void read_literal_map(const YAML::Node& root, LiteralSettings& literal) {
   literal.complete &= root.IsMap() || root.IsNull();
   if (!root.IsMap()) return;
   for (const auto& entry : root) {
@@ -41,7 +41,7 @@ void read_map(const YAML::Node& root, LiteralSettings& literal) {
   }
 }
 
-void read_variable(const Setting& row, std::string_view name, Variables& variables, Values& values) {
+void read_literal_variable(const Setting& row, std::string_view name, Variables& variables, Values& values) {
   const char* text = name.empty() ? nullptr : variables.find(std::string(name));
   if (text == nullptr || *text == '\0') return;
   given(values, row.key) = literal_value(row, name == row.minio ? Source::minio : Source::firn, text);
@@ -109,7 +109,7 @@ std::vector<Key> keys_to_keep(const LiteralSettings& literal, const Values& norm
 LiteralSettings read_literally(const CommandLine& line, const std::string& yaml, Variables& variables) {
   LiteralSettings literal{.complete = !line.minio_syntax};
   try {
-    read_map(YAML::Load(yaml), literal);
+    read_literal_map(YAML::Load(yaml), literal);
   } catch (const YAML::Exception&) {
     literal.complete = false;
   }
@@ -124,8 +124,8 @@ LiteralSettings read_literally(const CommandLine& line, const std::string& yaml,
       continue;
     }
     const bool added_later = row.key == Key::listen || row.key == Key::metrics_public;
-    if (!added_later) read_variable(row, row.minio, variables, literal.values);
-    read_variable(row, row.variable, variables, literal.values);
+    if (!added_later) read_literal_variable(row, row.minio, variables, literal.values);
+    read_literal_variable(row, row.variable, variables, literal.values);
   }
   auto arguments = line.values;
   // As in lay_arguments_over: MINIO_VOLUMES overrides the directories after `server`.

@@ -5,7 +5,7 @@
 namespace firn::config {
 namespace {
 
-constexpr std::string_view kHead = R"roff(.TH FIRND 1 "" "Firn" "Firn Manual"
+constexpr std::string_view kManualHead = R"roff(.TH FIRND 1 "" "Firn" "Firn Manual"
 .nh
 .ad l
 .SH NAME
@@ -43,7 +43,7 @@ Secrets have no flag, because a process list would show it.
 Set the variable, or append _FILE to its name and set it to the path of a file that holds the secret.
 )roff";
 
-constexpr std::string_view kTail = R"roff(.SH SIGNALS
+constexpr std::string_view kManualTail = R"roff(.SH SIGNALS
 .TP
 .BR SIGTERM ", " SIGINT
 Finish the requests in progress, flush and exit.
@@ -95,7 +95,7 @@ std::string settings_manual() {
   std::string options;
   std::string secrets;
   for (const auto& row : kSettings) (row.flag.empty() ? secrets : options) += entry(row);
-  return std::string(kHead) + options + std::string(kEnvironment) + secrets + std::string(kTail);
+  return std::string(kManualHead) + options + std::string(kEnvironment) + secrets + std::string(kManualTail);
 }
 
 }  // namespace firn::config

@@ -17,26 +17,26 @@ __extension__ using Wide = unsigned __int128;
 /// Keeps the scale of a fraction within 64 bits.
 constexpr std::size_t kFractionDigitsMax = 18;
 
-struct Unit {
+struct QuantityUnit {
   std::string_view names;  ///< Separated by spaces.
   std::uint64_t factor;
 };
-constexpr auto kSizeUnits = std::to_array<Unit>({{"b byte bytes", 1},
-                                                 {"k kb", 1'000},
-                                                 {"m mb", 1'000'000},
-                                                 {"g gb", 1'000'000'000},
-                                                 {"t tb", 1'000'000'000'000},
-                                                 {"ki kib", 1ULL << 10},
-                                                 {"mi mib", 1ULL << 20},
-                                                 {"gi gib", 1ULL << 30},
-                                                 {"ti tib", 1ULL << 40}});
+constexpr auto kSizeUnits = std::to_array<QuantityUnit>({{"b byte bytes", 1},
+                                                         {"k kb", 1'000},
+                                                         {"m mb", 1'000'000},
+                                                         {"g gb", 1'000'000'000},
+                                                         {"t tb", 1'000'000'000'000},
+                                                         {"ki kib", 1ULL << 10},
+                                                         {"mi mib", 1ULL << 20},
+                                                         {"gi gib", 1ULL << 30},
+                                                         {"ti tib", 1ULL << 40}});
 constexpr std::uint64_t kSecondMs = 1'000;
-constexpr auto kTimeUnits = std::to_array<Unit>({{"ms", 1},
-                                                 {"s sec secs second seconds", kSecondMs},
-                                                 {"m min mins minute minutes", 60 * kSecondMs},
-                                                 {"h hr hrs hour hours", 3'600 * kSecondMs},
-                                                 {"d day days", 86'400 * kSecondMs},
-                                                 {"w week weeks", 604'800 * kSecondMs}});
+constexpr auto kTimeUnits = std::to_array<QuantityUnit>({{"ms", 1},
+                                                         {"s sec secs second seconds", kSecondMs},
+                                                         {"m min mins minute minutes", 60 * kSecondMs},
+                                                         {"h hr hrs hour hours", 3'600 * kSecondMs},
+                                                         {"d day days", 86'400 * kSecondMs},
+                                                         {"w week weeks", 604'800 * kSecondMs}});
 
 bool is_listed(std::string_view names, std::string_view word) {
   const auto list = split_at(names, " ");
@@ -59,8 +59,9 @@ Term take_term(std::string_view& text) {
 }
 
 /// The term in the smallest unit, rounded down.
-std::optional<std::uint64_t> amount_of(const Term& term, std::span<const Unit> units) {
-  const auto unit = std::ranges::find_if(units, [&](const Unit& each) { return is_listed(each.names, term.unit); });
+std::optional<std::uint64_t> amount_of(const Term& term, std::span<const QuantityUnit> units) {
+  const auto unit =
+      std::ranges::find_if(units, [&](const QuantityUnit& each) { return is_listed(each.names, term.unit); });
   const auto point = term.number.find('.');
   const auto digits = point == std::string_view::npos ? "0" : term.number.substr(point + 1);
   const auto whole = point == 0 ? std::optional<std::uint64_t>(0) : parse_number(term.number.substr(0, point));

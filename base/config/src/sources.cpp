@@ -26,7 +26,7 @@ constexpr auto kMinioAliases = std::to_array<std::pair<Key, std::string_view>>({
     {Key::drives, "MINIO_ARGS"},
 });
 
-Error invalid(const std::string& name, const std::string& why) {
+Error invalid_variable(const std::string& name, const std::string& why) {
   return client_error(Errc::invalid_argument, name + ": " + why);
 }
 
@@ -38,13 +38,13 @@ bool is_preset(std::string_view path) {
 Result<> read_env_file(Variables& variables, Warnings& warnings) {
   const std::string name = "MINIO_CONFIG_ENV_FILE";
   const auto path = clean_path(variables.text(name), variables.environment());
-  if (!path) return invalid(name, path.error().message);
+  if (!path) return invalid_variable(name, path.error().message);
   if (path->empty()) return {};
   const auto bytes = read_file(*path);
   if (bytes.code() == Errc::not_found && is_preset(*path)) return {};
-  if (!bytes) return invalid(name, bytes.error().message);
+  if (!bytes) return invalid_variable(name, bytes.error().message);
   auto file = parse_env_file(*bytes, *path, variables.environment());
-  if (!file) return invalid(name, file.error().message);
+  if (!file) return invalid_variable(name, file.error().message);
   warnings.insert(warnings.end(), file->warnings.begin(), file->warnings.end());
   if (bytes->empty()) warnings.push_back(name + ": " + *path + " is empty");
   variables.overlay(std::move(file->variables));
@@ -54,7 +54,7 @@ Result<> read_env_file(Variables& variables, Warnings& warnings) {
 /// The content of the file that the variable `name` points to; empty if the variable is not set.
 Result<std::string> read_secret_file(const std::string& name, Variables& variables) {
   auto path = clean_path(variables.text(name), variables.environment());
-  if (!path) return invalid(name, path.error().message);
+  if (!path) return invalid_variable(name, path.error().message);
   if (path->empty()) return path;
   // As on MinIO, a relative name is first taken as that of a Docker secret.
   Result<std::string> bytes = path->starts_with('/') ? Errc::not_found : read_file("/run/secrets/" + *path);
@@ -63,9 +63,9 @@ Result<std::string> read_secret_file(const std::string& name, Variables& variabl
   const auto text = bytes ? decode_text(*bytes) : bytes;
   if (!text) return client_error(text.error().code, name + ": " + text.error().message);
   const auto secret = trim(*text);
-  if (secret.empty()) return invalid(name, *path + " is empty");
+  if (secret.empty()) return invalid_variable(name, *path + " is empty");
   if (secret.find('\n') != std::string_view::npos) {
-    return invalid(name, *path + " has several lines; it must contain only the secret");
+    return invalid_variable(name, *path + " has several lines; it must contain only the secret");
   }
   return std::string(secret);
 }
@@ -85,7 +85,7 @@ Result<> read_variable(Key key, const std::string& name, Variables& variables, S
     return client_error(Errc::invalid_argument, content.error().message);
   } else if (!content->empty()) {
     if (!value.words.empty() && trim(value.words.front()) != *content) {
-      if (!minio) return invalid(name, name + "_FILE is set too, with a different value; remove one of them");
+      if (!minio) return invalid_variable(name, name + "_FILE is set too, with a different value; remove one of them");
       settings.warnings.push_back(name + " and " + name + "_FILE differ; the file takes precedence");
     }
     value.words = {*content};
@@ -106,14 +106,14 @@ Result<> read_variables(std::string_view Setting::* column, Variables& variables
 Result<CommandLine> read_minio_options(Variables& variables) {
   const std::string name = "MINIO_OPTS";
   const auto words = split_quoted(variables.text(name), " \t\r\n");
-  if (!words) return invalid(name, words.error().message);
+  if (!words) return invalid_variable(name, words.error().message);
   if (words->empty()) return CommandLine{};
   std::vector<const char*> argv{"firnd", "server"};
   for (const auto& word : *words) argv.push_back(word.c_str());
   auto line = read_command_line(static_cast<int>(argv.size()), argv.data());
-  if (!line) return invalid(name, line.error().message);
+  if (!line) return invalid_variable(name, line.error().message);
   if (line->printed || !line->config_path.empty()) {
-    return invalid(name, "--config, --help and --version belong on the command line");
+    return invalid_variable(name, "--config, --help and --version belong on the command line");
   }
   for (const auto& row : kSettings) {
     auto& value = given(line->values, row.key);

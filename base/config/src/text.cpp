@@ -21,11 +21,11 @@ constexpr std::array kBlanks{" "sv,  "\t"sv,       "\r"sv,           "\n"sv,    
 constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kQuotes{
     {{"\"", "\""}, {"'", "'"}, {"\xE2\x80\x9C", "\xE2\x80\x9D"}, {"\xE2\x80\x98", "\xE2\x80\x99"}}};
 
-Error invalid(std::string why) { return client_error(Errc::invalid_argument, std::move(why)); }
+Error invalid_text(std::string why) { return client_error(Errc::invalid_argument, std::move(why)); }
 
 template <class Unit>
 Result<std::string> from_wide(std::string_view bytes, bool big_endian) {
-  if (bytes.size() % sizeof(Unit) != 0) return invalid("the file is truncated UTF-16 or UTF-32; save it as UTF-8");
+  if (bytes.size() % sizeof(Unit) != 0) return invalid_text("the file is truncated UTF-16 or UTF-32; save it as UTF-8");
   std::basic_string<Unit> units;
   for (; !bytes.empty(); bytes.remove_prefix(sizeof(Unit))) {
     char32_t unit = 0;
@@ -37,7 +37,7 @@ Result<std::string> from_wide(std::string_view bytes, bool big_endian) {
   try {
     return boost::locale::conv::utf_to_utf<char>(units, boost::locale::conv::stop);
   } catch (const boost::locale::conv::conversion_error&) {
-    return invalid("the file is not valid UTF-16 or UTF-32; save it as UTF-8");
+    return invalid_text("the file is not valid UTF-16 or UTF-32; save it as UTF-8");
   }
 }
 
@@ -79,7 +79,8 @@ Result<std::string> decode_text(std::string_view bytes) {
   const auto utf8 = to_utf8(bytes);
   if (!utf8) return utf8.error();
   std::string_view rest = *utf8;
-  if (rest.find('\0') != std::string_view::npos) return invalid("the file contains a NUL byte; save it as UTF-8 text");
+  if (rest.find('\0') != std::string_view::npos)
+    return invalid_text("the file contains a NUL byte; save it as UTF-8 text");
   if (rest.ends_with('\x1A')) rest.remove_suffix(1);  // The end-of-file mark of DOS tools.
   std::string text;
   while (!rest.empty()) {
@@ -144,7 +145,7 @@ Result<std::vector<std::string>> split_quoted(std::string_view text, std::string
     const char c = text[at];
     if ((c == '"' || c == '\'') && (word.empty() || word.back() == '=')) {
       const auto end = text.find(c, at + 1);
-      if (end == std::string_view::npos) return invalid("a quote is not closed");
+      if (end == std::string_view::npos) return invalid_text("a quote is not closed");
       word += text.substr(at + 1, end - at - 1);
       at = end;
     } else if (separators.find(c) == std::string_view::npos) {
@@ -178,7 +179,7 @@ Result<std::string> expand_variables(std::string_view text, const Environment& e
     const auto separator = inside.find(":-");
     const std::string name(inside.substr(0, separator));
     if (inside.size() == text.size() || !is_variable_name(name) || inside.find("${") != std::string_view::npos) {
-      return invalid("\"${\" must begin ${NAME} or ${NAME:-default}; write $${ for a literal ${");
+      return invalid_text("\"${\" must begin ${NAME} or ${NAME:-default}; write $${ for a literal ${");
     }
     const char* value = environment(name.c_str());
     if (value != nullptr && !trim(value).empty()) {
@@ -186,9 +187,10 @@ Result<std::string> expand_variables(std::string_view text, const Environment& e
     } else if (separator != std::string_view::npos) {
       expanded += inside.substr(separator + 2);
     } else {
-      return invalid("it refers to the variable " + name + ", which is not set; set it, or write $${ for a literal ${");
+      return invalid_text("it refers to the variable " + name +
+                          ", which is not set; set it, or write $${ for a literal ${");
     }
-    if (expanded.size() > kFileBytesMax) return invalid("it is too long once its variables are expanded");
+    if (expanded.size() > kFileBytesMax) return invalid_text("it is too long once its variables are expanded");
     text.remove_prefix(inside.size() + 1);
   }
   return expanded + std::string(text);

@@ -9,9 +9,9 @@
 namespace firn::server {
 namespace {
 
-constexpr std::chrono::seconds kTick{1};
+constexpr std::chrono::seconds kIndexTick{1};
 /// Between attempts to find the missing records of a rebuilt drive.
-constexpr std::chrono::minutes kPause{1};
+constexpr std::chrono::minutes kIndexPause{1};
 
 /// All that is in the drive's sets can be written without it.
 bool can_be_spared(const volume::ClusterMap& map, DriveIndex drive) {
@@ -53,7 +53,7 @@ boost::asio::awaitable<void> watch_drive_indexes(const NodeServices& node, const
                                                  objects::Repair& repair) {
   std::chrono::steady_clock::time_point rests_until;
   while (!node.state.closing()) {
-    co_await async_sleep(kTick);
+    co_await async_sleep(kIndexTick);
     const Drives all = node.drives.local();
     for (const auto& [index, drive] : all) {
       if (node.state.closing() || drive->fenced() || !node.volumes.map()->is_in(index)) continue;
@@ -64,7 +64,7 @@ boost::asio::awaitable<void> watch_drive_indexes(const NodeServices& node, const
         const auto queued = co_await queue_missing_records(node, *drive, repair);
         if (queued) continue;
         log::warn("{}: cannot find the missing records: {}", spelled(index), queued.error().detail);
-        rests_until = std::chrono::steady_clock::now() + kPause;
+        rests_until = std::chrono::steady_clock::now() + kIndexPause;
       }
     }
   }

@@ -13,8 +13,8 @@
 namespace firn::server {
 namespace {
 
-constexpr std::uint64_t kMiB = 1 << 20;
-constexpr std::uint64_t kLogFileBytesMin = kMiB;
+constexpr std::uint64_t kMebibyte = 1 << 20;
+constexpr std::uint64_t kLogFileBytesMin = kMebibyte;
 /// The state is flushed when the log has more files than this in use.
 constexpr std::uint64_t kLogFilesKept = 3;
 /// A copy's part of the file system's reserve, in log files. The log takes up to five and the copy's own reserve four
@@ -68,8 +68,8 @@ Result<> check_free_space(const std::vector<FileSystem>& file_systems) {
         Errc::insufficient_storage,
         fmt::format("not enough disk space for a new store: the file system of {} has {} MiB free and needs {} MiB "
                     "for {} {}, including a reserve of {} MiB. Free some space or use a larger volume",
-                    directories.front().string(), use.free_bytes / kMiB, needed / kMiB, use.drives,
-                    use.drives == 1 ? "drive" : "drives", volume::reserve_bytes_for(use.total_bytes) / kMiB));
+                    directories.front().string(), use.free_bytes / kMebibyte, needed / kMebibyte, use.drives,
+                    use.drives == 1 ? "drive" : "drives", volume::reserve_bytes_for(use.total_bytes) / kMebibyte));
   }
   return {};
 }
@@ -86,8 +86,8 @@ void fit_metadata(const std::vector<FileSystem>& file_systems, metadata::Node::O
     const std::uint64_t copies = std::min<std::uint64_t>(use.drives, options.losses + 1U);
     const std::uint64_t file_bytes = volume::reserve_bytes_for(use.total_bytes) / copies / kLogFilesPerCopy;
     options.log_file_bytes = std::min(options.log_file_bytes, std::max(std::bit_floor(file_bytes), kLogFileBytesMin));
-    const std::uint64_t reserve_bytes = use.total_bytes / kMetadataReserveShare / copies / kMiB * kMiB;
-    options.reserve_bytes = std::min(options.reserve_bytes, std::max(reserve_bytes, kMiB));
+    const std::uint64_t reserve_bytes = use.total_bytes / kMetadataReserveShare / copies / kMebibyte * kMebibyte;
+    options.reserve_bytes = std::min(options.reserve_bytes, std::max(reserve_bytes, kMebibyte));
   }
   options.log_kept_bytes_max = std::min(options.log_kept_bytes_max, kLogFilesKept * options.log_file_bytes);
 }

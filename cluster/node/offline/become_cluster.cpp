@@ -66,8 +66,8 @@ Result<std::unique_ptr<metadata::Node>> open_single(Runtime& runtime, const Driv
 }
 
 /// The new metadata beside the old.
-Result<> prepare(Runtime& runtime, const DrivePlan& plan, metadata::Node& single,
-                 const config::Config::Cluster& cluster) {
+Result<> prepare_conversion(Runtime& runtime, const DrivePlan& plan, metadata::Node& single,
+                            const config::Config::Cluster& cluster) {
   const auto backup = Changeover::folder(plan.places.front().path) / "backup";
   std::error_code code;
   for (const auto& place : plan.places) {
@@ -94,7 +94,7 @@ Result<> begin(Runtime& runtime, const DrivePlan& plan, Changeover& changeover,
   if (!map) return map.error();
   if (auto fits = check_map(*map, plan); !fits) return fits;
   if (auto done = changeover.discard(); !done) return done;
-  if (auto done = prepare(runtime, plan, **single, cluster); !done) return done;
+  if (auto done = prepare_conversion(runtime, plan, **single, cluster); !done) return done;
   (*single)->stop();
   // Its locks stay until the end of this function.
   return changeover.finish();

@@ -31,7 +31,7 @@ Result<metadata::MapRecord> read_map(const std::filesystem::path& backup) {
   return map;
 }
 
-Result<> check_directory(const FoundDirectory& found, const metadata::MapRecord& map) {
+Result<> check_restored_directory(const FoundDirectory& found, const metadata::MapRecord& map) {
   const std::string path = found.path.string();
   if (found.failure) return refusal(path + ": " + found.failure->detail);
   if (found.unmounted) return refusal(path + " is empty and not mounted as the other drives are");
@@ -52,7 +52,7 @@ Result<DrivePlan> plan_restore(const std::vector<FoundDirectory>& found, const m
                    std::to_string(found.size()) + " directories are configured: a restore needs all of them");
   }
   for (const auto& directory : found) {
-    if (auto fits = check_directory(directory, map); !fits) return std::move(fits).error();
+    if (auto fits = check_restored_directory(directory, map); !fits) return std::move(fits).error();
   }
   const auto& set = map.sets.front();
   auto plan = plan_drives(found, erasure::Shape{set.data_shards, set.parity_shards});
@@ -78,7 +78,7 @@ Result<NodeId> find_node(const std::vector<FoundDirectory>& found, const metadat
 Result<DrivePlan> plan_node_restore(const std::vector<FoundDirectory>& found, const metadata::MapRecord& map,
                                     NodeId node) {
   for (const auto& directory : found) {
-    if (auto fits = check_directory(directory, map); !fits) return std::move(fits).error();
+    if (auto fits = check_restored_directory(directory, map); !fits) return std::move(fits).error();
   }
   const auto& set = map.sets.front();
   const erasure::Shape shape{set.data_shards, set.parity_shards};
@@ -95,7 +95,7 @@ Result<DrivePlan> plan_node_restore(const std::vector<FoundDirectory>& found, co
   return plan_node(found, *survey, drives_after_recovery(formatted, found.size(), in_map));
 }
 
-Task<Restored> prepare(Runtime& runtime, volume::Disk& disk, DrivePlan& plan) {
+Task<Restored> prepare_restore(Runtime& runtime, volume::Disk& disk, DrivePlan& plan) {
   CO_TRY_LET(const auto formatted, co_await format_drives(runtime, disk, plan));
   co_return Restored{plan.cluster, plan.shape, plan.places.size(), formatted.size(), {}};
 }
@@ -132,7 +132,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   auto plan = node.value == 0 ? plan_restore(found, *map) : plan_node_restore(found, *map, node);
   if (!plan) return std::move(plan).error();
   if (auto marked = mark.set(); !marked) return std::move(marked).error();
-  auto restored = wait_on(runtime.io(0), prepare(runtime, **disk, *plan));
+  auto restored = wait_on(runtime.io(0), prepare_restore(runtime, **disk, *plan));
   if (!restored) return restored;
   auto done = node.value == 0 ? metadata::Node::restore(runtime, machine_metadata(*plan), backup)
                               : restore_node(runtime, *plan, said, backup);

@@ -11,7 +11,7 @@ constexpr std::uint64_t kShardsMax = 16;
 /// A smaller shard would often be full while the others have room.
 constexpr std::uint64_t kShardBytesMin = 32 << 20;
 
-BlockKey key_of(const ExtentId& extent, ByteRange range) { return {extent, range.offset / kCacheBlockBytes}; }
+BlockKey block_key_of(const ExtentId& extent, ByteRange range) { return {extent, range.offset / kCacheBlockBytes}; }
 
 Counter& read_bytes_counter(const char* result) {
   return metrics().counter("firn_body_cache_read_bytes_total",
@@ -36,7 +36,7 @@ BodyCache::~BodyCache() {
 }
 
 std::shared_ptr<const CacheBlock> BodyCache::find(const ExtentId& extent, ByteRange range) {
-  const BlockKey key = key_of(extent, range);
+  const BlockKey key = block_key_of(extent, range);
   Shard& shard = shard_of(key);
   const std::lock_guard lock(shard.mutex);
   const auto found = shard.entries.find(key);
@@ -49,7 +49,7 @@ std::shared_ptr<const CacheBlock> BodyCache::find(const ExtentId& extent, ByteRa
 }
 
 bool BodyCache::contains(const ExtentId& extent, ByteRange range) {
-  const BlockKey key = key_of(extent, range);
+  const BlockKey key = block_key_of(extent, range);
   Shard& shard = shard_of(key);
   const std::lock_guard lock(shard.mutex);
   const auto found = shard.entries.find(key);
@@ -57,16 +57,17 @@ bool BodyCache::contains(const ExtentId& extent, ByteRange range) {
 }
 
 bool BodyCache::wants(const ExtentId& extent, ByteRange range) const {
-  return shard_bytes_max_ >= CacheBlock::cost_of(kCacheBlockBytes) && history_.was_read(key_of(extent, range), range);
+  return shard_bytes_max_ >= CacheBlock::cost_of(kCacheBlockBytes) &&
+         history_.was_read(block_key_of(extent, range), range);
 }
 
 void BodyCache::note_miss(const ExtentId& extent, ByteRange range, std::uint64_t block_bytes) {
   miss_bytes_.add(range.length);
-  history_.note(key_of(extent, range), range, block_bytes);
+  history_.note(block_key_of(extent, range), range, block_bytes);
 }
 
 void BodyCache::put(const ExtentId& extent, std::shared_ptr<const CacheBlock> block) {
-  const BlockKey key = key_of(extent, block->range());
+  const BlockKey key = block_key_of(extent, block->range());
   insert({key, std::move(block)});
 }
 
@@ -76,7 +77,7 @@ void BodyCache::put_written(const ExtentId& extent, std::uint64_t offset, ByteVi
     auto block = allocate(range);
     if (!block) return;
     std::ranges::copy(bytes.first(range.length), block->bytes().begin());
-    insert({key_of(extent, range), std::move(block), true});
+    insert({block_key_of(extent, range), std::move(block), true});
     offset += range.length;
     bytes = bytes.subspan(range.length);
   }

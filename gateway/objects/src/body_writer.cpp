@@ -170,24 +170,24 @@ Task<std::uint64_t> fill_extent(BodySource& source, Digests* digests, BodyEncryp
 }
 
 /// Null for a body that is stored as it is.
-const WrappingKey* key_of(const BodyPlace& place) {
+const WrappingKey* wrapping_key_of(const BodyPlace& place) {
   return place.protection != nullptr && place.protection->key ? &*place.protection->key : nullptr;
 }
 
 std::uint64_t stored_length(const BodyPlace& place, std::uint64_t size_bytes) {
-  return key_of(place) != nullptr ? encrypted_bytes(size_bytes) : size_bytes;
+  return wrapping_key_of(place) != nullptr ? encrypted_bytes(size_bytes) : size_bytes;
 }
 
 /// Listings show entity tags without a customer key, and an MD5 would let their readers confirm a guess of the body.
 void hide_md5(const BodyPlace& place, StoredBody& stored) {
-  const WrappingKey* const key = key_of(place);
+  const WrappingKey* const key = wrapping_key_of(place);
   if (key == nullptr || place.protection->encryption.mode != metadata::EncryptionMode::sse_c) return;
   stored.etag = customer_etag(key->secret, place.protection->encryption.customer_check, stored.etag);
 }
 
 /// Without `integrity` nothing is hashed or encrypted.
 Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, BodySource& source) {
-  const WrappingKey* const key = key_of(place);
+  const WrappingKey* const key = wrapping_key_of(place);
   FIRN_ASSERT(key == nullptr || integrity != nullptr);
   const std::uint64_t extent_bytes = stored_length(place, source.length_bytes());
   StoredBody stored;

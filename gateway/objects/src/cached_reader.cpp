@@ -14,7 +14,7 @@ using volume::ExtentPart;
 
 /// Limits the lookups for a client that asks for an open range and hangs up early. Each run restarts the read-ahead.
 constexpr std::uint64_t kFirstRunBytes = 64 << 20;
-constexpr std::uint64_t kRunBytesMax = 1 << 30;
+constexpr std::uint64_t kCachedRunBytesMax = 1 << 30;
 
 /// The whole block that has this offset.
 ByteRange block_at(const ExtentPart& part, std::uint64_t offset) {
@@ -119,7 +119,7 @@ class CachedReader final : public volume::ExtentReader {
       at.advance(at.wanted().length);
     } while (!at.at_end() && run_bytes_ < run_bytes_max_ && should_fill(at) == fills_ &&
              !cache_->contains(at.part().id, at.wanted()));
-    run_bytes_max_ = kRunBytesMax;
+    run_bytes_max_ = kCachedRunBytesMax;
     run_ = volumes_.read(std::move(parts));
   }
 

@@ -33,7 +33,7 @@ constexpr auto kBucketActions = std::to_array<ActionPermission>({
     {"s3:PutBucketAcl", Permission::write_acp},
 });
 
-constexpr auto kObjectActions = std::to_array<ActionPermission>({
+constexpr auto kObjectPermissions = std::to_array<ActionPermission>({
     {"s3:GetObject", Permission::read},
     {"s3:GetObjectVersion", Permission::read},
     {"s3:GetObjectAttributes", Permission::read},
@@ -92,7 +92,7 @@ BucketAccess::Grants AccessSettings::acl_grants(const identity::Principal* princ
   if (!uses_acls()) return granted;
   if (const Permission* on_bucket = needed_permission(kBucketActions, action)) {
     granted = grants_of(acl_, principal, *on_bucket);
-  } else if (const Permission* on_object = needed_permission(kObjectActions, action); on_object && object) {
+  } else if (const Permission* on_object = needed_permission(kObjectPermissions, action); on_object && object) {
     // An ACL that cannot be read grants nothing.
     const auto acl = decode_acl(object->attributes.acl, owner_account(*object));
     if (acl) granted = grants_of(*acl, principal, *on_object);

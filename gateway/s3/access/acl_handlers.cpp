@@ -25,9 +25,9 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::size_t kDocumentBytesMax = 64 * 1024;  // A hundred grants, S3's limit.
+constexpr std::size_t kAclBytesMax = 64 * 1024;  // A hundred grants, S3's limit.
 /// PutObjectAcl starts again if the version changes between its authorisation and its commit.
-constexpr int kAttemptsMax = 8;
+constexpr int kAclAttemptsMax = 8;
 
 /// The bucket's settings, and the accounts that its ACLs can name.
 struct AclContext {
@@ -131,7 +131,7 @@ Task<Reply> get_bucket_acl(Request& request) {
 Task<Reply> put_bucket_acl(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const AclContext context, co_await load_context(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kAclBytesMax));
   CO_TRY_LET(auto value, new_acl(request, context, document.text, context.settings->owner_account()));
   if (value) CO_TRY(co_await write_setting(*request.store, bucket, kAclSetting, *std::move(value)));
   co_return Reply{};
@@ -154,9 +154,9 @@ Task<Reply> get_object_acl(Request& request) {
 Task<Reply> put_object_acl(Request& request) {
   CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const AclContext context, co_await load_context(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kAclBytesMax));
   const auto attempt = [&] { return replace_object_acl(request, context, document.text, version); };
-  CO_TRY_LET(const metadata::VersionId changed, co_await retry_on<Errc::source_changed>(kAttemptsMax, attempt));
+  CO_TRY_LET(const metadata::VersionId changed, co_await retry_on<Errc::source_changed>(kAclAttemptsMax, attempt));
   Reply reply;
   add_version_id(reply, changed, version);
   co_return reply;

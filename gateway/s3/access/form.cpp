@@ -28,7 +28,7 @@ constexpr auto kSignatureFields = std::to_array<std::string_view>(
     {"x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-security-token", "x-amz-signature"});
 
 /// The parameter `name` of a header value such as: form-data; name="key". Browsers do not escape backslashes.
-std::optional<std::string_view> parameter(std::string_view value, std::string_view name) {
+std::optional<std::string_view> header_parameter(std::string_view value, std::string_view name) {
   for (std::size_t at = value.find(';'); at != std::string_view::npos; at = value.find(';')) {
     value.remove_prefix(at + 1);
     const std::size_t equals = value.find('=');
@@ -134,7 +134,7 @@ Result<std::string> form_delimiter(std::string_view content_type) {
   if (!iequals(trimmed(content_type.substr(0, content_type.find(';'))), "multipart/form-data")) {
     return client_error(Errc::malformed_post_request, "Bucket POST must be of the enclosure-type multipart/form-data");
   }
-  const auto boundary = parameter(content_type, "boundary");
+  const auto boundary = header_parameter(content_type, "boundary");
   if (!boundary || boundary->empty() || boundary->size() > kBoundaryBytesMax) return Errc::malformed_post_request;
   return "\r\n--" + std::string(*boundary);
 }
@@ -156,11 +156,11 @@ Result<FormHead> parse_form_head(std::string_view start, std::string_view delimi
     rest.remove_prefix(kLineEnd.size());
     const auto disposition = take_part_headers(rest);
     if (!disposition) return ends_early();
-    std::string name = lower_case(parameter(*disposition, "name").value_or(""));
+    std::string name = lower_case(header_parameter(*disposition, "name").value_or(""));
     if (name.empty()) return Errc::malformed_post_request;
     if (name == "file") {
       form.bytes = start.size() - rest.size();
-      TRY(replace_filename(form, parameter(*disposition, "filename").value_or("")));
+      TRY(replace_filename(form, header_parameter(*disposition, "filename").value_or("")));
       return form;
     }
     if (form.find(name) != nullptr) return invalid_argument("A form field is given twice.", name, "");

@@ -20,7 +20,7 @@ namespace firn::gateway {
 namespace {
 
 /// Room for 1,000 indented rules.
-constexpr std::size_t kDocumentBytesMax = 1 << 20;
+constexpr std::size_t kLifecycleBytesMax = 1 << 20;
 
 constexpr std::string_view kMinimumHeader = "x-amz-transition-default-minimum-object-size";
 constexpr std::string_view kWithMinimum = "all_storage_classes_128K";
@@ -95,7 +95,7 @@ Task<Reply> get_bucket_lifecycle(Request& request) {
 
 Task<Reply> put_bucket_lifecycle(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kLifecycleBytesMax));
   CO_TRY_LET(lifecycle::Rules rules, parse_lifecycle(document.text));
   CO_TRY_LET(rules.transition_bytes_min, transition_bytes_min(request));
   for (lifecycle::Rule& rule : rules.rules) {

@@ -19,14 +19,14 @@
 namespace firn::gateway {
 namespace {
 
-constexpr UnixMs kLifetimeMs = 1000;
+constexpr UnixMs kLifecycleLifetimeMs = 1000;
 /// Per thread, in stored bytes. A shard that exceeds it starts empty again.
 constexpr std::size_t kShardBytesMax = 2 << 20;
 constexpr std::size_t kBytesPerBucket = 100;
 /// The year 10000, which HTTP dates cannot express.
 constexpr UnixMs kDatesEndMs = 253'402'300'800'000;
 
-struct Cached {
+struct CachedLifecycle {
   std::shared_ptr<const lifecycle::Rules> rules;
   metadata::Revision revision = metadata::kAbsent;
   std::uint64_t epoch = 0;  ///< The cache's epoch before the rules were read.
@@ -37,26 +37,26 @@ struct Cached {
 /// Each thread has its own shard, so the mutex is contended only with more threads than shards.
 class alignas(kMetricCellAlignment) Shard {
  public:
-  Cached find(BucketId bucket) {
+  CachedLifecycle find(BucketId bucket) {
     const std::lock_guard lock(mutex_);
     const auto found = buckets_.find(bucket.value);
-    return found == buckets_.end() ? Cached{} : found->second;
+    return found == buckets_.end() ? CachedLifecycle{} : found->second;
   }
 
-  void put(BucketId bucket, Cached cached) {
+  void put(BucketId bucket, CachedLifecycle cached) {
     const std::lock_guard lock(mutex_);
     if (bytes_ > kShardBytesMax) {
       buckets_.clear();
       bytes_ = 0;
     }
-    Cached& slot = buckets_[bucket.value];
+    CachedLifecycle& slot = buckets_[bucket.value];
     bytes_ = bytes_ - slot.bytes + cached.bytes;
     slot = std::move(cached);
   }
 
  private:
   std::mutex mutex_;
-  std::unordered_map<std::uint64_t, Cached> buckets_;
+  std::unordered_map<std::uint64_t, CachedLifecycle> buckets_;
   std::size_t bytes_ = 0;
 };
 
@@ -80,8 +80,8 @@ struct LifecycleCache::State {
   std::atomic<std::uint64_t> epoch{1};
 
   Shard& shard() { return shards[metric_cell()]; }
-  bool is_fresh(const Cached& cached, UnixMs now_ms) const {
-    return cached.epoch == epoch && std::abs(now_ms - cached.read_ms) < kLifetimeMs;
+  bool is_fresh(const CachedLifecycle& cached, UnixMs now_ms) const {
+    return cached.epoch == epoch && std::abs(now_ms - cached.read_ms) < kLifecycleLifetimeMs;
   }
 };
 
@@ -94,15 +94,15 @@ std::chrono::milliseconds LifecycleCache::day() const { return state_->day; }
 void LifecycleCache::invalidate() { ++state_->epoch; }
 
 bool LifecycleCache::known_without_rules(BucketId bucket, UnixMs now_ms) const {
-  const Cached cached = state_->shard().find(bucket);
+  const CachedLifecycle cached = state_->shard().find(bucket);
   return !cached.rules && state_->is_fresh(cached, now_ms);
 }
 
 boost::asio::awaitable<std::shared_ptr<const lifecycle::Rules>> LifecycleCache::rules(const Request& request,
                                                                                       BucketId bucket) {
-  const Cached before = state_->shard().find(bucket);
+  const CachedLifecycle before = state_->shard().find(bucket);
   if (state_->is_fresh(before, request.received_ms)) co_return before.rules;
-  Cached cached{.epoch = state_->epoch, .read_ms = request.received_ms, .bytes = kBytesPerBucket};
+  CachedLifecycle cached{.epoch = state_->epoch, .read_ms = request.received_ms, .bytes = kBytesPerBucket};
   const metadata::GetEntry query{.scope = bucket, .kind = std::string(metadata::kLifecycleKind)};
   const auto found = co_await request.store->metadata().read(query);
   if (!found) co_return nullptr;

@@ -43,12 +43,12 @@ Result<> expect_children(const XmlElement& element, Names single, Names repeated
 }
 
 /// As `expect_children`, and the element has no text of its own: <Filter>logs/</Filter> must not select everything.
-Result<> expect_only(const XmlElement& element, Names single, Names repeated = {}) {
+Result<> expect_only_children(const XmlElement& element, Names single, Names repeated = {}) {
   if (!trimmed(element.text(), kWhiteSpace).empty()) return Errc::malformed_xml;
   return expect_children(element, single, repeated);
 }
 
-Result<std::optional<std::string>> read_text(const XmlElement& parent, std::string_view name) {
+Result<std::optional<std::string>> read_optional_text(const XmlElement& parent, std::string_view name) {
   const auto element = parent.child(name);
   if (!element) return std::optional<std::string>();
   TRY(expect_children(*element, {}));
@@ -57,7 +57,7 @@ Result<std::optional<std::string>> read_text(const XmlElement& parent, std::stri
 
 template <class Integer>
 Result<std::optional<Integer>> read_integer(const XmlElement& parent, std::string_view name) {
-  TRY_LET(const auto text, read_text(parent, name));
+  TRY_LET(const auto text, read_optional_text(parent, name));
   if (!text) return std::optional<Integer>();
   const auto value = parse_number<Integer>(trimmed(*text, kWhiteSpace));
   if (!value) return Errc::malformed_xml;
@@ -82,7 +82,7 @@ Result<std::uint32_t> read_newer_versions(const XmlElement& action) {
 }
 
 Result<std::optional<UnixMs>> read_date(const XmlElement& action) {
-  TRY_LET(const auto given, read_text(action, "Date"));
+  TRY_LET(const auto given, read_optional_text(action, "Date"));
   if (!given) return std::optional<UnixMs>();
   std::string text(trimmed(*given, kWhiteSpace));
   if (text.ends_with("+00:00")) text.erase(text.rfind('+'));
@@ -105,24 +105,24 @@ Result<std::optional<std::uint64_t>> read_size(const XmlElement& parent, std::st
 }
 
 Result<> read_predicates(const XmlElement& parent, Filter& filter) {
-  TRY(expect_only(parent, {"Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan"}, {"Tag"}));
-  TRY_LET(filter.prefix, read_text(parent, "Prefix"));
+  TRY(expect_only_children(parent, {"Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan"}, {"Tag"}));
+  TRY_LET(filter.prefix, read_optional_text(parent, "Prefix"));
   TRY_LET(filter.size_above, read_size(parent, "ObjectSizeGreaterThan", 0));
   TRY_LET(filter.size_below, read_size(parent, "ObjectSizeLessThan", 1));
   for (const XmlElement& tag : parent.children()) {
     if (tag.name() != "Tag") continue;
-    TRY(expect_only(tag, {"Key", "Value"}));
-    TRY_LET(const auto key, read_text(tag, "Key"));
-    TRY_LET(const auto value, read_text(tag, "Value"));
+    TRY(expect_only_children(tag, {"Key", "Value"}));
+    TRY_LET(const auto key, read_optional_text(tag, "Key"));
+    TRY_LET(const auto value, read_optional_text(tag, "Value"));
     if (!key) return Errc::malformed_xml;
     filter.tags.emplace_back(*key, value.value_or(""));
   }
   return {};
 }
 
-Result<> read_filter(const XmlElement& element, Filter& filter) {
+Result<> read_lifecycle_filter(const XmlElement& element, Filter& filter) {
   if (const auto conjunction = element.child("And")) {
-    TRY(expect_only(element, {"And"}));
+    TRY(expect_only_children(element, {"And"}));
     filter.is_conjunction = true;
     if (conjunction->children().empty()) return Errc::malformed_xml;
     return read_predicates(*conjunction, filter);
@@ -134,8 +134,8 @@ Result<> read_filter(const XmlElement& element, Filter& filter) {
 }
 
 Result<> read_expiration(const XmlElement& element, Rule& rule) {
-  TRY(expect_only(element, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
-  TRY_LET(const auto marker, read_text(element, "ExpiredObjectDeleteMarker"));
+  TRY(expect_only_children(element, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
+  TRY_LET(const auto marker, read_optional_text(element, "ExpiredObjectDeleteMarker"));
   if (marker) {
     if (trimmed(*marker, kWhiteSpace) != "true" && trimmed(*marker, kWhiteSpace) != "false") return Errc::malformed_xml;
     rule.expired_delete_marker = trimmed(*marker, kWhiteSpace) == "true";
@@ -148,7 +148,7 @@ Result<> read_expiration(const XmlElement& element, Rule& rule) {
 }
 
 Result<> read_noncurrent_expiration(const XmlElement& element, Rule& rule) {
-  TRY(expect_only(element, {"NoncurrentDays", "NewerNoncurrentVersions"}));
+  TRY(expect_only_children(element, {"NoncurrentDays", "NewerNoncurrentVersions"}));
   if (element.children().empty()) return Errc::malformed_xml;
   TRY_LET(const auto days, read_count(element, "NoncurrentDays", 1));
   rule.noncurrent_expiration_days = days.value_or(0);
@@ -157,7 +157,7 @@ Result<> read_noncurrent_expiration(const XmlElement& element, Rule& rule) {
 }
 
 Result<> read_abort(const XmlElement& element, Rule& rule) {
-  TRY(expect_only(element, {"DaysAfterInitiation"}));
+  TRY(expect_only_children(element, {"DaysAfterInitiation"}));
   TRY_LET(rule.abort_upload_days, read_count(element, "DaysAfterInitiation", 1));
   return rule.abort_upload_days ? Result<>() : Errc::malformed_xml;
 }
@@ -166,9 +166,9 @@ Result<> read_abort(const XmlElement& element, Rule& rule) {
 Result<> read_transition(const XmlElement& element, Rule& rule) {
   const bool current = element.name() == "Transition";
   const std::string_view days = current ? "Days" : "NoncurrentDays";
-  TRY(expect_only(element, {days, current ? "Date" : "NewerNoncurrentVersions", "StorageClass"}));
+  TRY(expect_only_children(element, {days, current ? "Date" : "NewerNoncurrentVersions", "StorageClass"}));
   Transition transition;
-  TRY_LET(const auto tier, read_text(element, "StorageClass"));
+  TRY_LET(const auto tier, read_optional_text(element, "StorageClass"));
   transition.tier = trimmed(tier.value_or(""), kWhiteSpace);
   if (transition.tier.empty() || (element.child("Date") && element.child(days))) return Errc::malformed_xml;
   TRY_LET(transition.days, read_count(element, days, 0));
@@ -181,7 +181,7 @@ Result<> read_transition(const XmlElement& element, Rule& rule) {
 
 Result<> read_part_of_rule(const XmlElement& element, Rule& rule) {
   const std::string_view name = element.name();
-  if (name == "Filter") return read_filter(element, rule.filter);
+  if (name == "Filter") return read_lifecycle_filter(element, rule.filter);
   if (name == "Expiration") return read_expiration(element, rule);
   if (name == "NoncurrentVersionExpiration") return read_noncurrent_expiration(element, rule);
   if (name == "AbortIncompleteMultipartUpload") return read_abort(element, rule);
@@ -189,18 +189,18 @@ Result<> read_part_of_rule(const XmlElement& element, Rule& rule) {
   return {};
 }
 
-Result<Rule> read_rule(const XmlElement& element) {
-  TRY(expect_only(element,
-                  {"ID", "Status", "Prefix", "Filter", "Expiration", "NoncurrentVersionExpiration",
-                   "AbortIncompleteMultipartUpload"},
-                  {"Transition", "NoncurrentVersionTransition"}));
+Result<Rule> read_lifecycle_rule(const XmlElement& element) {
+  TRY(expect_only_children(element,
+                           {"ID", "Status", "Prefix", "Filter", "Expiration", "NoncurrentVersionExpiration",
+                            "AbortIncompleteMultipartUpload"},
+                           {"Transition", "NoncurrentVersionTransition"}));
   Rule rule;
-  TRY_LET(const auto id, read_text(element, "ID"));
+  TRY_LET(const auto id, read_optional_text(element, "ID"));
   rule.id = id.value_or("");
-  TRY_LET(const auto status, read_text(element, "Status"));
+  TRY_LET(const auto status, read_optional_text(element, "Status"));
   if (status != "Enabled" && status != "Disabled") return Errc::malformed_xml;
   rule.enabled = status == "Enabled";
-  TRY_LET(rule.filter.prefix, read_text(element, "Prefix"));
+  TRY_LET(rule.filter.prefix, read_optional_text(element, "Prefix"));
   rule.legacy_prefix = rule.filter.prefix.has_value();
   if (rule.legacy_prefix == element.child("Filter").has_value()) return Errc::malformed_xml;
   for (const XmlElement& child : element.children()) TRY(read_part_of_rule(child, rule));
@@ -215,10 +215,10 @@ Result<lifecycle::Rules> parse_lifecycle(std::string_view document) {
   if (root.name() != "LifecycleConfiguration" && root.name() != "BucketLifecycleConfiguration") {
     return Errc::malformed_xml;
   }
-  TRY(expect_only(root, {}, {"Rule"}));
+  TRY(expect_only_children(root, {}, {"Rule"}));
   lifecycle::Rules rules;
   for (const XmlElement& element : root.children()) {
-    TRY_LET(Rule rule, read_rule(element));
+    TRY_LET(Rule rule, read_lifecycle_rule(element));
     rules.rules.push_back(std::move(rule));
   }
   if (rules.rules.empty()) return Errc::malformed_xml;

@@ -17,10 +17,10 @@ using lifecycle::Rule;
 using lifecycle::Transition;
 
 // S3's limits. An object has at most ten tags, so a filter with more could select nothing.
-constexpr std::size_t kRulesMax = 1000;
+constexpr std::size_t kLifecycleRulesMax = 1000;
 constexpr std::ptrdiff_t kIdCharactersMax = 255;
 constexpr std::size_t kPrefixBytesMax = 1024;
-constexpr std::size_t kTagsMax = 10;
+constexpr std::size_t kLifecycleTagsMax = 10;
 
 Error invalid_request(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
@@ -31,7 +31,7 @@ Result<> check_filter(const Filter& filter) {
   if (filter.size_above && filter.size_below && *filter.size_above >= *filter.size_below) {
     return invalid_request("'ObjectSizeLessThan' has to be a value greater than 'ObjectSizeGreaterThan'.");
   }
-  if (filter.tags.size() > kTagsMax) return invalid_request("A filter cannot have more than 10 tags.");
+  if (filter.tags.size() > kLifecycleTagsMax) return invalid_request("A filter cannot have more than 10 tags.");
   std::set<std::string_view> keys;
   for (const auto& tag : filter.tags) {
     if (!keys.insert(tag.first).second) return invalid_request("Duplicate Tag Keys are not allowed.");
@@ -113,7 +113,7 @@ Result<> check_rule(const Rule& rule) {
 }  // namespace
 
 Result<> validate_lifecycle(const lifecycle::Rules& rules) {
-  if (rules.rules.size() > kRulesMax) {
+  if (rules.rules.size() > kLifecycleRulesMax) {
     return invalid_request("The number of lifecycle rules must not exceed the allowed limit of 1000 rules");
   }
   std::set<std::string_view> ids;

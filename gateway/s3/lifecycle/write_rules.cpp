@@ -7,7 +7,7 @@
 namespace firn::gateway {
 namespace {
 
-void write_filter(XmlWriter& xml, const lifecycle::Filter& filter) {
+void write_lifecycle_filter(XmlWriter& xml, const lifecycle::Filter& filter) {
   xml.open("Filter");
   if (filter.is_conjunction) xml.open("And");
   if (filter.prefix) xml.element("Prefix", *filter.prefix);
@@ -66,7 +66,7 @@ std::string write_lifecycle(const lifecycle::Rules& rules) {
     if (rule.legacy_prefix) {
       xml.element("Prefix", rule.filter.prefix.value_or(""));
     } else {
-      write_filter(xml, rule.filter);
+      write_lifecycle_filter(xml, rule.filter);
     }
     xml.plain("Status", rule.enabled ? "Enabled" : "Disabled");
     for (const auto& transition : rule.transitions) write_transition(xml, transition, true);

@@ -17,8 +17,6 @@
 namespace firn::gateway {
 namespace {
 
-using events::Rule;
-
 struct Tags {
   std::string_view rule, arn;
 };
@@ -30,7 +28,7 @@ constexpr auto kTags = std::to_array<Tags>({{"QueueConfiguration", "Queue"},
 /// Without the white space of indented XML.
 std::string word_of(const XmlElement& element) { return std::string(trimmed(element.text(), kWhiteSpace)); }
 
-Result<> read_filter(const XmlElement& filter, Rule& rule) {
+Result<> read_event_filter(const XmlElement& filter, events::Rule& rule) {
   for (const XmlElement& key : filter.children()) {
     if (key.name() != "S3Key") return Errc::malformed_xml;
     for (const XmlElement& element : key.children()) {
@@ -44,10 +42,10 @@ Result<> read_filter(const XmlElement& filter, Rule& rule) {
   return Unit{};
 }
 
-Result<Rule> read_rule(const XmlElement& element) {
+Result<events::Rule> read_event_rule(const XmlElement& element) {
   const auto* const tags = std::ranges::find(kTags, element.name(), &Tags::rule);
   if (tags == kTags.end()) return Errc::malformed_xml;
-  Rule rule{.element = static_cast<Rule::Element>(tags - kTags.begin())};
+  events::Rule rule{.element = static_cast<events::Rule::Element>(tags - kTags.begin())};
   std::set<std::string_view> seen;
   for (const XmlElement& child : element.children()) {
     const std::string_view name = child.name();
@@ -59,7 +57,7 @@ Result<Rule> read_rule(const XmlElement& element) {
     } else if (name == tags->arn) {
       rule.arn = word_of(child);
     } else if (name == "Filter") {
-      TRY(read_filter(child, rule));
+      TRY(read_event_filter(child, rule));
     } else {
       return Errc::malformed_xml;
     }
@@ -81,7 +79,7 @@ Result<Rule> read_rule(const XmlElement& element) {
   return rule;
 }
 
-void write_filter(XmlWriter& xml, const Rule& rule) {
+void write_event_filter(XmlWriter& xml, const events::Rule& rule) {
   if (rule.filters.empty()) return;
   xml.open("Filter");
   xml.open("S3Key");
@@ -97,30 +95,30 @@ void write_filter(XmlWriter& xml, const Rule& rule) {
 
 }  // namespace
 
-Result<std::vector<Rule>> parse_notification(std::string_view document) {
+Result<std::vector<events::Rule>> parse_notification(std::string_view document) {
   TRY_LET(const XmlDocument xml, XmlDocument::parse(document));
   if (xml.root().name() != "NotificationConfiguration") return Errc::malformed_xml;
-  std::vector<Rule> rules;
+  std::vector<events::Rule> rules;
   for (const XmlElement& element : xml.root().children()) {
     if (element.name() == "EventBridgeConfiguration") {
       return client_error(Errc::not_implemented, "EventBridge is not supported.");
     }
-    TRY_LET(Rule rule, read_rule(element));
+    TRY_LET(events::Rule rule, read_event_rule(element));
     rules.push_back(std::move(rule));
   }
   TRY(events::check_rules(rules));
   return rules;
 }
 
-std::string render_notification(std::span<const Rule> rules) {
+std::string render_notification(std::span<const events::Rule> rules) {
   XmlWriter xml("NotificationConfiguration");
-  for (const Rule& rule : rules) {
+  for (const events::Rule& rule : rules) {
     const Tags& tags = kTags.at(static_cast<std::size_t>(rule.element));
     xml.open(tags.rule);
     xml.element("Id", rule.id);
     xml.element(tags.arn, rule.arn);
     for (const std::string& event : rule.events) xml.element("Event", event);
-    write_filter(xml, rule);
+    write_event_filter(xml, rule);
     xml.close(tags.rule);
   }
   return std::move(xml).finish();

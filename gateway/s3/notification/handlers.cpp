@@ -14,7 +14,7 @@ namespace firn::gateway {
 namespace {
 
 /// Its stored form must fit into an entry.
-constexpr std::size_t kDocumentBytesMax = 128 * 1024;
+constexpr std::size_t kNotificationBytesMax = 128 * 1024;
 
 Task<> check_destination(const Request& request, const events::Rule& rule) {
   metadata::Client& metadata = request.store->metadata();
@@ -45,7 +45,7 @@ Task<Reply> get_notification_configuration(Request& request) {
 
 Task<Reply> put_notification_configuration(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kNotificationBytesMax));
   events::Configuration configuration{.bucket = request.bucket, .owner = std::string(request.identity.canonical_id)};
   CO_TRY_LET(configuration.rules, parse_notification(document.text));
   for (const events::Rule& rule : configuration.rules) CO_TRY(co_await check_destination(request, rule));

@@ -16,11 +16,10 @@
 namespace firn::gateway {
 namespace {
 
-using push::Rule;
 using Names = std::initializer_list<std::string_view>;
 
 /// An object has no more, so a longer filter matches nothing.
-constexpr std::size_t kTagsMax = 10;
+constexpr std::size_t kReplicationTagsMax = 10;
 
 Error rejected(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
@@ -66,7 +65,7 @@ Result<> expect_disabled(const XmlElement& parent, std::string_view name, Names 
 }
 
 /// Adds the <Prefix> and <Tag> children, and returns how many are not empty. MinIO's client writes empty ones.
-Result<std::size_t> read_conditions(const XmlElement& parent, Rule& rule) {
+Result<std::size_t> read_filter_conditions(const XmlElement& parent, push::Rule& rule) {
   TRY_LET(const std::string prefix, read_text(parent, "Prefix"));
   std::size_t count = prefix.empty() ? 0 : 1;
   if (!prefix.empty()) rule.prefix = prefix;
@@ -82,20 +81,20 @@ Result<std::size_t> read_conditions(const XmlElement& parent, Rule& rule) {
   return count;
 }
 
-Result<> read_filter(const XmlElement& filter, Rule& rule) {
+Result<> read_replication_filter(const XmlElement& filter, push::Rule& rule) {
   TRY(expect_only(filter, {"Prefix", "Tag", "And"}));
-  TRY_LET(const std::size_t direct, read_conditions(filter, rule));
+  TRY_LET(const std::size_t direct, read_filter_conditions(filter, rule));
   if (const auto conjunction = filter.child("And")) {
     TRY(expect_only(*conjunction, {"Prefix"}, "Tag"));
-    TRY_LET(const std::size_t joined, read_conditions(*conjunction, rule));
+    TRY_LET(const std::size_t joined, read_filter_conditions(*conjunction, rule));
     rule.conjunction = joined > 0;
   }
   if (direct > (rule.conjunction ? 0 : 1)) return Errc::malformed_xml;
-  if (rule.tags.size() > kTagsMax) return rejected("A filter cannot have more than 10 tags.");
+  if (rule.tags.size() > kReplicationTagsMax) return rejected("A filter cannot have more than 10 tags.");
   return check_each_tag(rule.tags);
 }
 
-Result<> read_destination(const XmlElement& parent, Rule& rule) {
+Result<> read_destination(const XmlElement& parent, push::Rule& rule) {
   const auto element = parent.child("Destination");
   if (!element || !element->child("Bucket")) return Errc::malformed_xml;
   for (const std::string_view name : {"Account", "AccessControlTranslation"}) {
@@ -113,7 +112,7 @@ Result<> read_destination(const XmlElement& parent, Rule& rule) {
   return {};
 }
 
-Result<> read_options(const XmlElement& element, Rule& rule) {
+Result<> read_options(const XmlElement& element, push::Rule& rule) {
   TRY_LET(const auto deletes, read_switch(element, "DeleteReplication"));
   if (deletes.value_or(false)) {
     return client_error(Errc::not_implemented,
@@ -131,7 +130,7 @@ Result<> read_options(const XmlElement& element, Rule& rule) {
 }
 
 /// A rule with a <Filter> must have these elements, and one without must not.
-Result<> check_schema(const XmlElement& element, const Rule& rule) {
+Result<> check_schema(const XmlElement& element, const push::Rule& rule) {
   for (const std::string_view name : {"DeleteMarkerReplication", "Priority"}) {
     if (element.child(name).has_value() != rule.legacy) continue;
     return rejected(std::string(name) + (rule.legacy ? " cannot be used" : " must be specified") +
@@ -149,10 +148,10 @@ Result<std::uint32_t> read_priority(const XmlElement& element) {
   return static_cast<std::uint32_t>(*value);
 }
 
-Result<Rule> read_rule(const XmlElement& element) {
+Result<push::Rule> read_replication_rule(const XmlElement& element) {
   TRY(expect_only(element, {"ID", "Status", "Priority", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
                             "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria"}));
-  Rule rule;
+  push::Rule rule;
   TRY_LET(rule.id, read_text(element, "ID"));
   TRY_LET(const std::string status, read_text(element, "Status"));
   if (status != "Enabled" && status != "Disabled") return Errc::malformed_xml;
@@ -168,7 +167,7 @@ Result<Rule> read_rule(const XmlElement& element) {
     rule.delete_markers = true;
     return rule;
   }
-  TRY(read_filter(*filter, rule));
+  TRY(read_replication_filter(*filter, rule));
   TRY_LET(rule.priority, read_priority(element));
   TRY_LET(const auto markers, read_switch(element, "DeleteMarkerReplication"));
   rule.delete_markers = markers.value_or(false);
@@ -183,7 +182,7 @@ void write_switch(XmlWriter& xml, std::string_view name, bool enabled) {
   xml.close(name);
 }
 
-void write_filter(XmlWriter& xml, const Rule& rule) {
+void write_replication_filter(XmlWriter& xml, const push::Rule& rule) {
   xml.open("Filter");
   if (rule.conjunction) xml.open("And");
   if (rule.tags.empty() || !rule.prefix.empty()) xml.element("Prefix", rule.prefix);
@@ -197,7 +196,7 @@ void write_filter(XmlWriter& xml, const Rule& rule) {
   xml.close("Filter");
 }
 
-void write_rule(XmlWriter& xml, const Rule& rule) {
+void write_rule(XmlWriter& xml, const push::Rule& rule) {
   xml.open("Rule");
   xml.element("ID", rule.id);
   write_status(xml, rule.enabled);
@@ -205,7 +204,7 @@ void write_rule(XmlWriter& xml, const Rule& rule) {
     xml.element("Prefix", rule.prefix);
   } else {
     xml.number("Priority", rule.priority);
-    write_filter(xml, rule);
+    write_replication_filter(xml, rule);
     write_switch(xml, "DeleteMarkerReplication", rule.delete_markers);
   }
   if (rule.existing_objects) write_switch(xml, "ExistingObjectReplication", true);
@@ -238,7 +237,7 @@ Result<push::Configuration> parse_replication(std::string_view document) {
   TRY_LET(configuration.role, read_text(root, "Role"));
   for (const XmlElement& element : root.children()) {
     if (element.name() != "Rule") continue;
-    TRY_LET(Rule rule, read_rule(element));
+    TRY_LET(push::Rule rule, read_replication_rule(element));
     configuration.rules.push_back(std::move(rule));
   }
   if (configuration.rules.empty()) return Errc::malformed_xml;
@@ -249,7 +248,7 @@ Result<push::Configuration> parse_replication(std::string_view document) {
 std::string render_replication(const push::Configuration& configuration) {
   XmlWriter xml("ReplicationConfiguration");
   xml.element("Role", configuration.role);
-  for (const Rule& rule : configuration.rules) write_rule(xml, rule);
+  for (const push::Rule& rule : configuration.rules) write_rule(xml, rule);
   return std::move(xml).finish();
 }
 

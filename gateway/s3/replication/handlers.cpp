@@ -23,7 +23,7 @@ namespace {
 using VersioningState = metadata::Versioning::State;
 
 /// S3's limit.
-constexpr std::size_t kDocumentBytesMax = 2 << 20;
+constexpr std::size_t kReplicationBytesMax = 2 << 20;
 
 constexpr S3ErrorRow kNoConfiguration = {Errc::not_found, 404, "ReplicationConfigurationNotFoundError",
                                          "The replication configuration was not found"};
@@ -67,7 +67,7 @@ Task<Reply> get_bucket_replication(Request& request) {
 Task<Reply> put_bucket_replication(Request& request) {
   metadata::Client& client = request.store->metadata();
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kDocumentBytesMax));
+  CO_TRY_LET(const Document document, co_await read_document(request, kReplicationBytesMax));
   CO_TRY_LET(push::Configuration configuration, parse_replication(document.text));
   configuration.bucket = request.bucket;
   for (push::Rule& rule : configuration.rules) {

@@ -13,11 +13,11 @@
 namespace firn::gateway {
 namespace {
 
-constexpr UnixMs kLifetimeMs = 1000;
+constexpr UnixMs kReplicationLifetimeMs = 1000;
 /// Each bucket and each rule counts as one. A thread's cache that exceeds it starts empty again.
 constexpr std::size_t kWeightMax = 10'000;
 
-struct Cached {
+struct CachedReplication {
   std::shared_ptr<const push::Configuration> configuration;  ///< Null: none. Requests keep it while it is replaced.
   const objects::Store* store = nullptr;                     ///< Tests run several in one process.
   std::uint64_t epoch = 0;                                   ///< Before the configuration was read.
@@ -27,24 +27,24 @@ struct Cached {
 };
 
 struct Cache {
-  std::unordered_map<std::uint64_t, Cached> buckets;
+  std::unordered_map<std::uint64_t, CachedReplication> buckets;
   std::size_t weight = 0;
 };
 
 std::atomic<std::uint64_t> epoch{1};
 thread_local Cache cache;
 
-const Cached* find_fresh(const Request& request, BucketId bucket) {
+const CachedReplication* find_fresh(const Request& request, BucketId bucket) {
   const auto found = cache.buckets.find(bucket.value);
   if (found == cache.buckets.end()) return nullptr;
-  const Cached& cached = found->second;
-  const bool recent = std::abs(request.received_ms - cached.read_ms) < kLifetimeMs;
+  const CachedReplication& cached = found->second;
+  const bool recent = std::abs(request.received_ms - cached.read_ms) < kReplicationLifetimeMs;
   return recent && cached.epoch == epoch && cached.store == request.store ? &cached : nullptr;
 }
 
-Task<Cached> load(const Request& request, BucketId bucket) {
-  if (const Cached* fresh = find_fresh(request, bucket)) co_return *fresh;
-  Cached cached{.store = request.store, .epoch = epoch, .read_ms = request.received_ms};
+Task<CachedReplication> load(const Request& request, BucketId bucket) {
+  if (const CachedReplication* fresh = find_fresh(request, bucket)) co_return *fresh;
+  CachedReplication cached{.store = request.store, .epoch = epoch, .read_ms = request.received_ms};
   CO_TRY_LET(auto stored, co_await push::read_configuration(request.store->metadata(), bucket));
   if (!stored.configuration.targets.empty()) {
     cached.configuration = std::make_shared<const push::Configuration>(std::move(stored.configuration));
@@ -58,13 +58,13 @@ Task<Cached> load(const Request& request, BucketId bucket) {
 }  // namespace
 
 bool may_replicate(const Request& request, BucketId bucket) {
-  const Cached* cached = find_fresh(request, bucket);
+  const CachedReplication* cached = find_fresh(request, bucket);
   return cached == nullptr || cached->configuration != nullptr;
 }
 
 boost::asio::awaitable<void> add_replication_status(const Request& request, BucketId bucket,
                                                     const metadata::Object& version, Reply& reply) {
-  const Result<Cached> cached = co_await load(request, bucket);
+  const Result<CachedReplication> cached = co_await load(request, bucket);
   if (!cached || !cached->configuration) co_return;
   const auto read =
       co_await push::read_status(request.store->metadata(), bucket, *cached->configuration, request.key, version);

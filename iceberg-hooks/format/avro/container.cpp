@@ -14,7 +14,9 @@ constexpr std::size_t kMetadataEntriesMax = 1'000;
 constexpr std::size_t kWrittenBlockBytes = 64 << 10;
 constexpr auto kCodecNames = std::to_array<std::string_view>({"null", "deflate", "snappy", "zstandard"});
 
-Error invalid(std::string_view why) { return client_error(Errc::corrupt, "invalid Avro file: " + std::string(why)); }
+Error invalid_container(std::string_view why) {
+  return client_error(Errc::corrupt, "invalid Avro file: " + std::string(why));
+}
 
 Error too_large(std::string_view what, std::uint64_t limit) {
   return client_error(Errc::entity_too_large,
@@ -50,12 +52,12 @@ Result<bool> ContainerReader::read_header() {
   sync_ = in.read_fixed(kSyncBytes);
   if (in.truncated() && unread().size() < limits_.header_bytes_max) return false;
   if (in.truncated()) return too_large("bytes in the header", limits_.header_bytes_max);
-  if (in.failure()) return invalid(in.failure());
+  if (in.failure()) return invalid_container(in.failure());
 
   for (const auto& [key, value] : entries) metadata_[std::string(key)] = value;
   consumed_bytes_ = static_cast<std::size_t>(in.rest().data() - input_.data());
   const auto schema = metadata_.find("avro.schema");
-  if (schema == metadata_.end()) return invalid("the header has no schema");
+  if (schema == metadata_.end()) return invalid_container("the header has no schema");
   TRY_LET(const Codec codec, codec_of(metadata_));
   decompressor_.emplace(codec);
   TRY_LET(schema_, Schema::parse(schema->second, definitions_));
@@ -66,15 +68,15 @@ Result<bool> ContainerReader::read_block() {
   Decoder in(unread());
   const std::int64_t count = in.read_long();
   const std::int64_t size_bytes = in.read_long();
-  if (count < 0 || size_bytes < 0) return invalid("a block has a negative count or size");
+  if (count < 0 || size_bytes < 0) return invalid_container("a block has a negative count or size");
   if (std::cmp_greater(size_bytes, limits_.block_bytes_max)) {
     return too_large("bytes in a block", limits_.block_bytes_max);
   }
   const std::string_view compressed = in.read_fixed(size_bytes);
   const std::string_view sync = in.read_fixed(kSyncBytes);
   if (in.truncated()) return false;
-  if (in.failure()) return invalid(in.failure());
-  if (sync != sync_) return invalid("a block does not end in the sync marker");
+  if (in.failure()) return invalid_container(in.failure());
+  if (sync != sync_) return invalid_container("a block does not end in the sync marker");
 
   TRY(decompressor_->run(compressed, limits_.block_bytes_max, block_));
   consumed_bytes_ = input_.size() - in.rest().size();
@@ -90,7 +92,7 @@ Result<bool> ContainerReader::read_block() {
 Result<Decoder*> ContainerReader::next() {
   TRY(check_record());
   while (records_left_ == 0) {
-    if (!records_.rest().empty()) return invalid("a block has bytes after its last record");
+    if (!records_.rest().empty()) return invalid_container("a block has bytes after its last record");
     TRY_LET(const bool progressed, schema_ ? read_block() : read_header());
     if (!progressed) return static_cast<Decoder*>(nullptr);
   }
@@ -99,12 +101,12 @@ Result<Decoder*> ContainerReader::next() {
 }
 
 Result<> ContainerReader::check_record() const {
-  if (records_.failure()) return invalid(records_.failure());
+  if (records_.failure()) return invalid_container(records_.failure());
   return Unit{};
 }
 
 Result<> ContainerReader::finish() const {
-  if (!schema_ || records_left_ > 0 || !unread().empty()) return invalid("it is truncated");
+  if (!schema_ || records_left_ > 0 || !unread().empty()) return invalid_container("it is truncated");
   return check_record();
 }
 

@@ -26,7 +26,9 @@ constexpr auto kPrimitives = std::to_array<std::pair<std::string_view, Kind>>({
 });
 constexpr std::size_t kNameBytesMax = 1024;  // A namespace is copied into every name below it.
 
-Error invalid(std::string_view why) { return client_error(Errc::corrupt, "invalid Avro schema: " + std::string(why)); }
+Error invalid_schema(std::string_view why) {
+  return client_error(Errc::corrupt, "invalid Avro schema: " + std::string(why));
+}
 
 std::optional<std::string_view> text_of(const json::object& object, std::string_view key) {
   const json::value* value = object.if_contains(key);
@@ -58,16 +60,16 @@ class Parser {
   Result<const Type*> parse(const json::value& value, std::string_view space) {
     if (value.is_string()) return by_name(value.get_string(), space, {});
     if (value.is_array()) return parse_union(value.get_array(), space);
-    if (!value.is_object()) return invalid("a type must be a string, an array or an object");
+    if (!value.is_object()) return invalid_schema("a type must be a string, an array or an object");
     const json::object& object = value.get_object();
     const auto name = text_of(object, "type");
-    if (!name) return invalid("a type has no \"type\"");
+    if (!name) return invalid_schema("a type has no \"type\"");
     Type type{.logical_type = std::string(text_of(object, "logicalType").value_or(""))};
     if (*name == "record" || *name == "enum" || *name == "fixed") return parse_named(object, *name, space, type);
     if (*name != "array" && *name != "map") return by_name(*name, space, std::move(type));
     type.kind = *name == "array" ? Kind::array : Kind::map;
     const json::value* items = object.if_contains(type.kind == Kind::array ? "items" : "values");
-    if (!items) return invalid("an array or map has no element type");
+    if (!items) return invalid_schema("an array or map has no element type");
     TRY_LET(type.items, parse(*items, space));
     type.depth = type.items->depth + 1;
     return add(std::move(type));
@@ -75,7 +77,7 @@ class Parser {
 
  private:
   Result<const Type*> add(Type type) {
-    if (type.depth > Schema::kDepthMax) return invalid("types are nested too deeply");
+    if (type.depth > Schema::kDepthMax) return invalid_schema("types are nested too deeply");
     return &types_.emplace_back(std::move(type));
   }
 
@@ -88,7 +90,7 @@ class Parser {
     }
     auto found = named_.find(full_name(name, space));
     if (found == named_.end()) found = named_.find(name);
-    if (found == named_.end()) return invalid("a type is undefined or recursive");
+    if (found == named_.end()) return invalid_schema("a type is undefined or recursive");
     oldest_used_ = std::min(oldest_used_, found->second);
     return &types_[found->second];
   }
@@ -97,7 +99,7 @@ class Parser {
     Type type{.kind = Kind::union_of};
     for (const json::value& entry : branches) {
       TRY_LET(const Type* branch, parse(entry, space));
-      if (branch->kind == Kind::union_of) return invalid("a union contains a union");
+      if (branch->kind == Kind::union_of) return invalid_schema("a union contains a union");
       type.branches.push_back(branch);
       type.depth = std::max(type.depth, branch->depth + 1);
     }
@@ -107,21 +109,21 @@ class Parser {
   Result<const Type*> parse_named(const json::object& object, std::string_view kind, std::string_view space,
                                   Type& type) {
     const auto short_name = text_of(object, "name");
-    if (!short_name) return invalid("a named type has no name");
+    if (!short_name) return invalid_schema("a named type has no name");
     const std::string name = full_name(*short_name, text_of(object, "namespace").value_or(space));
-    if (name.size() > kNameBytesMax) return invalid("a name is too long");
+    if (name.size() > kNameBytesMax) return invalid_schema("a name is too long");
     if (kind == "record") {
       const std::size_t dot = name.rfind('.');
       TRY(parse_fields(object, std::string_view(name).substr(0, dot == std::string::npos ? 0 : dot), type));
     } else if (kind == "fixed") {
       const auto size = int_of(object, "size");
-      if (!size || *size < 0) return invalid("a fixed has no valid size");
+      if (!size || *size < 0) return invalid_schema("a fixed has no valid size");
       type.kind = Kind::fixed;
       type.size = static_cast<std::uint32_t>(*size);
       type.zero_width = *size == 0;
     } else {
       const json::array* symbols = array_of(object, "symbols");
-      if (!symbols) return invalid("an enum has no symbols");
+      if (!symbols) return invalid_schema("an enum has no symbols");
       type.kind = Kind::enumeration;
       type.size = static_cast<std::uint32_t>(symbols->size());
     }
@@ -132,7 +134,7 @@ class Parser {
 
   Result<> parse_fields(const json::object& object, std::string_view space, Type& record) {
     const json::array* fields = array_of(object, "fields");
-    if (!fields) return invalid("a record has no fields");
+    if (!fields) return invalid_schema("a record has no fields");
     record.kind = Kind::record;
     std::size_t zero_width = 0;
     for (const json::value& entry : *fields) {
@@ -142,7 +144,7 @@ class Parser {
       record.fields.push_back(std::move(field));
     }
     zero_width_fields_ += zero_width;
-    if (zero_width_fields_ > Schema::kZeroWidthFieldsMax) return invalid("it has too many empty fields");
+    if (zero_width_fields_ > Schema::kZeroWidthFieldsMax) return invalid_schema("it has too many empty fields");
     record.zero_width = zero_width == record.fields.size();
     return Unit{};
   }
@@ -150,7 +152,7 @@ class Parser {
   Result<Field> parse_field(const json::value& entry, std::string_view space) {
     const json::object* object = entry.if_object();
     if (!object || !text_of(*object, "name") || !object->contains("type")) {
-      return invalid("a field needs a name and a type");
+      return invalid_schema("a field needs a name and a type");
     }
     Field field{.name = std::string(*text_of(*object, "name")), .id = int_of(*object, "field-id")};
     const std::size_t first_own = types_.size();
@@ -175,13 +177,13 @@ class Parser {
 }  // namespace
 
 Result<Schema> Schema::parse(std::string_view text, Definitions definitions) {
-  if (text.size() > kSchemaBytesMax) return invalid("it is too large");
+  if (text.size() > kSchemaBytesMax) return invalid_schema("it is too large");
   json::monotonic_resource memory;
   json::error_code failure;
   json::parse_options options;
   options.max_depth = 4 * kDepthMax;  // A record takes three levels of JSON.
   const json::value document = json::parse(text, failure, &memory, options);
-  if (failure) return invalid(failure.message());
+  if (failure) return invalid_schema(failure.message());
   Schema schema;
   schema.types_ = std::make_unique<std::deque<Type>>();
   TRY_LET(schema.root_, Parser(*schema.types_, definitions).parse(document, ""));

@@ -113,7 +113,7 @@ std::string format_bytes(std::string_view type, const std::string& bytes) {
   return hex;
 }
 
-std::optional<std::string> format_value(std::string_view type, const PartitionValue& value) {
+std::optional<std::string> format_partition_value(std::string_view type, const PartitionValue& value) {
   if (const auto* flag = std::get_if<bool>(&value)) return *flag ? "true" : "false";
   if (const auto* integer = std::get_if<std::int64_t>(&value)) return format_integer(type, *integer);
   if (const auto* bytes = std::get_if<std::string>(&value)) return format_bytes(type, *bytes);
@@ -167,7 +167,7 @@ PartitionFields::Texts PartitionFields::texts(const PartitionKey& key) const {
     const Field* field = find(key.first, position);
     const std::string_view type = field != nullptr ? std::string_view(field->type) : std::string_view();
     texts.emplace_back(field != nullptr ? field->name : fmt::format("field {}", position + 1),
-                       format_value(type, key.second[position]));
+                       format_partition_value(type, key.second[position]));
   }
   return texts;
 }

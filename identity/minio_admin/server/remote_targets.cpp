@@ -85,7 +85,7 @@ Result<const NamedTarget*> replaced_by(const Call& call, const TargetRequest& wa
 }
 
 /// Keeps the settings that the request does not give.
-json::object settings_json(const Call& call, const TargetRequest& wanted, const push::Target& old) {
+json::object target_settings_json(const Call& call, const TargetRequest& wanted, const push::Target& old) {
   const bool limits = wanted.bytes_per_second != 0 || call.parameter("bandwidth") == "true";
   return {{"url", wanted.url},
           {"bucket", wanted.bucket},
@@ -154,7 +154,7 @@ Task<json::value> set_remote_target(const Call& call, const Backend& backend) {
   CO_TRY_LET(const Source source, co_await read_source(call, backend));
   CO_TRY_LET(const NamedTarget* old, replaced_by(call, wanted, source));
   const std::string name = old != nullptr ? old->first : source.prefix + to_string(random_uuid()).substr(0, 8);
-  json::object settings = settings_json(call, wanted, old != nullptr ? old->second : push::Target());
+  json::object settings = target_settings_json(call, wanted, old != nullptr ? old->second : push::Target());
   CO_TRY(co_await ask_firn(call, backend, "PUT", target_path(name), std::move(settings)));
   co_return json::value(arn_of(name, wanted.bucket));
 }

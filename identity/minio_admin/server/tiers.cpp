@@ -16,7 +16,7 @@ std::string tier_name(const Call& call) { return call.http.path.substr(call.http
 
 std::string tier_path(std::string_view name) { return "tiers/" + segment(name); }
 
-json::object settings_json(const TierRequest& tier) {
+json::object tier_settings_json(const TierRequest& tier) {
   return {{"url", tier.url},
           {"bucket", tier.bucket},
           {"prefix", tier.prefix},
@@ -76,7 +76,7 @@ json::array stats_json(const json::array& tiers, const json::value& usage) {
 // The parameter "force" accepts a bucket that is in use, as Firn always does.
 Task<json::value> add_tier(const Call& call, const Backend& backend) {
   CO_TRY_LET(const TierRequest tier, read_tier(call.body));
-  CO_TRY(co_await ask_firn(call, backend, "PUT", tier_path(tier.name), settings_json(tier)));
+  CO_TRY(co_await ask_firn(call, backend, "PUT", tier_path(tier.name), tier_settings_json(tier)));
   co_return json::value();
 }
 

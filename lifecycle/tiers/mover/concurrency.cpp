@@ -10,14 +10,14 @@
 namespace firn::tiers {
 namespace {
 
-struct Batch {
+struct ConcurrentTasks {
   std::function<Task<>(std::size_t)> task;
   std::size_t count = 0;
   std::size_t next = 0;
   Result<> result = {};
 };
 
-boost::asio::awaitable<void> take_tasks(Batch* batch, [[maybe_unused]] Gate::Pass pass) {
+boost::asio::awaitable<void> take_tasks(ConcurrentTasks* batch, [[maybe_unused]] Gate::Pass pass) {
   while (batch->result && batch->next < batch->count) {
     Result<> done = co_await without_exceptions(batch->task(batch->next++));
     if (batch->result) batch->result = std::move(done);
@@ -37,7 +37,7 @@ Task<> without_exceptions(Task<> task) {
 Task<> run_concurrently(Runtime& runtime, std::size_t count, std::size_t width,
                         std::function<Task<>(std::size_t)> task) {
   boost::asio::io_context& io = runtime.io(Runtime::current());
-  Batch batch{.task = std::move(task), .count = count};
+  ConcurrentTasks batch{.task = std::move(task), .count = count};
   Gate gate(io.get_executor());
   for (std::size_t i = 0; i < std::min(count, width) && gate.enter(); ++i) {
     spawn_quiet(io, take_tasks(&batch, Gate::Pass(gate)));

@@ -10,7 +10,7 @@ namespace firn::tiers {
 namespace {
 
 using metadata::TierQueue;
-using Action = metadata::ChangeTierObjects::Action;
+using ObjectAction = metadata::ChangeTierObjects::Action;
 
 constexpr std::uint32_t kDeletionsPerPass = 256;
 constexpr std::size_t kDeletionsInFlight = 8;
@@ -30,7 +30,7 @@ Task<> abandon_expired_uploads(const Lane& lane) {
   CO_TRY_LET(const auto page, co_await lane.list(TierQueue::uploads, uploads_due(lane), metadata::kPageRowsMax));
   std::vector<Uuid> objects;
   for (const metadata::TierWork& work : page.rows) objects.push_back(work.object);
-  if (!objects.empty()) CO_TRY(co_await lane.change(Action::abandon_upload, std::move(objects)));
+  if (!objects.empty()) CO_TRY(co_await lane.change(ObjectAction::abandon_upload, std::move(objects)));
   co_return Unit{};
 }
 
@@ -58,7 +58,7 @@ Task<> delete_due(Lane& lane) {
   };
   const auto result = co_await run_concurrently(lane.services.runtime, page.rows.size(), kDeletionsInFlight, remove);
   if (!removed.empty()) {
-    CO_TRY_LET(lane.done, co_await lane.change(Action::forget, std::move(removed)));
+    CO_TRY_LET(lane.done, co_await lane.change(ObjectAction::forget, std::move(removed)));
     tier_counter("firn_tier_deleted_objects_total", "Objects deleted from the tier.", lane.tier.name).add(lane.done);
   }
   co_return result;
@@ -79,7 +79,7 @@ Task<> queue_orphans(Lane& lane, std::vector<Uuid> listed) {
   metadata::FilterTierObjects filter{.scope = lane.scope(), .objects = std::move(listed)};
   CO_TRY_LET(auto orphans, co_await lane.services.metadata.read(std::move(filter)));
   if (orphans.empty()) co_return Unit{};
-  CO_TRY_LET(const std::uint64_t queued, co_await lane.change(Action::queue_orphan, std::move(orphans)));
+  CO_TRY_LET(const std::uint64_t queued, co_await lane.change(ObjectAction::queue_orphan, std::move(orphans)));
   log::info("tier {}: {} orphaned objects are queued for deletion", lane.tier.name, queued);
   tier_counter("firn_tier_orphans_total", "Objects without a row that a sweep found.", lane.tier.name).add(queued);
   lane.done += queued;

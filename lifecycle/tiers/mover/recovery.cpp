@@ -250,12 +250,12 @@ class Recovery {
   bool indexed_ = false;
 };
 
-bool has_work(const Lane& lane) {
+bool has_recovery_work(const Lane& lane) {
   const metadata::TierState& tier = lane.tier;
   return tier.recovering() || (tier.needs_recovery() && tier.admitted_epoch == tier.epoch && lane.finished_ms == 0);
 }
 
-Task<> pass(Lane& lane) {
+Task<> recovery_pass(Lane& lane) {
   Recovery recovery(lane);
   if (lane.tier.recovering()) co_return co_await recovery.run();
   co_return co_await recovery.skip_if_empty();
@@ -263,6 +263,8 @@ Task<> pass(Lane& lane) {
 
 }  // namespace
 
-TierJob recovery_job() { return {"tier-recover", jobs::Scope::group_leader, "versions repointed", has_work, pass}; }
+TierJob recovery_job() {
+  return {"tier-recover", jobs::Scope::group_leader, "versions repointed", has_recovery_work, recovery_pass};
+}
 
 }  // namespace firn::tiers

@@ -18,7 +18,7 @@ constexpr std::uint32_t kPacksPerPass = 16;
 /// The versions of a pack often expire within a day, and then need no repack.
 UnixMs repacks_due(const Lane& lane) { return lane.now_ms() - lane.services.options.day.count(); }
 
-bool has_work(const Lane& lane) {
+bool has_repack_work(const Lane& lane) {
   return !lane.tier.needs_recovery() && lane.tier.has_due(TierQueue::repacks, repacks_due(lane));
 }
 
@@ -66,6 +66,8 @@ Task<> repack(Lane& lane) {
 
 }  // namespace
 
-TierJob repack_job() { return {"tier-repack", jobs::Scope::group_leader, "versions repacked", has_work, repack}; }
+TierJob repack_job() {
+  return {"tier-repack", jobs::Scope::group_leader, "versions repacked", has_repack_work, repack};
+}
 
 }  // namespace firn::tiers

@@ -19,7 +19,7 @@ bool has_ended_copies(const Lane& lane) {
   return !lane.tier.needs_recovery() && lane.tier.has_due(TierQueue::restored, lane.now_ms());
 }
 
-bool has_work(const Lane& lane) { return has_ended_copies(lane) || lane.tier.has_due(TierQueue::restores, 0); }
+bool has_restore_work(const Lane& lane) { return has_ended_copies(lane) || lane.tier.has_due(TierQueue::restores, 0); }
 
 Task<> end_copies(Lane& lane) {
   for (bool more = has_ended_copies(lane); more && !lane.stopping();) {
@@ -83,13 +83,15 @@ Task<> restore_page(Lane& lane) {
   co_return co_await run_concurrently(lane.services.runtime, page.rows.size(), kRestoresInFlight, each);
 }
 
-Task<> pass(Lane& lane) {
+Task<> restore_pass(Lane& lane) {
   CO_TRY(co_await end_copies(lane));
   co_return co_await restore_page(lane);
 }
 
 }  // namespace
 
-TierJob restore_job() { return {"tier-restore", jobs::Scope::group_leader, "copies made or ended", has_work, pass}; }
+TierJob restore_job() {
+  return {"tier-restore", jobs::Scope::group_leader, "copies made or ended", has_restore_work, restore_pass};
+}
 
 }  // namespace firn::tiers

@@ -13,12 +13,12 @@
 namespace firn::metadata {
 namespace {
 
-using Action = ConsumerChange::Action;
+using ConsumerAction = ConsumerChange::Action;
 
 /// Changes one consumer, in the state and in `consumers`.
 Result<> change_consumer(Context& context, BucketId bucket, LogHead& head, std::vector<Consumer>& consumers,
                          const ConsumerChange& change) {
-  if (change.action > Action::remove || change.name.empty()) {
+  if (change.action > ConsumerAction::remove || change.name.empty()) {
     return error(Errc::invalid_argument, "a consumer change has an unknown action or no name");
   }
   TRY(check_limit(change.name.size(), kConsumerNameBytesMax, "bytes in a consumer's name"));
@@ -27,13 +27,13 @@ Result<> change_consumer(Context& context, BucketId bucket, LogHead& head, std::
   if (change.expected && *change.expected != (exists ? found->revision : kAbsent)) {
     return error(Errc::revision_mismatch, "consumer " + change.name);
   }
-  if (change.action == Action::remove) {
+  if (change.action == ConsumerAction::remove) {
     if (!exists) return {};
     consumers.erase(found);
     kConsumerRows.erase(context.state, bucket, change.name);
     return {};
   }
-  if (exists && change.action == Action::add) return {};
+  if (exists && change.action == ConsumerAction::add) return {};
   // Without a reader, changes of a local log did not enter the hash. The new position must differ from earlier ones.
   if (head.readers == 0 && head.mode == LogMode::local) {
     head.position.hash = hash_restart(head.position.hash, context.order, context.request_id);
@@ -77,7 +77,7 @@ Result<Revision> change_consumers(Context& context, const ChangeConsumers& comma
 /// A lost consumer must be able to restart on full drives: lifecycle frees space.
 bool adds_rows(const std::any& request) {
   const auto& command = std::any_cast<const ChangeConsumers&>(request);
-  return std::ranges::count(command.consumers, Action::add, &ConsumerChange::action) > 0 ||
+  return std::ranges::count(command.consumers, ConsumerAction::add, &ConsumerChange::action) > 0 ||
          std::ranges::count(command.entries, EntryChange::Action::put, &EntryChange::action) > 0;
 }
 

@@ -21,7 +21,7 @@
 namespace firn::metadata {
 namespace {
 
-using State = ImportedVersion::State;
+using ImportState = ImportedVersion::State;
 
 /// All parts of an upload, and the upload itself.
 constexpr std::uint32_t kUploadRowsMax = 10'001;
@@ -214,9 +214,10 @@ Result<ImportedPage> scan_imported(const Reader& state, const ScanImported& quer
     TRY_LET(const Entry entry, unseal_row<Entry>(kEntryRows.family, row, value));
     TRY_LET(ImportReceipt receipt, decode_value<ImportReceipt>(entry.value));
     TRY_LET(const auto found, load_imported(state, query.bucket, query.key, receipt));
-    State now = State::gone;
+    ImportState now = ImportState::gone;
     if (found)
-      now = receipt.tags_and_lock == hash_tags_and_lock(found->object.attributes) ? State::intact : State::edited;
+      now = receipt.tags_and_lock == hash_tags_and_lock(found->object.attributes) ? ImportState::intact
+                                                                                  : ImportState::edited;
     rows.push_back({std::move(receipt), now});
     return value.size();
   };

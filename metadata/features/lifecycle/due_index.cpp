@@ -14,12 +14,12 @@ std::string queue_key(const ScopedRows& rows, BucketQueue queue) {
   return rows.key(queue.bucket) + static_cast<char>(queue.queue);
 }
 
-Result<std::optional<DueHead>> load_head(const Context& context, BucketQueue queue) {
+Result<std::optional<DueHead>> load_due_head(const Context& context, BucketQueue queue) {
   return load<DueHead>(context.state, kDueHeadRows.family, due_head_key(queue));
 }
 
 Result<> lower_head(Context& context, BucketQueue queue, DuePoint point) {
-  TRY_LET(const auto stored, load_head(context, queue));
+  TRY_LET(const auto stored, load_due_head(context, queue));
   // A new queue is visited at once, which sets its horizon.
   DueHead head = stored.value_or(DueHead{.floor = {context.command_ms}, .visit_ms = context.command_ms});
   if (stored && head.floor <= point && head.visit_ms <= point.time_ms) return {};
@@ -126,7 +126,7 @@ Result<> update_due_item(Context& context, BucketQueue queue, const DueUpdate& u
 }
 
 Result<> advance_due_head(Context& context, BucketQueue queue, UnixMs horizon_ms) {
-  TRY_LET(auto head, load_head(context, queue));
+  TRY_LET(auto head, load_due_head(context, queue));
   if (!head) return {};
   const DuePoint horizon{horizon_ms};
   if (head->floor < horizon) {
@@ -142,7 +142,7 @@ Result<> advance_due_head(Context& context, BucketQueue queue, UnixMs horizon_ms
 }
 
 Result<std::uint32_t> drop_due_queue(Context& context, BucketQueue queue, std::uint32_t limit) {
-  TRY_LET(auto head, load_head(context, queue));
+  TRY_LET(auto head, load_due_head(context, queue));
   if (!head) return 0U;
   std::uint32_t dropped = 0;
   const auto cursor = context.state.scan(kDueTimeRows.family, due_time_key(queue, head->floor),

@@ -55,16 +55,16 @@ constexpr CommandType kUpdateDueKeys = command_type<update_due_keys>(2, never_gr
 constexpr CommandType kClearDueKeys = command_type<clear_due_keys>(2, never_grows);
 
 // Command numbers 40 to 49.
-constexpr auto kCommands = std::to_array<CommandRow>({
+constexpr auto kLifecycleCommands = std::to_array<CommandRow>({
     {40, &kAddDueKeys},
     {41, &kUpdateDueKeys},
     {42, &kClearDueKeys},
     {43, &kExpireVersions},
 });
-constexpr std::array kQueries{&kReadDueKeys, &kListDueQueues};
+constexpr std::array kLifecycleQueries{&kReadDueKeys, &kListDueQueues};
 
 }  // namespace
 
-RequestTable lifecycle_requests() { return {kCommands, kQueries}; }
+RequestTable lifecycle_requests() { return {kLifecycleCommands, kLifecycleQueries}; }
 
 }  // namespace firn::metadata

@@ -97,12 +97,12 @@ Result<bool> track_copies(Context& context, const TrackCopies& command) {
 
 const CommandType kCommitPack = command_type<commit_pack>(2, never_grows);
 const CommandType kTrackCopies = command_type<track_copies>(2, never_grows);
-constexpr auto kCommands = std::to_array<CommandRow>({{90, &kCommitPack}, {91, &kTrackCopies}});
-constexpr std::array kQueries{&kFindPackable, &kFindRecoveredSlices, &kListTrackedSlices, &kListPackBuckets,
-                              &kIsExtentReferenced};
+constexpr auto kPackCommands = std::to_array<CommandRow>({{90, &kCommitPack}, {91, &kTrackCopies}});
+constexpr std::array kPackQueries{&kFindPackable, &kFindRecoveredSlices, &kListTrackedSlices, &kListPackBuckets,
+                                  &kIsExtentReferenced};
 
 }  // namespace
 
-RequestTable pack_requests() { return {kCommands, kQueries}; }
+RequestTable pack_requests() { return {kPackCommands, kPackQueries}; }
 
 }  // namespace firn::metadata

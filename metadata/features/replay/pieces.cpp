@@ -24,7 +24,7 @@ std::string piece_key(BucketId bucket, const Uuid& transfer, std::uint32_t numbe
   return key;
 }
 
-Holder holder_of(const Piece& piece) { return {keys::HolderKind::change, piece.reference}; }
+Holder holder_of_piece(const Piece& piece) { return {keys::HolderKind::change, piece.reference}; }
 
 /// In the order of their numbers.
 Result<std::vector<Piece>> load_pieces(const Reader& state, BucketId bucket, const Uuid& transfer) {
@@ -41,7 +41,7 @@ Result<std::vector<Piece>> load_pieces(const Reader& state, BucketId bucket, con
 
 Result<> drop_piece(Context& context, BucketId bucket, const Piece& piece) {
   context.state.erase(kPieceRows.family, piece_key(bucket, piece.transfer, piece.number));
-  return release(context, holder_of(piece), piece.slices);
+  return release(context, holder_of_piece(piece), piece.slices);
 }
 
 Result<Unit> stage_piece(Context& context, const StagePiece& command) {
@@ -54,8 +54,8 @@ Result<Unit> stage_piece(Context& context, const StagePiece& command) {
   Piece piece{.transfer = command.transfer, .number = command.number, .shard_epoch = context.order.shard_epoch};
   TRY_LET(piece.slices, take_body(context, BodyRef(command.bytes), command.size_bytes));
   TRY_LET(piece.reference, next_reference(context.state));
-  TRY(hold(context, holder_of(piece), piece.slices));
-  if (replaced) TRY(release(context, holder_of(*replaced), replaced->slices));
+  TRY(hold(context, holder_of_piece(piece), piece.slices));
+  if (replaced) TRY(release(context, holder_of_piece(*replaced), replaced->slices));
   store(context.state, kPieceRows.family, key, piece);
   return Unit{};
 }

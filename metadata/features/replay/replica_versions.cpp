@@ -20,9 +20,11 @@ namespace firn::metadata {
 namespace {
 
 constexpr std::size_t kKeyBytesMax = 1024;  // AWS's limits.
-constexpr std::size_t kPartsMax = 10'000;
+constexpr std::size_t kReplicatedPartsMax = 10'000;
 
-Error invalid(const char* why) { return error(Errc::invalid_argument, std::string("replicated version: ") + why); }
+Error invalid_version(const char* why) {
+  return error(Errc::invalid_argument, std::string("replicated version: ") + why);
+}
 
 bool has_known_numbers(const Object& record) {
   const Checksum& checksum = record.checksum;
@@ -44,17 +46,18 @@ bool parts_add_up(const Object& record) {
 }
 
 /// Rejects records that could not be stored or read again.
-Result<> check_form(std::string_view key, const Object& record) {
-  if (key.empty() || key.size() > kKeyBytesMax) return invalid("the key is empty or too long");
+Result<> check_version_form(std::string_view key, const Object& record) {
+  if (key.empty() || key.size() > kKeyBytesMax) return invalid_version("the key is empty or too long");
   if (!has_known_numbers(record)) {
     return error(Errc::not_implemented, "replicated version: unknown checksum, lock, encryption or storage class");
   }
-  if (record.parts.size() > kPartsMax || !parts_add_up(record)) return invalid("the parts do not match the size");
+  if (record.parts.size() > kReplicatedPartsMax || !parts_add_up(record))
+    return invalid_version("the parts do not match the size");
   if (record.version.sequence == 0 && (record.delete_marker || !record.version.is_null())) {
-    return invalid("it has no sequence number");
+    return invalid_version("it has no sequence number");
   }
   if (record.delete_marker ? record.size_bytes != 0 || !record.etag.empty() : !valid_etag(record.etag)) {
-    return invalid("invalid ETag or size");
+    return invalid_version("invalid ETag or size");
   }
   return check_cipher(record.attributes.encryption.mode, record.size_bytes, record.cipher);
 }
@@ -70,14 +73,14 @@ Object portable(Object record) {
 
 /// The record hash does not cover the version's id and kind, so they are taken from the change.
 Result<Object> record_of(const Change& change) {
-  if (!change.record) return invalid("the change has no record");
+  if (!change.record) return invalid_version("the change has no record");
   if (hash_record(*change.record) != change.record_hash) {
     return error(Errc::bad_digest, "the record of change " + std::to_string(change.position.sequence) + " is damaged");
   }
   Object record = portable(*change.record);
   record.version = change.version;
   record.delete_marker = change.delete_marker;
-  TRY(check_form(change.key, record));
+  TRY(check_version_form(change.key, record));
   return record;
 }
 
@@ -101,7 +104,7 @@ Result<Object> ReplicaVersions::add(const Change& change) {
   TRY_LET(Object version, record_of(change));
   version.noncurrent_since_ms = 0;
   const std::uint64_t sequence = version.version.sequence;
-  if (sequence != 0 && sequence != change.position.sequence) return invalid("its id belongs to another change");
+  if (sequence != 0 && sequence != change.position.sequence) return invalid_version("its id belongs to another change");
 
   VersionEditor::Displaced displaced{.since_ms = change.value == kImportedValue ? version.modified_ms : change.time_ms};
   std::optional<Object>& newest = displaced.superseded;
@@ -156,12 +159,12 @@ Result<> ReplicaVersions::remove(const Change& change) {
 
 Result<> ReplicaVersions::add_scanned(const KeyedVersion& scanned) {
   Object version = portable(scanned.object);
-  TRY(check_form(scanned.key, version));
+  TRY(check_version_form(scanned.key, version));
   TRY_LET(const std::optional<Object> newest, find(scanned.key, std::nullopt));
-  if (newest.has_value() == is_latest(version)) return invalid("its key has no newest version, or two");
+  if (newest.has_value() == is_latest(version)) return invalid_version("its key has no newest version, or two");
   if (newest && version.version.is_null()) {
     TRY_LET(const std::optional<Object> other, find(scanned.key, version.version));
-    if (other) return invalid("its key has two null versions");
+    if (other) return invalid_version("its key has two null versions");
   }
   return store(scanned.key, version, {});
 }
@@ -170,7 +173,7 @@ Result<> ReplicaVersions::store(std::string_view key, Object& version, const Ver
   version.order = context_.order;
   if (version.size_bytes == 0) return editor_.insert(key, version, displaced);
   // References are named by the command's order, so a second version would take those of the first.
-  if (std::exchange(body_used_, true)) return invalid("the command has a second version with bytes");
+  if (std::exchange(body_used_, true)) return invalid_version("the command has a second version with bytes");
   if (body_.hole) return store_hole(key, version, displaced);
   TRY(attach_bytes(version));
   TRY(editor_.insert(key, version, displaced));

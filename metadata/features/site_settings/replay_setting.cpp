@@ -20,7 +20,7 @@ Error malformed(std::string_view what) {
 
 /// Errc::corrupt would stop this site, although its own state is intact.
 template <class Row>
-Result<Row> parse(std::string_view value, std::string_view what) {
+Result<Row> parse_setting_row(std::string_view value, std::string_view what) {
   Result<Row> row = decode_value<Row>(value);
   if (row.code() == Errc::unsupported_version) {
     return client_error(Errc::not_implemented, "The other site sent a " + std::string(what) + " in a newer format.");
@@ -31,7 +31,7 @@ Result<Row> parse(std::string_view value, std::string_view what) {
 
 /// Apply reads this entry for each write. Version ids use the log's sequence from now on.
 Result<> accept_versioning(Context& context, BucketId bucket, std::string_view value) {
-  TRY_LET(const Versioning versioning, parse<Versioning>(value, "versioning setting"));
+  TRY_LET(const Versioning versioning, parse_setting_row<Versioning>(value, "versioning setting"));
   if (versioning.state > Versioning::State::suspended || !check_default_retention(versioning.default_retention)) {
     return malformed("versioning setting");
   }
@@ -79,7 +79,7 @@ Result<> create_missing_namespaces(Context& context, BucketId bucket, NamespaceN
 Result<> replay_namespace(Context& context, BucketId bucket, const Change& change) {
   TRY_LET(const NamespaceName levels, split_levels(change.key));
   if (change.value.size() > kCatalogValueBytesMax + 1) return malformed("namespace");
-  TRY_LET(Namespace row, parse<Namespace>(change.value, "namespace"));
+  TRY_LET(Namespace row, parse_setting_row<Namespace>(change.value, "namespace"));
   TRY(create_missing_namespaces(context, bucket, levels));
   row.version = revision_of(context);
   kNamespaceRows.put(context.state, bucket, namespace_suffix(levels), row);
@@ -97,7 +97,7 @@ Result<> replay_namespace_drop(Context& context, BucketId bucket, const Change& 
 }
 
 Result<Table> parse_table(const Change& change) {
-  TRY_LET(Table table, parse<Table>(change.value, "table"));
+  TRY_LET(Table table, parse_setting_row<Table>(change.value, "table"));
   const bool has_state = table.state == TableState::dropped || (table.state == TableState::live && !table.purge);
   if (!has_state || table.kind > TableKind::view || table.id == TableId{} || to_string(table.id) != change.key ||
       !query::is_valid_namespace(table.name.levels) || !query::is_valid_name(table.name.name) ||

@@ -17,7 +17,7 @@ static_assert(std::ranges::is_sorted(kReplicatedKinds) && kReplicatedKinds.front
 static_assert(kEntryRows.letter == 'e' && kNamespaceRows.letter == 's' && kTableRows.letter == 't', "see cursor.cpp");
 
 /// A page ends after the row that passes this size, so it stays below 1 MiB.
-constexpr std::size_t kPageBytes = 512 << 10;
+constexpr std::size_t kSettingsPageBytes = 512 << 10;
 
 /// Nothing for a row that other sites do not have.
 using Describe = Result<std::optional<Change>> (*)(std::string_view key, std::string_view value);
@@ -77,7 +77,7 @@ class SettingsScan {
     for (; cursor->valid(); cursor->next()) {
       TRY_LET(std::optional<Change> row, describe(cursor->key(), cursor->value()));
       if (!row) continue;
-      if (page_.rows.size() >= kPageRowsMax || bytes_ >= kPageBytes) {
+      if (page_.rows.size() >= kPageRowsMax || bytes_ >= kSettingsPageBytes) {
         page_.next = settings_cursor(page_.rows.back());
         break;
       }

@@ -17,7 +17,7 @@ using Kind = Relation::Kind;
 /// S3's limit.
 constexpr std::size_t kNameBytesMax = 63;
 /// Each further attempt means that another bucket of the group was deleted just before.
-constexpr int kAttemptsMax = 10;
+constexpr int kBindingAttemptsMax = 10;
 
 bool is_same_term(const Term& a, const Term& b) {
   return std::tie(a.number, a.writer.id, a.kind, a.start, a.start_ms) ==
@@ -167,7 +167,7 @@ Task<BoundBucket> create_shadow(Client& client, BucketId replica, SyncStart star
   for (int attempt = 1;; ++attempt) {
     CO_TRY_LET(command.shadow, co_await client.execute(reserve));
     Result<BoundBucket> shadow = co_await client.execute(command);
-    if (shadow.code() != Errc::conditional_request_conflict || attempt == kAttemptsMax) co_return shadow;
+    if (shadow.code() != Errc::conditional_request_conflict || attempt == kBindingAttemptsMax) co_return shadow;
   }
 }
 

@@ -10,7 +10,7 @@ extern const QueryType kListTiers, kListTierWork, kListTierReferences, kFilterTi
 
 namespace {
 
-constexpr auto kCommands = std::to_array<CommandRow>({
+constexpr auto kTierCommands = std::to_array<CommandRow>({
     {50, &kChangeTier},
     {51, &kBeginTierUpload},
     {52, &kChangeTierObjects},
@@ -23,10 +23,11 @@ constexpr auto kCommands = std::to_array<CommandRow>({
     {59, &kRepointVersions},
 });
 
-constexpr std::array kQueries{&kListTiers, &kListTierWork, &kListTierReferences, &kFilterTierObjects, &kFindTierCopies};
+constexpr std::array kTierQueries{&kListTiers, &kListTierWork, &kListTierReferences, &kFilterTierObjects,
+                                  &kFindTierCopies};
 
 }  // namespace
 
-RequestTable tier_requests() { return {kCommands, kQueries}; }
+RequestTable tier_requests() { return {kTierCommands, kTierQueries}; }
 
 }  // namespace firn::metadata

@@ -19,7 +19,7 @@ TierState new_tier(const Context& context, const std::string& name) {
           .swept_ms = context.now_ms};
 }
 
-Result<> expect_empty(const TierState& tier) {
+Result<> expect_empty_tier(const TierState& tier) {
   if (tier.objects > 0) {
     return client_error(Errc::invalid_request, "Tier " + tier.name + " still holds the data of object versions.");
   }
@@ -47,7 +47,7 @@ Result<Unit> change_tier(Context& context, const ChangeTier& command) {
   if (!tier) return std::move(tier).error();
   if (command.action == Action::admit && tier->retired) tier = new_tier(context, command.tier);
   if (command.action == Action::retire) {
-    TRY(expect_empty(*tier));
+    TRY(expect_empty_tier(*tier));
     tier->retired = true;
   }
   if (command.action == Action::reopen) tier->retired = false;

@@ -16,7 +16,7 @@ std::string with_name(std::string_view letter, std::string_view tier) {
   return std::string(letter).append(tier) + '\0';
 }
 
-void count(TierState& tier, const TierObjectRow& row, std::int64_t sign) {
+void count_tier_object(TierState& tier, const TierObjectRow& row, std::int64_t sign) {
   if (row.references == 0) return;
   const auto factor = static_cast<std::uint64_t>(sign);
   tier.objects += factor;
@@ -147,9 +147,9 @@ Result<> store_tier_object(Context& context, const Uuid& object, std::optional<T
     if (to == TierQueue::deletions) work.freed_sequence = take_freed_sequence(context.progress);
     enqueue_tier_work(context.state, tier, *to, work);
   }
-  if (before) count(tier, *before, -1);
+  if (before) count_tier_object(tier, *before, -1);
   if (row) {
-    count(tier, *row, 1);
+    count_tier_object(tier, *row, 1);
     store(context.state, kTierFamily, keys::tier_object(object), *row);
   } else {
     context.state.erase(kTierFamily, keys::tier_object(object));

@@ -16,7 +16,7 @@ namespace {
 Holder holder_of(const Object& version) { return {keys::HolderKind::object, version.order}; }
 
 /// `sign` is 1 or -1.
-void count(UsageChange& usage, const Object& version, std::int64_t sign) {
+void count_version(UsageChange& usage, const Object& version, std::int64_t sign) {
   const std::int64_t bytes = sign * static_cast<std::int64_t>(version.size_bytes);
   if (version.delete_marker) {
     usage.delete_markers += sign;
@@ -116,12 +116,12 @@ void VersionEditor::set_noncurrent_since(std::string_view key, Object version, U
 
 void VersionEditor::store(std::string_view key, const Object& version) {
   store_version_rows(context_.state, bucket_, key, version);
-  count(usage_, version, 1);
+  count_version(usage_, version, 1);
 }
 
 void VersionEditor::erase(std::string_view key, const Object& version) {
   erase_version_rows(context_.state, bucket_, key, version);
-  count(usage_, version, -1);
+  count_version(usage_, version, -1);
   moved_slices_ += version.slices.size() + (version.tiered ? version.tiered->slices.size() : 0);
 }
 

@@ -27,7 +27,7 @@ constexpr std::uint32_t kPageRows = 500;
 constexpr std::size_t kErrorBytesMax = 400;
 constexpr std::chrono::seconds kCheckInterval{10};
 /// The pause between retries of failed versions doubles from the first value to the second.
-constexpr std::chrono::milliseconds kRetryMin{500}, kRetryMax{30'000};
+constexpr std::chrono::milliseconds kRoundRetryMin{500}, kRoundRetryMax{30'000};
 
 std::string describe(const Error& failure) {
   return (failure.detail.empty() ? std::string(to_string(failure.code)) : failure.detail).substr(0, kErrorBytesMax);
@@ -186,7 +186,8 @@ class Round {
     }
     if (!outcome) co_return outcome.error();
     memory_.retries = failures_.empty() ? 0 : memory_.retries + 1;
-    memory_.retry_due = SteadyClock::now() + std::min(kRetryMin * (1 << std::min(memory_.retries, 16U)), kRetryMax);
+    memory_.retry_due =
+        SteadyClock::now() + std::min(kRoundRetryMin * (1 << std::min(memory_.retries, 16U)), kRoundRetryMax);
     co_return Unit{};
   }
 

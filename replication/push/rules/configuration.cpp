@@ -20,9 +20,9 @@ namespace {
 using metadata::ConsumerChange;
 using metadata::EntryChange;
 
-constexpr int kAttemptsMax = 5;
+constexpr int kConfigurationAttemptsMax = 5;
 
-Error rejected(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
+Error rejected_configuration(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
 struct Arn {
   std::string_view partition, name, bucket;  ///< `name` is empty in S3's form.
@@ -55,11 +55,12 @@ Result<std::string> select_target(const Arn& arn, const TargetsByName& targets) 
   }
   if (found.size() == 1) return found.front();
   if (found.empty()) {
-    return rejected(
+    return rejected_configuration(
         "The destination is not a replication target. An administrator can add it with "
         "`firn replication-target add`.");
   }
-  return rejected("Several targets have a bucket of this name. Use an ARN from `firn replication-target list`.");
+  return rejected_configuration(
+      "Several targets have a bucket of this name. Use an ARN from `firn replication-target list`.");
 }
 
 std::vector<Rule> enabled_rules(const Configuration& configuration, std::string_view target) {
@@ -91,7 +92,7 @@ Result<metadata::ChangeConsumers> replacement(BucketId bucket, const StoredConfi
   entry.action = next.rules.empty() ? EntryChange::Action::remove : EntryChange::Action::put;
   if (!next.rules.empty()) entry.value = metadata::encode_value(next);
   if (entry.value.size() > metadata::kEntryValueBytesMax) {
-    return rejected("The rules take more than 256 KiB. Shorten their IDs or prefixes.");
+    return rejected_configuration("The rules take more than 256 KiB. Shorten their IDs or prefixes.");
   }
   for (const ActiveTarget& target : next.targets) {
     command.consumers.push_back({.name = consumer_name(target.name), .holds_bytes = true});
@@ -144,7 +145,7 @@ Task<StoredConfiguration> read_configuration(metadata::Client& metadata, BucketI
 
 Task<> write_configuration(metadata::Client& metadata, BucketId bucket, Configuration configuration) {
   const auto attempt = [&] { return write_configuration_once(metadata, bucket, configuration); };
-  CO_TRY_LET(const bool written, co_await retry_on_conflict(kAttemptsMax, attempt));
+  CO_TRY_LET(const bool written, co_await retry_on_conflict(kConfigurationAttemptsMax, attempt));
   if (!written) co_return Unit{};
   // At a replica the configuration is not logged, so nothing else would start the scan of existing objects.
   for (const ActiveTarget& target : configuration.targets) {
@@ -179,7 +180,7 @@ Result<> resolve_targets(Configuration& configuration, const TargetsByName& targ
     TRY_LET(rule.target, select_target(*arn, targets));
     const Target& target = targets.at(rule.target);
     if (target.local && target.bucket == configuration.bucket) {
-      return rejected("Destination bucket cannot be the same as the source bucket.");
+      return rejected_configuration("Destination bucket cannot be the same as the source bucket.");
     }
   }
   return Unit{};

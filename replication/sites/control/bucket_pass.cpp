@@ -14,7 +14,7 @@ namespace {
 using metadata::Binding;
 using metadata::BoundBucket;
 using metadata::DeletedBucket;
-using Relation = metadata::Relation::Kind;
+using RelationKind = metadata::Relation::Kind;
 
 /// A peer may be creating its replica while its summary does not show the bucket yet.
 constexpr std::chrono::milliseconds kDeletedAgeMin{60'000};
@@ -35,10 +35,10 @@ void follow(const Membership& membership, const Views& views, const BoundBucket&
   if (source.site == nullptr) return;
   // The source does not know yet that it was replaced.
   if (metadata::outranks(highest_term(binding, views), source.bucket->binding.terms.back())) return;
-  const Relation relation = metadata::relate(own, *source.bucket).kind;
-  if (relation == Relation::ahead && !is_writer(*source.bucket)) return;
+  const RelationKind relation = metadata::relate(own, *source.bucket).kind;
+  if (relation == RelationKind::ahead && !is_writer(*source.bucket)) return;
   const bool has_shadow = binding.counterpart != BucketId{};
-  if (relation != Relation::equal || binding.sync || has_shadow ||
+  if (relation != RelationKind::equal || binding.sync || has_shadow ||
       binding.problem.kind != metadata::Problem::Kind::none) {
     followers.follow(own, *source.site, *source.bucket);
   }

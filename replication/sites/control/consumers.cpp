@@ -16,7 +16,7 @@ using metadata::BoundBucket;
 using metadata::Consumer;
 using metadata::Position;
 using Action = metadata::ConsumerChange::Action;
-using Relation = metadata::Relation::Kind;
+using RelationKind = metadata::Relation::Kind;
 using ConsumersByBucket = std::unordered_map<BucketId, std::vector<Consumer>>;
 
 Task<ConsumersByBucket> list_consumers(metadata::Client& client, metadata::GroupId group) {
@@ -37,10 +37,10 @@ Task<ConsumersByBucket> list_consumers(metadata::Client& client, metadata::Group
 
 /// The position up to which the peer no longer needs this log. Nothing if its copy has another history.
 std::optional<Position> needless_through(const BoundBucket& own, const BoundBucket& theirs) {
-  const Relation relation = metadata::relate(theirs, own).kind;
-  if (relation == Relation::equal || relation == Relation::behind) return theirs.head;
+  const RelationKind relation = metadata::relate(theirs, own).kind;
+  if (relation == RelationKind::equal || relation == RelationKind::behind) return theirs.head;
   // A peer that is ahead of the writer has changes that the writer has lost. Its resync needs the consumer unmoved.
-  if (!is_writer(own) && metadata::relate(own, theirs).kind == Relation::behind) return own.head;
+  if (!is_writer(own) && metadata::relate(own, theirs).kind == RelationKind::behind) return own.head;
   return std::nullopt;
 }
 

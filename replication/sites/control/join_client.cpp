@@ -52,7 +52,7 @@ std::string element(std::string_view xml, std::string_view name) {
   return text;
 }
 
-Error rejection(const Member& site, const outbound::Response& response) {
+Error join_rejection(const Member& site, const outbound::Response& response) {
   const std::string code = element(response.body, "Code");
   if (code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch" || code == "AccessDenied") {
     return client_error(Errc::access_denied,
@@ -102,7 +102,7 @@ Task<JoinResponse> send_join(const JoinRequest& request, const gateway::RootCred
       {administrator.access_key, administrator.secret_key}, system_clock_source().now_unix_ms());
   http.response_bytes_max = kJoinResponseBytesMax;
   CO_TRY_LET(const outbound::Response response, co_await exchange(site, http, kJoinTimeout));
-  if (response.status != 200) co_return rejection(site, response);
+  if (response.status != 200) co_return join_rejection(site, response);
   JoinResponse decoded;
   if (decode_response(response.body, decoded)) co_return decoded;
   co_return client_error(Errc::site_conflict, site.url + " sent a response that this release does not understand");

@@ -15,7 +15,7 @@ namespace {
 using metadata::EntryChange;
 
 constexpr std::string_view kMembershipKind = "site-set";
-constexpr int kAttemptsMax = 10;
+constexpr int kMembershipAttemptsMax = 10;
 
 struct StoredMembership {
   SiteSet set;
@@ -102,7 +102,7 @@ Task<Membership> change_site_set(metadata::Client& client, std::function<Result<
       CO_TRY_LET(membership.local_before_ms, co_await after_newest_bucket(client));
     }
     auto stored = co_await store(client, std::move(membership));
-    if (stored.code() != Errc::revision_mismatch || attempt == kAttemptsMax) co_return stored;
+    if (stored.code() != Errc::revision_mismatch || attempt == kMembershipAttemptsMax) co_return stored;
   }
 }
 

@@ -26,7 +26,7 @@ constexpr std::string_view kFirstSiteName = "site-1";
 constexpr std::uint32_t kSiteLevel = 2;
 
 template <class... Args>
-Error conflict(fmt::format_string<Args...> format, Args&&... args) {
+Error pairing_conflict(fmt::format_string<Args...> format, Args&&... args) {
   return client_error(Errc::site_conflict, fmt::format(format, std::forward<Args>(args)...));
 }
 
@@ -55,19 +55,21 @@ Result<Membership> found_set(const AddSite& request) {
 
 Result<> check_inviter(const Membership& membership, const AddSite& request) {
   const Member& own = membership.own();
-  if (own.removed) return conflict("this site was removed from its set; first run: firn site remove {}", own.name);
+  if (own.removed)
+    return pairing_conflict("this site was removed from its set; first run: firn site remove {}", own.name);
   if (const Member* home = membership.set.find(membership.set.home.site); home != nullptr && home->id != own.id) {
-    return conflict("sites are added at the home site, {} at {}", home->name, home->url);
+    return pairing_conflict("sites are added at the home site, {} at {}", home->name, home->url);
   }
-  if (!own.all_buckets) return conflict("first run: firn site set {} --all-buckets", own.name);
+  if (!own.all_buckets) return pairing_conflict("first run: firn site set {} --all-buckets", own.name);
   if (!request.own_name.empty() && request.own_name != own.name) {
-    return conflict("this site is already named {}; leave out --own-name", own.name);
+    return pairing_conflict("this site is already named {}; leave out --own-name", own.name);
   }
   if ((!request.own_url.empty() && request.own_url != own.url) ||
       (!request.own_ca_pem.empty() && request.own_ca_pem != own.ca_pem)) {
-    return conflict("this site has the URL {} or another CA; change that with: firn site set {}", own.url, own.name);
+    return pairing_conflict("this site has the URL {} or another CA; change that with: firn site set {}", own.url,
+                            own.name);
   }
-  if (request.site.name == own.name) return conflict("the name {} is in use by this site", own.name);
+  if (request.site.name == own.name) return pairing_conflict("the name {} is in use by this site", own.name);
   return {};
 }
 
@@ -78,7 +80,7 @@ Task<> check_named_buckets(metadata::Client& client, const Member& site) {
       co_return client_error(Errc::no_such_bucket, "there is no bucket " + name);
     if (!bucket) co_return bucket.error();
     CO_TRY_LET(const bool local_only, co_await is_local_only(client, bucket->id));
-    if (local_only) co_return conflict("bucket {} is local to this site, and cannot be replicated", name);
+    if (local_only) co_return pairing_conflict("bucket {} is local to this site, and cannot be replicated", name);
   }
   co_return Unit{};
 }
@@ -94,7 +96,7 @@ Task<> check_occupied_names(metadata::Client& client, const Member& site, const 
     if (bound ? bound->binding.uuid == theirs.uuid : local_only) continue;
     const std::string detach =
         fmt::format("detach it there (firn site remove {} --bucket {}), then ", site.name, theirs.name);
-    co_return conflict(
+    co_return pairing_conflict(
         "bucket {} exists at {} with other contents or settings; {}delete it there, or name other "
         "buckets with --bucket",
         theirs.name, site.url, theirs.uuid == Uuid{} ? "" : detach);
@@ -106,10 +108,12 @@ Task<Membership> admit(metadata::Client& client, const Uuid& set_id, Member join
   CO_TRY(check_member(joined));
   const std::function<Result<>(SiteSet&)> change = [&](SiteSet& set) -> Result<> {
     const Member* named = set.find(joined.name);
-    if (set.id != set_id || (named != nullptr && named->id != joined.id)) return conflict("the set changed meanwhile");
+    if (set.id != set_id || (named != nullptr && named->id != joined.id))
+      return pairing_conflict("the set changed meanwhile");
     merge_site_sets(set, {.members = {joined}});
     const Member* stored = set.find(joined.id);
-    if (stored == nullptr || stored->public_key != joined.public_key) return conflict("the set changed meanwhile");
+    if (stored == nullptr || stored->public_key != joined.public_key)
+      return pairing_conflict("the set changed meanwhile");
     return {};
   };
   co_return co_await change_site_set(client, change);
@@ -120,19 +124,22 @@ Task<Membership> admit(metadata::Client& client, const Uuid& set_id, Member join
 /// The member that this site becomes. `membership` is its present one.
 Result<Member> plan_member(const JoinRequest& request, const std::optional<Membership>& membership) {
   if (membership && membership->set.id != request.set.id) {
-    return conflict("it belongs to another set of sites, as {0}; to leave that set, run there: firn site remove {0}",
-                    membership->own().name);
+    return pairing_conflict(
+        "it belongs to another set of sites, as {0}; to leave that set, run there: firn site remove {0}",
+        membership->own().name);
   }
   Member member = request.invited;
   const Member* named = request.set.find(member.name);
   if (named != nullptr && (!membership || named->id != membership->self)) {
-    return conflict("the name {0} is in use by the site at {1}; choose another, or first run: firn site remove {0}",
-                    named->name, named->url);
+    return pairing_conflict(
+        "the name {0} is in use by the site at {1}; choose another, or first run: firn site remove {0}", named->name,
+        named->url);
   }
   if (!membership) return member;
   if (const Member* listed = request.set.find(membership->self)) {
     if (listed->name == member.name && has_same_settings(*listed, member)) return *listed;
-    return conflict("it is already a member, as {0}; change its settings with: firn site set {0}", listed->name);
+    return pairing_conflict("it is already a member, as {0}; change its settings with: firn site set {0}",
+                            listed->name);
   }
   // It was removed, or an earlier pairing was interrupted.
   SiteSet known = membership->set;
@@ -147,9 +154,9 @@ Result<Member> plan_member(const JoinRequest& request, const std::optional<Membe
 Task<> check_way_back(const JoinRequest& request) {
   const Member& inviter = *request.set.find(request.inviter);
   const auto fingerprint = co_await fetch_fingerprint(inviter);
-  if (!fingerprint) co_return conflict("it cannot use --own-url: {}", problem_text(fingerprint.error()));
+  if (!fingerprint) co_return pairing_conflict("it cannot use --own-url: {}", problem_text(fingerprint.error()));
   if (*fingerprint == request.inviter_fingerprint) co_return Unit{};
-  co_return conflict("from there, --own-url {} leads to another Firn server", inviter.url);
+  co_return pairing_conflict("from there, --own-url {} leads to another Firn server", inviter.url);
 }
 
 Task<std::vector<OccupiedName>> list_occupied(metadata::Client& client, const Member& member) {
@@ -179,7 +186,7 @@ Task<Member> join(metadata::Client& client, const JoinRequest& request, Member m
     std::erase_if(set.members, [&member](const Member& each) { return each.id == member.id; });
     set.members.push_back(member);
     const std::function<Result<>(SiteSet&)> change = [&set](SiteSet& own) -> Result<> {
-      if (own.id != set.id) return conflict("its set changed meanwhile");
+      if (own.id != set.id) return pairing_conflict("its set changed meanwhile");
       merge_site_sets(own, set);
       return {};
     };
@@ -228,7 +235,7 @@ Task<Membership> pair_with(const Services& services, AddSite request) {
   CO_TRY(co_await check_named_buckets(client, request.site));
   CO_TRY_LET(const std::string own_fingerprint, co_await server_fingerprint(client));
   CO_TRY_LET(const std::string fingerprint, co_await fetch_fingerprint(request.site));
-  if (fingerprint == own_fingerprint) co_return conflict("{} is this site itself", request.site.url);
+  if (fingerprint == own_fingerprint) co_return pairing_conflict("{} is this site itself", request.site.url);
 
   const gateway::RootCredential administrator{request.access_key, request.secret_key};
   JoinRequest invitation{kJoinVersion, false, membership.set, membership.self, own_fingerprint, request.site};

@@ -10,8 +10,8 @@ namespace firn::replication {
 namespace {
 
 using metadata::BoundBucket;
-using Problem = metadata::Problem::Kind;
-using Relation = metadata::Relation::Kind;
+using ProblemKind = metadata::Problem::Kind;
+using RelationKind = metadata::Relation::Kind;
 
 void set_state(ReplicaStatus& status, ReplicaState state, std::string problem) {
   status.state = state;
@@ -33,7 +33,7 @@ void measure_lag(const ReplicaEvidence& evidence, const BoundBucket& writer, con
   const BoundBucket& replica = *evidence.replica;
   const bool inspected = evidence.at_writer && evidence.at_writer->copy;
   const UnixMs now_ms = inspected ? evidence.at_writer->now_ms : evidence.writer_now_ms;
-  if (relation.kind == Relation::forked) {
+  if (relation.kind == RelationKind::forked) {
     const auto& terms = writer.binding.terms;
     const auto first =
         std::ranges::find_if(terms, [&](const auto& term) { return term.start.sequence >= relation.fork; });
@@ -69,32 +69,33 @@ void judge_copy(const ReplicaEvidence& evidence, ReplicaStatus& status) {
   const BoundBucket& writer = inspected ? *evidence.at_writer->copy : *evidence.writer;
   const metadata::Relation relation = metadata::relate(replica, writer);
   const bool scans = replica.binding.sync || evidence.shadow != nullptr;
-  const bool forked = relation.kind == Relation::forked;
-  const bool diverged = relation.kind == Relation::diverged ||
-                        (inspected && !forked && (relation.kind == Relation::ahead || evidence.at_writer->diverged));
+  const bool forked = relation.kind == RelationKind::forked;
+  const bool diverged =
+      relation.kind == RelationKind::diverged ||
+      (inspected && !forked && (relation.kind == RelationKind::ahead || evidence.at_writer->diverged));
   const metadata::Problem& problem = replica.binding.problem;
 
   const bool in_log = inspected && evidence.at_writer->next_ms != 0;
   const bool caught_up =
       replica.head == writer.head || (in_log && replica.head.sequence >= evidence.writer->head.sequence);
   if (!scans && !diverged && !forked && caught_up) return set_in_sync(status);
-  if (!scans && (diverged || problem.kind == Problem::diverged)) {
+  if (!scans && (diverged || problem.kind == ProblemKind::diverged)) {
     return set_state(status, ReplicaState::diverged,
-                     problem.kind == Problem::diverged
+                     problem.kind == ProblemKind::diverged
                          ? problem.message
                          : "the replica has changes that the writer has lost; promote the replica, or discard them "
                            "with firn site resync");
   }
-  if (!replica.binding.sync && !diverged && relation.kind != Relation::ahead) {
+  if (!replica.binding.sync && !diverged && relation.kind != RelationKind::ahead) {
     measure_lag(evidence, writer, relation, status);
   }
   if (scans || forked) status.sync = progress_of(evidence);
-  if (problem.kind != Problem::none) {
-    set_state(status, problem.kind == Problem::diverged ? ReplicaState::diverged : ReplicaState::stalled,
+  if (problem.kind != ProblemKind::none) {
+    set_state(status, problem.kind == ProblemKind::diverged ? ReplicaState::diverged : ReplicaState::stalled,
               problem.message);
   } else if (scans || forked) {
     status.state = ReplicaState::syncing;
-  } else if (relation.kind == Relation::ahead) {
+  } else if (relation.kind == RelationKind::ahead) {
     set_state(status, ReplicaState::unknown, "the writer has not confirmed the replica's position");
     status.unknown_since_ms = evidence.writer_now_ms;
   } else {

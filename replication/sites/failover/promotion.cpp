@@ -27,7 +27,7 @@ constexpr std::chrono::seconds kCatchUpMax = 20s;
 constexpr std::chrono::milliseconds kPollInterval = 100ms;
 constexpr std::size_t kTermsPerCall = 1000;
 /// A follower may apply another term between the read of a binding and the command.
-constexpr int kAttemptsMax = 3;
+constexpr int kPromotionAttemptsMax = 3;
 
 struct NewTerm {
   Uuid bucket;
@@ -248,7 +248,7 @@ class Promoter {
       const auto begun = co_await services_.metadata.execute(command);
       if (begun || begun.code() == Errc::no_such_bucket) co_return Unit{};
       const bool may_have_changed = begun.code() == Errc::site_conflict || begun.code() == Errc::ambiguous;
-      if (!may_have_changed || attempt == kAttemptsMax) co_return begun.error();
+      if (!may_have_changed || attempt == kPromotionAttemptsMax) co_return begun.error();
       // By name, because a resync may have replaced the bucket.
       CO_TRY_LET(const BoundBuckets current, co_await select_buckets(services_.metadata, binding.name));
       binding = current.front().binding;

@@ -21,7 +21,7 @@ using Role = metadata::Binding::Role;
 using State = SwitchoverProgress::State;
 
 // Writes pause until the target has applied its backlog. It applies this much in about two seconds.
-constexpr std::uint64_t kLagChangesMax = 2000;
+constexpr std::uint64_t kSwitchoverLagMax = 2000;
 constexpr std::uint64_t kLagBytesMax = 64 << 20;
 constexpr std::uint64_t kLagSecondsMax = 2;
 constexpr std::size_t kNamesMax = 10;
@@ -153,7 +153,7 @@ class Handover {
     if (!progress_.syncing.empty()) return State::syncing;
     const std::uint64_t rate = std::min(target_.bytes_per_second, kLagBytesMax / kLagSecondsMax);
     const std::uint64_t bytes_max = rate == 0 ? kLagBytesMax : rate * kLagSecondsMax;
-    const bool is_far = progress_.lag_changes > kLagChangesMax || progress_.lag_bytes > bytes_max;
+    const bool is_far = progress_.lag_changes > kSwitchoverLagMax || progress_.lag_bytes > bytes_max;
     if (is_far && !written_.empty() && !request_.now) return State::catching_up;
     const bool done = progress_.writable == progress_.buckets && !awaits_home && !moves_home();
     return done ? State::done : State::handed_over;

@@ -74,7 +74,7 @@ bool is_manager(const identity::Source& source) { return source.history != Uuid{
 
 // --- secrets on the link, which may be plain HTTP ---
 
-Result<std::string> link_key(const Membership& membership, const Member& peer) {
+Result<std::string> identity_link_key(const Membership& membership, const Member& peer) {
   TRY_LET(const std::string key, shared_key(membership, peer));
   return hmac_sha256(key, "firn site identities");
 }
@@ -118,7 +118,7 @@ class PeerDirectory final : public identity::Upstream {
 
 /// Returns whether the peer takes itself for the home.
 Task<bool> pull_from(const Services& services, const Membership& membership, const Member& peer) {
-  CO_TRY_LET(std::string key, link_key(membership, peer));
+  CO_TRY_LET(std::string key, identity_link_key(membership, peer));
   PeerDirectory upstream(services.peers, peer, std::move(key));
   const identity::UpstreamSite site{peer.id, peer.name, peer.id == membership.set.home.site};
   CO_TRY(co_await services.identities.pull(site, upstream));
@@ -159,13 +159,13 @@ Task<SealedDelta> serve_read(const Services& services, const Caller& caller, con
   // The caller is noted as a reader before it gets the token key.
   if (is_home(caller.membership)) CO_TRY(co_await manage(services, caller.membership, false));
   CO_TRY_LET(const identity::Delta delta, co_await services.identities.read(request.cursor));
-  CO_TRY_LET(const std::string key, link_key(caller.membership, caller.peer));
+  CO_TRY_LET(const std::string key, identity_link_key(caller.membership, caller.peer));
   co_return SealedDelta{is_home(caller.membership), aead_seal(key, ReadIdentities::kCall, encode_call(delta))};
 }
 
 Task<> serve_replay(const Services& services, const Caller& caller, const ReplayRevocations& request) {
   CO_TRY(check_caller(caller));
-  CO_TRY_LET(const std::string key, link_key(caller.membership, caller.peer));
+  CO_TRY_LET(const std::string key, identity_link_key(caller.membership, caller.peer));
   CO_TRY_LET(Revocations message, open_message<Revocations>(key, ReplayRevocations::kCall, request.sealed));
   const std::size_t count = message.missed.size();
   CO_TRY(co_await services.identities.replay(std::move(message.missed)));
@@ -180,7 +180,8 @@ Task<IdentityFacts> inspect_here(const Services& services) {
   co_return facts;
 }
 
-Task<IdentityFacts> serve_inspection(const Services& services, const Caller& caller, const InspectIdentities&) {
+Task<IdentityFacts> serve_identity_inspection(const Services& services, const Caller& caller,
+                                              const InspectIdentities&) {
   CO_TRY_LET(IdentityFacts facts, co_await inspect_here(services));
   if (!shares_identities(caller.peer)) facts.blocked_keys.clear();
   co_return facts;
@@ -188,14 +189,15 @@ Task<IdentityFacts> serve_inspection(const Services& services, const Caller& cal
 
 // --- status ---
 
-Task<> inspect(const Services& services, bool is_self, const Member& site, std::optional<IdentityFacts>& into) {
+Task<> inspect_identities(const Services& services, bool is_self, const Member& site,
+                          std::optional<IdentityFacts>& into) {
   const InspectIdentities request;
   Task<IdentityFacts> asked = is_self ? inspect_here(services) : services.peers.call(site, request);
   if (Result<IdentityFacts> facts = co_await std::move(asked)) into = *std::move(facts);
   co_return Unit{};
 }
 
-void judge_copy(const Standing& copy, const identity::Source& home, IdentityStatus& row) {
+void judge_identity_copy(const Standing& copy, const identity::Source& home, IdentityStatus& row) {
   const identity::Source& own = copy.source;
   if (own.history != home.history) {
     row.state = own.manager == Uuid{} && copy.has_identities ? "conflict" : "syncing";
@@ -322,7 +324,7 @@ Task<std::vector<IdentityStatus>> read_identity_status(const Services& services,
   std::vector<Task<>> tasks;
   for (std::size_t i = 0; i < sites.size(); ++i) {
     if (std::ranges::find(reachable, sites[i].id) == reachable.end()) continue;
-    tasks.push_back(inspect(services, sites[i].id == membership.self, sites[i], facts[i]));
+    tasks.push_back(inspect_identities(services, sites[i].id == membership.self, sites[i], facts[i]));
   }
   CO_TRY(co_await run_all(services.runtime, std::move(tasks)));
   const auto home =
@@ -340,7 +342,7 @@ Task<std::vector<IdentityStatus>> read_identity_status(const Services& services,
     } else if (own && i == home) {
       row.state = "manager";
     } else if (own && at_home != nullptr) {
-      judge_copy(own->standing, at_home->standing.source, row);
+      judge_identity_copy(own->standing, at_home->standing.source, row);
     }
   }
   co_return rows;
@@ -355,7 +357,7 @@ Task<> detach_identities(const Services& services) { return services.identities.
 void serve_identities(Calls& calls, const Services& services) {
   calls.serve<ReadIdentities>(services, serve_read);
   calls.serve<ReplayRevocations>(services, serve_replay);
-  calls.serve<InspectIdentities>(services, serve_inspection);
+  calls.serve<InspectIdentities>(services, serve_identity_inspection);
 }
 
 }  // namespace firn::replication

@@ -21,7 +21,7 @@ namespace {
 using metadata::Binding;
 
 /// The writer may trim the changes that a page needs. A newer page of the replica needs newer ones.
-constexpr int kAttemptsMax = 5;
+constexpr int kVerificationAttemptsMax = 5;
 constexpr CallOptions kPageCall{.lane = CallOptions::Lane::bulk, .timeout = std::chrono::seconds(15)};
 constexpr CallOptions kHashCall{.lane = CallOptions::Lane::bulk, .timeout = std::chrono::seconds(45)};
 
@@ -112,7 +112,7 @@ Task<VerifiedPage> Step::read_page(const Member& site, std::optional<metadata::P
 
 /// The replica is read first, so that the writer's position is not behind its own.
 Task<ComparedPages> Step::read_pages() {
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < kVerificationAttemptsMax; ++attempt) {
     CO_TRY_LET(VerifiedPage replica, co_await read_page(replica_, std::nullopt));
     auto writer = co_await read_page(writer_, replica.position);
     if (writer.code() == Errc::consumer_lost) continue;

@@ -22,6 +22,11 @@ TEST(Ascii, ComparisonIgnoresOnlyTheCaseOfLetters) {
   EXPECT_FALSE(equal_ignoring_case("\xC3\x84", "\xC3\xA4"));
 }
 
+TEST(Ascii, FindsAPrefixIgnoringCase) {
+  EXPECT_TRUE(starts_with_ignoring_case("X-Amz-Date", "x-amz-"));
+  EXPECT_FALSE(starts_with_ignoring_case("x-amz", "x-amz-"));
+}
+
 TEST(Ascii, TrimsSpacesAndTabsByDefault) {
   EXPECT_EQ(trimmed(" \ta b\t "), "a b");
   EXPECT_EQ(trimmed(" \na\r "), "\na\r");

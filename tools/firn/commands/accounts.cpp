@@ -17,32 +17,33 @@ namespace {
 using boost::json::object;
 using enum Option::Kind;
 
-constexpr Option kNameOptions[]{{"NAME", text, "", "The account's name or id.", true}};
-constexpr Option kAddOptions[]{{"NAME", text, "", "The account's name.", true},
-                               {"--email", text, "ADDRESS", "An address by which ACLs can name the account."},
-                               {"--id", text, "DIGITS", "The account's id of twelve digits. Default: a random one."}};
-constexpr Option kImportOptions[]{
+constexpr Option kAccountNameOptions[]{{"NAME", text, "", "The account's name or id.", true}};
+constexpr Option kAccountAddOptions[]{
+    {"NAME", text, "", "The account's name.", true},
+    {"--email", text, "ADDRESS", "An address by which ACLs can name the account."},
+    {"--id", text, "DIGITS", "The account's id of twelve digits. Default: a random one."}};
+constexpr Option kIamImportOptions[]{
     {"FILE", existing_file, "", "The zip file from 'mc admin cluster iam export'.", true},
     {"--root-user", text, "NAME", "MinIO's root user, if it differs from Firn's. Needed for its service accounts."},
     {"--dry-run", flag, "", "Validate and report, but change nothing."}};
 
-Result<object> request_add(const Arguments& arguments, const Environment& environment) {
+Result<object> request_account_add(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string path, path_of_name("accounts", arguments.text("NAME")));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const object body{{"email", arguments.text("--email")}, {"id", arguments.text("--id")}};
   return server.call("PUT", path, {}, boost::json::serialize(body));
 }
 
-Report render_add(const object& result, const Arguments&) {
+Report render_account_add(const object& result, const Arguments&) {
   return {fmt::format("Added account {} with the id {}. This is its root key:\n{}", text_at(result, "name"),
                       text_at(result, "id"), format_new_key(result))};
 }
 
-Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_account_list(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "accounts");
 }
 
-Report render_list(const object& result, const Arguments&) {
+Report render_account_list(const object& result, const Arguments&) {
   constexpr Field kColumns[]{{"NAME", "name"}, {"ID", "id"}, {"EMAIL", "email"}};
   return {format_rows(result, "accounts", kColumns)};
 }
@@ -53,18 +54,18 @@ Result<object> request_account(const Arguments& arguments, const Environment& en
   return call(arguments, environment, removes ? "DELETE" : "GET", path);
 }
 
-Report render_show(const object& result, const Arguments&) {
+Report render_account_show(const object& result, const Arguments&) {
   constexpr Field kLines[]{{"name", "name"},   {"id", "id"},       {"canonical id", "canonical_id"},
                            {"email", "email"}, {"users", "users"}, {"groups", "groups"},
                            {"roles", "roles"}};
   return {format_record(result, kLines) + "\n" + format_keys(result)};
 }
 
-Report render_remove(const object& result, const Arguments&) {
+Report render_account_remove(const object& result, const Arguments&) {
   return {"Removed account " + text_at(result, "name") + ".\n"};
 }
 
-Result<object> request_import(const Arguments& arguments, const Environment& environment) {
+Result<object> request_iam_import(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string zip, read_request_file(arguments.text("FILE")));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   return server.call(
@@ -72,7 +73,7 @@ Result<object> request_import(const Arguments& arguments, const Environment& env
       {{"root_user", arguments.text("--root-user")}, {"dry_run", arguments.flag("--dry-run") ? "true" : "false"}}, zip);
 }
 
-Report render_import(const object& result, const Arguments&) {
+Report render_iam_import(const object& result, const Arguments&) {
   const auto count = [&result](std::string_view member) { return array_at(result, member).size(); };
   std::string report =
       fmt::format("{} {}, {}, {} and {} {}.\n", flag_at(result, "dry_run") ? "Would import" : "Imported",
@@ -84,24 +85,25 @@ Report render_import(const object& result, const Arguments&) {
   return {report};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kAccountCommands[]{
     {"account", "Manage accounts, which have their own buckets and users."},
-    {"account add", "Add an account with a root key.", kAddOptions, request_add, render_add,
+    {"account add", "Add an account with a root key.", kAccountAddOptions, request_account_add, render_account_add,
      "The secret key is shown only once."},
-    {"account list", "List the accounts.", {}, request_list, render_list},
-    {"account show", "Show an account's ids and root keys.", kNameOptions, request_account<false>, render_show},
-    {"account remove", "Remove an empty account with its root keys.", kNameOptions, request_account<true>,
-     render_remove, "First remove its buckets, users, groups, roles, policies and providers."},
+    {"account list", "List the accounts.", {}, request_account_list, render_account_list},
+    {"account show", "Show an account's ids and root keys.", kAccountNameOptions, request_account<false>,
+     render_account_show},
+    {"account remove", "Remove an empty account with its root keys.", kAccountNameOptions, request_account<true>,
+     render_account_remove, "First remove its buckets, users, groups, roles, policies and providers."},
 
     {"iam", "Import identities from MinIO."},
-    {"iam import", "Import MinIO's users, groups, policies and service accounts.", kImportOptions, request_import,
-     render_import,
+    {"iam import", "Import MinIO's users, groups, policies and service accounts.", kIamImportOptions,
+     request_iam_import, render_iam_import,
      "They keep their keys, and replace those of the same name in the default account. An invalid export changes "
      "nothing. The import can be repeated."},
 };
 
 }  // namespace
 
-std::span<const Command> account_commands() { return kCommands; }
+std::span<const Command> account_commands() { return kAccountCommands; }
 
 }  // namespace firn::cli

@@ -19,21 +19,21 @@ namespace {
 using namespace std::chrono_literals;
 using boost::json::object;
 using Clock = std::chrono::steady_clock;
-using Kind = DataGoal::Kind;
+using GoalKind = DataGoal::Kind;
 using Phase = DataState::Phase;
 
-constexpr auto kPollMin = 100ms;
+constexpr auto kDataPollMin = 100ms;
 /// A status counts the repair queue, which is not free.
-constexpr auto kPollMax = 2000ms;
+constexpr auto kDataPollMax = 2000ms;
 constexpr auto kStallDefault = 300s;
 
-std::string subject_of(const DataGoal& goal) {
-  return fmt::format("{} {}", goal.kind == Kind::drained_node ? "node" : "drive", goal.number);
+std::string subject_of_goal(const DataGoal& goal) {
+  return fmt::format("{} {}", goal.kind == GoalKind::drained_node ? "node" : "drive", goal.number);
 }
 
 std::string work_of(const DataGoal& goal) {
-  if (goal.kind == Kind::balanced) return "rebalance";
-  return (goal.kind == Kind::rebuilt ? "rebuild of " : "drain of ") + subject_of(goal);
+  if (goal.kind == GoalKind::balanced) return "rebalance";
+  return (goal.kind == GoalKind::rebuilt ? "rebuild of " : "drain of ") + subject_of_goal(goal);
 }
 
 std::string drives_out(const object& status) {
@@ -60,7 +60,7 @@ DataState judge_drain(const DataGoal& goal, const object& status) {
   bool is_present = false;
   for (const auto& each : array_at(status, "drives")) {
     const object& drive = each.as_object();
-    if (number_at(drive, goal.kind == Kind::drained_node ? "node" : "drive") != goal.number) continue;
+    if (number_at(drive, goal.kind == GoalKind::drained_node ? "node" : "drive") != goal.number) continue;
     if (!flag_at(drive, "leaving")) return {Phase::cancelled, 0, "it was cancelled with --undo"};
     is_present = true;
     slots += number_at(drive, "places");
@@ -122,19 +122,19 @@ Error stalled(const DataGoal& goal, const DataState& state, const object& status
   return client_error(Errc::io_error, text + ". It is not cancelled; run 'firn status' to follow it.");
 }
 
-Activity activity_of(const DataGoal& goal, const DataState& state, std::uint64_t total, const object& status) {
+Activity activity_of_goal(const DataGoal& goal, const DataState& state, std::uint64_t total, const object& status) {
   const std::string out = drives_out(status);
   const std::string waits = out.empty() ? "" : "drives out: " + out;
   if (state.phase != Phase::moving) {
     // The server counts only the head of a long queue.
     const bool is_counted = !flag_at(object_at(status, "repair"), "more_are_owed");
     if (!is_counted) return {.title = "Repairing", .detail = fmt::format("more than {} left", state.left)};
-    return {"Repairing", total - state.left, total, goal.kind == Kind::rebuilt ? "shards" : "extents", waits};
+    return {"Repairing", total - state.left, total, goal.kind == GoalKind::rebuilt ? "shards" : "extents", waits};
   }
   const object growth = object_at(status, "growth");
   const std::string pace = fmt::format("{}/s, {} left", format_bytes(number_at(growth, "bytes_per_second")),
                                        format_duration(number_at(growth, "seconds_left")));
-  return {goal.kind == Kind::balanced ? "Rebalancing" : "Draining",
+  return {goal.kind == GoalKind::balanced ? "Rebalancing" : "Draining",
           total - state.left,
           total,
           "slots",
@@ -145,12 +145,12 @@ Activity activity_of(const DataGoal& goal, const DataState& state, std::uint64_t
 }  // namespace
 
 DataState judge(const DataGoal& goal, const object& status) {
-  if (goal.kind == Kind::drained_drive || goal.kind == Kind::drained_node) return judge_drain(goal, status);
+  if (goal.kind == GoalKind::drained_drive || goal.kind == GoalKind::drained_node) return judge_drain(goal, status);
   const object drive = find_row(status, "drives", "drive", goal.number);
-  if (drive.empty()) return {Phase::cancelled, 0, subject_of(goal) + " was retired"};
-  const Phase phase = goal.kind == Kind::balanced ? Phase::moving : Phase::repairing;
-  if (text_at(drive, "state") != "in") return {phase, 0, subject_of(goal) + " is not in"};
-  if (goal.kind == Kind::rebuilt) {
+  if (drive.empty()) return {Phase::cancelled, 0, subject_of_goal(goal) + " was retired"};
+  const Phase phase = goal.kind == GoalKind::balanced ? Phase::moving : Phase::repairing;
+  if (text_at(drive, "state") != "in") return {phase, 0, subject_of_goal(goal) + " is not in"};
+  if (goal.kind == GoalKind::rebuilt) {
     const bool more = flag_at(object_at(status, "repair"), "more_are_owed");
     return judge_repair(status, std::max<std::uint64_t>(number_at(drive, "missing_shards"), more ? 1 : 0));
   }
@@ -171,7 +171,7 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
   DataState before = judge(goal, status);
   std::uint64_t total = before.left;
   auto advanced = Clock::now();
-  for (auto pause = kPollMin;; pause = std::min(pause * 3 / 2, kPollMax)) {
+  for (auto pause = kDataPollMin;; pause = std::min(pause * 3 / 2, kDataPollMax)) {
     std::this_thread::sleep_for(pause);
     auto next = source.poll();
     if (!next) return followed_by(next.error(), "The " + work_of(goal) + " continues if the cluster is running.");
@@ -195,8 +195,8 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
     if (const auto limit = stall_limit(arguments, status); Clock::now() - advanced > limit) {
       return stalled(goal, state, status, limit);
     }
-    if (state.phase == Phase::reached) pause = kPollMin;
-    if (is_fresh && state.phase != Phase::reached) progress.update(activity_of(goal, state, total, status));
+    if (state.phase == Phase::reached) pause = kDataPollMin;
+    if (is_fresh && state.phase != Phase::reached) progress.update(activity_of_goal(goal, state, total, status));
     before = state;
   }
 }

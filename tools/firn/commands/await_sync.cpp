@@ -19,9 +19,9 @@ using namespace std::chrono_literals;
 using boost::json::object;
 using Clock = std::chrono::steady_clock;
 
-constexpr auto kPollMin = 100ms;
+constexpr auto kSyncPollMin = 100ms;
 /// Each status asks all sites.
-constexpr auto kPollMax = 2000ms;
+constexpr auto kSyncPollMax = 2000ms;
 /// One large object counts only when it is complete.
 constexpr std::uint64_t kStallSecondsDefault = 300;
 
@@ -73,7 +73,7 @@ bool has_site(const object& status, const std::string& site) {
                              [&site](const auto& each) { return text_at(each.as_object(), "name") == site; });
 }
 
-Error unfinished(const std::string& why) {
+Error unfinished_sync(const std::string& why) {
   return client_error(Errc::io_error, why + ". Run 'firn site status' for details.");
 }
 
@@ -89,22 +89,22 @@ Result<> await_sync(const AdminClient& server, const Arguments& arguments, const
   Sync before;
   std::uint64_t total_bytes = 0;
   auto advanced = Clock::now();
-  for (auto pause = kPollMin;; pause = std::min(pause * 3 / 2, kPollMax)) {
+  for (auto pause = kSyncPollMin;; pause = std::min(pause * 3 / 2, kSyncPollMax)) {
     std::this_thread::sleep_for(pause);
     const auto status = server.call("GET", "sites", {});
     if (outage.gives_up(status)) return followed_by(status.error(), "The sync continues if the sites are running.");
     if (!status) continue;
     const std::string replica = site.empty() ? text_at(*status, "site") : site;
-    if (!has_site(*status, replica)) return unfinished("the sync did not finish: the site was removed");
+    if (!has_site(*status, replica)) return unfinished_sync("the sync did not finish: the site was removed");
     const Sync sync = summarize(*status, replica, bucket);
     if (sync.pending == 0) return {};
-    if (sync.needs_operator) return unfinished("the sync cannot finish: " + sync.problem);
+    if (sync.needs_operator) return unfinished_sync("the sync cannot finish: " + sync.problem);
     if (std::tie(sync.pending, sync.versions, sync.bytes) != std::tie(before.pending, before.versions, before.bytes)) {
       advanced = Clock::now();
     }
     if (Clock::now() - advanced > std::chrono::seconds(stall_seconds)) {
-      return unfinished("the sync has made no progress for " + format_duration(stall_seconds) +
-                        (sync.problem.empty() ? "" : ": " + sync.problem));
+      return unfinished_sync("the sync has made no progress for " + format_duration(stall_seconds) +
+                             (sync.problem.empty() ? "" : ": " + sync.problem));
     }
     // A bucket that has finished no longer reports its size.
     total_bytes = std::max(total_bytes, sync.total_bytes);

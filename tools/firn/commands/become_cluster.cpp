@@ -12,7 +12,7 @@ namespace {
 
 using enum Option::Kind;
 
-constexpr Option kOptions[]{
+constexpr Option kBecomeClusterOptions[]{
     {"--nodes", texts, "URL", "The nodes of the new cluster, as they will be given to firnd. [FIRN_NODES]"},
     {.name = "--node-id",
      .kind = number,
@@ -27,7 +27,7 @@ constexpr Option kOptions[]{
     {.name = "--undo", .help = "Revert to a standalone server. Possible only until the node has started."},
 };
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_become_cluster(const Arguments& arguments, const Environment& environment) {
   AccessFlags flags = access_flags(arguments);
   flags.nodes = arguments.list("--nodes");
   flags.node_id = static_cast<std::uint32_t>(arguments.number("--node-id"));
@@ -49,7 +49,7 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
                              {"undone", false}};
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_become_cluster(const boost::json::object& result, const Arguments&) {
   if (flag_at(result, "undone")) return {"Reverted to a standalone server. Start firnd with its previous settings.\n"};
   return {
       fmt::format("This server is now node {0} of {1} in cluster {2}, with {3}.\n"
@@ -66,9 +66,9 @@ Report render(const boost::json::object& result, const Arguments&) {
 extern const Command kBecomeCluster{
     .name = "metadata become-cluster",
     .summary = "Offline: convert a standalone server into a node of a new cluster.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kBecomeClusterOptions,
+    .request = request_become_cluster,
+    .render = render_become_cluster,
     .details =
         "Stop firnd first, and specify all drives with --drives, --data or --config. The server keeps its data. "
         "The other nodes start with empty drives and join it."};

@@ -15,10 +15,10 @@ namespace {
 
 using Kind = Option::Kind;
 
-constexpr Option kName{"NAME", Kind::text, "", "The catalog's name in Firn, as in NAME/NAMESPACE.TABLE.", true};
+constexpr Option kCatalogName{"NAME", Kind::text, "", "The catalog's name in Firn, as in NAME/NAMESPACE.TABLE.", true};
 
-constexpr Option kAddOptions[]{
-    kName,
+constexpr Option kCatalogAddOptions[]{
+    kCatalogName,
     {"--url", Kind::text, "URL", "The catalog's Iceberg REST URL, without /v1.", true},
     {"--warehouse", Kind::text, "NAME", "The warehouse to ask the catalog for."},
     {"--auth", Kind::choice, "none|bearer|oauth2", "The default follows from the credentials that are set."},
@@ -29,9 +29,9 @@ constexpr Option kAddOptions[]{
     {"--timeout", Kind::number, "SECONDS", "How long the catalog may stay silent. The default is 30.", false, 1, 300},
     {"--replace", Kind::flag, "", "Change the settings of an existing catalog, such as its credentials."},
 };
-constexpr Option kRemoveOptions[]{kName};
+constexpr Option kCatalogRemoveOptions[]{kCatalogName};
 
-Result<std::string> path_of(const Arguments& arguments) {
+Result<std::string> catalog_path(const Arguments& arguments) {
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string::npos) {
     return client_error(Errc::invalid_argument,
@@ -40,7 +40,7 @@ Result<std::string> path_of(const Arguments& arguments) {
   return "catalogs/" + name;
 }
 
-Result<boost::json::object> authentication(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> catalog_authentication(const Arguments& arguments, const Environment& environment) {
   std::string auth = arguments.text("--auth");
   TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
   if (auth.empty() && !given.access_key.empty()) auth = "oauth2";
@@ -61,10 +61,10 @@ Result<boost::json::object> authentication(const Arguments& arguments, const Env
   return fields;
 }
 
-Result<boost::json::object> request_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<boost::json::object> request_catalog_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, catalog_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  TRY_LET(boost::json::object body, authentication(arguments, environment));
+  TRY_LET(boost::json::object body, catalog_authentication(arguments, environment));
   body["url"] = arguments.text("--url");
   body["warehouse"] = arguments.text("--warehouse");
   body["scope"] = arguments.text("--scope");
@@ -79,17 +79,17 @@ Result<boost::json::object> request_add(const Arguments& arguments, const Enviro
   return server.call("PUT", path, {}, boost::json::serialize(body));
 }
 
-Report render_add(const boost::json::object& result, const Arguments&) {
+Report render_catalog_add(const boost::json::object& result, const Arguments&) {
   const std::string name = text_at(result, "name");
   return {"Added catalog " + name + ". Firn maintains those of its tables whose files are in this store.\n" +
           "To see them, run: firn table list " + name + "\n"};
 }
 
-Result<boost::json::object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_catalog_list(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "catalogs");
 }
 
-Report render_list(const boost::json::object& result, const Arguments&) {
+Report render_catalog_list(const boost::json::object& result, const Arguments&) {
   const auto catalogs = array_at(result, "catalogs");
   if (catalogs.empty()) return {"No other catalog is configured.\n"};
   Table table({"NAME", "URL", "WAREHOUSE", "AUTH"});
@@ -104,12 +104,12 @@ Report render_list(const boost::json::object& result, const Arguments&) {
   return {table.text() + warnings};
 }
 
-Result<boost::json::object> request_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<boost::json::object> request_catalog_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, catalog_path(arguments));
   return call(arguments, environment, "DELETE", path);
 }
 
-Report render_remove(const boost::json::object& result, const Arguments&) {
+Report render_catalog_remove(const boost::json::object& result, const Arguments&) {
   return {"Removed catalog " + text_at(result, "name") + ". Its tables are unchanged.\n"};
 }
 
@@ -118,21 +118,23 @@ Report render_remove(const boost::json::object& result, const Arguments&) {
 extern const Command kCatalogAdd{
     .name = "catalog add",
     .summary = "Maintain the tables of another Iceberg REST catalog.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kCatalogAddOptions,
+    .request = request_catalog_add,
+    .render = render_catalog_add,
     .details =
         "For OAuth2, set FIRN_REMOTE_ACCESS_KEY to the client id and FIRN_REMOTE_SECRET_KEY to the client secret. For "
         "a "
         "bearer token, set only FIRN_REMOTE_SECRET_KEY. With --auth, a missing value is asked for on the terminal."};
 
-extern const Command kCatalogList{
-    .name = "catalog list", .summary = "List the other catalogs.", .request = request_list, .render = render_list};
+extern const Command kCatalogList{.name = "catalog list",
+                                  .summary = "List the other catalogs.",
+                                  .request = request_catalog_list,
+                                  .render = render_catalog_list};
 
 extern const Command kCatalogRemove{.name = "catalog remove",
                                     .summary = "Stop maintaining a catalog's tables, and delete its credentials.",
-                                    .options = kRemoveOptions,
-                                    .request = request_remove,
-                                    .render = render_remove};
+                                    .options = kCatalogRemoveOptions,
+                                    .request = request_catalog_remove,
+                                    .render = render_catalog_remove};
 
 }  // namespace firn::cli

@@ -166,13 +166,13 @@ std::string script_for(const std::string& shell) {
   return fish_script();
 }
 
-constexpr Option kOptions[]{{"SHELL", Option::Kind::choice, "bash|zsh|fish", "bash, zsh or fish.", true}};
+constexpr Option kCompletionOptions[]{{"SHELL", Option::Kind::choice, "bash|zsh|fish", "bash, zsh or fish.", true}};
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment&) {
+Result<boost::json::object> request_completion(const Arguments& arguments, const Environment&) {
   return boost::json::object{{"text", script_for(arguments.text("SHELL"))}};
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_completion(const boost::json::object& result, const Arguments&) {
   return {std::string(result.at("text").as_string())};
 }
 
@@ -181,9 +181,9 @@ Report render(const boost::json::object& result, const Arguments&) {
 extern const Command kCompletion{
     .name = "completion",
     .summary = "Print a shell completion script.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kCompletionOptions,
+    .request = request_completion,
+    .render = render_completion,
     .details = "To enable it in the current bash session, run: source <(firn completion bash)"};
 
 }  // namespace firn::cli

@@ -178,7 +178,7 @@ Report render_remove_provider(const object& result, const Arguments&) {
   return {"Removed provider " + text_at(result, "url") + ".\n"};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kCredentialCommands[]{
     {"key", "Manage access keys and service accounts."},
     {"key add", "Add an access key or a service account.", kAddKeyOptions, request_add_key, render_add_key,
      "A service account has the rights of its owner, limited by its own policy. The secret key is shown only once."},
@@ -201,6 +201,6 @@ constexpr Command kCommands[]{
 
 }  // namespace
 
-std::span<const Command> credential_commands() { return kCommands; }
+std::span<const Command> credential_commands() { return kCredentialCommands; }
 
 }  // namespace firn::cli

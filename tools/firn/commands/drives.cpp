@@ -59,12 +59,12 @@ Report render_replace(const boost::json::object& status, const Arguments& argume
   return {lines};
 }
 
-constexpr Option kAddOptions[]{
+constexpr Option kDriveAddOptions[]{
     {.name = "PATH", .kind = path, .help = "An empty directory on the server.", .required = true},
     kWait,
     kStallTimeout};
 
-Result<boost::json::object> request_add(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_drive_add(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
   auto status = server.call("POST", "drives", {{"path", server_path(arguments.text("PATH"))}});
   if (!status || !arguments.flag("--wait")) return status;
@@ -76,7 +76,7 @@ Result<boost::json::object> request_add(const Arguments& arguments, const Enviro
   return await_data(server, arguments, {DataGoal::Kind::balanced, added}, *std::move(status));
 }
 
-Report render_add(const boost::json::object& status, const Arguments& arguments) {
+Report render_drive_add(const boost::json::object& status, const Arguments& arguments) {
   return {fmt::format(
       "Added {}. The cluster now has {}. {}\n"
       "Add this directory to --drives before you restart firnd.\n",
@@ -98,9 +98,9 @@ extern const Command kReplaceDrive{
 extern const Command kAddDrive{
     .name = "add-drive",
     .summary = "Add a drive to a cluster node.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kDriveAddOptions,
+    .request = request_drive_add,
+    .render = render_drive_add,
     .details = "The drive is added to the node that receives the command. The cluster then rebalances."};
 
 }  // namespace firn::cli

@@ -16,27 +16,28 @@ using enum Option::Kind;
 
 constexpr char kUser[] = "user", kGroup[] = "group", kRole[] = "role";
 
-constexpr Option kName{"NAME", text, "", "The name.", true};
+constexpr Option kEntityName{"NAME", text, "", "The name.", true};
 constexpr Option kPolicies{"--policy", texts, "POLICY", "Attach these policies."};
 constexpr Option kMaxSession{"--max-session", text, "DURATION", "The longest session, from 1h (default) to 12h."};
 
-constexpr Option kListOptions[]{kAccountOption};
-constexpr Option kNameOptions[]{kName, kAccountOption};
-constexpr Option kAddUserOptions[]{kName,
+constexpr Option kEntityListOptions[]{kAccountOption};
+constexpr Option kEntityNameOptions[]{kEntityName, kAccountOption};
+constexpr Option kAddUserOptions[]{kEntityName,
                                    kPolicies,
                                    {"--group", texts, "GROUP", "Add the user to these groups."},
                                    {"--no-key", flag, "", "Create no access key."},
                                    kAccountOption};
-constexpr Option kAddGroupOptions[]{kName, kPolicies, {"--member", texts, "USER", "Add these users."}, kAccountOption};
-constexpr Option kMemberOptions[]{kName, {"USER", texts, "", "The users.", true}, kAccountOption};
+constexpr Option kAddGroupOptions[]{
+    kEntityName, kPolicies, {"--member", texts, "USER", "Add these users."}, kAccountOption};
+constexpr Option kMemberOptions[]{kEntityName, {"USER", texts, "", "The users.", true}, kAccountOption};
 constexpr Option kAddRoleOptions[]{
-    kName,
+    kEntityName,
     {"--trust-file", existing_file, "FILE", "The trust policy, which says who may assume the role.", true},
     kPolicies,
     kMaxSession,
     kAccountOption};
 constexpr Option kSetRoleOptions[]{
-    kName, {"--trust-file", existing_file, "FILE", "The new trust policy."}, kMaxSession, kAccountOption};
+    kEntityName, {"--trust-file", existing_file, "FILE", "The new trust policy."}, kMaxSession, kAccountOption};
 
 std::string collection(std::string_view noun) { return std::string(noun) + "s"; }
 
@@ -47,17 +48,17 @@ Result<object> send(const Arguments& arguments, const Environment& environment, 
 }
 
 template <const char* noun>
-Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_entity_list(const Arguments& arguments, const Environment& environment) {
   return call_in_account(arguments, environment, "GET", collection(noun));
 }
 
 template <const char* noun>
-Result<object> request_show(const Arguments& arguments, const Environment& environment) {
+Result<object> request_entity_show(const Arguments& arguments, const Environment& environment) {
   return send<noun>(arguments, environment, "GET");
 }
 
 template <const char* noun>
-Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
+Result<object> request_entity_remove(const Arguments& arguments, const Environment& environment) {
   return send<noun>(arguments, environment, "DELETE");
 }
 
@@ -115,12 +116,12 @@ Result<object> request_set_role(const Arguments& arguments, const Environment& e
 }
 
 template <const char* noun>
-Report render_list(const object& result, const Arguments&) {
+Report render_entity_list(const object& result, const Arguments&) {
   constexpr Field kColumns[]{{"NAME", "name"}, {"ENABLED", "enabled"}, {"POLICIES", "policies"}, {"GROUPS", "groups"}};
   return {format_rows(result, collection(noun), std::span(kColumns).first(std::string_view(noun) == kUser ? 4 : 3))};
 }
 
-Report render_show(const object& result, const Arguments&) {
+Report render_entity_show(const object& result, const Arguments&) {
   constexpr Field kLines[]{{"name", "name"},         {"ARN", "arn"},
                            {"enabled", "enabled"},   {"created", "created_unix_ms"},
                            {"policies", "policies"}, {"inline policies", "inline_policies"},
@@ -130,12 +131,12 @@ Report render_show(const object& result, const Arguments&) {
   return {format_record(result, kLines) + format_document(result, "trust_policy") + keys};
 }
 
-Report render_add(const object& result, const Arguments&) {
+Report render_entity_add(const object& result, const Arguments&) {
   return {"Added " + text_at(result, "arn") + ".\n" + format_new_key(result)};
 }
 
 template <const char* noun>
-Report render_remove(const object& result, const Arguments&) {
+Report render_entity_remove(const object& result, const Arguments&) {
   return {fmt::format("Removed {} {}.\n", noun, text_at(result, "name"))};
 }
 
@@ -149,47 +150,52 @@ Report render_end_sessions(const object& result, const Arguments&) {
   return {"Ended all sessions of " + text_at(result, "name") + ".\n"};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kEntityCommands[]{
     {"user", "Manage users."},
-    {"user add", "Add a user with an access key.", kAddUserOptions, request_add_user, render_add,
+    {"user add", "Add a user with an access key.", kAddUserOptions, request_add_user, render_entity_add,
      "The secret key is shown only once. A user has no rights until a policy allows them."},
-    {"user list", "List the users.", kListOptions, request_list<kUser>, render_list<kUser>},
-    {"user show", "Show a user's policies, groups and keys.", kNameOptions, request_show<kUser>, render_show},
-    {"user enable", "Enable a user.", kNameOptions, request_enable<kUser, true>, render_enable<kUser>},
-    {"user disable", "Reject all keys and sessions of a user until it is enabled.", kNameOptions,
+    {"user list", "List the users.", kEntityListOptions, request_entity_list<kUser>, render_entity_list<kUser>},
+    {"user show", "Show a user's policies, groups and keys.", kEntityNameOptions, request_entity_show<kUser>,
+     render_entity_show},
+    {"user enable", "Enable a user.", kEntityNameOptions, request_enable<kUser, true>, render_enable<kUser>},
+    {"user disable", "Reject all keys and sessions of a user until it is enabled.", kEntityNameOptions,
      request_enable<kUser, false>, render_enable<kUser>},
-    {"user end-sessions", "Revoke the temporary credentials of a user.", kNameOptions, request_end_sessions<kUser>,
-     render_end_sessions, "Its access keys keep working."},
-    {"user remove", "Remove a user with its keys and service accounts.", kNameOptions, request_remove<kUser>,
-     render_remove<kUser>},
+    {"user end-sessions", "Revoke the temporary credentials of a user.", kEntityNameOptions,
+     request_end_sessions<kUser>, render_end_sessions, "Its access keys keep working."},
+    {"user remove", "Remove a user with its keys and service accounts.", kEntityNameOptions,
+     request_entity_remove<kUser>, render_entity_remove<kUser>},
 
     {"group", "Manage groups of users."},
-    {"group add", "Add a group.", kAddGroupOptions, request_add_group, render_add},
-    {"group list", "List the groups.", kListOptions, request_list<kGroup>, render_list<kGroup>},
-    {"group show", "Show a group's policies and members.", kNameOptions, request_show<kGroup>, render_show},
-    {"group add-member", "Add users to a group.", kMemberOptions, request_members<true>, render_show},
-    {"group remove-member", "Remove users from a group.", kMemberOptions, request_members<false>, render_show},
-    {"group enable", "Enable a group.", kNameOptions, request_enable<kGroup, true>, render_enable<kGroup>},
-    {"group disable", "Stop applying a group's policies to its members.", kNameOptions, request_enable<kGroup, false>,
-     render_enable<kGroup>},
-    {"group remove", "Remove a group. Its members remain users.", kNameOptions, request_remove<kGroup>,
-     render_remove<kGroup>},
+    {"group add", "Add a group.", kAddGroupOptions, request_add_group, render_entity_add},
+    {"group list", "List the groups.", kEntityListOptions, request_entity_list<kGroup>, render_entity_list<kGroup>},
+    {"group show", "Show a group's policies and members.", kEntityNameOptions, request_entity_show<kGroup>,
+     render_entity_show},
+    {"group add-member", "Add users to a group.", kMemberOptions, request_members<true>, render_entity_show},
+    {"group remove-member", "Remove users from a group.", kMemberOptions, request_members<false>, render_entity_show},
+    {"group enable", "Enable a group.", kEntityNameOptions, request_enable<kGroup, true>, render_enable<kGroup>},
+    {"group disable", "Stop applying a group's policies to its members.", kEntityNameOptions,
+     request_enable<kGroup, false>, render_enable<kGroup>},
+    {"group remove", "Remove a group. Its members remain users.", kEntityNameOptions, request_entity_remove<kGroup>,
+     render_entity_remove<kGroup>},
 
     {"role", "Manage roles, which are assumed for a limited time."},
-    {"role add", "Add a role.", kAddRoleOptions, request_add_role, render_add},
-    {"role list", "List the roles.", kListOptions, request_list<kRole>, render_list<kRole>},
-    {"role show", "Show a role's policies and trust policy.", kNameOptions, request_show<kRole>, render_show},
-    {"role set", "Change a role's trust policy or longest session.", kSetRoleOptions, request_set_role, render_show},
-    {"role enable", "Enable a role.", kNameOptions, request_enable<kRole, true>, render_enable<kRole>},
-    {"role disable", "Reject all sessions of a role until it is enabled.", kNameOptions, request_enable<kRole, false>,
-     render_enable<kRole>},
-    {"role end-sessions", "Revoke the temporary credentials of a role.", kNameOptions, request_end_sessions<kRole>,
-     render_end_sessions, "The role can be assumed again."},
-    {"role remove", "Remove a role and end its sessions.", kNameOptions, request_remove<kRole>, render_remove<kRole>},
+    {"role add", "Add a role.", kAddRoleOptions, request_add_role, render_entity_add},
+    {"role list", "List the roles.", kEntityListOptions, request_entity_list<kRole>, render_entity_list<kRole>},
+    {"role show", "Show a role's policies and trust policy.", kEntityNameOptions, request_entity_show<kRole>,
+     render_entity_show},
+    {"role set", "Change a role's trust policy or longest session.", kSetRoleOptions, request_set_role,
+     render_entity_show},
+    {"role enable", "Enable a role.", kEntityNameOptions, request_enable<kRole, true>, render_enable<kRole>},
+    {"role disable", "Reject all sessions of a role until it is enabled.", kEntityNameOptions,
+     request_enable<kRole, false>, render_enable<kRole>},
+    {"role end-sessions", "Revoke the temporary credentials of a role.", kEntityNameOptions,
+     request_end_sessions<kRole>, render_end_sessions, "The role can be assumed again."},
+    {"role remove", "Remove a role and end its sessions.", kEntityNameOptions, request_entity_remove<kRole>,
+     render_entity_remove<kRole>},
 };
 
 }  // namespace
 
-std::span<const Command> entity_commands() { return kCommands; }
+std::span<const Command> entity_commands() { return kEntityCommands; }
 
 }  // namespace firn::cli

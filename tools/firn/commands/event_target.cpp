@@ -17,10 +17,10 @@ namespace {
 
 using Kind = Option::Kind;
 
-constexpr Option kName{"NAME", Kind::text, "", "The target's name, which is part of its ARN.", true};
+constexpr Option kEventTargetName{"NAME", Kind::text, "", "The target's name, which is part of its ARN.", true};
 
-constexpr Option kAddOptions[]{
-    kName,
+constexpr Option kEventTargetAddOptions[]{
+    kEventTargetName,
     {"--url", Kind::text, "URL", "The URL of a webhook."},
     {"--brokers", Kind::text, "HOST:PORT,...", "The bootstrap brokers of a Kafka cluster."},
     {"--topic", Kind::text, "TOPIC", "The Kafka topic."},
@@ -32,9 +32,9 @@ constexpr Option kAddOptions[]{
     {"--skip-check", Kind::flag, "", "Add the target without connecting to it."},
     {"--replace", Kind::flag, "", "Change the settings of an existing target. Its backlog is kept."},
 };
-constexpr Option kNameOptions[]{kName};
+constexpr Option kEventTargetNameOptions[]{kEventTargetName};
 
-Result<std::string> path_of(const Arguments& arguments) {
+Result<std::string> event_target_path(const Arguments& arguments) {
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of(kLetters) != std::string::npos) {
@@ -43,7 +43,7 @@ Result<std::string> path_of(const Arguments& arguments) {
   return "event-targets/" + name;
 }
 
-Result<boost::json::object> authentication(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> target_authentication(const Arguments& arguments, const Environment& environment) {
   const bool webhook = !arguments.text("--url").empty();
   std::string auth = arguments.text("--auth");
   TRY_LET(Credential given, read_remote_credential(arguments.text("--credentials-file"), environment));
@@ -63,13 +63,13 @@ Result<boost::json::object> authentication(const Arguments& arguments, const Env
   return fields;
 }
 
-Result<boost::json::object> request_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<boost::json::object> request_event_target_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, event_target_path(arguments));
   if (arguments.text("--url").empty() == arguments.text("--brokers").empty()) {
     return usage("give either --url, or --brokers and --topic");
   }
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  TRY_LET(boost::json::object body, authentication(arguments, environment));
+  TRY_LET(boost::json::object body, target_authentication(arguments, environment));
   body["url"] = arguments.text("--url");
   body["brokers"] = arguments.text("--brokers");
   body["topic"] = arguments.text("--topic");
@@ -84,12 +84,12 @@ Result<boost::json::object> request_add(const Arguments& arguments, const Enviro
   return server.call("PUT", path, {}, boost::json::serialize(body));
 }
 
-Report render_add(const boost::json::object& result, const Arguments&) {
+Report render_event_target_add(const boost::json::object& result, const Arguments&) {
   return {fmt::format("Added event target {}. Use this ARN in a bucket's notification configuration:\n{}\n",
                       text_at(result, "name"), text_at(result, "arn"))};
 }
 
-Result<boost::json::object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_event_target_list(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "event-targets");
 }
 
@@ -109,7 +109,7 @@ std::string warnings_of(const boost::json::object& target) {
   return warnings;
 }
 
-Report render_list(const boost::json::object& result, const Arguments&) {
+Report render_event_target_list(const boost::json::object& result, const Arguments&) {
   const auto targets = array_at(result, "targets");
   if (targets.empty()) return {"No event target is configured.\n"};
   Table table({"NAME", "ARN", "DESTINATION", "BUCKETS", "LAG"});
@@ -128,21 +128,21 @@ Report render_list(const boost::json::object& result, const Arguments&) {
   return {table.text() + warnings};
 }
 
-Result<boost::json::object> request_check(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<boost::json::object> request_event_target_check(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, event_target_path(arguments));
   return call(arguments, environment, "POST", path + "/check");
 }
 
-Report render_check(const boost::json::object& result, const Arguments&) {
+Report render_event_target_check(const boost::json::object& result, const Arguments&) {
   return {"Event target " + text_at(result, "name") + " passed the check.\n"};
 }
 
-Result<boost::json::object> request_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<boost::json::object> request_event_target_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, event_target_path(arguments));
   return call(arguments, environment, "DELETE", path);
 }
 
-Report render_remove(const boost::json::object& result, const Arguments&) {
+Report render_event_target_remove(const boost::json::object& result, const Arguments&) {
   std::string text = "Removed event target " + text_at(result, "name") + ".";
   if (const auto discarded = number_at(result, "discarded_changes"); discarded > 0) {
     text += " Discarded its backlog of " + format_count(discarded, "change") + ".";
@@ -155,31 +155,31 @@ Report render_remove(const boost::json::object& result, const Arguments&) {
 extern const Command kEventTargetAdd{
     .name = "event-target add",
     .summary = "Add a webhook or a Kafka topic that buckets can send events to.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kEventTargetAddOptions,
+    .request = request_event_target_add,
+    .render = render_event_target_add,
     .details =
         "For a webhook's bearer token, set FIRN_REMOTE_SECRET_KEY. For SASL, set FIRN_REMOTE_ACCESS_KEY to the user "
         "name and FIRN_REMOTE_SECRET_KEY to the password. With --auth, a missing value is asked for on the terminal."};
 
 extern const Command kEventTargetList{.name = "event-target list",
                                       .summary = "List the event targets with their ARNs, lag and errors.",
-                                      .request = request_list,
-                                      .render = render_list};
+                                      .request = request_event_target_list,
+                                      .render = render_event_target_list};
 
 extern const Command kEventTargetCheck{
     .name = "event-target check",
     .summary = "Test the connection to an event target.",
-    .options = kNameOptions,
-    .request = request_check,
-    .render = render_check,
+    .options = kEventTargetNameOptions,
+    .request = request_event_target_check,
+    .render = render_event_target_check,
     .details = "A webhook receives an s3:TestEvent message. Kafka is asked for the leaders of the topic's partitions."};
 
 extern const Command kEventTargetRemove{.name = "event-target remove",
                                         .summary = "Remove an event target that no bucket uses.",
-                                        .options = kNameOptions,
-                                        .request = request_remove,
-                                        .render = render_remove,
+                                        .options = kEventTargetNameOptions,
+                                        .request = request_event_target_remove,
+                                        .render = render_event_target_remove,
                                         .details = "Its credentials and its undelivered events are deleted."};
 
 }  // namespace firn::cli

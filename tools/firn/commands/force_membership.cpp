@@ -9,10 +9,10 @@
 namespace firn::cli {
 namespace {
 
-constexpr Option kOptions[]{
+constexpr Option kForceMembershipOptions[]{
     {.name = "--accept-loss", .help = "Apply the change. Acknowledged writes that never reached this node are lost."}};
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_force_membership(const Arguments& arguments, const Environment& environment) {
   const auto settings = offline_config(access_flags(arguments), environment);
   if (!settings) return settings.error();
   const bool force = arguments.flag("--accept-loss");
@@ -50,7 +50,7 @@ std::string log_positions(const boost::json::object& result) {
   return text;
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_force_membership(const boost::json::object& result, const Arguments&) {
   std::string text = log_positions(result);
   if (!flag_at(result, "forced")) {
     return {
@@ -75,9 +75,9 @@ Report render(const boost::json::object& result, const Arguments&) {
 extern const Command kForceMembership{
     .name = "metadata force-membership",
     .summary = "Offline, last resort: make one node the only voter after quorum loss.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kForceMembershipOptions,
+    .request = request_force_membership,
+    .render = render_force_membership,
     .details =
         "Use this only if a majority of the voters is permanently lost. Stop firnd first, and specify all drives "
         "of the node with --drives, --data or --config. Without --accept-loss, this is a dry run."};

@@ -24,13 +24,13 @@ using Kind = Option::Kind;
 using boost::json::object;
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds kPollMin{10};
-constexpr std::chrono::milliseconds kPollMax{500};
-constexpr std::chrono::seconds kProgressInterval{2};
+constexpr std::chrono::milliseconds kImportPollMin{10};
+constexpr std::chrono::milliseconds kImportPollMax{500};
+constexpr std::chrono::seconds kImportProgressInterval{2};
 /// Longer lists are cut. --json has up to 1,000 entries.
-constexpr std::size_t kLinesMax = 100;
+constexpr std::size_t kImportLinesMax = 100;
 
-constexpr Option kOptions[]{
+constexpr Option kImportOptions[]{
     {"--url", Kind::text, "URL", "The S3 endpoint of the source."},
     {"--bucket", Kind::texts, "BUCKET", "Import only these buckets. The default is all."},
     {"--refresh", Kind::flag, "", "Also update the tags and locks of versions that were copied earlier."},
@@ -71,7 +71,7 @@ Result<object> start_body(const Arguments& arguments, const Environment& environ
   return body;
 }
 
-std::string progress_of(const object& status) {
+std::string import_progress(const object& status) {
   const auto buckets = array_at(status, "buckets");
   for (std::size_t i = 0; i < buckets.size(); ++i) {
     const object& bucket = buckets[i].as_object();
@@ -114,9 +114,10 @@ Result<object> await_end(const AdminClient& server, object status, std::string o
   Progress progress(server.terminal(), "Importing", std::move(on_interrupt));
   const std::string id = text_at(status, "id");
   auto shown_at = SteadyClock::now();
-  for (auto pause = kPollMin; text_at(status, "state") == "running"; pause = std::min(pause + pause / 2, kPollMax)) {
-    if (SteadyClock::now() - shown_at >= kProgressInterval) {
-      progress.log(progress_of(status));
+  for (auto pause = kImportPollMin; text_at(status, "state") == "running";
+       pause = std::min(pause + pause / 2, kImportPollMax)) {
+    if (SteadyClock::now() - shown_at >= kImportProgressInterval) {
+      progress.log(import_progress(status));
       shown_at = SteadyClock::now();
     }
     std::this_thread::sleep_for(pause);
@@ -146,7 +147,7 @@ Result<object> show_or_cancel(const AdminClient& server, bool cancels) {
   return status;
 }
 
-Result<object> request(const Arguments& arguments, const Environment& environment) {
+Result<object> request_import(const Arguments& arguments, const Environment& environment) {
   const bool shows = arguments.flag("--status"), cancels = arguments.flag("--cancel");
   const bool starts = !arguments.text("--url").empty();
   if (int{shows} + int{cancels} + int{starts} != 1) return usage("give exactly one of --url, --status and --cancel");
@@ -164,7 +165,7 @@ std::string findings(const object& result, const char* list, const char* title, 
   if (total == 0) return {};
   std::string text = fmt::format("\n{}:\n", title);
   const auto rows = array_at(result, list);
-  const std::size_t shown = std::min(rows.size(), kLinesMax);
+  const std::size_t shown = std::min(rows.size(), kImportLinesMax);
   for (std::size_t i = 0; i < shown; ++i) {
     const object& row = rows[i].as_object();
     const std::string id = text_at(row, "version_id");
@@ -183,7 +184,7 @@ std::string notes(const object& result) {
   return text.empty() ? text : "\nNotes:\n" + text;
 }
 
-Report render(const object& result, const Arguments& arguments) {
+Report render_import(const object& result, const Arguments& arguments) {
   const std::string state = text_at(result, "state");
   if (state == "none") {
     const object elsewhere = object_at(result, "other_node");
@@ -226,9 +227,9 @@ Report render(const object& result, const Arguments& arguments) {
 extern const Command kImport{
     .name = "import",
     .summary = "Copy buckets from MinIO or another S3 store, with versions and settings.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kImportOptions,
+    .request = request_import,
+    .render = render_import,
     .details =
         "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the source's credentials, or enter them on the "
         "terminal. The server copies, and continues if this command is interrupted. Repeat the command to copy what "

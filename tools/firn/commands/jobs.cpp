@@ -14,7 +14,8 @@
 namespace firn::cli {
 namespace {
 
-constexpr Option kOptions[]{{.name = "--local", .help = "Query only the node at the endpoint, not the whole cluster."}};
+constexpr Option kJobsOptions[]{
+    {.name = "--local", .help = "Query only the node at the endpoint, not the whole cluster."}};
 
 /// Queries all peers in parallel, and adds their jobs to `result`.
 void add_peers(const AdminClient& server, boost::json::object& result) {
@@ -31,7 +32,7 @@ void add_peers(const AdminClient& server, boost::json::object& result) {
   result["failed_nodes"] = std::move(failed);
 }
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_jobs(const Arguments& arguments, const Environment& environment) {
   const auto server = connect(arguments, environment);
   if (!server) return server.error();
   auto result = server->call("GET", "jobs", {});
@@ -71,7 +72,7 @@ std::vector<std::string> row_of(const boost::json::object& job, std::uint64_t no
           last.empty() ? "-" : text_at(last, "result") + (reason.empty() ? "" : ": " + reason)};
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_jobs(const boost::json::object& result, const Arguments&) {
   std::vector<std::vector<std::string>> rows;
   const auto jobs = array_at(result, "jobs");
   // A job is on standby on all nodes but the leader. Those rows are shown only if no queried node runs the job.
@@ -104,9 +105,9 @@ Report render(const boost::json::object& result, const Arguments&) {
 extern const Command kJobs{
     .name = "jobs",
     .summary = "Show the state and the last result of the background jobs.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kJobsOptions,
+    .request = request_jobs,
+    .render = render_jobs,
     .details = "In a cluster, all nodes are queried. The counts start at zero when a node starts."};
 
 }  // namespace firn::cli

@@ -15,11 +15,11 @@ constexpr Option kRotateOptions[]{
     {"--from", Option::Kind::text, "NAME", "Move only the keys under this master key."},
     {"--to", Option::Kind::text, "NAME", "Move the keys to this master key. With --from alone: the default key."}};
 
-Result<object> request_status(const Arguments& arguments, const Environment& environment) {
+Result<object> request_kms_status(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "kms");
 }
 
-Report render_status(const object& result, const Arguments&) {
+Report render_kms_status(const object& result, const Arguments&) {
   constexpr Field kColumns[]{{"MASTER KEY", "name"},
                              {"SOURCE", "source"},
                              {"BUCKET KEYS", "bucket_keys"},
@@ -46,13 +46,13 @@ Report render_rotate(const object& result, const Arguments&) {
   return {"Rewrapped " + format_count(number_at(result, "rewrapped_keys"), "key") + ".\n"};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kKmsCommands[]{
     {"kms", "Check and rotate the master keys of encryption."},
     {"kms status",
      "Test each master key, and count the keys that it wraps.",
      {},
-     request_status,
-     render_status,
+     request_kms_status,
+     render_kms_status,
      "Exits with 3 if a master key is unusable."},
     {"kms rotate", "Wrap the stored keys again, without rewriting objects.", kRotateOptions, request_rotate,
      render_rotate, "Without options, each key moves to the newest version of its master key. It can be repeated."},
@@ -60,6 +60,6 @@ constexpr Command kCommands[]{
 
 }  // namespace
 
-std::span<const Command> kms_commands() { return kCommands; }
+std::span<const Command> kms_commands() { return kKmsCommands; }
 
 }  // namespace firn::cli

@@ -11,9 +11,9 @@
 namespace firn::cli {
 namespace {
 
-constexpr Option kOptions[]{{"BUCKET", Option::Kind::text, "", "The bucket whose rules are checked.", true}};
+constexpr Option kLifecycleOptions[]{{"BUCKET", Option::Kind::text, "", "The bucket whose rules are checked.", true}};
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_lifecycle(const Arguments& arguments, const Environment& environment) {
   const std::string& bucket = arguments.text("BUCKET");
   if (bucket.empty() || bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-") != std::string::npos) {
     return client_error(Errc::invalid_argument, "'" + printable(bucket) + "' is not a bucket name.");
@@ -21,7 +21,7 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   return call(arguments, environment, "GET", "lifecycle/" + bucket);
 }
 
-std::string format_time(std::uint64_t time_ms, std::uint64_t now_ms) {
+std::string format_due_time(std::uint64_t time_ms, std::uint64_t now_ms) {
   if (time_ms <= now_ms) return "now";
   const std::string text = readable_utc(static_cast<UnixMs>(time_ms));
   return text.substr(0, text.rfind(':'));
@@ -51,14 +51,14 @@ std::string rule_table(const boost::json::object& result) {
       const auto& action = row.as_object();
       table.add({id, prefix, describe_action(action), std::to_string(number_at(action, "count")),
                  format_bytes(number_at(action, "bytes")), std::to_string(number_at(action, "due_now")),
-                 format_time(number_at(action, "first_unix_ms"), now_ms),
-                 format_time(number_at(action, "last_unix_ms"), now_ms)});
+                 format_due_time(number_at(action, "first_unix_ms"), now_ms),
+                 format_due_time(number_at(action, "last_unix_ms"), now_ms)});
     }
   }
   return table.text();
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_lifecycle(const boost::json::object& result, const Arguments&) {
   if (array_at(result, "rules").empty()) return {"Bucket " + text_at(result, "bucket") + " has no lifecycle rules.\n"};
   std::string text = rule_table(result) + "\n";
   const std::string examined = format_count(number_at(result, "examined_versions"), "version");
@@ -83,9 +83,9 @@ Report render(const boost::json::object& result, const Arguments&) {
 extern const Command kLifecycleCheck{
     .name = "lifecycle check",
     .summary = "Show what a bucket's lifecycle rules will do, and when.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kLifecycleOptions,
+    .request = request_lifecycle,
+    .render = render_lifecycle,
     .details = "Also warns of tables that an expiry rule could break. It examines at most 100,000 versions."};
 
 }  // namespace firn::cli

@@ -43,7 +43,7 @@ std::string command_sections() {
 }
 
 /// The page has no date, so that builds are reproducible.
-Result<boost::json::object> request(const Arguments&, const Environment&) {
+Result<boost::json::object> request_manual(const Arguments&, const Environment&) {
   std::string page = ".TH FIRN 1 \"\" \"Firn " + std::string(version()) + "\" \"Firn Manual\"\n.nh\n.ad l\n";
   page += ".SH NAME\nfirn \\- administration client for the Firn object store\n";
   page += ".SH SYNOPSIS\n.B firn\n[\\fIOPTION\\fR]... \\fICOMMAND\\fR [\\fIARGUMENT\\fR]...\n";
@@ -58,7 +58,7 @@ Result<boost::json::object> request(const Arguments&, const Environment&) {
   return boost::json::object{{"text", page + ".SH SEE ALSO\n.BR firnd (1)\n"}};
 }
 
-Report render(const boost::json::object& result, const Arguments&) {
+Report render_manual(const boost::json::object& result, const Arguments&) {
   return {std::string(result.at("text").as_string())};
 }
 
@@ -66,8 +66,8 @@ Report render(const boost::json::object& result, const Arguments&) {
 
 extern const Command kManual{.name = "manual",
                              .summary = "Print the manual page in roff format.",
-                             .request = request,
-                             .render = render,
+                             .request = request_manual,
+                             .render = render_manual,
                              .details = "To read it, run: firn manual | man -l -"};
 
 }  // namespace firn::cli

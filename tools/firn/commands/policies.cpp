@@ -12,14 +12,14 @@ namespace {
 using boost::json::object;
 using enum Option::Kind;
 
-constexpr Option kName{"NAME", text, "", "The policy's name.", true};
+constexpr Option kPolicyName{"NAME", text, "", "The policy's name.", true};
 
-constexpr Option kListOptions[]{kAccountOption};
-constexpr Option kNameOptions[]{kName, kAccountOption};
-constexpr Option kAddOptions[]{kName,
-                               {"FILE", existing_file, "", "The policy document.", true},
-                               {"--replace", flag, "", "Change the document of an existing policy."},
-                               kAccountOption};
+constexpr Option kPolicyListOptions[]{kAccountOption};
+constexpr Option kPolicyNameOptions[]{kPolicyName, kAccountOption};
+constexpr Option kPolicyAddOptions[]{kPolicyName,
+                                     {"FILE", existing_file, "", "The policy document.", true},
+                                     {"--replace", flag, "", "Change the document of an existing policy."},
+                                     kAccountOption};
 constexpr Option kAttachOptions[]{{"POLICY", texts, "", "The policies.", true},
                                   {"--user", text, "NAME", "The user."},
                                   {"--group", text, "NAME", "The group."},
@@ -36,39 +36,41 @@ constexpr Option kExplainOptions[]{
     {"--context", texts, "KEY=VALUE", "Condition keys, such as aws:SourceIp=10.0.0.7. A key may repeat."},
     kAccountOption};
 
-Result<std::string> path_of(const Arguments& arguments) { return path_of_name("policies", arguments.text("NAME")); }
+Result<std::string> policy_path(const Arguments& arguments) { return path_of_name("policies", arguments.text("NAME")); }
 
-Result<object> request_add(const Arguments& arguments, const Environment& environment) {
+Result<object> request_policy_add(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string document, read_request_file(arguments.text("FILE")));
-  return call_in_account(arguments, environment, "PUT", path_of(arguments),
+  return call_in_account(arguments, environment, "PUT", policy_path(arguments),
                          {{"document", document}, {"replace", arguments.flag("--replace")}});
 }
 
-Report render_add(const object& result, const Arguments&) { return {"Stored " + text_at(result, "arn") + ".\n"}; }
+Report render_policy_add(const object& result, const Arguments&) {
+  return {"Stored " + text_at(result, "arn") + ".\n"};
+}
 
-Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_policy_list(const Arguments& arguments, const Environment& environment) {
   return call_in_account(arguments, environment, "GET", std::string("policies"));
 }
 
-Report render_list(const object& result, const Arguments&) {
+Report render_policy_list(const object& result, const Arguments&) {
   constexpr Field kColumns[]{{"NAME", "name"}, {"BUILT IN", "built_in"}, {"ARN", "arn"}};
   return {format_rows(result, "policies", kColumns)};
 }
 
-Result<object> request_show(const Arguments& arguments, const Environment& environment) {
-  return call_in_account(arguments, environment, "GET", path_of(arguments));
+Result<object> request_policy_show(const Arguments& arguments, const Environment& environment) {
+  return call_in_account(arguments, environment, "GET", policy_path(arguments));
 }
 
-Report render_show(const object& result, const Arguments&) {
+Report render_policy_show(const object& result, const Arguments&) {
   constexpr Field kLines[]{{"name", "name"}, {"ARN", "arn"}, {"attached to", "attached_to"}};
   return {format_record(result, kLines) + format_document(result, "document")};
 }
 
-Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
-  return call_in_account(arguments, environment, "DELETE", path_of(arguments));
+Result<object> request_policy_remove(const Arguments& arguments, const Environment& environment) {
+  return call_in_account(arguments, environment, "DELETE", policy_path(arguments));
 }
 
-Report render_remove(const object& result, const Arguments&) {
+Report render_policy_remove(const object& result, const Arguments&) {
   return {"Removed policy " + text_at(result, "name") + ".\n"};
 }
 
@@ -115,11 +117,13 @@ Report render_explain(const object& result, const Arguments&) {
   return {text_at(result, "explanation") + "\n\n" + format_record(result, kLines) + missing};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kPolicyCommands[]{
     {"policy", "Manage the policies of users, groups and roles."},
-    {"policy add", "Add a policy from a JSON file.", kAddOptions, request_add, render_add},
-    {"policy list", "List the policies, including the built-in ones.", kListOptions, request_list, render_list},
-    {"policy show", "Show a policy and where it is attached.", kNameOptions, request_show, render_show},
+    {"policy add", "Add a policy from a JSON file.", kPolicyAddOptions, request_policy_add, render_policy_add},
+    {"policy list", "List the policies, including the built-in ones.", kPolicyListOptions, request_policy_list,
+     render_policy_list},
+    {"policy show", "Show a policy and where it is attached.", kPolicyNameOptions, request_policy_show,
+     render_policy_show},
     {"policy attach", "Attach policies to a user, group or role.", kAttachOptions, request_attach<true>, render_attach},
     {"policy detach", "Detach policies from a user, group or role.", kAttachOptions, request_attach<false>,
      render_attach},
@@ -127,11 +131,12 @@ constexpr Command kCommands[]{
      render_explain,
      "Give one of --user, --role, --access-key and --anonymous. The request is not executed, and an external "
      "authoriser is not asked. The exit code is 0 for a denial too."},
-    {"policy remove", "Remove a policy that is not attached.", kNameOptions, request_remove, render_remove},
+    {"policy remove", "Remove a policy that is not attached.", kPolicyNameOptions, request_policy_remove,
+     render_policy_remove},
 };
 
 }  // namespace
 
-std::span<const Command> policy_commands() { return kCommands; }
+std::span<const Command> policy_commands() { return kPolicyCommands; }
 
 }  // namespace firn::cli

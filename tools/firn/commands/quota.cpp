@@ -14,11 +14,12 @@ namespace {
 
 using boost::json::object;
 
-constexpr Option kBucket{"BUCKET", Option::Kind::text, "", "The bucket.", true};
-constexpr Option kBucketOptions[]{kBucket};
-constexpr Option kSetOptions[]{kBucket, {"SIZE", Option::Kind::text, "", "The limit, such as 500GiB or 2TB.", true}};
+constexpr Option kQuotaBucket{"BUCKET", Option::Kind::text, "", "The bucket.", true};
+constexpr Option kBucketOptions[]{kQuotaBucket};
+constexpr Option kQuotaSetOptions[]{kQuotaBucket,
+                                    {"SIZE", Option::Kind::text, "", "The limit, such as 500GiB or 2TB.", true}};
 
-Result<object> request_set(const Arguments& arguments, const Environment& environment) {
+Result<object> request_quota_set(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string path, path_of_name("quotas", arguments.text("BUCKET")));
   const auto bytes = config::parse_size(arguments.text("SIZE"));
   if (!bytes || *bytes == 0) return usage("SIZE must be a size above 0, such as 500GiB");
@@ -31,22 +32,22 @@ Result<object> request_quota(const Arguments& arguments, const Environment& envi
   return call(arguments, environment, clears ? "DELETE" : "GET", path);
 }
 
-Report render(const object& result, const Arguments&) {
+Report render_quota(const object& result, const Arguments&) {
   const std::uint64_t quota = number_at(result, "quota_bytes");
   return {fmt::format("Bucket {} uses {} and has {}.\n", text_at(result, "bucket"),
                       format_bytes(number_at(result, "used_bytes")),
                       quota == 0 ? "no quota" : "a quota of " + format_bytes(quota))};
 }
 
-constexpr Command kCommands[]{
+constexpr Command kQuotaCommands[]{
     {"quota", "Limit the size of buckets."},
-    {"quota set", "Limit the bytes of all versions in a bucket.", kSetOptions, request_set, render},
-    {"quota show", "Show a bucket's quota and usage.", kBucketOptions, request_quota<false>, render},
-    {"quota clear", "Remove a bucket's quota.", kBucketOptions, request_quota<true>, render},
+    {"quota set", "Limit the bytes of all versions in a bucket.", kQuotaSetOptions, request_quota_set, render_quota},
+    {"quota show", "Show a bucket's quota and usage.", kBucketOptions, request_quota<false>, render_quota},
+    {"quota clear", "Remove a bucket's quota.", kBucketOptions, request_quota<true>, render_quota},
 };
 
 }  // namespace
 
-std::span<const Command> quota_commands() { return kCommands; }
+std::span<const Command> quota_commands() { return kQuotaCommands; }
 
 }  // namespace firn::cli

@@ -22,10 +22,10 @@ using boost::json::object;
 /// For each bucket. --json has all of them.
 constexpr std::size_t kFailuresShown = 5;
 
-constexpr Option kName{"NAME", Kind::text, "", "The target's name, which is part of its ARN.", true};
+constexpr Option kReplicationTargetName{"NAME", Kind::text, "", "The target's name, which is part of its ARN.", true};
 
-constexpr Option kAddOptions[]{
-    kName,
+constexpr Option kReplicationTargetAddOptions[]{
+    kReplicationTargetName,
     {"--url", Kind::text, "URL", "The S3 endpoint of the other store.", true},
     {"--bucket", Kind::text, "BUCKET", "An existing bucket of that store, with versioning enabled.", true},
     {"--region", Kind::text, "REGION", "The bucket's region. The default is us-east-1."},
@@ -35,10 +35,11 @@ constexpr Option kAddOptions[]{
     {"--allow-onward-replication", Kind::flag, "", "Accept a bucket whose own replication rules do not lead back."},
     {"--replace", Kind::flag, "", "Replace the settings of an existing target. Its backlog is kept."},
 };
-constexpr Option kResyncOptions[]{kName, {"--bucket", Kind::text, "BUCKET", "Only this source bucket."}};
-constexpr Option kNameOptions[]{kName};
+constexpr Option kReplicationTargetResyncOptions[]{kReplicationTargetName,
+                                                   {"--bucket", Kind::text, "BUCKET", "Only this source bucket."}};
+constexpr Option kReplicationTargetNameOptions[]{kReplicationTargetName};
 
-Result<std::string> path_of(const Arguments& arguments) {
+Result<std::string> replication_target_path(const Arguments& arguments) {
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of(kLetters) != std::string::npos) {
@@ -47,8 +48,8 @@ Result<std::string> path_of(const Arguments& arguments) {
   return "replication-targets/" + name;
 }
 
-Result<object> request_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_replication_target_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, replication_target_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(const Credential given,
           require_remote_keys(arguments.text("--credentials-file"), environment, "the other store's credentials"));
@@ -68,7 +69,7 @@ Result<object> request_add(const Arguments& arguments, const Environment& enviro
   return server.call("PUT", path, {}, boost::json::serialize(body));
 }
 
-Report render_add(const object& result, const Arguments&) {
+Report render_replication_target_add(const object& result, const Arguments&) {
   std::string text;
   if (text_at(result, "url").starts_with("http://")) text += "Warning: objects travel to this target without TLS.\n";
   if (const std::string warning = text_at(result, "warning"); !warning.empty()) text += "Warning: " + warning + "\n";
@@ -76,7 +77,7 @@ Report render_add(const object& result, const Arguments&) {
                              text_at(result, "name"), text_at(result, "arn"))};
 }
 
-Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_replication_target_list(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "replication-targets");
 }
 
@@ -104,7 +105,7 @@ std::string problems_of(const std::string& target, const object& bucket) {
   return text;
 }
 
-Report render_list(const object& result, const Arguments&) {
+Report render_replication_target_list(const object& result, const Arguments&) {
   const auto targets = array_at(result, "targets");
   if (targets.empty()) return {"No replication target is configured.\n"};
   Table table({"NAME", "ARN", "URL"});
@@ -127,24 +128,24 @@ Report render_list(const object& result, const Arguments&) {
   return {table.text() + (used ? "\n" + streams.text() : "") + problems};
 }
 
-Result<object> request_resync(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_replication_target_resync(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, replication_target_path(arguments));
   AdminClient::Parameters parameters;
   if (!arguments.text("--bucket").empty()) parameters.emplace_back("bucket", arguments.text("--bucket"));
   return call(arguments, environment, "POST", path + "/resync", std::move(parameters));
 }
 
-Report render_resync(const object& result, const Arguments&) {
+Report render_replication_target_resync(const object& result, const Arguments&) {
   return {fmt::format("Started a scan of {}. `firn replication-target list` shows the progress.\n",
                       format_count(array_at(result, "buckets").size(), "bucket"))};
 }
 
-Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_replication_target_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, replication_target_path(arguments));
   return call(arguments, environment, "DELETE", path);
 }
 
-Report render_remove(const object& result, const Arguments&) {
+Report render_replication_target_remove(const object& result, const Arguments&) {
   return {"Removed replication target " + text_at(result, "name") + ".\n"};
 }
 
@@ -153,9 +154,9 @@ Report render_remove(const object& result, const Arguments&) {
 extern const Command kReplicationTargetAdd{
     .name = "replication-target add",
     .summary = "Add a bucket of an S3 store that replication rules can copy to.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kReplicationTargetAddOptions,
+    .request = request_replication_target_add,
+    .render = render_replication_target_add,
     .details =
         "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the store's credentials, or enter them on the "
         "terminal. The server writes, reads and deletes a probe object first."};
@@ -163,22 +164,22 @@ extern const Command kReplicationTargetAdd{
 extern const Command kReplicationTargetList{
     .name = "replication-target list",
     .summary = "List the replication targets with their ARNs, and each bucket's lag and failures.",
-    .request = request_list,
-    .render = render_list};
+    .request = request_replication_target_list,
+    .render = render_replication_target_list};
 
 extern const Command kReplicationTargetResync{
     .name = "replication-target resync",
     .summary = "Copy the current objects that a target lacks.",
-    .options = kResyncOptions,
-    .request = request_resync,
-    .render = render_resync,
+    .options = kReplicationTargetResyncOptions,
+    .request = request_replication_target_resync,
+    .render = render_replication_target_resync,
     .details = "The scan covers all objects that match the rules, also those that are older than the rules."};
 
 extern const Command kReplicationTargetRemove{.name = "replication-target remove",
                                               .summary = "Remove a replication target that no bucket uses.",
-                                              .options = kNameOptions,
-                                              .request = request_remove,
-                                              .render = render_remove,
+                                              .options = kReplicationTargetNameOptions,
+                                              .request = request_replication_target_remove,
+                                              .render = render_replication_target_remove,
                                               .details = "Its credentials are deleted. The replicas stay."};
 
 }  // namespace firn::cli

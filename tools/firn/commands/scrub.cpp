@@ -26,7 +26,7 @@ std::pair<std::uint64_t, bool> unreadable_rank(const boost::json::object& scrub)
   return {number_at(scrub, "objects_unreadable"), count == nullptr || count->is_null()};
 }
 
-constexpr Option kOptions[]{
+constexpr Option kScrubOptions[]{
     {"--rate", Option::Kind::bytes, "BYTES", "Read limit per drive and second, such as 50MiB. Default: unlimited."},
     kAttach,
 };
@@ -62,7 +62,7 @@ class ScrubProgress {
   std::map<std::uint64_t, Activity> nodes_;
 };
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_scrub(const Arguments& arguments, const Environment& environment) {
   if (arguments.flag("--attach") && arguments.number("--rate") != 0) return usage("--attach cannot change the rate");
   const auto server = connect(arguments, environment);
   if (!server) return server.error();
@@ -79,7 +79,7 @@ Result<boost::json::object> request(const Arguments& arguments, const Environmen
   return merge_scrubs(nodes);
 }
 
-std::string drives_table(const boost::json::object& scrub) {
+std::string scrubbed_drives_table(const boost::json::object& scrub) {
   Table table({"DRIVE", "RECORDS", "READ", "DAMAGED", ""}, {0, 1, 2, 3});
   for (const auto& drive : array_at(scrub, "drives")) {
     const auto& row = drive.as_object();
@@ -91,8 +91,8 @@ std::string drives_table(const boost::json::object& scrub) {
   return table.text();
 }
 
-Report render(const boost::json::object& scrub, const Arguments&) {
-  std::string text = drives_table(scrub);
+Report render_scrub(const boost::json::object& scrub, const Arguments&) {
+  std::string text = scrubbed_drives_table(scrub);
   for (const auto& each : array_at(scrub, "unchecked_nodes")) {
     const auto& node = each.as_object();
     text += fmt::format("NODE {} WAS NOT SCRUBBED: {}\n", number_at(node, "node"), text_at(node, "why"));
@@ -165,9 +165,9 @@ bool read_all(const boost::json::object& scrub) {
 extern const Command kScrub{
     .name = "scrub",
     .summary = "Check every record on every drive against its checksums.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kScrubOptions,
+    .request = request_scrub,
+    .render = render_scrub,
     .details =
         "All nodes scrub their drives in parallel. Damaged records are queued for repair. The scrub continues on "
         "the server if this command is interrupted."};

@@ -23,15 +23,15 @@ namespace {
 using Kind = Option::Kind;
 using boost::json::object;
 
-constexpr Option kName{"NAME", Kind::text, "", "The site's name.", true};
+constexpr Option kSiteName{"NAME", Kind::text, "", "The site's name.", true};
 constexpr Option kBuckets{"--bucket", Kind::texts, "BUCKET", "The site takes only these buckets."};
 constexpr Option kBandwidth{"--bandwidth", Kind::text, "BYTES",
                             "The most that the site pulls each second, such as 100MiB. 0 means no limit."};
 constexpr Option kSiteCa{"--site-ca-file", Kind::existing_file, "FILE",
                          "Trust only these PEM certificates for the site."};
 
-constexpr Option kAddOptions[]{
-    kName,
+constexpr Option kSiteAddOptions[]{
+    kSiteName,
     {"--url", Kind::text, "URL", "The S3 endpoint of the other site.", true},
     {"--own-url", Kind::text, "URL", "This site's S3 endpoint, as the other reaches it. Needed the first time."},
     {"--own-name", Kind::text, "NAME", "This site's name, the first time. The default is site-1."},
@@ -42,8 +42,8 @@ constexpr Option kAddOptions[]{
     kWait,
     kStallTimeout,
 };
-constexpr Option kSetOptions[]{
-    kName,
+constexpr Option kSiteSetOptions[]{
+    kSiteName,
     {"--url", Kind::text, "URL", "The site's new S3 endpoint."},
     kBuckets,
     {"--all-buckets", Kind::flag, "", "The site takes all buckets, present and future."},
@@ -51,13 +51,13 @@ constexpr Option kSetOptions[]{
     kSiteCa,
     {"--system-ca", Kind::flag, "", "Trust the system's certificates for the site."},
 };
-constexpr Option kRemoveOptions[]{
-    kName,
+constexpr Option kSiteRemoveOptions[]{
+    kSiteName,
     {"--bucket", Kind::text, "BUCKET", "With this site's own name: detach only this replica."},
     {"--force", Kind::flag, "", "With this site's own name: detach although the other sites are unreachable."},
 };
 
-Result<std::string> path_of(const Arguments& arguments) {
+Result<std::string> site_path(const Arguments& arguments) {
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
     return usage("a site name has only lower-case letters, digits and hyphens, such as eu-west");
@@ -100,8 +100,8 @@ std::string describe_site(const object& site) {
   return text;
 }
 
-Result<object> request_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_site_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, site_path(arguments));
   TRY_LET(object body, settings_of(arguments));
   TRY(add_authorities(arguments, "--own-ca-file", "own_ca_pem", body));
   TRY_LET(const AdminClient server, connect(arguments, environment));
@@ -117,14 +117,14 @@ Result<object> request_add(const Arguments& arguments, const Environment& enviro
   return added;
 }
 
-Report render_add(const object& result, const Arguments& arguments) {
+Report render_site_add(const object& result, const Arguments& arguments) {
   const char* const next =
       arguments.flag("--wait") ? "The first sync is finished." : "To follow the first sync, run: firn site status";
   return {describe_site(result) + fmt::format("This site is {}. {}\n", text_at(result, "own_name"), next)};
 }
 
-Result<object> request_set(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_site_set(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, site_path(arguments));
   TRY_LET(object body, settings_of(arguments));
   if (arguments.flag("--all-buckets") && !body.emplace("buckets", boost::json::array()).second) {
     return usage("give either --bucket or --all-buckets");
@@ -139,8 +139,8 @@ Result<object> request_set(const Arguments& arguments, const Environment& enviro
 
 Report render_set(const object& result, const Arguments&) { return {describe_site(result)}; }
 
-Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_site_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, site_path(arguments));
   AdminClient::Parameters parameters;
   if (const std::string& bucket = arguments.text("--bucket"); !bucket.empty())
     parameters.emplace_back("bucket", bucket);
@@ -148,7 +148,7 @@ Result<object> request_remove(const Arguments& arguments, const Environment& env
   return call(arguments, environment, "DELETE", path, std::move(parameters));
 }
 
-Report render_remove(const object& result, const Arguments&) {
+Report render_site_remove(const object& result, const Arguments&) {
   if (flag_at(result, "detached")) {
     return {fmt::format("Detached {}: now writable, and no longer replicated.\n",
                         format_count(number_at(result, "buckets"), "bucket"))};
@@ -164,9 +164,9 @@ Report render_remove(const object& result, const Arguments&) {
 extern const Command kSiteAdd{
     .name = "site add",
     .summary = "Replicate this site's buckets to another Firn site.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kSiteAddOptions,
+    .request = request_site_add,
+    .render = render_site_add,
     .details =
         "Run it at the site that has the data. Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the other "
         "site's administrator credential, or enter it on the terminal. It is used once and not stored. Without "
@@ -175,17 +175,17 @@ extern const Command kSiteAdd{
 extern const Command kSiteSet{
     .name = "site set",
     .summary = "Change the URL, certificates, bandwidth or buckets of a site.",
-    .options = kSetOptions,
-    .request = request_set,
+    .options = kSiteSetOptions,
+    .request = request_site_set,
     .render = render_set,
     .details = "The other sites learn of the change within seconds. --bucket replaces the site's whole list."};
 
 extern const Command kSiteRemove{
     .name = "site remove",
     .summary = "Remove a site from the set, or detach this one.",
-    .options = kRemoveOptions,
-    .request = request_remove,
-    .render = render_remove,
+    .options = kSiteRemoveOptions,
+    .request = request_site_remove,
+    .render = render_site_remove,
     .details =
         "The site may be unreachable, but it must not be the writer of a replicated bucket. It keeps its replicas, "
         "read-only. Run the command there with its own name to make them ordinary buckets."};

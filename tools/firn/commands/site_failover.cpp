@@ -28,7 +28,7 @@ constexpr auto kSyncWaitMax = 30s;
 constexpr auto kStallMax = 60s;
 constexpr std::size_t kRowsMax = 20;
 
-constexpr Option kBucket{"--bucket", text, "BUCKET", "Only this bucket. Default: all replicated buckets."};
+constexpr Option kFailoverBucket{"--bucket", text, "BUCKET", "Only this bucket. Default: all replicated buckets."};
 
 std::string format_names(const boost::json::array& names) {
   std::string out;
@@ -57,7 +57,7 @@ Error unfinished(const std::string& why, bool handed_over) {
 
 constexpr Option kSwitchoverOptions[]{
     {"NAME", text, "", "The site that becomes the writer.", true},
-    kBucket,
+    kFailoverBucket,
     {"--now", flag, "", "Pause writes at once, however far the site is behind."},
 };
 
@@ -107,7 +107,7 @@ Report render_switchover(const Json& result, const Arguments&) {
 
 constexpr Option kPromoteOptions[]{
     {"--force", flag, "", "Promote. Without it, the command only shows what may be lost."},
-    kBucket,
+    kFailoverBucket,
 };
 
 Result<Json> promote(const Arguments& arguments, const Environment& environment) {
@@ -116,7 +116,7 @@ Result<Json> promote(const Arguments& arguments, const Environment& environment)
   return call(arguments, environment, "POST", "site/promote", std::move(parameters));
 }
 
-std::string format_time(const Json& row, std::string_view field, const Json& result) {
+std::string format_time_field(const Json& row, std::string_view field, const Json& result) {
   const std::uint64_t time_ms = number_at(row, field);
   return time_ms == 0 ? "unknown" : format_relative(time_ms, number_at(result, "now_unix_ms"));
 }
@@ -137,8 +137,8 @@ std::string format_losses(const Json& result) {
     if (const std::uint64_t holes = number_at(row, "holes"); holes != 0) {
       lag += "; " + format_count(holes, "skipped version");
     }
-    table.add(
-        {text_at(row, "name"), text_at(row, "previous_writer"), format_time(row, "last_change_unix_ms", result), lag});
+    table.add({text_at(row, "name"), text_at(row, "previous_writer"),
+               format_time_field(row, "last_change_unix_ms", result), lag});
   }
   return table.text() + (rows.size() > kRowsMax ? fmt::format("{} more: see --json\n", rows.size() - kRowsMax) : "");
 }
@@ -152,7 +152,7 @@ std::string format_previous_writer(const Json& site, const Json& result) {
   return fmt::format(
       "{0} is unreachable. Last contact: {1}. Writes that it acknowledged since then may be missing.\n"
       "If {0} is running, both sites accept writes until they reach each other. Keep clients away from it.\n",
-      name, format_time(site, "last_contact_unix_ms", result));
+      name, format_time_field(site, "last_contact_unix_ms", result));
 }
 
 Report render_promotion(const Json& result, const Arguments&) {
@@ -180,7 +180,7 @@ Report render_promotion(const Json& result, const Arguments&) {
           "Jobs that delete table files are paused. Check the tables, then run `firn site resume`.\n"};
 }
 
-constexpr Option kResumeOptions[]{kBucket};
+constexpr Option kResumeOptions[]{kFailoverBucket};
 
 Result<Json> resume(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "POST", "site/resume", {{"bucket", arguments.text("--bucket")}});

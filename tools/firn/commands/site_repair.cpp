@@ -14,20 +14,21 @@ namespace {
 
 using boost::json::object;
 
-constexpr Option kBucket{"--bucket", Option::Kind::text, "BUCKET", "A bucket that is a replica at this site.", true};
-constexpr Option kResyncOptions[]{
-    kBucket,
+constexpr Option kRepairBucket{"--bucket", Option::Kind::text, "BUCKET", "A bucket that is a replica at this site.",
+                               true};
+constexpr Option kSiteResyncOptions[]{
+    kRepairBucket,
     {"--refetch", Option::Kind::flag, "", "Transfer all bytes again. Use it when the replica's bytes are damaged."},
     kWait,
     kStallTimeout,
 };
-constexpr Option kSkipOptions[]{kBucket};
+constexpr Option kSkipOptions[]{kRepairBucket};
 constexpr Option kBlockOptions[]{
     {"--key", Option::Kind::text, "ACCESS_KEY", "The access key.", true},
     {"--undo", Option::Kind::flag, "", "End the block."},
 };
 
-Result<object> request_resync(const Arguments& arguments, const Environment& environment) {
+Result<object> request_site_resync(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::string& bucket = arguments.text("--bucket");
   auto started = server.call("POST", "site/resync",
@@ -36,7 +37,7 @@ Result<object> request_resync(const Arguments& arguments, const Environment& env
   return started;
 }
 
-Report render_resync(const object& result, const Arguments& arguments) {
+Report render_site_resync(const object& result, const Arguments& arguments) {
   const std::string bucket = text_at(result, "bucket");
   const std::string subject = fmt::format("bucket {} from site {}", bucket, text_at(result, "source"));
   std::string text = arguments.flag("--wait")
@@ -73,9 +74,9 @@ Report render_block(const object& result, const Arguments&) {
 extern const Command kSiteResync{
     .name = "site resync",
     .summary = "Rebuild this site's replica of a bucket from the writer.",
-    .options = kResyncOptions,
-    .request = request_resync,
-    .render = render_resync,
+    .options = kSiteResyncOptions,
+    .request = request_site_resync,
+    .render = render_site_resync,
     .details =
         "Run it at the replica. Clients read the old state until the resync has finished. Bytes that the replica "
         "already has are not transferred. If the replica has diverged, its own changes are kept in a separate bucket."};

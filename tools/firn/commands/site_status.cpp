@@ -145,11 +145,11 @@ std::string identities_text(const object& status, std::string& notes) {
   return "\n" + table.text();
 }
 
-Result<object> request_status(const Arguments& arguments, const Environment& environment) {
+Result<object> request_site_status(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "sites");
 }
 
-Report render_status(const object& status, const Arguments&) {
+Report render_site_status(const object& status, const Arguments&) {
   if (array_at(status, "sites").empty()) return {"This site replicates with no other. See: firn site add --help\n"};
   std::string notes;
   std::string text = sites_text(status, notes);
@@ -164,8 +164,8 @@ extern const Command kSiteStatus{
     .name = "site status",
     .summary = "Show the sites, and the state and lag of each replica.",
     .options = kWatchOptions,
-    .request = request_status,
-    .render = render_status,
+    .request = request_site_status,
+    .render = render_site_status,
     .details =
         "Asks all sites now. A replica is in sync only if it has every change that its writer had at the start of the "
         "command. Without contact the lag is unknown."};

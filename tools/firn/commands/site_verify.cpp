@@ -21,13 +21,13 @@ using boost::json::object;
 /// For each replica. Further differences are only counted.
 constexpr std::size_t kListedMax = 10'000;
 /// Longer lists are cut without --json.
-constexpr std::size_t kLinesMax = 100;
+constexpr std::size_t kDifferenceLinesMax = 100;
 constexpr std::chrono::seconds kProgressInterval{2};
 /// A long verification outlasts a short outage.
 constexpr int kAttemptsMax = 3;
 constexpr std::chrono::milliseconds kRetryPause{300};
 
-constexpr Option kOptions[]{
+constexpr Option kSiteVerifyOptions[]{
     {.name = "--deep", .help = "Also read and hash the bytes of every version at both sites."},
     {.name = "--bucket", .kind = Option::Kind::text, .placeholder = "NAME", .help = "Verify only this bucket."},
     {.name = "--site", .kind = Option::Kind::text, .placeholder = "NAME", .help = "Compare only with this site."},
@@ -89,7 +89,7 @@ void verify_replica(const AdminClient& server, const Arguments& arguments, Progr
   replica["holes"] = std::move(holes);
 }
 
-Result<object> request(const Arguments& arguments, const Environment& environment) {
+Result<object> request_site_verify(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(object result, server.call("POST", "site/verify",
                                      {{"bucket", arguments.text("--bucket")}, {"site", arguments.text("--site")}}));
@@ -123,11 +123,11 @@ std::string replica_lines(const object& replica) {
   std::string text = fmt::format("{} (writer {}): {}, {}\n", title_of(replica), text_at(replica, "writer"),
                                  counts_of(replica), format_count(count, "difference"));
   const auto differences = array_at(replica, "differences");
-  for (std::size_t i = 0; i < differences.size() && i < kLinesMax; ++i) {
+  for (std::size_t i = 0; i < differences.size() && i < kDifferenceLinesMax; ++i) {
     const object& row = differences[i].as_object();
     text += fmt::format("  {}: {}\n", subject_of(row), text_at(row, "problem"));
   }
-  if (count > kLinesMax) text += fmt::format("  and {} more (see --json)\n", count - kLinesMax);
+  if (count > kDifferenceLinesMax) text += fmt::format("  and {} more (see --json)\n", count - kDifferenceLinesMax);
   for (const auto& hole : array_at(replica, "holes")) {
     text += fmt::format("  {}: a hole, skipped by an operator\n", subject_of(hole.as_object()));
   }
@@ -138,7 +138,7 @@ std::string replica_lines(const object& replica) {
   return text;
 }
 
-Report render(const object& result, const Arguments&) {
+Report render_site_verify(const object& result, const Arguments&) {
   std::string text;
   const auto replicas = array_at(result, "replicas");
   for (const auto& replica : replicas) text += replica_lines(replica.as_object());
@@ -157,9 +157,9 @@ Report render(const object& result, const Arguments&) {
 extern const Command kSiteVerify{
     .name = "site verify",
     .summary = "Compare the replicas with their writers, and name what differs.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kSiteVerifyOptions,
+    .request = request_site_verify,
+    .render = render_site_verify,
     .details =
         "Compares all versions, bucket settings, tables and views. It changes nothing, is exact while clients write, "
         "and runs at any site. Changes that a replica has yet to receive are no differences. The exit code is 3 if "

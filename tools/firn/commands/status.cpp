@@ -245,11 +245,11 @@ std::string nodes_table(const boost::json::array& nodes) {
   return table.text();
 }
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_status(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "status");
 }
 
-Report render(const boost::json::object& status, const Arguments&) {
+Report render_status(const boost::json::object& status, const Arguments&) {
   const auto drives = array_at(status, "drives");
   std::string text =
       fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
@@ -307,7 +307,7 @@ std::string unreadable_summary(const boost::json::object& counts) {
 extern const Command kStatus{.name = "status",
                              .summary = "Show nodes, drives, capacity, degraded objects and repair progress.",
                              .options = kWatchOptions,
-                             .request = request,
-                             .render = render};
+                             .request = request_status,
+                             .render = render_status};
 
 }  // namespace firn::cli

@@ -32,7 +32,7 @@ constexpr const char* kNodeRoutes[]{"jobs", "status", "diagnostics"};
 /// The list of tables is a summary. Its `next` shows that it was cut.
 constexpr std::size_t kTablesMax = 10'000;
 
-constexpr Option kOptions[]{
+constexpr Option kSupportBundleOptions[]{
     {"FILE", Option::Kind::path, "", "The new zip file. Default: firn-support-DATE-TIME.zip in this directory."}};
 
 /// Removes what must not leave the site: the paths of URLs, and the ids of blocked access keys.
@@ -127,7 +127,7 @@ std::string own_folder(const object& jobs) {
   return jobs.empty() ? "endpoint/" : fmt::format("node-{}/", node == 0 ? 1 : node);
 }
 
-Result<object> request(const Arguments& arguments, const Environment& environment) {
+Result<object> request_support_bundle(const Arguments& arguments, const Environment& environment) {
   std::string path = arguments.text("FILE");
   if (path.empty()) path = fmt::format("firn-support-{:%Y%m%d-%H%M%S}.zip", fmt::gmtime(std::time(nullptr)));
   if (std::error_code unknown; std::filesystem::exists(path, unknown)) return usage(path + " already exists");
@@ -159,7 +159,7 @@ Result<object> request(const Arguments& arguments, const Environment& environmen
   return collector.write(path, server.url());
 }
 
-Report render(const object& result, const Arguments&) {
+Report render_support_bundle(const object& result, const Arguments&) {
   std::string text =
       fmt::format("Wrote {} ({}, {}).\n", text_at(result, "file"),
                   format_count(array_at(result, "files").size(), "file"), format_bytes(number_at(result, "bytes")));
@@ -181,9 +181,9 @@ Report render(const object& result, const Arguments&) {
 extern const Command kSupportBundle{
     .name = "support-bundle",
     .summary = "Collect status, settings, metrics and logs of all nodes in a zip file.",
-    .options = kOptions,
-    .request = request,
-    .render = render,
+    .options = kSupportBundleOptions,
+    .request = request_support_bundle,
+    .render = render_support_bundle,
     .details =
         "The file has no credentials, no users or policies, and no object data. Only its owner can read it. If a part "
         "cannot be collected, the file is still written, its manifest lists the part, and the exit code is 1."};

@@ -15,7 +15,7 @@ namespace {
 
 using Json = boost::json::object;
 
-constexpr Option kListOptions[]{
+constexpr Option kTableListOptions[]{
     {"WAREHOUSE", Option::Kind::text, "", "A warehouse or a catalog. Default: all."},
 };
 constexpr Option kTableOptions[]{kTableArgument};
@@ -46,7 +46,7 @@ std::string format_due(const Json& row, std::uint64_t now_ms) {
   return due_ms <= now_ms ? "now" : format_relative(due_ms, now_ms);
 }
 
-Report render_list(const Json& result, const Arguments&) {
+Report render_table_list(const Json& result, const Arguments&) {
   const std::uint64_t now_ms = number_at(result, "now_unix_ms");
   Table table({"TABLE", "NEXT JOB", "LAST JOB", "RESULT"});
   for (const auto& value : array_at(result, "tables")) {
@@ -106,7 +106,7 @@ std::string format_tiering(const Json& tiering, std::uint64_t now_ms) {
                      format_bytes(count("data_bytes")), format_relative(count("scanned_unix_ms"), now_ms));
 }
 
-Report render_show(const Json& result, const Arguments&) {
+Report render_table_show(const Json& result, const Arguments&) {
   const std::uint64_t now_ms = number_at(result, "now_unix_ms");
   std::string out = line("Table", text_at(result, "table"));
   if (result.contains("location")) {
@@ -156,15 +156,15 @@ Report render_history(const Json& result, const Arguments&) {
 
 extern const Command kTableList{.name = "table list",
                                 .summary = "List tables with their last and next maintenance.",
-                                .options = kListOptions,
+                                .options = kTableListOptions,
                                 .request = list,
-                                .render = render_list};
+                                .render = render_table_list};
 
 extern const Command kTableShow{.name = "table show",
                                 .summary = "Show a table's files, policy and maintenance state.",
                                 .options = kTableOptions,
                                 .request = show,
-                                .render = render_show};
+                                .render = render_table_show};
 
 extern const Command kTableHistory{
     .name = "table history",

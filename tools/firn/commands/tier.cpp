@@ -22,13 +22,14 @@ namespace {
 using Kind = Option::Kind;
 using boost::json::object;
 
-constexpr std::chrono::milliseconds kPollMin{20};
-constexpr std::chrono::milliseconds kPollMax{2'000};
+constexpr std::chrono::milliseconds kRecoveryPollMin{20};
+constexpr std::chrono::milliseconds kRecoveryPollMax{2'000};
 
-constexpr Option kName{"NAME", Kind::text, "", "The tier's name, which is the storage class in lifecycle rules.", true};
+constexpr Option kTierName{"NAME", Kind::text, "", "The tier's name, which is the storage class in lifecycle rules.",
+                           true};
 
-constexpr Option kAddOptions[]{
-    kName,
+constexpr Option kTierAddOptions[]{
+    kTierName,
     {"--url", Kind::text, "URL", "The S3 endpoint of the remote store.", true},
     {"--bucket", Kind::text, "BUCKET", "An existing bucket of the remote store.", true},
     {"--prefix", Kind::text, "PREFIX", "Keep the tier's objects below this prefix."},
@@ -39,9 +40,9 @@ constexpr Option kAddOptions[]{
     {"--timeout", Kind::number, "SECONDS", "How long a read may stall. The default is 10.", false, 1, 300},
     {"--replace", Kind::flag, "", "Replace the credentials and options of a tier. Its location must stay the same."},
 };
-constexpr Option kNameOptions[]{kName};
+constexpr Option kTierNameOptions[]{kTierName};
 
-Result<std::string> path_of(const Arguments& arguments) {
+Result<std::string> tier_path(const Arguments& arguments) {
   const std::string& name = arguments.text("NAME");
   if (name.empty() || name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
     return client_error(Errc::invalid_argument,
@@ -54,8 +55,8 @@ std::string location_of(const object& tier) {
   return fmt::format("{}/{}/{}", text_at(tier, "url"), text_at(tier, "bucket"), text_at(tier, "prefix"));
 }
 
-Result<object> request_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_tier_add(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, tier_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(const Credential given,
           require_remote_keys(arguments.text("--credentials-file"), environment, "the remote store's credentials"));
@@ -76,18 +77,18 @@ Result<object> request_add(const Arguments& arguments, const Environment& enviro
   return server.call("PUT", path, {}, boost::json::serialize(body));
 }
 
-Report render_add(const object& result, const Arguments&) {
+Report render_tier_add(const object& result, const Arguments&) {
   return {
       fmt::format("Tier {0} is at {1}. The store verifies uploads by {2}.\n"
                   "To use it, name {0} as the storage class of a lifecycle transition.\n",
                   text_at(result, "name"), location_of(result), text_at(result, "upload_checksum"))};
 }
 
-Result<object> request_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_tier_list(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "tiers");
 }
 
-Report render_list(const object& result, const Arguments&) {
+Report render_tier_list(const object& result, const Arguments&) {
   const auto tiers = array_at(result, "tiers");
   if (tiers.empty()) return {"No tier is configured.\n"};
   Table table({"NAME", "LOCATION", "OBJECTS", "STORED", "REFERENCED", "TO DELETE"}, {2, 3, 4, 5});
@@ -105,39 +106,39 @@ Report render_list(const object& result, const Arguments&) {
   return {table.text() + warnings};
 }
 
-Result<object> request_check(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_tier_check(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, tier_path(arguments));
   return call(arguments, environment, "POST", path + "/check");
 }
 
-Report render_check(const object& result, const Arguments&) {
+Report render_tier_check(const object& result, const Arguments&) {
   return {fmt::format("Tier {} is healthy: a probe object was written, read, listed and deleted at {}\n",
                       text_at(result, "name"), location_of(result))};
 }
 
-Result<object> request_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of(arguments));
+Result<object> request_tier_remove(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, tier_path(arguments));
   return call(arguments, environment, "DELETE", path);
 }
 
-Report render_remove(const object& result, const Arguments&) {
+Report render_tier_remove(const object& result, const Arguments&) {
   return {"Removed tier " + text_at(result, "name") + ".\n"};
 }
 
-std::string progress_of(const object& status) {
+std::string recovery_progress(const object& status) {
   return fmt::format("{} read, {} repointed", format_count(number_at(status, "objects_read"), "tier object"),
                      format_count(number_at(status, "versions_repointed"), "version"));
 }
 
 Result<object> request_recover(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string tier, path_of(arguments));
+  TRY_LET(const std::string tier, tier_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::string path = tier + "/recovery";
   TRY_LET(object status, server.call("POST", path, {}));
   Progress progress(server.terminal(), "Recovering", "The recovery continues on the server.");
   Outage outage(server);
-  for (auto pause = kPollMin; flag_at(status, "running"); pause = std::min(2 * pause, kPollMax)) {
-    if (pause == kPollMax) progress.log(progress_of(status));
+  for (auto pause = kRecoveryPollMin; flag_at(status, "running"); pause = std::min(2 * pause, kRecoveryPollMax)) {
+    if (pause == kRecoveryPollMax) progress.log(recovery_progress(status));
     std::this_thread::sleep_for(pause);
     auto next = server.call("GET", path, {});
     if (outage.gives_up(next)) return followed_by(next.error(), "The recovery may continue on the server.");
@@ -150,7 +151,8 @@ Result<object> request_recover(const Arguments& arguments, const Environment& en
 }
 
 Report render_recover(const object& result, const Arguments&) {
-  const std::string text = fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), progress_of(result));
+  const std::string text =
+      fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), recovery_progress(result));
   const std::string failure = text_at(result, "failure");
   if (failure.empty()) return {text};
   return {text + "It did not finish, and must be run again: " + failure + "\n",
@@ -162,32 +164,34 @@ Report render_recover(const object& result, const Arguments&) {
 extern const Command kTierAdd{
     .name = "tier add",
     .summary = "Add a bucket of another S3 store as a tier.",
-    .options = kAddOptions,
-    .request = request_add,
-    .render = render_add,
+    .options = kTierAddOptions,
+    .request = request_tier_add,
+    .render = render_tier_add,
     .details =
         "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the store's credentials, or enter them on the "
         "terminal. The server first writes, reads, lists and deletes a probe object."};
 
-extern const Command kTierList{
-    .name = "tier list", .summary = "List the tiers and their usage.", .request = request_list, .render = render_list};
+extern const Command kTierList{.name = "tier list",
+                               .summary = "List the tiers and their usage.",
+                               .request = request_tier_list,
+                               .render = render_tier_list};
 
 extern const Command kTierCheck{.name = "tier check",
                                 .summary = "Write, read, list and delete a probe object in a tier.",
-                                .options = kNameOptions,
-                                .request = request_check,
-                                .render = render_check};
+                                .options = kTierNameOptions,
+                                .request = request_tier_check,
+                                .render = render_tier_check};
 
 extern const Command kTierRemove{.name = "tier remove",
                                  .summary = "Remove an empty tier that no lifecycle rule names.",
-                                 .options = kNameOptions,
-                                 .request = request_remove,
-                                 .render = render_remove};
+                                 .options = kTierNameOptions,
+                                 .request = request_tier_remove,
+                                 .render = render_tier_remove};
 
 extern const Command kTierRecover{
     .name = "tier recover",
     .summary = "After a metadata restore, find the versions that had moved to a tier.",
-    .options = kNameOptions,
+    .options = kTierNameOptions,
     .request = request_recover,
     .render = render_recover,
     .details =

@@ -6,9 +6,9 @@
 namespace firn::cli {
 namespace {
 
-constexpr Option kOptions[]{{"BUCKET", Option::Kind::text, "", "Show only this bucket."}};
+constexpr Option kUsageOptions[]{{"BUCKET", Option::Kind::text, "", "Show only this bucket."}};
 
-Result<boost::json::object> request(const Arguments& arguments, const Environment& environment) {
+Result<boost::json::object> request_usage(const Arguments& arguments, const Environment& environment) {
   AdminClient::Parameters parameters;
   if (const auto& bucket = arguments.text("BUCKET"); !bucket.empty()) parameters.emplace_back("bucket", bucket);
   return call(arguments, environment, "GET", "usage", std::move(parameters));
@@ -30,7 +30,7 @@ std::string versions_table(const boost::json::array& buckets) {
   return any ? "\n" + table.text() : std::string();
 }
 
-Report render(const boost::json::object& usage, const Arguments&) {
+Report render_usage(const boost::json::object& usage, const Arguments&) {
   Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
   const auto buckets = array_at(usage, "buckets");
   const auto add = [&table](const std::string& name, const boost::json::object& row, const std::string& uploads) {
@@ -49,8 +49,8 @@ Report render(const boost::json::object& usage, const Arguments&) {
 
 extern const Command kUsage{.name = "usage",
                             .summary = "Show objects, bytes and incomplete uploads per bucket.",
-                            .options = kOptions,
-                            .request = request,
-                            .render = render};
+                            .options = kUsageOptions,
+                            .request = request_usage,
+                            .render = render_usage};
 
 }  // namespace firn::cli

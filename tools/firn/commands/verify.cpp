@@ -42,7 +42,7 @@ Report with_verdict(const std::string& text, const boost::json::object& result) 
   return {text + format_count(problems, "problem") + " found.\n", ExitCode::damage_found};
 }
 
-constexpr Option kOptions[]{kAttach};
+constexpr Option kVerifyOptions[]{kAttach};
 
 Result<boost::json::object> run_check(const Arguments& arguments, const Environment& environment,
                                       const std::string& name, const std::string& verb) {
@@ -107,7 +107,7 @@ Report render_fsck(const boost::json::object& fsck, const Arguments&) {
 extern const Command kVerify{
     .name = "verify",
     .summary = "Check the metadata, and check all object data against its parity.",
-    .options = kOptions,
+    .options = kVerifyOptions,
     .request = request_verify,
     .render = render_verify,
     .details =
@@ -117,7 +117,7 @@ extern const Command kVerify{
 extern const Command kFsck{
     .name = "fsck",
     .summary = "Find missing and orphaned shards by comparing the metadata with the drives.",
-    .options = kOptions,
+    .options = kVerifyOptions,
     .request = request_fsck,
     .render = render_fsck,
     .details =
