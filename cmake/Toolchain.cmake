@@ -51,8 +51,13 @@ endif()
 # ccache must be told that a precompiled header is no reason to miss; -fpch-preprocess below is the other half.
 find_program(FIRN_CCACHE ccache)
 if(FIRN_CCACHE AND (NOT CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_COMPILER_LAUNCHER MATCHES "^[^;]*ccache$"))
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros
+  # With a base directory, all clones share the cache. ccache then passes relative paths, which __FILE__ must not show.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
                                   ${FIRN_CCACHE})
+  file(RELATIVE_PATH way_to_sources ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  if(way_to_sources MATCHES "^[./]+/$")
+    add_compile_options(-ffile-prefix-map=${way_to_sources}=)
+  endif()
 endif()
 if(FIRN_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fpch-preprocess)
