@@ -9,7 +9,6 @@
 
 import argparse
 import fnmatch
-import json
 import os
 import pathlib
 import shutil
@@ -22,6 +21,7 @@ import time
 from lib import clusters, drives, engine_jobs, extras, figures, floors, generator, machine, profile, report, servers
 from lib import goals, peers, workloads
 from lib.bench import Bench
+from lib.result_format import format_result
 
 BENCH = pathlib.Path(__file__).resolve().parent
 ROOT = BENCH.parent
@@ -187,7 +187,7 @@ class Result:
 
     def save(self):
         self.data["servers"] = self.data["servers"] or [server.about() for server in self._bench.servers]
-        self._write(".json", json.dumps(self.data, indent=1))
+        self._write(".json", format_result(self.data).rstrip())
         self._write(".md", report.markdown(self.data))
 
     def _write(self, ending, text):

@@ -9,7 +9,6 @@ caches hold bodies. Needs what ./dev bench needs, and nbdkit and libnbd-bin, as 
 """
 
 import argparse
-import json
 import mmap
 import os
 import pathlib
@@ -21,6 +20,7 @@ import tempfile
 import time
 
 from lib import clusters, drives, generator, machine, measure, servers
+from lib.result_format import format_result
 from lib.workloads import DATASET_SEED, KIB, MIB, Dataset
 
 BENCH = pathlib.Path(__file__).resolve().parent
@@ -179,7 +179,7 @@ def main():
     print(text)
     if asked.results:
         path = asked.results / f"{about['date'][:10]}-{asked.name}"
-        path.with_suffix(".json").write_text(json.dumps(data, indent=1) + "\n", "utf-8")
+        path.with_suffix(".json").write_text(format_result(data), "utf-8")
         path.with_suffix(".md").write_text(text + "\n", "utf-8")
 
 

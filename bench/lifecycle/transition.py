@@ -3,11 +3,12 @@
 Both sources have six drives with 4+2 coding, and move the same objects to one remote MinIO over HTTP. Only the source's
 CPU time counts, from the new rule until the source is at rest again. Its idle rate is subtracted. MinIO's scanner runs
 at its fastest, or it would find the objects only after many minutes.
+
+  PYTHONPATH=bench:tests build/venv/bin/python bench/lifecycle/transition.py [--reclaim]
 """
 
 import argparse
 import contextlib
-import json
 import pathlib
 import random
 import subprocess
@@ -17,6 +18,7 @@ from typing import Any
 
 from harness import tiers
 from harness.server import REPOSITORY, FirnServer
+from lib.result_format import format_result
 
 MIB = 1 << 20
 BUCKET = "source"
@@ -105,7 +107,7 @@ def main() -> None:
     body = random.Random(0).randbytes(options.object_kib << 10)
     flags = ["--reclaim-grace", "1"] if options.reclaim else []
     with tempfile.TemporaryDirectory(prefix="transition-", dir=REPOSITORY / "build") as folder:
-        print(json.dumps(run(pathlib.Path(folder), minio, body, options.objects, flags), indent=1))
+        print(format_result(run(pathlib.Path(folder), minio, body, options.objects, flags)), end="")
 
 
 if __name__ == "__main__":

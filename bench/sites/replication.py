@@ -8,7 +8,6 @@ direction, and needs root, vde2 and nftables.
 import argparse
 import contextlib
 import dataclasses
-import json
 import os
 import pathlib
 import shutil
@@ -25,6 +24,7 @@ from harness.server import REPOSITORY, FirnServer
 from harness.sites import Site
 from harness.wide_network import WideNetwork, move_into
 from lib import generator
+from lib.result_format import format_result
 
 BUCKET = "bench"
 SMALL, LARGE = 4096, 32 << 20
@@ -213,7 +213,7 @@ def main() -> None:
         parser.error(tiers.NO_MINIO)
     with tempfile.TemporaryDirectory(prefix="replication-", dir=REPOSITORY / "build") as folder:
         bench = Bench(pathlib.Path(folder), minio, options.scale)
-        print(json.dumps({name: rows[name](bench) for name in options.rows}, indent=1))
+        print(format_result({name: rows[name](bench) for name in options.rows}), end="")
 
 
 if __name__ == "__main__":

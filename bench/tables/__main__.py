@@ -9,6 +9,7 @@ import tempfile
 import time
 
 from lib import machine
+from lib.result_format import format_result
 from tables import catalog, compaction, growth
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -41,9 +42,9 @@ def main() -> None:
                 row = {key: round(value, 3) if isinstance(value, float) else value for key, value in figures.items()}
                 results[part]["rows"][name] = row | {"load": round(os.getloadavg()[0], 1)}
                 print(f"{part} | {name} |", ", ".join(f"{key} {value}" for key, value in row.items()), flush=True)
-                options.output.write_text(json.dumps(results, indent=1) + "\n")
+                options.output.write_text(format_result(results))
         results[part]["complete"] = True
-        options.output.write_text(json.dumps(results, indent=1) + "\n")
+        options.output.write_text(format_result(results))
     print(options.output, file=sys.stderr)
 
 

@@ -3,7 +3,6 @@
 import argparse
 import contextlib
 import itertools
-import json
 import os
 import pathlib
 import signal
@@ -18,6 +17,7 @@ from pyiceberg.catalog.sql import SqlCatalog
 from harness.catalog import pyiceberg_catalog, s3_keys
 from harness.tiers import MinioServer
 from lib import machine, peers, processes, servers
+from lib.result_format import format_result
 from tables.meter import WAREHOUSE, Server
 from tpch import results
 from tpch.dataset import NAMESPACE, Dataset, Target
@@ -105,7 +105,7 @@ def main() -> None:
                                           "commits": options.commits}
     result = {"setup": setup, "complete": False, "samples": samples}
     with contextlib.ExitStack() as stack:
-        stack.callback(lambda: options.output.write_text(json.dumps(result, indent=1) + "\n"))
+        stack.callback(lambda: options.output.write_text(format_result(result)))
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tpch-", dir=ROOT / "build")))
         dataset = Dataset(folder, options.scale)
         firn, minio = stack.enter_context(Server(folder)), stack.enter_context(started_minio(folder))
