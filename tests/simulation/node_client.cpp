@@ -52,7 +52,8 @@ Task<Bucket> NodeClient::find_bucket(std::string_view name) {
   });
 }
 Task<> NodeClient::delete_bucket(std::string_view name) {
-  auto deleted = co_await command<SweepState>(DeleteBucket{std::string(name)});
+  DeleteBucket request{std::string(name)};
+  auto deleted = co_await command<SweepState>(std::move(request));
   co_return deleted ? Result<>() : Result<>(deleted.error());
 }
 Task<std::vector<Bucket>> NodeClient::list_buckets(std::string, std::string, std::size_t) {

@@ -1,29 +1,37 @@
 """Layout and sizes of the sources, and clang-tidy over the compile commands of build/tidy.
 
-clang-tidy's verdict on a file is kept in build/tidy-cache under a hash of the file, of every header of ours it reads
-and of the checks, so an unchanged file costs nothing. Exit status 1 when anything is to be mended.
+A source that passed clang-tidy is recorded in ~/.cache/firn/tidy under a hash of the source, of every header of ours it
+reads and of the checks, so an unchanged source costs nothing, in any checkout. Exit status 1 when there is a finding.
 """
 
 import argparse
 import ast
 import concurrent.futures
+import functools
 import hashlib
 import json
+import os
 import pathlib
 import re
 import shlex
 import subprocess
 import sys
+import time
 
 import clang_format
 import clang_tidy
+from recent_changes import recent_changes
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/tidy"
-CACHE = ROOT / "build/tidy-cache"
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "firn/tidy"
+CACHE_UNUSED_SECONDS_MAX = 30 * 86400
 # The wheels' binaries themselves: their Python wrappers cost a quarter second per file.
 CLANG_TIDY = pathlib.Path(clang_tidy.__file__).parent / "data/bin/clang-tidy"
 CLANG_FORMAT = pathlib.Path(clang_format.__file__).parent / "data/bin/clang-format"
+# The compile flags are g++'s: a warning that only clang has is an error only if .clang-tidy names it.
+TIDY_FLAGS = ["--quiet", "--experimental-custom-checks", "--extra-arg=-Wno-unknown-warning-option",
+              "--extra-arg=-Wno-error", "--extra-arg=-Wthread-safety"]
 REQUIREMENTS = ROOT / "tools/dev/requirements.txt"
 SOURCE_LINES_MAX, HEADER_LINES_MAX, FUNCTION_LINES_MAX = 500, 300, 60  # C++ functions: .clang-tidy has the limits.
 
@@ -64,7 +72,14 @@ def cmake_faults(paths):
 
 
 # GCC 12 copies the bytes of what one arm makes, and destroys it twice.
-AWAIT_IN_CHOICE = re.compile(r'\?[^;{}"]*\bco_await\b')
+AWAIT_IN_CHOICE = re.compile(r"\?(?:[^;{}]|\{[^;{}]*\})*\bco_await\b")
+COMMENT_OR_LITERAL = re.compile(
+    r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.DOTALL)
+
+
+def code_of(text):
+    """C++ without comments and literals, on the same lines."""
+    return COMMENT_OR_LITERAL.sub(lambda found: "\n" * found[0].count("\n"), text)
 
 
 def layout_faults(paths):
@@ -76,7 +91,7 @@ def layout_faults(paths):
         limit = HEADER_LINES_MAX if path.endswith(".h") else SOURCE_LINES_MAX
         if len(lines) - 1 > limit:
             yield f"{path}: {len(lines) - 1} lines, {limit} at most"
-        code = re.sub("//.*", "", text) if path.endswith((".h", ".cpp")) else ""
+        code = code_of(text) if path.endswith((".h", ".cpp")) and "co_await" in text else ""
         for found in AWAIT_IN_CHOICE.finditer(code):
             number = code.count("\n", 0, found.start()) + 1
             yield f"{path}:{number}: co_await in an arm of ?:, which GCC 12 compiles wrongly"
@@ -121,48 +136,93 @@ def local_includes(path, include_dirs, memo={}):
     return memo[path]
 
 
-def cache_key(entry, include_dirs):
-    digest = hashlib.sha256(content_hash(ROOT / ".clang-tidy") + content_hash(REQUIREMENTS) + entry["command"].encode())
-    pending, seen = [pathlib.Path(entry["file"])], set()
-    while pending:
-        path = pending.pop()
-        if path in seen:
+class Source:
+    """An entry of compile_commands.json."""
+
+    def __init__(self, entry):
+        self.path, self.command = pathlib.Path(entry["file"]), entry["command"]
+
+    @functools.cached_property
+    def inputs(self):
+        """The source and every header of ours that it reads."""
+        words = shlex.split(self.command)
+        include_dirs = [pathlib.Path(w[2:]) for w in words if w.startswith("-I")]
+        include_dirs += [pathlib.Path(b) for a, b in zip(words, words[1:]) if a in ("-I", "-isystem")]
+        pending, seen = [self.path], set()
+        while pending:
+            path = pending.pop()
+            if path not in seen:
+                seen.add(path)
+                pending += local_includes(path, include_dirs)
+        return seen
+
+    @functools.cached_property
+    def verdict(self):
+        """This file exists if the source has passed. Its name does not depend on the checkout's path."""
+        digest = hashlib.sha256(content_hash(ROOT / ".clang-tidy") + content_hash(REQUIREMENTS))
+        digest.update(" ".join([*TIDY_FLAGS, self.command.replace(str(ROOT), ".")]).encode())
+        for name, path in sorted((str(path).removeprefix(f"{ROOT}/"), path) for path in self.inputs):
+            digest.update(name.encode() + content_hash(path))
+        return CACHE / digest.hexdigest()
+
+    def has_passed(self):
+        try:
+            os.utime(self.verdict)  # Keeps it in the cache.
+        except FileNotFoundError:
+            return False
+        return True
+
+    def tidy(self):
+        """The findings of clang-tidy, or None."""
+        run = subprocess.run([CLANG_TIDY, "-p", BUILD, *TIDY_FLAGS, self.path], capture_output=True, text=True)
+        lines = [line for line in (run.stdout + run.stderr).split("\n") if re.search(r"\b(error|warning): ", line)]
+        # A custom check that does not parse is only a warning.
+        if run.returncode == 0 and "clang-tidy-config" not in run.stdout:
+            self.verdict.touch()
+            return None
+        return "\n".join(lines) or f"{self.path}: {run.stderr.strip()[-2000:]}"
+
+
+def sources_for(paths, sources, chosen):
+    """The sources that cover `paths` and are not in `chosen`. A header is covered by one source that reads it."""
+    found = []
+    for path in (ROOT / path for path in paths):
+        if path.suffix not in (".h", ".cpp") or any(path in source.inputs for source in chosen + found):
             continue
-        seen.add(path)
-        pending += local_includes(path, include_dirs)
-    for path in sorted(seen):
-        digest.update(str(path).encode() + content_hash(path))
-    return digest.hexdigest()
-
-
-def tidy(entry):
-    """What clang-tidy finds in one source, None for nothing."""
-    words = shlex.split(entry["command"])
-    include_dirs = [pathlib.Path(w[2:]) for w in words if w.startswith("-I")]
-    include_dirs += [pathlib.Path(b) for a, b in zip(words, words[1:]) if a in ("-I", "-isystem")]
-    verdict = CACHE / cache_key(entry, include_dirs)
-    if verdict.exists():
-        return None
-    # The flags are g++'s: what clang alone warns of is an error only where .clang-tidy names it.
-    run = subprocess.run([CLANG_TIDY, "-p", BUILD, "--quiet", "--extra-arg=-Wno-unknown-warning-option",
-                          "--extra-arg=-Wno-error", "--extra-arg=-Wthread-safety", entry["file"]],
-                         capture_output=True, text=True)
-    if run.returncode == 0:
-        verdict.touch()
-        return None
-    lines = [line for line in run.stdout.split("\n") if ": error: " in line or ": warning: " in line]
-    return "\n".join(lines) or f"{entry['file']}: {run.stderr.strip()[-2000:]}"
-
-
-def changed_in(commits):
-    """What the last commits and the work at hand touched."""
-    found = set()
-    for command in (["git", "log", f"-{commits}", "--format=", "--name-only", "-z"],
-                    ["git", "diff", "--name-only", "-z", "HEAD"],
-                    ["git", "ls-files", "--others", "--exclude-standard", "-z"]):
-        listed = subprocess.run(command, cwd=ROOT, check=True, capture_output=True, text=True).stdout
-        found.update(path for path in re.split(r"[\0\n]", listed) if path)
+        if path in sources:
+            found.append(sources[path])
+        elif readers := [source for source in sources.values() if path.suffix == ".h" and path in source.inputs]:
+            found.append(min(readers, key=lambda source: len(source.inputs)))
     return found
+
+
+def recent_sources(sources, commits, modified_max):
+    """The sources to check, and how many modified ones exceed the limit. Sources that have passed do not count."""
+    changes = recent_changes(ROOT, commits)
+    required = sources_for(sorted(changes.required, key=lambda path: path.endswith(".h")), sources, [])
+    modified = [source for source in sources_for(changes.modified, sources, required) if not source.has_passed()]
+    return required + modified[:modified_max], len(modified[modified_max:])
+
+
+def prune_cache():
+    CACHE.mkdir(parents=True, exist_ok=True)
+    for verdict in CACHE.iterdir():
+        if verdict.stat().st_mtime < time.time() - CACHE_UNUSED_SECONDS_MAX:
+            verdict.unlink(missing_ok=True)
+
+
+def tidy_faults(paths, arguments):
+    prune_cache()
+    known = {str(ROOT / path) for path in paths if not path.startswith("cmake/")}  # There Boost is compiled.
+    entries = json.loads((BUILD / "compile_commands.json").read_text())
+    sources = {pathlib.Path(entry["file"]): Source(entry) for entry in entries if entry["file"] in known}
+    chosen, left = sources.values(), 0
+    if arguments.commits:
+        chosen, left = recent_sources(sources, arguments.commits, arguments.modified_max)
+    unchecked = [source for source in chosen if not source.has_passed()]
+    print(f"clang-tidy: checking {len(unchecked)} sources; {left} modified sources are left to ./dev test full", flush=True)
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+        return [fault for fault in pool.map(Source.tidy, unchecked) if fault]
 
 
 def main():
@@ -170,17 +230,13 @@ def main():
     arguments.add_argument("--jobs", type=int, default=2)
     arguments.add_argument("--layout-only", action="store_true", help="sizes and lists, without clang-tidy")
     arguments.add_argument("--commits", type=int, help="clang-tidy only for sources that the last so many changed")
+    arguments.add_argument("--modified-max", type=int, default=40,
+                           help="with --commits: how many modified sources to check, besides the added ones")
     arguments = arguments.parse_args()
-    CACHE.mkdir(parents=True, exist_ok=True)
     paths = tracked("*.h", "*.cpp")
     faults = [*layout_faults(paths), *cmake_faults(paths), *python_faults(tracked("*.py")), *format_faults(paths)]
     if not arguments.layout_only:
-        known = {str(ROOT / path) for path in paths if not path.startswith("cmake/")}  # There Boost is compiled.
-        if arguments.commits:
-            known &= {str(ROOT / path) for path in changed_in(arguments.commits)}
-        entries = {e["file"]: e for e in json.loads((BUILD / "compile_commands.json").read_text()) if e["file"] in known}
-        with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-            faults += [fault for fault in pool.map(tidy, entries.values()) if fault]
+        faults += tidy_faults(paths, arguments)
     print("\n".join(faults))
     print(f"tidy: {len(paths)} files, {len(faults)} faults")
     return 1 if faults else 0
