@@ -1,7 +1,6 @@
 """Without --timeout, `firn` gives up on a frozen node and waits for a busy one."""
 
 import contextlib
-import signal
 import threading
 
 from harness.catalog_proxy import CatalogProxy
@@ -19,7 +18,7 @@ def test_the_default_ends_on_a_frozen_node_and_waits_for_a_busy_one(make_server)
     with contextlib.closing(CatalogProxy(respond_when_released)) as catalog:
         slow = Firn(make_server("busy").start()).start("catalog", "add", "slow", "--url", catalog.url, "--timeout", 300)
         frozen = make_server("frozen").start()
-        frozen.process.send_signal(signal.SIGSTOP)
+        frozen.suspend()
         with OnTerminal(Firn(frozen), "status", size=(40, 400)) as shown:
             shown.expect(f"Waiting for {frozen.endpoint}")
             assert shown.finish() == 1

@@ -5,6 +5,7 @@ import time
 import pytest
 
 from harness.client_threads import ClientThreads
+from harness.events import eventually
 from harness.failing_drives import DriveSet, Unavailable
 from harness.firn import Firn
 from harness.load import Load
@@ -13,6 +14,8 @@ from harness.server import FirnServer
 BUCKET = "drive-hangs"
 # A drive may take 20 s over one call, and what waited for it is written without it then.
 PUT_OUT_SECONDS = 40
+# A read that waits for the drive takes those 20 s.
+READ_SECONDS_MAX = 15
 
 
 class Readers(ClientThreads):
@@ -71,13 +74,13 @@ def test_a_drive_that_hangs_holds_up_writes_only_for_a_while_and_reads_not_at_al
     with drives[place].hanging():
         readers.start()
         try:
+            eventually(lambda: f"drive {name} is marked out" in server.log_text(), PUT_OUT_SECONDS)
             # More than can have been under way.
-            load.wait_until_answered(200, seconds=PUT_OUT_SECONDS)
+            load.wait_until_answered(200)
         finally:
             readers.abandon()
         readers.join()
-        assert readers.answered > 100 and readers.slowest < 5
-        assert f"drive {name} is marked out" in server.log_text()
+        assert readers.answered > len(bodies) and readers.slowest < READ_SECONDS_MAX
         # It may still write what it was told: nobody else may have it.
         assert "in use by another process" in firn.run("replace-drive", name).stderr
         if place == 5:  # Another can take its place meanwhile, but for moments when the server tries to take it back.

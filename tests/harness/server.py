@@ -173,6 +173,14 @@ class FirnServer:
         if self.is_running():
             self.process.send_signal(signal.SIGTERM)
 
+    def suspend(self):
+        """SIGSTOP. Returns once every thread has stopped: until then, the server may still respond."""
+        self.process.send_signal(signal.SIGSTOP)
+        deadline = time.monotonic() + 120
+        while not os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT):
+            assert time.monotonic() < deadline, "the server did not stop"
+            time.sleep(0.005)
+
     def kill(self):
         """kill -9."""
         if self.process is not None and self.process.poll() is None:

@@ -76,6 +76,12 @@ class Tier:
                                *flags)
         return self
 
+    def try_add(self, server, *flags):
+        """Whether `firn tier add` succeeded."""
+        added = self.firn(server).run("tier", "add", self.name, "--url", self.remote.endpoint, "--bucket", self.bucket,
+                                      *flags)
+        return added.returncode == 0
+
     def stop(self):
         """An outage: connections are rejected."""
         self.remote.kill()
@@ -85,7 +91,7 @@ class Tier:
 
     def hang(self):
         """Connections are accepted, and receive no response until `resume`."""
-        self.remote.process.send_signal(signal.SIGSTOP)
+        self.remote.suspend()
 
     def resume(self):
         self.remote.process.send_signal(signal.SIGCONT)

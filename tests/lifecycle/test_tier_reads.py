@@ -126,14 +126,15 @@ def test_a_hanging_tier_times_out_and_delays_no_other_request(site):
         site.tier.hang()
         try:
             sent = site.tier.requests(site.local)
-            reads = [pool.submit(site.wire.get, "/direct/small/b") for _ in range(40)]
+            reads = [pool.submit(site.local.wire(timeout=300).get, "/direct/small/b") for _ in range(40)]
             tiers.wait_until(lambda: site.tier.requests(site.local) >= sent + 32)
             assert_other_requests_work(site)
             assert not any(read.done() for read in reads)
         finally:
             site.tier.resume()
         assert all(read.result().body == site.bodies["small/b"] for read in reads)
-    site.tier.add(site.local, "--replace", "--timeout", 3)
+    # The command probes the store with the new timeout, which a busy machine can exceed.
+    tiers.wait_until(lambda: site.tier.try_add(site.local, "--replace", "--timeout", 3))
     site.tier.hang()
     try:
         assert site.wire.get("/direct/small/b").status == 503

@@ -1,7 +1,6 @@
 """`firn` ends with a reason if a node is frozen, and tells it from one that is only busy."""
 
 import contextlib
-import signal
 import socket
 
 from harness.catalog_proxy import CatalogProxy
@@ -12,7 +11,7 @@ from harness.server import FirnServer
 
 def test_every_kind_of_command_ends_if_the_node_is_frozen(make_server):
     server = make_server().start()
-    server.process.send_signal(signal.SIGSTOP)
+    server.suspend()
     reads = [["status"], ["jobs"], ["scrub"], ["table", "list"], ["import", "--status"], ["support-bundle"]]
     changes = [["verify"], ["drain-node", 1, "--wait"], ["table", "compact", "a/b.c"], ["site", "switchover", "west"],
                ["tier", "recover", "COLD"], ["kms", "rotate"], ["user", "add", "ada"], ["replace-drive", 1]]
@@ -36,7 +35,7 @@ def test_a_timeout_names_the_tls_handshake(make_server, tmp_path):
     certificate, key = authority.issue("node")
     server = make_server(flags=["--tls-cert", str(certificate), "--tls-key", str(key)], scheme="https",
                          ca_file=authority.file).start()
-    server.process.send_signal(signal.SIGSTOP)
+    server.suspend()
     message = Firn(server).run("verify", "--timeout", 1).stderr
     assert "in the TLS handshake" in message and "may still take effect" not in message
 

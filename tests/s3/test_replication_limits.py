@@ -130,7 +130,7 @@ def test_a_cluster_loses_nothing_when_leaders_die_and_the_target_hangs(make_clus
     cluster, remote = make_cluster(flags=["--metadata-groups", "2"]).start(), make_server().start()
     links = [Link(cluster.nodes[0], remote).configure() for _ in range(3)]
     for round_number, victim in enumerate(cluster.nodes[1:]):
-        remote.process.send_signal(signal.SIGSTOP)
+        remote.suspend()
         for link in links:
             for number in range(20):
                 link.put(f"k{number % 15}", rng.randbytes(rng.choice([10, 100_000])))

@@ -87,7 +87,7 @@ def test_a_copy_source_in_the_url_is_a_copy(old, wire, there, bucket):
 def test_a_url_expires(wire, there):
     answer = send(wire, "GET", presigned(wire, "GET", there, seconds=-1))
     assert (answer.status, answer.code) == (403, "AccessDenied")
-    assert send(wire, "GET", presigned(wire, "GET", there, seconds=5)).status == 200
+    assert send(wire, "GET", presigned(wire, "GET", there, seconds=300)).status == 200
 
 
 def test_a_url_is_for_one_method_one_key_and_one_secret(wire, there):

@@ -4,7 +4,6 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
-import signal
 import threading
 import time
 
@@ -248,7 +247,7 @@ def test_a_thousand_buckets_are_writable_within_30_seconds_of_a_hanging_writer(p
     for name in names:
         east.s3.create_bucket(Bucket=name)
     east.settle(seconds=600)
-    east.server.process.send_signal(signal.SIGSTOP)
+    east.server.suspend()
     began = time.monotonic()
     assert len(west.firn.json("site", "promote", "--force")["buckets"]) == len(names)
     seconds = time.monotonic() - began

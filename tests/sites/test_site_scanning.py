@@ -264,6 +264,7 @@ def test_a_replica_keeps_a_locked_version_until_its_own_clock_agrees(make_site, 
     until = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=5)
     version = east.s3.put_object(Bucket="data", Key="locked", Body=b"kept", ObjectLockMode="COMPLIANCE",
                                  ObjectLockRetainUntilDate=until)["VersionId"]
+    east.settle()  # The replica must have the version before it is deleted.
     eventually(lambda: east.server.wire().delete("/data/locked", query=[("versionId", version)]).status == 204)
     assert await_problem(west, "data", "still locked")["state"] == "stalled"
     assert set(listing(west, "data")) == {"locked"}

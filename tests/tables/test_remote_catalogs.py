@@ -275,6 +275,7 @@ def test_invalid_metadata_fails_the_job(admin, proxy, table, body):
 def test_a_hanging_catalog_times_out(server, name, proxy):
     proxy.intercept = proxy.hang
     assert "timed out" in rejection(server, name, url=proxy.url, timeout_seconds=1)
+    wait_for(lambda: proxy.requests)  # The proxy's thread may run late.
     assert len(proxy.requests) == 1
 
 

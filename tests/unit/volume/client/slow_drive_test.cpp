@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <chrono>
 #include <thread>
 
@@ -38,12 +39,36 @@ TEST(SlowDrive, IsAskedNoMoreWhileSeveralReadsAreStuck) {
   while (cluster.drive(1).reads() == reads) ASSERT_EQ(*cluster.get(*written), bytes);
 }
 
+/// Calls `step` once in each turn of an io thread's event loop, until it returns false.
+void step_each_turn(boost::asio::io_context& io, std::function<bool()> step) {
+  if (step()) boost::asio::post(io, [&io, step] { step_each_turn(io, step); });
+}
+
+/// Reads the extent, and returns how many turns of the event loop that took. Unlike time, turns do not depend on the
+/// machine's load: a read takes a few dozen, unless it waits for a timer.
+std::size_t turns_to_read(FakeCluster& cluster, const WrittenExtent& extent, const std::vector<std::byte>& expected) {
+  std::future<Result<std::vector<std::byte>>> reading;
+  std::promise<std::size_t> counted;
+  std::size_t turns = 0;
+  const auto step = [&] {
+    if (turns++ == 0) reading = cluster.start(get_parts(cluster.client(), {whole(extent)}));
+    if (reading.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return true;
+    counted.set_value(turns);
+    return false;
+  };
+  boost::asio::io_context& io = cluster.runtime().io(0);
+  auto result = counted.get_future();
+  boost::asio::post(io, [&io, step] { step_each_turn(io, step); });
+  const std::size_t total = result.get();
+  EXPECT_EQ(*reading.get(), expected);
+  return total;
+}
+
 /// Whether another drive is out, whose shard is rebuilt from the rest.
 class ASlowDrive : public ::testing::TestWithParam<bool> {};
 INSTANTIATE_TEST_SUITE_P(AloneOrWithAnotherOut, ASlowDrive, ::testing::Bool());
 
 TEST_P(ASlowDrive, IsAskedNowAndThenAndNobodyWaitsForIt) {
-  using Clock = std::chrono::steady_clock;
   FakeCluster cluster;
   FakeDrive& slow = cluster.drive(1);
   const auto bytes = some_bytes(64U << 10, 6);
@@ -55,20 +80,21 @@ TEST_P(ASlowDrive, IsAskedNowAndThenAndNobodyWaitsForIt) {
   for (int i = 0; i < 4; ++i) ASSERT_EQ(*cluster.get(*written), bytes);
   slow.release_reads();
   while (slow.hanging_reads() > 0) std::this_thread::yield();
-  constexpr std::chrono::milliseconds kPatience{20};  // A reader that waited for the drive would take this long.
-  auto fastest = Clock::duration::max();
-  for (int probes = 0; probes < 3 && fastest >= kPatience;) {
+  // A reader that waits for the drive waits 20 ms, which is thousands of turns. The drive may be trusted again for a
+  // moment, and then one reader does wait, so the best of several probes counts.
+  constexpr std::size_t kTurnsMax = 200;
+  std::size_t fewest = kTurnsMax;
+  for (int probes = 0; probes < 10 && fewest >= kTurnsMax;) {
     slow.hang_reads();
     const std::size_t reads = slow.reads();
-    const auto began = Clock::now();
-    ASSERT_EQ(*cluster.get(*written), bytes);
+    const std::size_t turns = turns_to_read(cluster, *written, bytes);
     if (slow.reads() > reads) {
-      fastest = std::min(fastest, Clock::now() - began);
+      fewest = std::min(fewest, turns);
       ++probes;
     }
     slow.release_reads();
   }
-  EXPECT_LT(fastest, kPatience);
+  EXPECT_LT(fewest, kTurnsMax);
 }
 
 TEST(SlowDrive, LosesTheRaceWithItsMemoryIntact) {

@@ -105,12 +105,12 @@ TEST_F(HangingIndex, HasMinutesWhileTheDriveIsOpened) {
 }
 
 TEST_F(HangingIndex, HoldsUpNoAppendsWhileRecordsAreRemoved) {
-  open(kDrivePatience);
+  open(std::chrono::minutes(10));  // A sync that waits for the index must outlast the bound below.
   auto removed = begin_on(rig.runtime().io(0), rig.drive().remove({key_of(1).extent, key_of(2).extent}));
   Buffer memory;
   ASSERT_TRUE(rig.run(rig.drive().append(test_append(key_of(301), kSmall, memory))));
   auto synced = begin_on(rig.runtime().io(0), rig.drive().sync());
-  EXPECT_EQ(synced.wait_for(std::chrono::seconds(5)), std::future_status::ready);
+  EXPECT_EQ(synced.wait_for(std::chrono::seconds(60)), std::future_status::ready);
   rig.hang_index(false);
   EXPECT_TRUE(synced.get());
   EXPECT_TRUE(removed.get());
