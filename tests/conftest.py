@@ -43,6 +43,7 @@ def pytest_addoption(parser):
                      help="what the nodes of a rolling upgrade run before; ./dev earlier COMMIT builds it")
     parser.addoption("--without-io-uring", action="store_true",
                      help="run every firnd under a seccomp filter that rejects io_uring")
+    parser.addoption("--workers-per-core", type=int, default=1, help="with -n auto, as far as the free space allows")
     parser.addoption("--engines", action="store_true", help="also the tests that need a Java machine and downloads")
 
 
@@ -64,9 +65,9 @@ def pytest_configure_node(node):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """With -n auto: most tests wait for something, so two side by side take little more time than one."""
     _, free, kept = space_for_tests(config)
-    return max(1, min(os.cpu_count(), (free - kept) // TESTS_BYTES))
+    wanted = len(os.sched_getaffinity(0)) * config.getoption("--workers-per-core")
+    return max(1, min(wanted, (free - kept) // TESTS_BYTES))
 
 
 def space_for_tests(config):

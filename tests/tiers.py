@@ -1,13 +1,14 @@
-"""A pytest plugin: selects the smoke tests, and turns an unexpected skip into a failure."""
+"""A pytest plugin: selects the tests of a tier, holds back extra workers, and fails an unexpected skip."""
 
 import os
 import pathlib
 import platform
 import re
+import time
 
 import pytest
 
-# One short test for each kind of fault. With --smoke, these are the only tests of SLOW_FOLDERS that run.
+# One short test for each kind of fault and for each slow part. With --smoke, these are the only slow tests that run.
 SMOKE = {
     "kill -9": "fault/test_kill.py::test_nothing_acknowledged_is_lost_by_kill_9",
     "power cut": "fault/test_power_cut.py::test_nothing_acknowledged_is_lost_with_the_power[cache-xfs-default grace]",
@@ -29,8 +30,15 @@ SMOKE = {
     "lost metadata": "cluster/test_last_resorts.py::test_a_backup_brings_a_cluster_back_whose_metadata_is_gone",
     "the page on faults": "fault/test_page.py",
     "engine job": "engines/test_spark.py::test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted",
+    "console sign-in": "console/test_console_shell.py::"
+                       "test_sign_in_by_keyboard_opens_the_requested_page_and_sign_out_ends_it",
+    "console upload": "console/test_console_objects.py::test_dropped_and_picked_files_arrive_unchanged",
+    "console isolation": "console/test_console_security.py::test_uploaded_documents_never_run_in_the_consoles_origin",
+    "console cookie": "console/test_console_security.py::test_a_page_on_the_s3_port_cannot_act_with_the_cookie",
 }
+# A test is slow if it is in one of these folders, or uses one of these fixtures.
 SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
+SLOW_FIXTURES = {"browser", "debian_system"}
 
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
@@ -39,24 +47,53 @@ CAP_SYS_ADMIN = 21
 
 
 def pytest_addoption(parser):
-    parser.addoption("--smoke", action="store_true", help="of the fault, cluster and engine tests, one of each kind")
+    parser.addoption("--smoke", action="store_true", help="of the slow tests, run only one of each kind")
+    parser.addoption("--slow", action="store_true", help="run only the tests that --smoke leaves out")
+    parser.addoption("--extra-workers-after", type=int, metavar="PID",
+                     help="use at most one worker per core until this process has ended")
 
 
 def matches(item, name):
     return item.nodeid == name or item.nodeid.startswith((f"{name}[", f"{name}::"))
 
 
-def pytest_collection_modifyitems(config, items):
-    if not config.getoption("--smoke"):
-        return
+def is_left_out_of_smoke(item):
+    slow = item.nodeid.startswith(SLOW_FOLDERS) or not SLOW_FIXTURES.isdisjoint(item.fixturenames)
+    return slow and not any(matches(item, name) for name in SMOKE.values())
+
+
+def check_smoke_tests_exist(items):
     folders = tuple({item.nodeid.partition("/")[0] + "/" for item in items})
     for kind, name in SMOKE.items():
         if name.startswith(folders) and not any(matches(item, name) for item in items):
             raise pytest.UsageError(f"the smoke test for '{kind}' does not exist: {name}")
-    slow = [item for item in items
-            if item.nodeid.startswith(SLOW_FOLDERS) and not any(matches(item, name) for name in SMOKE.values())]
-    items[:] = [item for item in items if item not in slow]
-    config.hook.pytest_deselected(items=slow)
+
+
+def pytest_collection_modifyitems(config, items):
+    if config.getoption("--smoke"):
+        check_smoke_tests_exist(items)
+    elif not config.getoption("--slow"):
+        return
+    slow = config.getoption("--slow")
+    config.hook.pytest_deselected(items=[item for item in items if is_left_out_of_smoke(item) != slow])
+    items[:] = [item for item in items if is_left_out_of_smoke(item) == slow]
+
+
+def is_running(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item):
+    """xdist cannot add workers to a run, so the extra ones wait here. The others steal their tests meanwhile."""
+    pid = item.config.getoption("--extra-workers-after")
+    worker = int(getattr(item.config, "workerinput", {}).get("workerid", "gw0").removeprefix("gw"))
+    while pid and worker >= len(os.sched_getaffinity(0)) and is_running(pid):
+        time.sleep(0.5)
+    yield
 
 
 def can_inject_faults():

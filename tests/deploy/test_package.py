@@ -126,7 +126,7 @@ class InstalledServer(FirnServer):
 
 
 @pytest.fixture
-def system(tmp_path, package):
+def debian_system(tmp_path, package):
     if os.geteuid() != 0:
         pytest.skip("chroot needs root")
     root = tmp_path / "root"
@@ -138,7 +138,8 @@ def system(tmp_path, package):
         subprocess.run(["rm", "-rf", "--one-file-system", root], check=True)
 
 
-def test_a_fresh_system_stores_an_object_and_keeps_it_through_upgrade_and_purge(tmp_path, system):
+def test_a_fresh_system_stores_an_object_and_keeps_it_through_upgrade_and_purge(tmp_path, debian_system):
+    system = debian_system
     def dpkg(*arguments):
         run(*inside(system, "dpkg", *arguments), env=ENVIRONMENT)
 

@@ -1,6 +1,7 @@
 """The test runner's own rules: tests/tiers.py."""
 
 import os
+import re
 import subprocess
 import sys
 
@@ -37,3 +38,33 @@ def test_a_renamed_smoke_test_is_an_error(tmp_path):
     result = run_pytest(tmp_path, "def test_renamed(): pass\n", "--smoke", path="fault/test_kill.py")
     assert result.returncode == pytest.ExitCode.USAGE_ERROR
     assert "the smoke test for 'kill -9' does not exist" in result.stderr
+
+
+def test_smoke_and_slow_divide_the_tests_between_them(tmp_path):
+    source = ("import pytest\n@pytest.fixture\ndef browser(): pass\n@pytest.fixture\ndef page(browser): pass\n"
+              "def test_page(page): pass\ndef test_api(): pass\n")
+    for option, selected in (("--smoke", "test_api"), ("--slow", "test_page")):
+        listed = run_pytest(tmp_path, source, option, "--collect-only").stdout
+        assert re.findall(r"::(\w+)", listed) == [selected]
+
+
+def test_extra_workers_start_when_the_process_has_ended(tmp_path):
+    """On one core, the first worker ends the process in its third test. The second must not run a test before."""
+    with subprocess.Popen(["sleep", "600"]) as compiler:
+        source = f"""
+import os, time, pytest, tiers
+os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])
+@pytest.mark.parametrize("number", range(8))
+def test_it(number, worker_id):
+    if worker_id != "gw0":
+        open("second_worker_ran", "w").close()
+        assert not tiers.is_running({compiler.pid})
+    elif number == 2:
+        time.sleep(1)
+        os.kill({compiler.pid}, 9)
+"""
+        try:
+            result = run_pytest(tmp_path, source, "-n2", "--dist=worksteal", f"--extra-workers-after={compiler.pid}")
+        finally:
+            compiler.kill()
+    assert "8 passed" in result.stdout and (tmp_path / "second_worker_ran").exists(), result.stdout

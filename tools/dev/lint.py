@@ -3,6 +3,7 @@
 The console is checked by tsc, ESLint and Prettier.
 """
 
+import argparse
 import json
 import os
 import pathlib
@@ -57,16 +58,21 @@ def console_passes() -> bool:
 
 
 def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--quick", action="store_true", help="only ruff, mypy and shellcheck, which take seconds")
+    quick = parser.parse_args().quick
     paths = checked_files()
     python = [path for path in paths if path.endswith(".py")]
     sources = [path for path in python if "tests" not in pathlib.PurePath(path).parts]
     shell = [path for path in paths if is_shell(path)]
     rust = [path for path in paths if path.endswith(".rs")]
     typescript = [path for path in paths if path.endswith((".ts", ".tsx"))]
-    results = [passes(RUFF, python), passes(MYPY, sources), passes(SHELLCHECK, shell), clippy_passes(rust),
-               console_passes()]
-    print(f"files checked by ruff: {len(python)}, mypy: {len(sources)}, shellcheck: {len(shell)}, clippy: {len(rust)},"
-          f" ESLint: {len(typescript)}; {'passed' if all(results) else 'failed'}")
+    results = [passes(RUFF, python), passes(MYPY, sources), passes(SHELLCHECK, shell)]
+    counts = f"ruff: {len(python)}, mypy: {len(sources)}, shellcheck: {len(shell)}"
+    if not quick:
+        results += [clippy_passes(rust), console_passes()]
+        counts += f", clippy: {len(rust)}, ESLint: {len(typescript)}"
+    print(f"files checked by {counts}; {'passed' if all(results) else 'failed'}")
     return 0 if all(results) else 1
 
 

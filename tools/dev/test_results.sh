@@ -5,13 +5,14 @@
 begin_results() {
   mkdir -p build
   results=$(mktemp -d "$PWD/build/results.XXXXXX")
-  touch "$results"/{counts,failures,phases}
+  touch "$results"/{counts,failures,phases,durations}
 }
 
 # count_junit REPORT [FOLDER]: see count_tests.py.
 count_junit() {
   /usr/bin/python3 tools/dev/count_tests.py "$@" |
     awk -v folder="$results" 'NR == 1 {print >>(folder "/counts"); next} NF {print >>(folder "/failures")}'
+  /usr/bin/python3 -B tools/dev/durations.py read "$@" >>"$results/durations"
 }
 
 count_failure() {
@@ -35,13 +36,22 @@ phase() {
   return $status
 }
 
-# Prints the phases, the failures and the counts. Fails if a test failed or none ran.
+# The user and system time of this shell and of all descendants that were waited for. A subshell would see none of it.
+print_cpu_time() {
+  LC_ALL=C times >"$results/times"
+  awk -F'[ms ]+' '{total += ($1 + $3) * 60 + $2 + $4} END {printf "%12d:%02d  CPU time\n", total / 60, total % 60}' \
+    "$results/times"
+}
+
+# Prints the slowest tests, the phases, the failures and the counts. Fails if a test failed or none ran.
 finish_results() {
   local passed failed skipped
+  /usr/bin/python3 -B tools/dev/durations.py slowest "$results/durations"
   if [ -s "$results/phases" ]; then
     echo "  began    took  phase (minutes:seconds)"
     sort -s -n -t: -k1,1 -k2,2 "$results/phases"
     printf '%12d:%02d  total\n' $((SECONDS / 60)) $((SECONDS % 60))
+    print_cpu_time
   fi
   cat "$results/failures"
   read -r passed failed skipped < <(awk '{p += $1; f += $2; s += $3} END {print p + 0, f + 0, s + 0}' "$results/counts")

@@ -4,7 +4,11 @@
 # shellcheck source=tools/dev/test_results.sh
 source tools/dev/test_results.sh
 
-side_by_side=(-n auto --dist worksteal)  # Most Python tests wait more than they compute.
+# tests/conftest.py chooses the number of workers. Most Python tests wait more than they compute, so they can share a core.
+# Fault and cluster tests run several servers against real timeouts, and get a core each.
+side_by_side=(-n auto --dist worksteal)
+two_per_core=("${side_by_side[@]}" --workers-per-core 2)
+feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade)
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
   local preset=$1 report=$root/build/ctest.xml cases=$root/build/unit-cases
@@ -14,17 +18,26 @@ run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
   GTEST_OUTPUT=xml:$cases/ ctest --preset "$preset" -j "$jobs" --no-tests=ignore --output-junit "$report" "$@" || true
   if [ -f "$report" ]; then
     count_junit "$report" "$cases"
-  elif [ $# -eq 0 ]; then
+  elif [ "${1:-}" != -R ]; then
     count_failure "ctest wrote no report"
   fi
 }
 
+# The drives of failed tests are large, so the next run removes them. A folder's name is the id of the shell that uses it.
+remove_old_drives() {
+  local folder
+  for folder in "$root"/build/pytest/*; do
+    [ -d "/proc/${folder##*/}" ] || rm -rf --one-file-system "$folder" || true
+  done
+}
+
 run_python_tests() {  # run_python_tests [pytest arguments]
-  local report=$root/build/pytest.xml status=0
+  # Runs that overlap are in different shells, and so have different reports and drives.
+  local report=$results/pytest-$BASHPID.xml drives=$root/build/pytest/$BASHPID status=0
   rm -f "$report"
-  # The drives of failed tests are large, so the next run removes them.
+  mkdir -p "$drives"
   (cd tests && FIRND=$root/build/release/bin/firnd "$venv/bin/python" -m pytest -q --junitxml="$report" \
-    --basetemp="$root/build/pytest" "$@") || status=$?
+    --basetemp="$drives" "$@") || status=$?
   [ "$status" != 5 ] || return 0  # No test has that name.
   [ ! -f "$report" ] || count_junit "$report"
   # An interrupted run may have reported no failed test.
@@ -48,13 +61,30 @@ require() {
 
 build_programs() { cmake --preset release -DFIRN_TESTS=ON >&2 && build_preset release firnd firn firn-table-worker; }
 
-prepare_programs() {
+quick_checks() {
+  local status=0
+  "$tools_venv/bin/python" tools/dev/tidy.py --layout-only || status=1
+  "$tools_venv/bin/python" tools/dev/lint.py --quick || status=1
+  return $status
+}
+
+prepare_tools() {
   begin_results
+  remove_old_drives
   require "Debian packages" ensure_packages build test
+  require "formatter and linters" ensure_tools
+}
+
+build_for_python_tests() {
   phase "Python packages (beside the build)" ensure_venv "$venv" tests/requirements.txt &
   local python_packages=$!
   require "build firnd and firn" build_programs
   wait $python_packages || require "Python packages, again" ensure_venv "$venv" tests/requirements.txt
+}
+
+prepare_programs() {
+  prepare_tools
+  build_for_python_tests
 }
 
 prepare_tests() {
@@ -70,17 +100,28 @@ compile_checks() {
   phase "lint (in the background)" check cmd_tidy "$@"
 }
 
+# join_background PID LOG: waits for a background job, and prints its log without the build's progress lines.
+join_background() {
+  wait "$1" || count_failure "$2"
+  grep -v '^\[[0-9]*/[0-9]*\]' "$2" >&2 || true
+}
+
 test_default() {
-  prepare_programs
+  prepare_tools
+  require "layout, format, ruff, mypy, shellcheck" quick_checks
+  build_for_python_tests
   # clang-tidy takes half an hour for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
-  phase "S3, clients and tables" run_python_tests "${side_by_side[@]}" -m "not engines" s3 compat tables lifecycle sites identity console monitoring upgrade
+  phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" --extra-workers-after $checks \
+    --smoke -m "not engines" "${feature_folders[@]}"
+  join_background $checks build/compile-checks.log
+  # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
+  phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
+  local unit_tests=$!
+  phase "package and deployment" run_python_tests "${side_by_side[@]}" --smoke -m "not engines" deploy
   phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" --smoke --engines engines fault cluster
-  wait $checks || count_failure "build/compile-checks.log"
-  grep -v '^\[[0-9]*/[0-9]*\]' build/compile-checks.log >&2
-  phase "package and deployment" run_python_tests "${side_by_side[@]}" -m "not engines" deploy
-  phase "unit tests and simulation" run_unit_tests release
+  join_background $unit_tests build/unit-tests.log
 }
 
 sanitize() {  # sanitize PRESET [NAME]
@@ -99,6 +140,9 @@ test_full() {
   phase "build the previous release" check "$root/dev" earlier
   phase "upgrade and back" run_python_tests upgrade
   phase "all faults and cluster tests" run_python_tests "${side_by_side[@]}" fault cluster
+  phase "console in a browser, fresh Debian system" run_python_tests "${side_by_side[@]}" --slow -m "not engines" \
+    "${feature_folders[@]}" deploy
+  phase "benchmark harness" run_unit_tests release -L slow
   phase "all engines, Helm" run_python_tests --engines -m engines
   phase "each public header alone" check build_preset release all_verify_interface_header_sets
   phase "lint of all sources" check cmd_tidy
