@@ -11,11 +11,11 @@ two_per_core=("${side_by_side[@]}" --workers-per-core 2)
 feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade)
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
-  local preset=$1 report=$root/build/ctest.xml cases=$root/build/unit-cases
+  local preset=$1 report=$root/build/ctest.xml cases=$root/build/$1/tests/reports
   shift
   rm -rf "$report" "$cases"
-  # ctest counts a binary as one test. The cases are counted from the reports that the binaries write.
-  GTEST_OUTPUT=xml:$cases/ ctest --preset "$preset" -j "$jobs" --no-tests=ignore --output-junit "$report" "$@" || true
+  # ctest counts an entry as one test. The cases are counted from the reports that the entries write.
+  ctest --preset "$preset" -j "$jobs" --no-tests=ignore --output-junit "$report" "$@" || true
   if [ -f "$report" ]; then
     count_junit "$report" "$cases"
   elif [ "${1:-}" != -R ]; then
@@ -59,7 +59,11 @@ require() {
   exit 1
 }
 
-build_programs() { cmake --preset release -DFIRN_TESTS=ON >&2 && build_preset release firnd firn firn-table-worker; }
+build_programs() {
+  cmake --preset release -DFIRN_TESTS=ON >&2 &&
+    "$tools_venv/bin/python" tools/dev/unity_names.py build/release &&
+    build_preset release firnd firn firn-table-worker
+}
 
 quick_checks() {
   local status=0
@@ -127,7 +131,7 @@ test_default() {
 sanitize() {  # sanitize PRESET [NAME]
   local targets=(tests/all)
   # The test preset selects the same modules.
-  [ "$1" != tsan ] || targets=(tests/unit/{base,erasure,volume,metadata}/all)
+  [ "$1" != tsan ] || targets=(base_tests volume_tests metadata_tests metadata_raft_parts_test)
   if ensure_packages fuzz && build_preset "$1" "${targets[@]}"; then
     run_unit_tests "$1" ${2:+-R "$2"}
   else
@@ -144,7 +148,8 @@ test_full() {
     "${feature_folders[@]}" deploy
   phase "benchmark harness" run_unit_tests release -L slow
   phase "all engines, Helm" run_python_tests --engines -m engines
-  phase "each public header alone" check build_preset release all_verify_interface_header_sets
+  phase "each source alone, without unity" check build_preset dev
+  phase "each public header alone" check build_preset dev all_verify_interface_header_sets
   phase "lint of all sources" check cmd_tidy
   phase "AddressSanitizer, UndefinedBehaviorSanitizer" sanitize asan
   phase "ThreadSanitizer" sanitize tsan
@@ -173,10 +178,10 @@ cmd_nightly() {
   prepare_tests
   # Each night has its own seeds. A failure names its seed.
   local day=$(($(date +%s) / 86400))
-  FIRN_MODEL_SEEDS=2500 phase "metadata model" run_cases metadata_apply_test 'Apply.AgreesWithItsReferenceOnRandomCommands'
+  FIRN_MODEL_SEEDS=2500 phase "metadata model" run_cases metadata_tests 'Apply.AgreesWithItsReferenceOnRandomCommands'
   FIRN_SIMULATION_SEED=$((day * 20000)) FIRN_SIMULATION_SEEDS=20000 FIRN_SIMULATION_GROWING_SEEDS=300 \
     FIRN_SIMULATION_RESTORE_SEEDS=50 phase "simulation" run_cases simulation_test '*UnderFaults:*Grows*:*Zones*:Restore.*'
-  FIRN_POLICY_CASES=1000000 phase "policy model" run_cases policy_test '*'
+  FIRN_POLICY_CASES=1000000 phase "policy model" run_cases feature_tests 'RandomPolicies.*'
   phase "table model, streaming" run_python_tests --full tables/test_model.py tables/test_streaming.py
   phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "sites, replication, import" run_python_tests --full --engines sites
