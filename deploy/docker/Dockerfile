@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# docker build -f deploy/docker/Dockerfile -t firn:0.1.0 .   (from the root of the repository)
+# docker build -f deploy/docker/Dockerfile -t firn:0.3.0 .   (from the root of the repository)
 #
 # The first stage builds the Debian package. The second installs it with its dependencies.
 FROM debian:12-slim AS build

@@ -148,7 +148,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: firn}
       containers:
         - name: firnd
-          image: firn:0.1.0  # Built and pushed by you: put your registry before it.
+          image: firn:0.3.0  # Built and pushed by you: put your registry before it.
           imagePullPolicy: IfNotPresent
           env:
             - name: FIRN_NODES

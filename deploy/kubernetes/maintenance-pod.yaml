@@ -25,7 +25,7 @@ spec:
   initContainers:
     # A volume may be there for two pods of one machine, and firnd takes a while to end.
     - name: firnd-has-ended
-      image: firn:0.1.0  # As in firn.yaml.
+      image: firn:0.3.0  # As in firn.yaml.
       imagePullPolicy: IfNotPresent
       command: [sh, -c, "for lock in /data*/firn.lock; do flock $lock true || :; done"]
       resources: &resources
@@ -45,7 +45,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
   containers:
     - name: firn
-      image: firn:0.1.0
+      image: firn:0.3.0
       imagePullPolicy: IfNotPresent
       command: [sleep, infinity]
       env:
