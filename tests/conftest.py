@@ -17,11 +17,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 from harness import seccomp  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
-from harness.server import REPOSITORY, FirnServer, find_binary  # noqa: E402
+from harness.server import FirnServer, find_binary  # noqa: E402
 
-pytest_plugins = ["tiers", "harness.console"]
+pytest_plugins = ["tiers", "harness.console", "harness.releases"]
 
-EARLIER = REPOSITORY / "build" / "earlier" / "build" / "release" / "bin" / "firnd"
 GB = 10**9
 # Most tests take under 1 GB. A drive that outgrows its first segment takes three, 0.8 GB: this allows for twelve such drives.
 TESTS_BYTES = 10 * GB
@@ -39,8 +38,6 @@ def pytest_addoption(parser):
     parser.addoption("--fault-seconds", type=int, help="how long faults befall a cluster at random: 45, with --full 1200")
     parser.addoption("--keep", action="store_true", help="leave the drives of failed tests on disk: gigabytes each")
     parser.addoption("--seed", type=int, help="repeat a run: every random choice follows from it")
-    parser.addoption("--earlier-firnd", type=pathlib.Path, default=EARLIER,
-                     help="what the nodes of a rolling upgrade run before; ./dev earlier COMMIT builds it")
     parser.addoption("--without-io-uring", action="store_true",
                      help="run every firnd under a seccomp filter that rejects io_uring")
     parser.addoption("--workers-per-core", type=int, default=1, help="with -n auto, as far as the free space allows")

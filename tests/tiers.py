@@ -42,7 +42,8 @@ SLOW_FIXTURES = {"browser", "debian_system"}
 
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
-    r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault):|only with --engines|\./dev earlier builds it")
+    r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault):|only with --engines"
+    r"|\./dev earlier( 0\.1\.0)? builds it")
 CAP_SYS_ADMIN = 21
 
 

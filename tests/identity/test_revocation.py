@@ -14,7 +14,6 @@ from harness.revocations import all_have_access, can_list, make_victims, restore
 from harness.server import find_binary
 from harness.sites import eventually
 from upgrade.test_feature_level import machine, raise_level, restart_with  # noqa: F401
-from upgrade.test_rolling import earlier  # noqa: F401
 
 
 @pytest.fixture(scope="module")
@@ -116,15 +115,15 @@ def test_a_restart_keeps_sessions_and_a_restore_ends_them(make_server):
     assert [can_list(session, server) for session in (fresh, *sessions)] == [True, False, False]
 
 
-def test_level_1_has_no_identities_and_the_earlier_release_still_opens_it(machine, earlier):  # noqa: F811
-    restart_with(machine, earlier).create_bucket(Bucket="old")
+def test_level_1_has_no_identities_and_the_earlier_release_still_opens_it(machine, firnd_0_1_0):  # noqa: F811
+    restart_with(machine, firnd_0_1_0).create_bucket(Bucket="old")
     restart_with(machine, find_binary())
     assert root(machine).iam.list_users()["Users"] == []
     with pytest.raises(ClientError, match="firn raise-level"):
         make_user(machine)
     with pytest.raises(ClientError, match="firn raise-level"):
         assume_role(root(machine))
-    assert [bucket["Name"] for bucket in restart_with(machine, earlier).list_buckets()["Buckets"]] == ["old"]
+    assert [bucket["Name"] for bucket in restart_with(machine, firnd_0_1_0).list_buckets()["Buckets"]] == ["old"]
     restart_with(machine, find_binary())
     assert raise_level(machine).returncode == 0
     assert can_list(make_user(machine, allow("s3:*")), machine)

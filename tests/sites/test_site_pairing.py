@@ -13,7 +13,6 @@ from harness.firn import Firn
 from harness.server import free_port
 from harness.sites import Site, contents, eventually
 from upgrade.test_feature_level import machine, restart_with  # noqa: F401
-from upgrade.test_rolling import earlier  # noqa: F401
 
 make_site, pair, proxy_for = sites.make_site, sites.pair, site_proxy.proxy_for
 
@@ -293,13 +292,13 @@ def test_sites_verify_each_others_certificates(make_site, tmp_path):
     assert "certificate" in warning
 
 
-def test_a_site_of_the_earlier_release_or_level_cannot_pair(make_site, machine, earlier):  # noqa: F811
+def test_a_site_of_the_earlier_release_or_level_cannot_pair(make_site, machine, firnd_0_1_0):  # noqa: F811
     east, current = make_site("east"), machine.binary
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_1_0)
     old = Site("old", machine)
     assert "a release without site replication" in rejection(east, old)
     restart_with(machine, current)
     assert "it has feature level 1; first run firn raise-level" in rejection(east, old)
     assert "this site has feature level 1" in rejection(old, east)
     assert site_names(east) == site_names(old) == []
-    restart_with(machine, earlier).list_buckets()
+    restart_with(machine, firnd_0_1_0).list_buckets()

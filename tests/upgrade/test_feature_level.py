@@ -7,7 +7,6 @@ import pytest
 from botocore.exceptions import ClientError
 
 from harness.server import DidNotStart, FirnServer, find_binary
-from upgrade.test_rolling import earlier  # noqa: F401
 
 BUCKET = "levels"
 TAGS = [{"Key": "team", "Value": "data"}]
@@ -59,9 +58,9 @@ def test_a_new_store_begins_at_level_2(machine):
     assert level(machine.start()) == 2
 
 
-def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine, earlier, rng):  # noqa: F811
+def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine, firnd_0_1_0, rng):
     bodies = {"small": b"inline", "large": rng.randbytes(300_000)}
-    s3 = restart_with(machine, earlier)
+    s3 = restart_with(machine, firnd_0_1_0)
     s3.create_bucket(Bucket=BUCKET)
     for key, body in bodies.items():
         s3.put_object(Bucket=BUCKET, Key=key, Body=body)
@@ -76,14 +75,14 @@ def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine,
     s3.put_object(Bucket=BUCKET, Key="later", Body=bodies["later"])
     assert_intact(machine, bodies)
 
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_1_0)
     assert_intact(machine, bodies)
 
     s3 = restart_with(machine, find_binary())
     assert raise_level(machine).returncode == 0
     tag_bucket(s3)
     with pytest.raises(DidNotStart, match="feature level 2"):
-        restart_with(machine, earlier)
+        restart_with(machine, firnd_0_1_0)
 
     s3 = restart_with(machine, find_binary())
     assert level(machine) == 2
@@ -92,7 +91,7 @@ def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine,
     assert_intact(machine, bodies | {"parts": bodies["large"]})
 
 
-def test_a_new_cluster_begins_at_level_2_and_admits_no_node_of_the_earlier_release(make_cluster, earlier):  # noqa: F811
+def test_a_new_cluster_begins_at_level_2_and_admits_no_node_of_the_earlier_release(make_cluster, firnd_0_1_0):
     cluster = make_cluster().start()
     assert [level(node) for node in cluster.nodes] == [2] * 4
     node = cluster.nodes[3]
@@ -100,17 +99,17 @@ def test_a_new_cluster_begins_at_level_2_and_admits_no_node_of_the_earlier_relea
     for drive in node.drives:
         shutil.rmtree(drive)
         drive.mkdir()
-    node.binary = earlier
+    node.binary = firnd_0_1_0
     node.launch()
     cluster.wait_until(lambda: "runs a version that is too far" in node.log_text(), 60)
     assert not list(node.root.glob("*/meta"))
     cluster.nodes[0].client().create_bucket(Bucket=BUCKET)
 
 
-def test_a_cluster_with_a_node_of_the_earlier_release_stays_at_level_1(make_cluster, earlier):  # noqa: F811
+def test_a_cluster_with_a_node_of_the_earlier_release_stays_at_level_1(make_cluster, firnd_0_1_0):
     cluster = make_cluster()
     first, old = cluster.nodes[0], cluster.nodes[3]
-    old.binary = earlier
+    old.binary = firnd_0_1_0
     cluster.start()
     first.client().create_bucket(Bucket=BUCKET)
     assert_needs_level_2(first.client())

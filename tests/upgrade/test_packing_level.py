@@ -5,11 +5,10 @@ from harness.packing import FLAGS, SmallObjects, await_extents, await_kept_packs
 from harness.server import find_binary
 from harness.tier_trial import wait_until
 from upgrade.test_feature_level import machine, restart_with  # noqa: F401
-from upgrade.test_rolling import earlier  # noqa: F401
 
 
-def test_a_backup_of_level_1_keeps_the_packs_until_the_level_is_raised(machine, earlier, rng, tmp_path):  # noqa: F811
-    restart_with(machine, earlier)
+def test_a_backup_of_level_1_keeps_the_packs_until_the_level_is_raised(machine, firnd_0_1_0, rng, tmp_path):  # noqa: F811
+    restart_with(machine, firnd_0_1_0)
     objects = SmallObjects(machine, rng)
     objects.put("key", [50_000] * 10)
     machine.flags += FLAGS

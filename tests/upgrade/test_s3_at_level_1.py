@@ -5,15 +5,14 @@ from botocore.exceptions import ClientError
 
 from harness.versions import failure, list_versions, put, read, set_versioning
 from upgrade.test_feature_level import BUCKET, TAGS, machine, restart_with  # noqa: F401
-from upgrade.test_rolling import earlier  # noqa: F401
 
 KEY = {"Bucket": BUCKET, "Key": "k"}
 NULL = KEY | {"VersionId": "null"}
 
 
-def test_null_versions_work_and_the_rest_needs_level_2(machine, earlier):  # noqa: F811
+def test_null_versions_work_and_the_rest_needs_level_2(machine, firnd_0_1_0):  # noqa: F811
     current = machine.binary
-    restart_with(machine, earlier).create_bucket(Bucket=BUCKET)
+    restart_with(machine, firnd_0_1_0).create_bucket(Bucket=BUCKET)
     s3 = restart_with(machine, current)
     put(s3, BUCKET, "k", b"body", IfNoneMatch="other")
     s3.put_object_tagging(**NULL, Tagging={"TagSet": TAGS})
@@ -43,6 +42,6 @@ def test_null_versions_work_and_the_rest_needs_level_2(machine, earlier):  # noq
     result = s3.delete_objects(Bucket=BUCKET, Delete={"Objects": objects}, BypassGovernanceRetention=True)
     assert result["Deleted"] == objects[1:] and "firn raise-level" in result["Errors"][0]["Message"]
 
-    s3 = restart_with(machine, earlier)
+    s3 = restart_with(machine, firnd_0_1_0)
     assert [entry["Key"] for entry in s3.list_objects_v2(Bucket=BUCKET)["Contents"]] == ["copy"]
     assert s3.get_object_tagging(Bucket=BUCKET, Key="copy")["TagSet"] == TAGS

@@ -1,16 +1,18 @@
-"""This build and the earlier one take turns on drives that the earlier one formatted."""
+"""This build and an earlier one take turns on drives that the earlier one formatted."""
 
 import shutil
 
+import pytest
+
 from harness.server import FirnServer, find_binary
-from upgrade.test_rolling import earlier  # noqa: F401
 
 BUCKET = "turns"
 MIB = 1 << 20
 
 
-def test_both_builds_read_and_continue_each_others_segments_and_logs(earlier, tmp_path, rng, request):  # noqa: F811
-    builds = [earlier, find_binary()]
+@pytest.mark.parametrize("release", ["earlier", "firnd_0_1_0"])
+def test_both_builds_read_and_continue_each_others_segments_and_logs(release, tmp_path, rng, request):
+    builds = [request.getfixturevalue(release), find_binary()]
     server, written = FirnServer(tmp_path), {}
     request.node.servers = [server]
     try:

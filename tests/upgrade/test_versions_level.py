@@ -7,7 +7,6 @@ from botocore.exceptions import ClientError
 
 from harness.server import find_binary
 from upgrade.test_feature_level import BUCKET, TAGS, assert_intact, level, machine, raise_level, restart_with  # noqa: F401
-from upgrade.test_rolling import earlier  # noqa: F401
 
 ENABLED = {"Bucket": BUCKET, "VersioningConfiguration": {"Status": "Enabled"}}
 TOMORROW = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)
@@ -56,8 +55,8 @@ def write_in_every_way(s3, rng):
     return {"small": bodies["small"]} | dict.fromkeys(("large", "copy", "parts"), bodies["large"])
 
 
-def test_the_earlier_release_opens_all_that_was_written_at_level_1(machine, earlier, rng):  # noqa: F811
-    restart_with(machine, earlier).create_bucket(Bucket=BUCKET)
+def test_the_earlier_release_opens_all_that_was_written_at_level_1(machine, firnd_0_1_0, rng):  # noqa: F811
+    restart_with(machine, firnd_0_1_0).create_bucket(Bucket=BUCKET)
     s3 = restart_with(machine, find_binary())
     assert level(machine) == 1
     bodies = write_in_every_way(s3, rng)
@@ -65,20 +64,20 @@ def test_the_earlier_release_opens_all_that_was_written_at_level_1(machine, earl
     assert_intact(machine, bodies)
 
     # After the kill the earlier release replays this one's log. After the stop it reads this one's rows.
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_1_0)
     assert_intact(machine, bodies)
     s3 = restart_with(machine, find_binary())
     bodies = write_in_every_way(s3, rng)
     upload = start_upload(s3, "open", bodies["large"])
     assert machine.stop() == 0
-    s3 = restart_with(machine, earlier)
+    s3 = restart_with(machine, firnd_0_1_0)
     s3.complete_multipart_upload(**upload)
     assert_intact(machine, bodies | {"open": bodies["large"]})
     assert s3.get_object_tagging(Bucket=BUCKET, Key="small")["TagSet"] == TAGS
 
 
-def test_old_objects_and_uploads_become_versions(machine, earlier, rng):  # noqa: F811
-    s3 = restart_with(machine, earlier)
+def test_old_objects_and_uploads_become_versions(machine, firnd_0_1_0, rng):  # noqa: F811
+    s3 = restart_with(machine, firnd_0_1_0)
     s3.create_bucket(Bucket=BUCKET)
     bodies = write_in_every_way(s3, rng)
     upload = start_upload(s3, "large", bodies["large"][::-1])
@@ -100,10 +99,10 @@ def test_old_objects_and_uploads_become_versions(machine, earlier, rng):  # noqa
     assert_intact(machine, bodies)
 
 
-def test_nodes_of_both_releases_apply_the_same_commands(make_cluster, earlier, rng):  # noqa: F811
+def test_nodes_of_both_releases_apply_the_same_commands(make_cluster, firnd_0_1_0, rng):
     cluster = make_cluster()
     new, old = cluster.nodes[0], cluster.nodes[1]
-    old.binary = earlier
+    old.binary = firnd_0_1_0
     cluster.start()
     new.client().create_bucket(Bucket=BUCKET)
     bodies = write_in_every_way(new.client(), rng)

@@ -142,6 +142,7 @@ sanitize() {  # sanitize PRESET [NAME]
 test_full() {
   prepare_programs
   phase "build the previous release" check "$root/dev" earlier
+  phase "build release 0.1.0" check "$root/dev" earlier 0.1.0
   phase "upgrade and back" run_python_tests upgrade
   phase "all faults and cluster tests" run_python_tests "${side_by_side[@]}" fault cluster
   phase "console in a browser, fresh Debian system" run_python_tests "${side_by_side[@]}" --slow -m "not engines" \
@@ -188,6 +189,7 @@ cmd_nightly() {
   phase "identity and encryption" run_python_tests --full --engines identity
   phase "console and monitoring" run_python_tests --full --engines console monitoring
   phase "build the previous release" check "$root/dev" earlier
+  phase "build release 0.1.0" check "$root/dev" earlier 0.1.0
   phase "alerts on their faults" run_python_tests --full -m faults monitoring
   phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
   finish_results

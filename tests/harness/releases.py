@@ -1,0 +1,45 @@
+"""A pytest plugin: the programs of earlier releases. A test names the one that it needs by its fixture."""
+
+import pathlib
+
+import pytest
+
+from harness.firn import Firn
+from harness.server import REPOSITORY
+
+
+def built_in(folder):
+    return REPOSITORY / "build" / folder / "build" / "release" / "bin" / "firnd"
+
+
+def pytest_addoption(parser):
+    parser.addoption("--earlier-firnd", type=pathlib.Path, default=built_in("earlier"),
+                     help="firnd of the previous release, 0.2.0; ./dev earlier builds it")
+    parser.addoption("--firnd-0-1-0", type=pathlib.Path, default=built_in("earlier-0.1.0"),
+                     help="firnd of release 0.1.0; ./dev earlier 0.1.0 builds it")
+
+
+def program(request, option, command):
+    binary = request.config.getoption(option)
+    if not binary.exists():
+        pytest.skip(f"there is no {binary}: {command} builds it, or {option} names another")
+    return binary.absolute()
+
+
+@pytest.fixture
+def earlier(request):
+    """The previous release. It has feature level 2."""
+    return program(request, "--earlier-firnd", "./dev earlier")
+
+
+@pytest.fixture
+def firnd_0_1_0(request):
+    """The only release that creates stores at feature level 1."""
+    return program(request, "--firnd-0-1-0", "./dev earlier 0.1.0")
+
+
+class MatchingFirn(Firn):
+    """The `firn` of the release that the server runs."""
+
+    def command(self, *words):
+        return [str(self.server.binary.with_name("firn")), *super().command(*words)[1:]]
