@@ -1,5 +1,5 @@
-"""What the drives of a release hold. Made by `python upgrade/contents.py RELEASE` in tests/, once per release; what was
-made for a release is never made again."""
+"""The contents of drives/0.1.0.tar.xz. `python upgrade/contents.py 0.1.0`, in tests/, made it with that release's program.
+The archive is never rewritten."""
 
 import pathlib
 import random

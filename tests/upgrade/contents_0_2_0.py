@@ -1,6 +1,6 @@
 """The contents of drives/0.2.0.tar.xz. The archive is never rewritten, so these values must not change.
 
-Bodies and rows are computed here. The archive's ids.json holds only what a server chose: ids and times.
+Bodies and rows are computed here. The archive's ids.json holds only what a server chose: ids, times and counters.
 """
 
 import dataclasses
@@ -52,7 +52,7 @@ class Version:
         return [{"Key": "bucket", "Value": self.bucket}]
 
 
-# The first ones have their bodies in the metadata until they are packed.
+# Together above the 256 KiB that a pack needs. Bodies of up to 16 KiB come from the metadata, the others from extents.
 PACKED = [
     *(Version("packed", f"{size:06}", (size,)) for size in (2_000, 16_000, 17_000, 60_000, 100_000, 131_000)),
     Version("packed", "encrypted", (3_000,), mode="s3"),

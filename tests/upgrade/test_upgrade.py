@@ -1,14 +1,15 @@
 """Drives that earlier releases made are opened by this one, read, written and found sound."""
 
+import re
 import shutil
 import subprocess
 
 import pytest
 
-from harness.server import find_binary
+from harness.server import REPOSITORY, find_binary
 from upgrade.contents import BUCKET, DRIVES, FOLDER, SIZES, body, server_at
 
-RELEASES = sorted(path.name.removesuffix(".tar.xz") for path in FOLDER.glob("*.tar.xz"))
+RELEASES = ["0.1.0"]  # Those with contents.py. test_drives_0_2_0.py has the drives of feature level 2.
 
 
 @pytest.fixture(params=RELEASES)
@@ -32,7 +33,8 @@ def check(server):
 
 
 def test_there_are_drives_of_every_release():
-    assert "0.1.0" in RELEASES
+    released = re.findall(r"^## (\d+\.\d+\.\d+)$", (REPOSITORY / "CHANGELOG.md").read_text(), re.M)
+    assert {path.name for path in FOLDER.iterdir()} == {f"{release}.tar.xz" for release in released}
 
 
 def test_they_are_read_written_and_sound(drives_of_a_release):
