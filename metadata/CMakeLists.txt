@@ -40,7 +40,9 @@ firn_library(metadata_client
     include/firn/metadata/watch.h
     include/firn/metadata/wire.h
   DEPS base hash
-  LINKS xxHash::headers)
+  LINKS xxHash::headers
+  PRIVATE_DIRS features
+  PCH_FROM core)
 
 # Generated code is outside code: its folder is a system directory, its sources are not held to our warnings.
 set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)

@@ -14,20 +14,22 @@
 namespace firn::iceberg::tiering {
 namespace {
 
-using Unit = PartitionPeriods::Unit;
-using NamedUnit = std::pair<std::string_view, Unit>;
-using ColumnUnits = std::map<std::int64_t, Unit>;
+using PeriodUnit = PartitionPeriods::Unit;
+using NamedUnit = std::pair<std::string_view, PeriodUnit>;
+using ColumnUnits = std::map<std::int64_t, PeriodUnit>;
 
-constexpr auto kTransforms = std::to_array<NamedUnit>(
-    {{"year", Unit::years}, {"month", Unit::months}, {"day", Unit::days}, {"hour", Unit::hours}});
-constexpr auto kTypes = std::to_array<NamedUnit>({{"date", Unit::days},
-                                                  {"timestamp", Unit::microseconds},
-                                                  {"timestamptz", Unit::microseconds},
-                                                  {"timestamp_ns", Unit::nanoseconds},
-                                                  {"timestamptz_ns", Unit::nanoseconds}});
+constexpr auto kTransforms = std::to_array<NamedUnit>({{"year", PeriodUnit::years},
+                                                       {"month", PeriodUnit::months},
+                                                       {"day", PeriodUnit::days},
+                                                       {"hour", PeriodUnit::hours}});
+constexpr auto kTypes = std::to_array<NamedUnit>({{"date", PeriodUnit::days},
+                                                  {"timestamp", PeriodUnit::microseconds},
+                                                  {"timestamptz", PeriodUnit::microseconds},
+                                                  {"timestamp_ns", PeriodUnit::nanoseconds},
+                                                  {"timestamptz_ns", PeriodUnit::nanoseconds}});
 
 template <std::size_t kCount>
-std::optional<Unit> find_unit(const std::array<NamedUnit, kCount>& units, std::string_view name) {
+std::optional<PeriodUnit> find_unit(const std::array<NamedUnit, kCount>& units, std::string_view name) {
   const auto found =
       std::ranges::find_if(units, [&](const NamedUnit& each) { return boost::iequals(each.first, name); });
   return found == units.end() ? std::nullopt : std::optional(found->second);
@@ -42,7 +44,7 @@ ColumnUnits time_columns(const TableMetadata& table) {
   return columns;
 }
 
-std::optional<Unit> unit_of(const json::object& field, const ColumnUnits& columns) {
+std::optional<PeriodUnit> unit_of(const json::object& field, const ColumnUnits& columns) {
   const std::string_view transform = text(field, "transform");
   if (!boost::iequals(transform, "identity")) return find_unit(kTransforms, transform);
   const auto column = columns.find(optional_number(field, "source-id").value_or(-1));
@@ -55,17 +57,17 @@ UnixMs start_of_month(std::int64_t months_since_epoch) {
 }
 
 /// Values beyond 10,000 years from the epoch are clamped, so that nothing overflows.
-UnixMs period_end(Unit unit, std::int64_t value) {
+UnixMs period_end(PeriodUnit unit, std::int64_t value) {
   constexpr std::int64_t kYearsMax = 10'000;
   constexpr std::int64_t kHourMs = 3'600'000;
   const auto next = [value](std::int64_t per_year) {
     return std::clamp(value, -kYearsMax * per_year, kYearsMax * per_year) + 1;
   };
-  if (unit == Unit::years) return start_of_month(next(1) * 12);
-  if (unit == Unit::months) return start_of_month(next(12));
-  if (unit == Unit::days) return next(366) * 24 * kHourMs;
-  if (unit == Unit::hours) return next(std::int64_t{366} * 24) * kHourMs;
-  return value / (unit == Unit::microseconds ? 1'000 : 1'000'000) + 1;
+  if (unit == PeriodUnit::years) return start_of_month(next(1) * 12);
+  if (unit == PeriodUnit::months) return start_of_month(next(12));
+  if (unit == PeriodUnit::days) return next(366) * 24 * kHourMs;
+  if (unit == PeriodUnit::hours) return next(std::int64_t{366} * 24) * kHourMs;
+  return value / (unit == PeriodUnit::microseconds ? 1'000 : 1'000'000) + 1;
 }
 
 }  // namespace

@@ -33,3 +33,5 @@ firn_library(minio_admin
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(server/info.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
+# It declares the handlers that the other sources define.
+set_source_files_properties(route_table.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -11,7 +11,6 @@ using rocksdb::FileOptions;
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
-using rocksdb::Slice;
 
 IOStatus io_status(const Error& why) {
   switch (why.code) {
@@ -43,11 +42,11 @@ std::string name_of(const std::string& path) {
 class SequentialFile final : public rocksdb::FSSequentialFile {
  public:
   explicit SequentialFile(std::unique_ptr<MirrorReader> reader) : reader_(std::move(reader)) {}
-  IOStatus Read(size_t n, const IOOptions&, Slice* result, char* scratch, IODebugContext*) override {
+  IOStatus Read(size_t n, const IOOptions&, rocksdb::Slice* result, char* scratch, IODebugContext*) override {
     const Result<std::size_t> count = reader_->read(offset_, std::as_writable_bytes(std::span(scratch, n)));
     if (!count) return io_status(count);
     offset_ += *count;
-    *result = Slice(scratch, *count);
+    *result = rocksdb::Slice(scratch, *count);
     return IOStatus::OK();
   }
   IOStatus Skip(uint64_t n) override {
@@ -65,11 +64,11 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
   explicit RandomAccessFile(std::unique_ptr<MirrorReader> reader) : reader_(std::move(reader)) {}
   // NOLINTNEXTLINE(readability-function-size): RocksDB's signature.
-  IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
+  IOStatus Read(uint64_t offset, size_t n, const IOOptions&, rocksdb::Slice* result, char* scratch,
                 IODebugContext*) const override {
     const Result<std::size_t> count = read(offset, std::as_writable_bytes(std::span(scratch, n)));
     if (!count) return io_status(count);
-    *result = Slice(scratch, *count);
+    *result = rocksdb::Slice(scratch, *count);
     return IOStatus::OK();
   }
   IOStatus Prefetch(uint64_t, size_t, const IOOptions&, IODebugContext*) override {
@@ -94,7 +93,7 @@ class WritableFile final : public rocksdb::FSWritableFile {
  public:
   explicit WritableFile(std::unique_ptr<MirrorWriter> writer) : writer_(std::move(writer)) {}
   using rocksdb::FSWritableFile::Append;
-  IOStatus Append(const Slice& data, const IOOptions&, IODebugContext*) override {
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions&, IODebugContext*) override {
     return io_status(writer_->append(as_bytes({data.data(), data.size()})));
   }
   IOStatus Truncate(uint64_t size, const IOOptions&, IODebugContext*) override {

@@ -102,7 +102,7 @@ def faults(sources: Mapping[str, str], headers: Mapping[str, str]) -> Iterator[s
         visible = (public.get((namespace[:length], name)) for length in range(len(namespace), -1, -1))
         header = next(filter(None, visible), None)
         users = (path for path in sources.keys() - places if name in words[path] and opens(sources[path], namespace))
-        if header and declaration.alias_of is None and any(users):
+        if header and any(users):
             yield f"{first}:{declaration.line}: `{name}` hides or overloads the one in {header}"
 
 

@@ -12,7 +12,7 @@ namespace firn::server {
 namespace {
 
 /// Rings, timers and queues of the threads, logs, listening sockets, and files that are open for a moment.
-constexpr std::uint64_t kProcess = 256;
+constexpr std::uint64_t kProcessFiles = 256;
 /// Of each metadata group: the tables that its store keeps open.
 constexpr std::uint64_t kMetadataGroup = 512;
 /// Of each metadata group of a cluster, on each drive with its log: 12 GiB in files of 32 MiB, which are all open while
@@ -25,7 +25,7 @@ constexpr std::uint64_t kDrive = 128;
 constexpr std::uint64_t kMetadataPort = 512;
 /// To each other node: one for metadata, and one for shards from each thread. At least this many are set aside.
 constexpr std::uint64_t kNodeMin = 32;
-/// An io thread's event loop, ring and listener. kProcess includes those of the first kIoThreadsIncluded.
+/// An io thread's event loop, ring and listener. kProcessFiles includes those of the first kIoThreadsIncluded.
 constexpr std::uint64_t kIoThread = 6;
 constexpr std::uint64_t kIoThreadsIncluded = 16;
 /// Other nodes may have more io threads than this one. Where descriptors are plentiful, allow for this many on each.
@@ -46,7 +46,7 @@ Result<OpenFiles> share_open_files(std::uint64_t limit, const config::Config& co
   const std::uint64_t drives = config.drives.size();
   const std::uint64_t threads = config.io_threads;
   std::uint64_t reserve =
-      kProcess + drives * kDrive + (std::max(threads, kIoThreadsIncluded) - kIoThreadsIncluded) * kIoThread;
+      kProcessFiles + drives * kDrive + (std::max(threads, kIoThreadsIncluded) - kIoThreadsIncluded) * kIoThread;
   OpenFiles files;
   if (config.cluster) {
     const std::size_t nodes = config.cluster->nodes.size();

@@ -46,11 +46,11 @@ Error no_such_bucket(const Caller& caller, const BucketRef& wanted) {
 }
 
 Task<BoundBucket> read_served(const Services& services, const Caller& caller, const BucketRef& wanted, BucketId id) {
-  using Role = metadata::Binding::Role;
   const metadata::GetBinding query{.bucket = id};
   CO_TRY_LET(std::optional<BoundBucket> bound, co_await services.metadata.read(query));
   if (!bound || bound->binding.uuid != wanted.uuid ||
-      (bound->binding.role != Role::writer && bound->binding.role != Role::replica)) {
+      (bound->binding.role != metadata::Binding::Role::writer &&
+       bound->binding.role != metadata::Binding::Role::replica)) {
     co_return no_such_bucket(caller, wanted);
   }
   if (bound->binding.sync) {

@@ -10,6 +10,7 @@
 
 namespace firn::server {
 namespace {
+namespace absences_test {
 
 using Drives = std::set<DriveIndex>;
 constexpr Absences::Patience kPatience{};
@@ -168,5 +169,6 @@ TEST(LostDrives, AreWaitedForWhereTheOthersHaveNoRoom) {
   EXPECT_TRUE(has_room(cluster_of(4, 2), 100)) << "nobody tells how large they are";
 }
 
+}  // namespace absences_test
 }  // namespace
 }  // namespace firn::server

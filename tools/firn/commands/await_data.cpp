@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using boost::json::object;
-using Clock = std::chrono::steady_clock;
+using PollClock = std::chrono::steady_clock;
 using GoalKind = DataGoal::Kind;
 using Phase = DataState::Phase;
 
@@ -170,7 +170,7 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
   const std::uint64_t first_version = number_at(status, "map_version");
   DataState before = judge(goal, status);
   std::uint64_t total = before.left;
-  auto advanced = Clock::now();
+  auto advanced = PollClock::now();
   for (auto pause = kDataPollMin;; pause = std::min(pause * 3 / 2, kDataPollMax)) {
     std::this_thread::sleep_for(pause);
     auto next = source.poll();
@@ -191,8 +191,8 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
     }
     total = state.phase == before.phase ? std::max(total, state.left) : state.left;
     const bool has_shrunk = state.phase != before.phase || state.left < before.left;
-    if (has_shrunk || has_repaired || (is_fresh && is_copying(status, state.phase))) advanced = Clock::now();
-    if (const auto limit = stall_limit(arguments, status); Clock::now() - advanced > limit) {
+    if (has_shrunk || has_repaired || (is_fresh && is_copying(status, state.phase))) advanced = PollClock::now();
+    if (const auto limit = stall_limit(arguments, status); PollClock::now() - advanced > limit) {
       return stalled(goal, state, status, limit);
     }
     if (state.phase == Phase::reached) pause = kDataPollMin;
