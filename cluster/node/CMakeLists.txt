@@ -87,3 +87,11 @@ firn_library(node
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(peers.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
+
+# `firn` links the offline operations. A batch that also had the running node would make it load gRPC at every start.
+set_target_properties(firn_node PROPERTIES UNITY_BUILD_MODE GROUP)
+get_target_property(sources firn_node SOURCES)
+set_source_files_properties(${sources} PROPERTIES UNITY_GROUP running)
+list(FILTER sources INCLUDE REGEX
+  "^(offline/.*|drives/(drives|drive_plan|mount_points|node_plan|space_budget)|local_machine|metadata_options|root_credential)\\.cpp$")
+set_source_files_properties(${sources} PROPERTIES UNITY_GROUP offline)

@@ -43,6 +43,11 @@ def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
     assert f"=> {worker.parent}/libparquet.so" in run("ldd", worker)
 
 
+def test_the_cli_loads_no_grpc():
+    """Its fifty libraries would slow every command down."""
+    assert "libgrpc" not in run("ldd", build_directory() / "bin/firn")
+
+
 def test_only_the_worker_loads_arrow_and_it_loads_no_openssl():
     """libparquet exports the symbols of its own OpenSSL, which would mix with the system's."""
     worker = run("ldd", build_directory() / "lib/firn/firn-table-worker")
