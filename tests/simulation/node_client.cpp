@@ -10,7 +10,7 @@ namespace firn::simulation {
 using namespace metadata;  // Every word here is the metadata tier's.
 
 template <class T>
-Task<T> NodeClient::command(Operation operation) {
+Task<T> NodeClient::command(metadata::Operation operation) {
   std::string entry = encode_command({.shard_epoch = load_progress(group_.state())->shard_epoch,
                                       .request_id = next_request_++,
                                       .time_ms = system_clock_source().now_unix_ms(),

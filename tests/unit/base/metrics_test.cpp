@@ -6,6 +6,7 @@
 
 namespace firn {
 namespace {
+namespace metrics_test {
 
 /// Runs `work` on more threads than there are cells.
 template <class Work>
@@ -122,5 +123,6 @@ TEST(MetricRegistryDeathTest, StopsOnOneNameForTwoKindsAndOnBadNames) {
 
 TEST(Metrics, AreOneRegistryForTheProcess) { EXPECT_EQ(&metrics(), &metrics()); }
 
+}  // namespace metrics_test
 }  // namespace
 }  // namespace firn

@@ -2,8 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <ctime>
+#include <iomanip>
+#include <sstream>
 
 namespace firn {
 namespace {
@@ -11,8 +12,9 @@ namespace {
 std::string formatted_by_libc(UnixMs time, const char* format) {
   const std::time_t seconds = time / 1000;
   std::tm parts{};
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), format, gmtime_r(&seconds, &parts))};
+  std::ostringstream text;
+  text << std::put_time(gmtime_r(&seconds, &parts), format);
+  return text.str();
 }
 
 TEST(Date, IsWrittenAsS3AndHttpWriteIt) {

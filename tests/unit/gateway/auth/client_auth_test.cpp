@@ -8,6 +8,7 @@
 
 namespace firn::gateway {
 namespace {
+namespace client_auth_test {
 
 using namespace test;
 
@@ -137,5 +138,6 @@ TEST_F(ClientAuth, SignsNothingButS3RequestsOfKnownCallers) {
   EXPECT_EQ(sign_for_caller(other, {"GET", "http://h/bucket/k", "r", {}}).code(), Errc::access_denied);
 }
 
+}  // namespace client_auth_test
 }  // namespace
 }  // namespace firn::gateway

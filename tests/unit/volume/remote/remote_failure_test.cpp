@@ -151,7 +151,7 @@ TEST(RemotePeer, ThatIsAwayForReasonsThatTakeTurnsHasEachOfThemLoggedOnce) {
   const std::array ports{deaf[0].port(), deaf[1].port()};
   auto options = RemoteRig::defaults();
   options.client.retry_max = options.client.retry_min;
-  testing::internal::CaptureStderr();
+  ::testing::internal::CaptureStderr();
   {
     RemoteRig rig(options);
     for (int turn = 0; turn < 6; ++turn) {
@@ -165,7 +165,7 @@ TEST(RemotePeer, ThatIsAwayForReasonsThatTakeTurnsHasEachOfThemLoggedOnce) {
       }));
     }
   }
-  const std::string logged = testing::internal::GetCapturedStderr();
+  const std::string logged = ::testing::internal::GetCapturedStderr();
   for (const std::uint16_t port : ports) {
     const std::string reason = "node 9 at 127.0.0.1:" + std::to_string(port) + ": Connection refused";
     const std::size_t first = logged.find(reason);
@@ -317,12 +317,12 @@ TEST(ShardServer, RefusesAVersionItDoesNotSpeakAndSaysSo) {
 
 TEST(ShardServer, LogsWhatItRefusesAgainAndAgainOnce) {
   RemoteRig rig;
-  testing::internal::CaptureStderr();
+  ::testing::internal::CaptureStderr();
   for (int tries = 0; tries < 3; ++tries) {
     Stranger stranger(rig.server().port());
     EXPECT_NE(answer_to_unknown_version(stranger), "");
   }
-  const std::string logged = testing::internal::GetCapturedStderr();
+  const std::string logged = ::testing::internal::GetCapturedStderr();
   const std::string line = "rejected a connection from node 1 to the shard port: node 2 supports versions";
   ASSERT_NE(logged.find(line), std::string::npos) << logged;
   EXPECT_EQ(logged.find(line), logged.rfind(line)) << logged;

@@ -62,7 +62,7 @@ TEST(DriveFault, IsFencedWhenReadsOfSeveralRecordsFail) {
 }
 
 /// Reopened with so many records that the first ones are not in the index's memory.
-class HangingIndex : public testing::Test {
+class HangingIndex : public ::testing::Test {
  protected:
   void open(std::chrono::milliseconds patience) {
     ASSERT_TRUE(rig.open());

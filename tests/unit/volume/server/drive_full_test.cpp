@@ -131,7 +131,7 @@ struct Life {
     if (done) removed.insert(counter);
   }
   void go_on(int steps) {
-    for (int step = 0; step < steps && !testing::Test::HasFatalFailure(); ++step) {
+    for (int step = 0; step < steps && !::testing::Test::HasFatalFailure(); ++step) {
       const std::uint64_t dice = random() % 100;
       if (dice < 3) {
         rig.give_index_space(false);

@@ -52,7 +52,7 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
   };
 };
 
-class LeveledIndex : public testing::Test {
+class LeveledIndex : public ::testing::Test {
  protected:
   static constexpr std::uint32_t kRows = 600;
 

@@ -49,10 +49,10 @@ namespace {
 
 namespace asio = boost::asio;
 
-class RealDisk : public testing::TestWithParam<IoBackend> {
+class RealDisk : public ::testing::TestWithParam<IoBackend> {
  protected:
   RealDisk() : runtime_(2) {
-    std::string pattern = testing::TempDir() + "firn-drive-XXXXXX";
+    std::string pattern = ::testing::TempDir() + "firn-drive-XXXXXX";
     directory_ = ::mkdtemp(pattern.data());
     runtime_.start();
     auto made = make_disk(runtime_, {.backend = GetParam()});
@@ -108,11 +108,11 @@ class RealDisk : public testing::TestWithParam<IoBackend> {
   Drive::Options options_;
 };
 
-std::string backend_name(const testing::TestParamInfo<IoBackend>& info) {
+std::string backend_name(const ::testing::TestParamInfo<IoBackend>& info) {
   return info.param == IoBackend::threads ? "threads" : "io_uring";
 }
 
-INSTANTIATE_TEST_SUITE_P(On, RealDisk, testing::Values(IoBackend::io_uring, IoBackend::threads), backend_name);
+INSTANTIATE_TEST_SUITE_P(On, RealDisk, ::testing::Values(IoBackend::io_uring, IoBackend::threads), backend_name);
 
 TEST_P(RealDisk, NamesItsBackend) { EXPECT_EQ(disk_->backend(), backend_name({GetParam(), 0})); }
 
@@ -210,7 +210,7 @@ TEST_P(RealDisk, FlushesItsIndexOnceThereIsADescriptorAgain) {
 #endif
 
 using FailingCalls = RealDisk;
-INSTANTIATE_TEST_SUITE_P(On, FailingCalls, testing::Values(IoBackend::threads), backend_name);
+INSTANTIATE_TEST_SUITE_P(On, FailingCalls, ::testing::Values(IoBackend::threads), backend_name);
 
 TEST_P(FailingCalls, AreRepeatedAfterAShortageButNotAfterADriveError) {
   const auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
@@ -272,7 +272,7 @@ class HangingDisk : public RealDisk {
 };
 
 // pread rejects a pipe. BlockedThreads below, and tests/fault/test_hung_drive.py, cover the thread pool.
-INSTANTIATE_TEST_SUITE_P(On, HangingDisk, testing::Values(IoBackend::io_uring), backend_name);
+INSTANTIATE_TEST_SUITE_P(On, HangingDisk, ::testing::Values(IoBackend::io_uring), backend_name);
 
 TEST_P(HangingDisk, IsGivenUpAndStaysLockedUntilItAnswers) {
   for (int i = 0; i < 3; ++i) {
@@ -336,7 +336,7 @@ TEST_P(HangingDisk, IsNotBlamedForTimeInLine) {
 }
 
 /// Calls that block until `release_` is set stand for system calls on a hung drive.
-class BlockedThreads : public testing::Test {
+class BlockedThreads : public ::testing::Test {
  protected:
   static constexpr unsigned kThreads = 2;
 
