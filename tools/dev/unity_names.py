@@ -103,7 +103,8 @@ def faults(sources: Mapping[str, str], headers: Mapping[str, str]) -> Iterator[s
         header = next(filter(None, visible), None)
         users = (path for path in sources.keys() - places if name in words[path] and opens(sources[path], namespace))
         if header and any(users):
-            yield f"{first}:{declaration.line}: `{name}` hides or overloads the one in {header}"
+            for path, each in places.items():
+                yield f"{path}:{each.line}: `{name}` hides or overloads the one in {header}"
 
 
 def included_headers(sources: Iterable[pathlib.Path], folders: list[pathlib.Path]) -> set[pathlib.Path]:

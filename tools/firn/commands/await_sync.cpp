@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using boost::json::object;
-using Clock = std::chrono::steady_clock;
+using PollClock = std::chrono::steady_clock;
 
 constexpr auto kSyncPollMin = 100ms;
 /// Each status asks all sites.
@@ -88,7 +88,7 @@ Result<> await_sync(const AdminClient& server, const Arguments& arguments, const
   Outage outage(server);
   Sync before;
   std::uint64_t total_bytes = 0;
-  auto advanced = Clock::now();
+  auto advanced = PollClock::now();
   for (auto pause = kSyncPollMin;; pause = std::min(pause * 3 / 2, kSyncPollMax)) {
     std::this_thread::sleep_for(pause);
     const auto status = server.call("GET", "sites", {});
@@ -100,9 +100,9 @@ Result<> await_sync(const AdminClient& server, const Arguments& arguments, const
     if (sync.pending == 0) return {};
     if (sync.needs_operator) return unfinished_sync("the sync cannot finish: " + sync.problem);
     if (std::tie(sync.pending, sync.versions, sync.bytes) != std::tie(before.pending, before.versions, before.bytes)) {
-      advanced = Clock::now();
+      advanced = PollClock::now();
     }
-    if (Clock::now() - advanced > std::chrono::seconds(stall_seconds)) {
+    if (PollClock::now() - advanced > std::chrono::seconds(stall_seconds)) {
       return unfinished_sync("the sync has made no progress for " + format_duration(stall_seconds) +
                              (sync.problem.empty() ? "" : ": " + sync.problem));
     }

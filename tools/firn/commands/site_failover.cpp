@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using Json = boost::json::object;
-using Clock = std::chrono::steady_clock;
+using PollClock = std::chrono::steady_clock;
 using enum Option::Kind;
 
 /// Enough for the sync of a bucket that was just created. A longer sync needs the operator's attention.
@@ -71,7 +71,7 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
   Outage outage(*server);
   std::string line, state;
   bool handed_over = false;
-  auto changed = Clock::now(), next_report = changed + 1s;
+  auto changed = PollClock::now(), next_report = changed + 1s;
   for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 250ms)) {
     auto step = server->call("POST", "site/switchover", parameters);
     if (!step && state.empty()) return step;
@@ -81,16 +81,16 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
     if (state == "done") return step;
     handed_over = handed_over || state == "handed_over";
     const std::string current = step ? describe_step(*step) : step.error().message;
-    if (std::exchange(line, current) != current) changed = Clock::now();
+    if (std::exchange(line, current) != current) changed = PollClock::now();
     // One large object can keep the lag constant for long, and writes continue meanwhile.
     const bool may_wait = step && state == "catching_up";
-    if (!may_wait && Clock::now() - changed > (step && state == "syncing" ? kSyncWaitMax : kStallMax)) {
+    if (!may_wait && PollClock::now() - changed > (step && state == "syncing" ? kSyncWaitMax : kStallMax)) {
       return unfinished(line, handed_over);
     }
     progress.update({.title = "Switching over", .detail = line});
-    if (Clock::now() >= next_report) {
+    if (PollClock::now() >= next_report) {
       progress.log(line);
-      next_report = Clock::now() + 5s;
+      next_report = PollClock::now() + 5s;
     }
     std::this_thread::sleep_for(pause);
   }

@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using Json = boost::json::object;
-using Clock = std::chrono::steady_clock;
+using PollClock = std::chrono::steady_clock;
 using enum Option::Kind;
 
 constexpr auto kLogInterval = 5s;
@@ -50,7 +50,7 @@ Result<Json> run_table_job(const Arguments& arguments, const Environment& enviro
                     "The job continues on the server. To follow it, run: firn table show " + arguments.text("TABLE"));
   Outage outage(*server);  // The job outlives a restart of the server or an election.
   std::string logged;
-  auto next_log = Clock::now() + 1s;
+  auto next_log = PollClock::now() + 1s;
   for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 500ms)) {
     std::this_thread::sleep_for(pause);
     const auto state = server->call("GET", path, {});
@@ -60,10 +60,10 @@ Result<Json> run_table_job(const Arguments& arguments, const Environment& enviro
     }
     if (state) progress.update(table_activity(job, *state));
     const std::string line = state ? describe_state(*state) : "Waiting for the server";
-    if (line == logged || Clock::now() < next_log) continue;
+    if (line == logged || PollClock::now() < next_log) continue;
     progress.log(line);
     logged = line;
-    next_log = Clock::now() + kLogInterval;
+    next_log = PollClock::now() + kLogInterval;
   }
 }
 
