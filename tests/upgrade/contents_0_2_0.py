@@ -103,12 +103,13 @@ DEFAULT_KEY = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms",
 DEFAULT_RETENTION = {"DefaultRetention": {"Mode": "GOVERNANCE", "Years": 90}}
 CORS = [{"AllowedMethods": ["GET"], "AllowedOrigins": ["https://app.example.com"], "MaxAgeSeconds": 60}]
 BUCKET_TAGS = [{"Key": "team", "Value": "data"}]
-# Each rule is due at once, or in 90 years at the earliest.
+MANY_DAYS = 100_000_000  # 150 years, at the 48 s of a SiteSet's lifecycle day.
+# Each rule is due at once, or after MANY_DAYS.
 LIFECYCLE = {
     "tiered": [rule("move", "moved/", Transitions=[{"Date": PAST, "StorageClass": TIER}])],
     "plain": [rule("expire", "scratch/", Expiration={"Date": PAST}),
-              rule("uploads", AbortIncompleteMultipartUpload={"DaysAfterInitiation": 33_000})],
-    "versions": [rule("old", NoncurrentVersionExpiration={"NoncurrentDays": 33_000, "NewerNoncurrentVersions": 1})],
+              rule("uploads", AbortIncompleteMultipartUpload={"DaysAfterInitiation": MANY_DAYS})],
+    "versions": [rule("old", NoncurrentVersionExpiration={"NoncurrentDays": MANY_DAYS, "NewerNoncurrentVersions": 1})],
 }
 NOTIFICATION = {"Id": "all", "QueueArn": "arn:firn:sqs::hook:webhook",
                 "Events": ["s3:ObjectCreated:*", "s3:ObjectRemoved:*"]}

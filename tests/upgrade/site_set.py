@@ -20,8 +20,10 @@ from harness.sites import Site, eventually
 PORTS = {"east": 19_871, "west": 19_872, "tier": 19_873, "webhook": 19_874}
 DRIVES = ["drive1", "drive2", "drive3"]
 WEBHOOK_TOKEN = "test-webhook-token"
-# No job may depend on the age of the archive.
-ENVIRONMENT = {"FIRN_ERASURE": "2+1", "FIRN_PACK_AFTER": "0", "FIRN_TABLE_MAINTENANCE": "manual"}
+# No job may depend on the age of the archive. On drives that are over a day old, lifecycle first pauses for a 24th of
+# its day: here for 2 s.
+ENVIRONMENT = {"FIRN_ERASURE": "2+1", "FIRN_PACK_AFTER": "0", "FIRN_TABLE_MAINTENANCE": "manual",
+               "FIRN_LIFECYCLE_DAY": "48s"}
 
 
 def reserve_ports():
