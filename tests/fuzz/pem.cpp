@@ -1,5 +1,5 @@
 // PEM files: the blocks that are read survive formatting and reading again.
-#include "src/pem.h"
+#include "pem.h"
 
 #include <cstddef>
 #include <cstdint>
