@@ -6,6 +6,7 @@
 #include <boost/asio/io_context.hpp>
 #include <memory>
 #include <string>
+#include <type_traits>
 
 namespace firn {
 namespace {
@@ -53,6 +54,9 @@ Task<int> sum_of_quarters(int a, int b, int& steps) {
   CO_TRY_LET(const int second, co_await quarter(b, steps));
   co_return first + second;
 }
+
+// Otherwise CO_TRY would compile in an awaitable<bool>, and return a failure as `true`.
+static_assert(!std::is_constructible_v<bool, ErrorBox>);
 
 TEST(Result, HoldsAValueOrAFailure) {
   const Result<int> value = half(8);

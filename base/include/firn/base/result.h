@@ -49,7 +49,8 @@ class ErrorBox {
     if (error_) release();
   }
 
-  explicit operator bool() const { return error_ != nullptr; }
+  /// Not `operator bool`: CO_TRY would then compile in an `awaitable<bool>`, and return true for a failure.
+  bool empty() const { return error_ == nullptr; }
   Errc code() const { return error_->code; }
   /// Both assert that there is a failure.
   const Error& error() const&;
@@ -79,16 +80,16 @@ class [[nodiscard]] Result {
   Result(const Error& failure) : failure_(failure) {}
   Result(Error&& failure) : failure_(std::move(failure)) {}
   Result(Errc code) : failure_(code) {}
-  Result(ErrorBox&& failure) : failure_(std::move(failure)) { FIRN_ASSERT(failure_); }
+  Result(ErrorBox&& failure) : failure_(std::move(failure)) { FIRN_ASSERT(!failure_.empty()); }
   // NOLINTEND(google-explicit-constructor)
 
   Result(const Result& other)
     requires std::is_copy_constructible_v<T>
       : failure_(other.failure_) {
-    if (!failure_) ::new (&value_) T(other.value_);
+    if (failure_.empty()) ::new (&value_) T(other.value_);
   }
   Result(Result&& other) noexcept : failure_(std::move(other.failure_)) {
-    if (!failure_) ::new (&value_) T(std::move(other.value_));
+    if (failure_.empty()) ::new (&value_) T(std::move(other.value_));
   }
   /// By value, so that `other` may be a part of this Result's value.
   Result& operator=(Result other) noexcept {
@@ -96,10 +97,10 @@ class [[nodiscard]] Result {
     return *::new (this) Result(std::move(other));
   }
   ~Result() {
-    if (!failure_) value_.~T();
+    if (failure_.empty()) value_.~T();
   }
 
-  bool has_value() const { return !failure_; }
+  bool has_value() const { return failure_.empty(); }
   explicit operator bool() const { return has_value(); }
 
   T& value() & { return checked(), value_; }
