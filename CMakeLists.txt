@@ -4,7 +4,6 @@ project(firn VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 
 option(FIRN_PCH "Use precompiled headers (off where clang-tidy reads the compile commands)" ON)
-option(FIRN_UNITY "Compile the sources of a target in batches, which halves a build" ON)
 option(FIRN_TESTS "Build the unit tests (on in the presets)" OFF)
 option(FIRN_FUZZ "Build the fuzz targets; needs clang" OFF)
 set(FIRN_SANITIZER "" CACHE STRING "Sanitizers for the whole tree: empty, address or thread")
@@ -12,6 +11,8 @@ set(FIRN_SANITIZER "" CACHE STRING "Sanitizers for the whole tree: empty, addres
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
+string(COMPARE NOTEQUAL ${CMAKE_BUILD_TYPE} Debug optimised)
+option(FIRN_UNITY "Compile the sources of a target in batches, which halves a build" ${optimised})
 
 include(Toolchain)
 include(Warnings)

@@ -55,8 +55,9 @@ if(FIRN_CCACHE AND (NOT CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_COMPILER_LAUNCH
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
                                   ${FIRN_CCACHE})
   file(RELATIVE_PATH way_to_sources ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
-  if(way_to_sources MATCHES "^[./]+/$")
-    add_compile_options(-ffile-prefix-map=${way_to_sources}=)
+  if(way_to_sources)
+    string(REGEX REPLACE "/$" "" way_to_sources ${way_to_sources})
+    add_compile_options(-ffile-prefix-map=${way_to_sources}/=)
   endif()
 endif()
 if(FIRN_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
