@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "firn/base/gather.h"
+#include "firn/base/try.h"
 #include "firn/metadata/versions.h"
 
 namespace firn::importing {
@@ -23,6 +24,9 @@ constexpr std::chrono::milliseconds kPollMin{1};
 constexpr std::chrono::milliseconds kPollMax{50};
 constexpr int kListAttemptsMax = 3;
 constexpr std::chrono::seconds kListPause{1};
+/// The copy lists pages of the default size, usually 1,000. The comparison's pages end elsewhere, so that it sees the
+/// versions that a store drops between two pages.
+constexpr std::size_t kComparedPageEntries = 997;
 
 /// Passes keys from the lister to the workers on other threads. Both poll, because both wait rarely or for long.
 class KeyQueue {
@@ -100,7 +104,9 @@ class BucketPass {
   }
 
   Task<> work() {
-    Source source(session_, co_await boost::asio::this_coro::executor, source_);
+    SourceBucket bucket = source_;
+    if (pass_ == Pass::cross_check) bucket.lists_versions = false;
+    Source source(session_, co_await boost::asio::this_coro::executor, bucket);
     Worker worker{session_, destination_, source};
     while (true) {
       CO_TRY_LET(std::optional<History> history, co_await queue_.pop());
@@ -112,7 +118,10 @@ class BucketPass {
   /// If the store lists in another order than Firn, some keys are queued twice, once without their versions. That
   /// costs requests, but no correctness.
   Task<> list() {
-    Source source(session_, co_await boost::asio::this_coro::executor, source_);
+    SourceBucket bucket = source_;
+    if (pass_ == Pass::compare) bucket.page_entries = kComparedPageEntries;
+    if (pass_ == Pass::cross_check) bucket.lists_versions = !source_.lists_versions;
+    Source source(session_, co_await boost::asio::this_coro::executor, bucket);
     Histories histories(source, "");
     for (int failures = 0;;) {
       auto next = co_await histories.next();
@@ -121,6 +130,10 @@ class BucketPass {
         continue;
       }
       failures = 0;
+      if (!next && pass_ == Pass::cross_check && bucket.lists_versions) {
+        CO_TRY(skip_cross_check(next.error()));
+        break;
+      }
       CO_TRY_LET(std::optional<History> history, std::move(next));
       CO_TRY(co_await queue_own_keys(history ? &history->key : nullptr));
       if (!history) break;
@@ -128,6 +141,17 @@ class BucketPass {
     }
     queue_.close();
     co_return Unit{};
+  }
+
+  /// A bucket without versions can be imported from a store, or with a credential, that cannot list versions.
+  Result<> skip_cross_check(const Error& failure) {
+    TRY(session_.running());
+    if (failure.code == Errc::io_error) return failure;
+    if (failure.code == Errc::not_implemented) return {};
+    session_.report.note(
+        source_.name,
+        "The keys were compared by ListObjectsV2 only, because ListObjectVersions failed: " + describe(failure));
+    return {};
   }
 
   /// Queues Firn's keys before `until`, or all that are left, and skips `until` itself.

@@ -172,6 +172,13 @@ Task<> import_bucket(Session& session, const Plan& plan) {
   CO_TRY(copied);
   report.state = "comparing";
   CO_TRY(co_await run_pass(session, plan.source, destination, Pass::compare));
+  const std::uint64_t compared = report.differences;
+  CO_TRY(co_await run_pass(session, plan.source, destination, Pass::cross_check));
+  if (report.differences != compared) {
+    session.report.note(plan.source.name,
+                        "ListObjectsV2 and ListObjectVersions disagree. Unless clients wrote to the source during the "
+                        "run, one of its listings skips keys, and the copy is incomplete.");
+  }
 
   const bool equal = report.failures + report.differences == 0;
   const bool cuts_over = session.options.is_final && (equal || session.options.force);

@@ -59,6 +59,7 @@ class KeySync {
         destination_(worker.destination),
         metadata_(worker.session.store.metadata()),
         copies_(pass == Pass::copy),
+        cross_checks_(pass == Pass::cross_check),
         history_(history),
         key_(history.key) {}
 
@@ -72,6 +73,7 @@ class KeySync {
       if (!copies_) add_finding("a client has written or deleted this key at Firn");
       co_return Unit{};
     }
+    if (cross_checks_) co_return co_await check_current();
     CO_TRY(co_await merge_all(history_.oldest));
     for (std::size_t index = history_.section_ends.size(); index-- > 0;) {
       CO_TRY_LET(const std::vector<SourceVersion> section, co_await worker_.source.section(history_, index));
@@ -85,6 +87,7 @@ class KeySync {
     if (omitted_ > 0) findings_.push_back({key_, "", std::to_string(omitted_) + " more versions of this key"});
     if (!result) findings_.push_back({key_, version_id_, describe(result.error())});
     BucketReport& bucket = *destination_.report;
+    if (cross_checks_ && !findings_.empty() && worker_.session.report.differs(bucket, key_)) return;
     (copies_ ? bucket.listed : bucket.compared) += listed_;
     for (const Finding& finding : findings_) {
       if (copies_) {
@@ -117,6 +120,35 @@ class KeySync {
       if (copies_) CO_TRY(co_await remove(*next));
       ++position_;
     }
+  }
+
+  /// A listing may be stale, so the source is asked for the key before a difference is reported.
+  Task<> check_current() {
+    SourceVersion ours{.delete_marker = true};
+    for (;; ++position_) {
+      CO_TRY_LET(const ImportedVersion* const local, co_await peek());
+      if (local == nullptr) break;
+      ours = local->receipt.source;
+    }
+    ours.id = "null";  // Requests then name no version.
+    const bool listed = !history_.oldest.empty() && !history_.oldest.front().delete_marker;
+    if (ours.delete_marker) {
+      if (!listed) co_return Unit{};
+      ours.delete_marker = false;
+      const Result<bool> exists = co_await worker_.source.has(key_, ours);
+      if (!exists && exists.code() != Errc::unreadable_source) co_return exists.error();
+      if (!exists || *exists) add_finding("only a second listing of the source shows it, and it is missing at Firn");
+      co_return Unit{};
+    }
+    if (listed && history_.oldest.front().etag == ours.etag && history_.oldest.front().size_bytes == ours.size_bytes) {
+      co_return Unit{};
+    }
+    const Source::Fields none;
+    const auto head = co_await worker_.source.head(key_, ours, none);
+    if (head) co_return Unit{};
+    if (head.code() != Errc::source_changed) co_return head.error();
+    add_finding("a second listing of the source shows that it was replaced or deleted there");
+    co_return Unit{};
   }
 
   Task<> merge_all(const std::vector<SourceVersion>& newest_first) {
@@ -279,7 +311,7 @@ class KeySync {
   Worker& worker_;
   const Destination& destination_;
   metadata::Client& metadata_;
-  const bool copies_;
+  const bool copies_, cross_checks_;
   const History& history_;
   const std::string& key_;
   metadata::ImportedPage page_;

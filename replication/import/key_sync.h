@@ -10,6 +10,9 @@ namespace firn::importing {
 enum class Pass : std::uint8_t {
   copy,     ///< Makes Firn's versions equal to the source's, and reports those for which that fails.
   compare,  ///< Changes nothing, and reports each difference.
+  /// Compares the current versions with a listing that the other passes do not use, and so finds the keys that theirs
+  /// has skipped. The worker's source must not list versions.
+  cross_check,
 };
 
 /// Merges the source's versions of one key with the imported ones, oldest first. `history` is empty for a key that

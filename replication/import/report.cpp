@@ -1,5 +1,6 @@
 #include "report.h"
 
+#include <functional>
 #include <utility>
 
 #include "firn/base/clock.h"
@@ -20,6 +21,10 @@ constexpr std::size_t kTextBytesMax = 2048;
 std::string shown(std::string_view text) {
   text = text.substr(0, kTextBytesMax);
   return objects::is_utf8(text) ? std::string(text) : outbound::percent_encode(text, " /:,");
+}
+
+std::size_t hash_of_key(const BucketReport& bucket, const std::string& key) {
+  return std::hash<std::string>()(bucket.name + '/' + key);
 }
 
 json::object bucket_json(const BucketReport& bucket) {
@@ -76,6 +81,12 @@ void Report::differ(BucketReport& bucket, const Finding& finding) {
   log::info("import of {}/{} (version {}) differs: {}", bucket.name, finding.key, finding.version_id, finding.reason);
   const std::scoped_lock lock(mutex_);
   add(differences_, bucket, finding);
+  if (differing_keys_.size() < kDifferingKeysMax) differing_keys_.insert(hash_of_key(bucket, finding.key));
+}
+
+bool Report::differs(const BucketReport& bucket, const std::string& key) const {
+  const std::scoped_lock lock(mutex_);
+  return differing_keys_.contains(hash_of_key(bucket, key));
 }
 
 void Report::add(json::array& list, const BucketReport& bucket, const Finding& finding) {

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "firn/base/result.h"
@@ -39,6 +40,7 @@ struct Finding {
 class Report {
  public:
   static constexpr std::size_t kFindingsMax = 1000;
+  static constexpr std::size_t kDifferingKeysMax = 100'000;
 
   explicit Report(const Options& options);
 
@@ -50,6 +52,8 @@ class Report {
   void fail(BucketReport& bucket, const Finding& finding);
   /// Records a result of the comparison.
   void differ(BucketReport& bucket, const Finding& finding);
+  /// Whether `differ` has recorded the key. Only the first `kDifferingKeysMax` keys are remembered.
+  bool differs(const BucketReport& bucket, const std::string& key) const;
   void end(const Result<>& result);
 
   boost::json::object status() const;
@@ -61,6 +65,7 @@ class Report {
   boost::json::object head_;                           // GUARDED_BY(mutex_)
   std::deque<BucketReport> buckets_;                   // GUARDED_BY(mutex_)
   boost::json::array notes_, failures_, differences_;  // GUARDED_BY(mutex_)
+  std::unordered_set<std::size_t> differing_keys_;     // GUARDED_BY(mutex_): hashes.
 };
 
 }  // namespace firn::importing

@@ -92,6 +92,22 @@ std::vector<SourceVersion> newest_first(std::vector<Row> rows) {
   return versions;
 }
 
+/// MinIO appends its own state to the key.
+bool names_key(std::string_view marker, const std::string& key) {
+  return marker.starts_with(key) &&
+         (marker.size() == key.size() || marker.substr(key.size()).starts_with("[minio_cache:"));
+}
+
+/// Ceph 16 encodes the keys of a page, but not its NextKeyMarker. A marker names the page's last key.
+std::string decode_marker(std::string_view text, bool encoded, const std::vector<ListedKey>& keys) {
+  const auto is_listed = [&](std::string_view marker) {
+    return std::ranges::any_of(keys, [&](const ListedKey& each) { return names_key(marker, each.key); });
+  };
+  std::string decoded = decode_key(text, encoded).value_or("");
+  if (is_listed(text) && (!is_listed(decoded) || text > decoded)) return std::string(text);
+  return decoded;
+}
+
 /// Sets `next`, and moves the key that may continue to the end. `last` is the last key of the document.
 bool parse_continuation(pugi::xml_node root, bool encoded, const std::string& last, Listing& listing) {
   outbound::S3Marker& next = listing.next.emplace();
@@ -101,11 +117,11 @@ bool parse_continuation(pugi::xml_node root, bool encoded, const std::string& la
     if (listing.next_is_key) next.token = last;
     return !next.token.empty();
   }
-  next = {decode_key(text_of(root, "NextKeyMarker"), encoded).value_or(""), root.child_value("NextVersionIdMarker")};
-  // MinIO appends its own state to the key.
+  next = {decode_marker(text_of(root, "NextKeyMarker"), encoded, listing.keys),
+          root.child_value("NextVersionIdMarker")};
   auto open = std::ranges::find(listing.keys, last, &ListedKey::key);
   for (auto each = listing.keys.begin(); each != listing.keys.end(); ++each) {
-    if (next.token == each->key || next.token.starts_with(each->key + "[minio_cache:")) open = each;
+    if (names_key(next.token, each->key)) open = each;
   }
   if (open != listing.keys.end()) std::rotate(open, std::next(open), listing.keys.end());
   return !next.token.empty();

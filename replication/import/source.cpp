@@ -113,6 +113,7 @@ Task<std::optional<std::string>> Source::document(std::string subresource) {
 Task<Listing> Source::list(const std::string& prefix, const outbound::S3Marker& marker, bool marker_is_key) {
   Fields query{{"encoding-type", "url"}};
   if (!prefix.empty()) query.emplace_back("prefix", prefix);
+  if (bucket_.page_entries != 0) query.emplace_back("max-keys", std::to_string(bucket_.page_entries));
   if (bucket_.lists_versions) {
     query.emplace_back("versions", "");
     if (!marker.token.empty()) query.emplace_back("key-marker", marker.token);

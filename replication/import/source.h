@@ -18,6 +18,7 @@ struct SourceBucket {
   std::string name;    ///< Empty: for the list of buckets.
   std::string region;  ///< For signatures.
   bool lists_versions = false;
+  std::size_t page_entries = 0;  ///< 0: the store's default.
 };
 
 /// The versions of one key. A long history is not held in memory: only the ids that end its sections are.
