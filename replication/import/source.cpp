@@ -25,14 +25,18 @@ bool is_success(const Response& response) { return response.status / 100 == 2; }
 
 Error changed() { return client_error(Errc::source_changed, "it changed at the source while it was copied"); }
 
-bool has_other_etag(const Response& response, const SourceVersion& version) {
+/// After a 412, only the response's own ETag can show that the bytes are the listed ones.
+bool has_other_etag(const Response& response, const SourceVersion& version, bool conditional) {
   const std::string_view etag = unquoted(response.header("etag"));
-  return !etag.empty() && !version.etag.empty() && etag != version.etag;
+  return (!etag.empty() || !conditional) && !version.etag.empty() && etag != version.etag;
 }
 
-void add_read_headers(Source::Fields& headers, const SourceVersion& version) {
+/// A read is repeated without its condition after a 412. MinIO rejects the ETag that it lists for an encrypted folder
+/// marker, and SeaweedFS compares with the current version whatever version is asked for.
+Source::Fields with_read_headers(Source::Fields headers, const SourceVersion& version, bool conditional) {
   headers.emplace_back("x-amz-checksum-mode", "ENABLED");
-  if (!version.etag.empty()) headers.emplace_back("if-match", '"' + version.etag + '"');
+  if (conditional && !version.etag.empty()) headers.emplace_back("if-match", '"' + version.etag + '"');
+  return headers;
 }
 
 }  // namespace
@@ -178,27 +182,30 @@ Task<bool> Source::has(const std::string& key, const SourceVersion& version) {
 
 Task<std::unique_ptr<Download>> Source::get(const std::string& key, const SourceVersion& version, Fields query,
                                             Fields headers) {
-  add_read_headers(headers, version);
-  Request request = sign("GET", key, version, std::move(query), std::move(headers));
-  CO_TRY_LET(auto download, co_await client_->http().download(std::move(request)));
-  if (!is_success(download->head())) {
-    CO_TRY_LET(const Response response, co_await read_error(*download));
-    co_return read_failure(response);
+  for (bool conditional = true;; conditional = false) {
+    Request request = sign("GET", key, version, query, with_read_headers(headers, version, conditional));
+    CO_TRY_LET(auto download, co_await client_->http().download(std::move(request)));
+    if (!is_success(download->head())) {
+      CO_TRY_LET(const Response response, co_await read_error(*download));
+      if (response.status == 412 && conditional) continue;
+      co_return read_failure(response);
+    }
+    if (has_other_etag(download->head(), version, conditional)) co_return changed();
+    co_return std::move(download);
   }
-  if (has_other_etag(download->head(), version)) co_return changed();
-  co_return std::move(download);
 }
 
 Task<Response> Source::head(const std::string& key, const SourceVersion& version, Fields query) {
-  Fields headers;
-  add_read_headers(headers, version);
-  const Request request = sign("HEAD", key, version, std::move(query), std::move(headers));
-  CO_TRY_LET(Response response, co_await client_->http().send(request));
-  if (is_success(response) && has_other_etag(response, version)) co_return changed();
-  if (is_success(response)) co_return response;
-  // The response has no body that would give the reason.
-  CO_TRY_LET(const bool exists, co_await has(key, version));
-  co_return exists ? read_failure(response) : changed();
+  for (bool conditional = true;; conditional = false) {
+    const Request request = sign("HEAD", key, version, query, with_read_headers({}, version, conditional));
+    CO_TRY_LET(Response response, co_await client_->http().send(request));
+    if (response.status == 412 && conditional) continue;
+    if (is_success(response) && has_other_etag(response, version, conditional)) co_return changed();
+    if (is_success(response)) co_return response;
+    // The response has no body that would give the reason.
+    CO_TRY_LET(const bool exists, co_await has(key, version));
+    co_return exists ? read_failure(response) : changed();
+  }
 }
 
 Task<metadata::NameValues> Source::tags(const std::string& key, const SourceVersion& version) {

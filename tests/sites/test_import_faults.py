@@ -111,6 +111,24 @@ def test_objects_that_change_during_the_copy(move, proxy, rng):
     assert "Uploads" not in move.new.list_multipart_uploads(Bucket=move.bucket)
 
 
+def test_a_store_that_rejects_the_etag_that_it_lists(move, proxy, rng):
+    move.create().put("small")
+    move.put_parts("parts", {1: rng.randbytes(5 * MIB), 2: b"end"})
+    move.put("replaced", b"old")
+
+    def reject_conditions(request):
+        if "if-match" not in request.headers:
+            return None
+        if is_read(request, "replaced") and request.headers["if-match"] == old_etag:
+            move.put("replaced", b"new")
+        return Answer(412, "", {}, b"")
+
+    old_etag = move.old.head_object(**move.at("replaced"))["ETag"]
+    proxy.script = reject_conditions
+    move.run("--final", "--accept-etag-mismatch")
+    move.assert_equal()
+
+
 def test_a_version_is_removed_only_if_the_source_confirms_it(move, proxy):
     move.create().put("hidden")
     move.put("other")

@@ -65,3 +65,10 @@ def test_encrypted_and_compressed_objects_folders_and_a_policy(move, rng):
         assert move.read(key) == body
         assert move.new.head_object(**move.at(key))["ETag"] == move.old.head_object(**move.at(key))["ETag"]
     assert move.new.get_bucket_location(Bucket=move.bucket)["LocationConstraint"] == "eu-north-1"
+
+
+def test_an_encrypted_folder_marker(move):
+    move.create(CreateBucketConfiguration={"LocationConstraint": "eu-north-1"})
+    move.put("folder/", b"", ServerSideEncryption="AES256")
+    assert move.run("--source-ca-file", move.source.ca_file, "--final")["counts"]["state"] == "cut_over"
+    assert move.read("folder/") == b""
