@@ -151,7 +151,8 @@ void add_notes(Report& report, const BucketReport& bucket) {
   };
   note(bucket.decrypted, "that are encrypted at the source, and are stored unencrypted because Firn has no master key");
   note(bucket.rekeyed, "that use the default master key, because Firn has no key with the name of their KMS key");
-  note(bucket.unverified, "that were checked only by their length, because the source gives no usable digest");
+  note(bucket.unverified,
+       "that were checked only by their length and a second read, because the source gives no usable digest");
   note(bucket.new_etags, "that have a new ETag, because the source's is not in S3's format");
 }
 

@@ -10,6 +10,7 @@
 
 #include "encryption.h"
 #include "firn/base/ascii.h"
+#include "firn/base/buffer.h"
 #include "firn/base/digest.h"
 #include "firn/base/numbers.h"
 #include "firn/metadata/checksum.h"
@@ -122,10 +123,12 @@ class Transfer {
     } else {
       CO_TRY(co_await fetch_pieces());
     }
-    if (const Result<> verified = verify(); !verified) {
-      if (command_.upload) CO_TRY(co_await store_.abort_upload(command_.bucket, key_, *command_.upload));
-      co_return verified;
+    Result<> verified = verify();
+    if (verified && !verified_) verified = co_await compare_with_second_read();
+    if (verified.code() == Errc::bad_digest && command_.upload) {
+      CO_TRY(co_await store_.abort_upload(command_.bucket, key_, *command_.upload));
     }
+    CO_TRY(verified);
     command_.attributes = headers_.attributes;
     command_.attributes.encryption = upload_.attributes.encryption;
     if (headers_.has_tags) {
@@ -228,6 +231,11 @@ class Transfer {
 
   bool is_composite() const { return headers_.checksum.type == ChecksumType::composite; }
 
+  /// The ETag of an encrypted object need not be a digest of its bytes.
+  bool trusts_etag() const {
+    return !headers_.attributes.encryption.is_on() && !worker_.session.options.accept_etag_mismatch;
+  }
+
   /// Whether the store serves the parts that the ETag counts by their numbers.
   Task<bool> serves_parts() {
     if (etag_parts_.value_or(0) <= 1) co_return false;
@@ -264,7 +272,7 @@ class Transfer {
     co_return Unit{};
   }
 
-  /// Takes over the pieces of earlier attempts, and reads them back for the digests.
+  /// Takes over the pieces of earlier attempts, and reads them back for the digests or for a second read.
   Task<> resume() {
     for (std::uint32_t marker = 0;;) {
       CO_TRY_LET(auto page,
@@ -272,7 +280,7 @@ class Transfer {
       for (Part& piece : page.parts) {
         // Only a record can be read with its inline bytes. Such a piece is small, and is fetched again.
         if (piece.size_bytes <= metadata::kInlineBytesMax) co_return Unit{};
-        if (digests_->needs_bytes) CO_TRY(co_await read_back(piece));
+        if (digests_->needs_bytes || !by_parts_ || !trusts_etag()) CO_TRY(co_await read_back(piece));
         offset_ += piece.size_bytes;
         pieces_.push_back(std::move(piece));
       }
@@ -328,6 +336,7 @@ class Transfer {
     const std::string md5_digits = to_hex(digests_->md5.finish());
     const metadata::Checksum& stated = headers_.checksum;
     std::string checksum = digests_->checksum.finish();
+    crc_ = digests_->crc.finish();
     std::vector<Part> parts;
     if (by_parts_) parts = std::move(pieces_);
     if (etag_parts_ == 1U) {
@@ -342,9 +351,7 @@ class Transfer {
     if (etag_parts_ == 0U) etag = md5_digits;
     if (!parts.empty()) etag = etag_of_parts(parts);
     verified_ = checksum_matches || etag == command_.etag;
-    // The ETag of an encrypted object need not be a digest of its bytes.
-    const bool etag_must_match =
-        !etag.empty() && !headers_.attributes.encryption.is_on() && !worker_.session.options.accept_etag_mismatch;
+    const bool etag_must_match = !etag.empty() && trusts_etag();
     if (!verified_ && !checksum.empty()) {
       return client_error(Errc::bad_digest, "the received bytes do not match the source's checksum");
     }
@@ -354,13 +361,44 @@ class Transfer {
     if (checksum_matches) command_.checksum = stated;
     // Recoveries identify bytes by size, ETag and checksum, and an ETag that is no digest may be another object's too.
     if (!verified_ && digests_->needs_bytes && !encryption_.is_on()) {
-      command_.checksum = {.algorithm = ChecksumAlgorithm::crc64nvme, .value = digests_->crc.finish()};
+      command_.checksum = {.algorithm = ChecksumAlgorithm::crc64nvme, .value = crc_};
     }
     for (const Part& part : parts) {
       command_.parts.push_back(
           {part.number, part.size_bytes, checksum_matches && is_composite() ? part.checksum.value : ""});
     }
     return {};
+  }
+
+  /// Without a matching digest, only another read can tell damage in transit from an ETag that is no digest.
+  Task<> compare_with_second_read() {
+    metadata::RunningChecksum crc(ChecksumAlgorithm::crc64nvme);
+    for (std::uint64_t offset = 0; offset < version_.size_bytes;) {
+      const std::uint64_t start = offset;
+      const Result<> read = co_await read_from(offset, crc);
+      // An interrupted read continues as long as it advances.
+      if (!read && (read.code() != Errc::io_error || offset == start)) co_return read;
+      if (offset == start) break;
+    }
+    if (crc.finish() == crc_) co_return Unit{};
+    co_return client_error(Errc::bad_digest, "two reads from the source returned different bytes");
+  }
+
+  /// Adds the rest of the version to `crc`, and advances `offset`.
+  Task<> read_from(std::uint64_t& offset, metadata::RunningChecksum& crc) {
+    Fields query, headers;
+    if (offset > 0) headers.emplace_back("range", fmt::format("bytes={}-{}", offset, version_.size_bytes - 1));
+    CO_TRY_LET(const auto download, co_await worker_.source.get(key_, version_, std::move(query), std::move(headers)));
+    if (offset > 0 && download->head().status != 206) co_return wrong_range();
+    Buffer buffer(kThrottledReadBytes);
+    while (offset <= version_.size_bytes) {
+      CO_TRY_LET(const std::size_t count, co_await download->read(buffer.span()));
+      if (count == 0) break;
+      crc.update(buffer.view().first(count));
+      offset += count;
+      CO_TRY(co_await worker_.session.throttle(count));
+    }
+    co_return Unit{};
   }
 
   Worker& worker_;
@@ -378,6 +416,7 @@ class Transfer {
   std::uint64_t offset_ = 0;
   bool by_parts_ = false;  ///< The pieces are the source's parts, and not ranges.
   bool verified_ = false;
+  std::string crc_;  ///< Of the received bytes.
 };
 
 }  // namespace

@@ -25,7 +25,8 @@ struct Worker {
 using BeforeCommit = std::function<Task<metadata::NewestVersion>()>;
 
 /// Copies one version or delete marker on top of `newest`. The pieces of a large version wait in a multipart upload,
-/// from which a later attempt continues. Errc::bad_digest if the bytes contradict the source's ETag and checksum.
+/// from which a later attempt continues. Errc::bad_digest if the bytes contradict the source's ETag and checksum,
+/// or if neither proves them and a second read differs.
 Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& key, const SourceVersion& version,
                                            metadata::NewestVersion newest, BeforeCommit before_commit);
 

@@ -75,6 +75,51 @@ def test_a_version_that_no_digest_proves_gets_a_checksum(move, proxy, rng):
     assert len(got["Body"].read()) == 100_000  # The SDK compares the checksum.
 
 
+@pytest.mark.parametrize("in_parts", [False, True])
+def test_damaged_bytes_of_an_encrypted_version_are_read_again(move, proxy, rng, in_parts):
+    body = rng.randbytes(5 * MIB + 3 if in_parts else 100_000)
+    if in_parts:
+        move.create().put_parts("key", {1: body[:-3], 2: body[-3:]})
+    else:
+        move.create().put("key", body)
+    faults = [flipped]
+
+    def encrypted(request):
+        answer = without_checksums(forward(proxy, request))
+        answer.headers["x-amz-server-side-encryption"] = "AES256"
+        return faults.pop()(answer) if faults and is_read(request, "key") else answer
+
+    proxy.script = encrypted
+    assert move.run()["counts"]["unverified_versions"] == 0
+    assert move.read("key") == body
+
+
+def test_a_version_without_a_digest_needs_two_equal_reads(move, proxy, rng):
+    body = rng.randbytes(17 * MIB)
+    move.create().put_parts("key", {1: body[:-3], 2: body[-3:]})
+    faults = []
+
+    def no_digest(request):
+        if "partNumber" in query_of(request):
+            return s3_error(501, "NotImplemented")
+        answer = without_checksums(forward(proxy, request))
+        fault = faults.pop(0) if faults and is_read(request, "key") else None
+        proxy.cut_after = MIB if fault == "cut" else None
+        return {"flip": flipped, "error": lambda _: s3_error(403, "AccessDenied")}.get(fault, lambda same: same)(answer)
+
+    proxy.script = no_digest
+    # An attempt reads two pieces, and then the whole version.
+    faults += ["flip", None, None, None, None, "flip"]
+    assert "two reads" in reasons(move.run(code=3), "failures")["key"]
+    assert move.imported() == {}
+    faults += [None, "error"]
+    move.run(code=3)
+    faults += [None, "cut"]
+    counts = move.run()["counts"]
+    assert (counts["copied_bytes"], counts["unverified_versions"]) == (MIB, 1)
+    assert move.read("key") == body
+
+
 def test_short_and_broken_transfers_are_repeated(move, proxy, rng):
     move.create().put("key", rng.randbytes(100_000))
     faults = ["short", "cut", "error"]
