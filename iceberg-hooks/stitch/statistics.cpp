@@ -134,14 +134,13 @@ ByColumn<std::int64_t> sum(const Files& files, ByColumn<std::int64_t> DataFile::
   return listed(sums);
 }
 
-/// For each column that has counts: the values that are not known to be null or NaN.
+/// For each column that has counts: the values that are not known to be null. NaN counts as a value, so an
+/// input with NaN and no bounds gives an output without bounds. DuckDB would prune its rows otherwise.
 std::map<std::int32_t, std::int64_t> bounded_values(const DataFile& file) {
   std::map<std::int32_t, std::int64_t> values = by_id(file.value_counts);
-  for (const auto* counts : {&file.null_value_counts, &file.nan_value_counts}) {
-    for (const auto& [id, count] : by_id(*counts)) {
-      const auto left = values.find(id);
-      if (left != values.end() && count > 0 && left->second >= 0) left->second -= count;
-    }
+  for (const auto& [id, count] : by_id(file.null_value_counts)) {
+    const auto left = values.find(id);
+    if (left != values.end() && count > 0 && left->second >= 0) left->second -= count;
   }
   return values;
 }

@@ -165,7 +165,7 @@ def test_statistics_are_exact_and_engines_prune_by_them(table):
     create(table, *(optional(name, kind) for name, kind in kinds.items()), *nested)
     x, element = (table.field("s")["type"]["fields"][0]["id"], table.field("items")["type"]["element-id"])
     table.add([{"id": -5, "real": 0.0, "nan": math.nan, "money": Decimal("1.28"), "flag": True, "s": {"x": 3}}])
-    table.add([{"id": 7, "real": -0.0, "money": Decimal("-1.28"), "items": [1]}, {"id": 0, "real": math.nan}])
+    table.add([{"id": 7, "real": -0.0, "money": Decimal("-1.28"), "items": [1]}, {"id": 0, "real": 0.0}])
     table.add([{"id": 100, "real": 100.0}])
     table.commit([table.key_file([table.field("id")], [{"id": 100}])])
     output = table.rewrite()
@@ -173,7 +173,7 @@ def test_statistics_are_exact_and_engines_prune_by_them(table):
     nulls = {"id": 0, "real": 0, "nan": 2, "money": 1, "flag": 2, "day": 3, x: 2}
     assert table.statistics(output, "null_value_counts") == nulls
     assert table.statistics(output, "value_counts") == dict.fromkeys(nulls, 3)
-    assert table.statistics(output, "nan_value_counts") == {"real": 1, "nan": 1}
+    assert table.statistics(output, "nan_value_counts") == {"real": 0, "nan": 1}
     assert set(table.statistics(output, "column_sizes")) == {*nulls, element}
     both = {"flag": b"\1", x: struct.pack("<i", 3)}
     lower = {"id": struct.pack("<q", -5), "real": struct.pack("<d", -0.0), "money": b"\x80"}
@@ -182,11 +182,37 @@ def test_statistics_are_exact_and_engines_prune_by_them(table):
     assert table.statistics(output, "upper_bounds") == both | upper
 
     reader = table.pyiceberg()
-    for condition in (EqualTo("id", 7), EqualTo("money", Decimal("-1.28")), IsNaN("real"), IsNull("day")):
+    for condition in (EqualTo("id", 7), EqualTo("money", Decimal("-1.28")), IsNaN("nan"), IsNull("day")):
         assert len(reader.scan(condition).plan_files()) == 1
     for condition in (GreaterThan("id", 7), LessThan("money", Decimal("-1.28")), IsNull("id")):
         assert len(reader.scan(condition).plan_files()) == 0
     assert table.duckdb("select id from lake.db.t where money > 1.27 and id <= -5") == [(-5,)]
+
+
+@pytest.mark.parametrize("kind", ["float", "double"])
+def test_a_column_with_nan_gets_no_bounds(table, kind):
+    columns = [optional("x", kind), optional("plain", kind), optional("s", struct_of(optional("y", kind)))]
+    create(table, *columns, properties={"write.parquet.row-group-limit": "1"})
+    for values in ([3.0] * 30_000, [3.0, math.nan, None]):
+        rows = [{"id": 0, "x": value, "plain": 1.0, "s": {"y": value}} for value in values]
+        table.add(rows, write_statistics=False)
+
+    def counts():
+        by_duckdb = [table.duckdb(f"select count(*) from lake.db.t where {each}") for each in ("x = 'nan'", "x > 100")]
+        return by_duckdb, len(table.pyiceberg().scan(IsNaN("x")).to_arrow())
+
+    assert counts() == ([[(1,)], [(1,)]], 1)
+    output = table.rewrite()
+    assert counts() == ([[(1,)], [(1,)]], 1)
+    assert set(table.statistics(output, "lower_bounds")) == {"id", "plain"}
+    file = table.parquet(output)
+    has_nan = [file.read_row_group(i)["x"].is_nan().to_pylist().count(True) > 0 for i in range(file.num_row_groups)]
+    assert set(has_nan) == {False, True}
+    for i, nan in enumerate(has_nan):
+        chunks = [file.metadata.row_group(i).column(leaf) for leaf in (1, 2, 3)]
+        bounded = [not nan, True, not nan]
+        assert [each.statistics.has_min_max for each in chunks] == [each.has_column_index for each in chunks] == bounded
+        assert all(each.has_offset_index and each.statistics.has_null_count for each in chunks)
 
 
 def test_truncated_bounds_are_true_bounds(table):

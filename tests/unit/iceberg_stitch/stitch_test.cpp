@@ -150,7 +150,8 @@ TEST(StitchStatistics, KeepsOnlyWhatHoldsForAllRows) {
   EXPECT_FALSE(merged("double", {one, nan_and_null}).lower_bounds);
   nan_and_null.file.nan_value_counts = {{{1, 1}}};
   const DataFile out = merged("double", {nan_and_null, one});
-  EXPECT_EQ(out.upper_bounds, one.file.upper_bounds);
+  EXPECT_FALSE(out.upper_bounds);
+  EXPECT_EQ(merged("double", {file_with({}, 2), one}).upper_bounds, one.file.upper_bounds);
   EXPECT_EQ(out.value_counts.value().at(0).second, 4);
   EXPECT_EQ(out.null_value_counts.value().at(0).second, 1);
   EXPECT_FALSE(out.nan_value_counts);

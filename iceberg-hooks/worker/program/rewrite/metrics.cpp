@@ -182,6 +182,7 @@ void Metrics::describe(std::span<const std::int64_t> column_bytes, DataFile& fil
     if (leaf.type.kind == Kind::float32 || leaf.type.kind == Kind::float64) {
       file.nan_value_counts->emplace_back(leaf.id, column.nans);
     }
+    if (column.nans > 0) continue;  // DuckDB prunes by bounds without regard to the NaN count.
     // Java compares the halves of a UUID as signed numbers, and other engines as bytes. Bounds must hold for both.
     if (column.length == 0U || !column.lowest || std::popcount(column.uuid_signs) > 1) continue;
     if (auto bound = serialize_bound(leaf.type, *column.lowest, *column.length, false)) {

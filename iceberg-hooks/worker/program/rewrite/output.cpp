@@ -7,16 +7,20 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <functional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "firn/iceberg/parquet/chunk_bounds.h"
 #include "metrics.h"
 #include "output_schema.h"
 #include "physical_type.h"
+#include "values.h"
 #include "write_options.h"
 
 namespace firn::iceberg::worker::rewriting {
@@ -66,6 +70,48 @@ void write_column(const Column& column, parquet::TypedColumnWriter<T>& writer) {
   }
 }
 
+template <class Real>
+bool contains_nan(const Column& column) {
+  for (std::size_t i = 0, count = column.values(); i < count; ++i) {
+    if (std::isnan(load<Real>(column.value(i)))) return true;
+  }
+  return false;
+}
+
+/// Can hold back the end of the file, so that its footer can be edited.
+class EditableSink final : public arrow::io::OutputStream {
+ public:
+  explicit EditableSink(std::shared_ptr<arrow::io::OutputStream> target) : target_(std::move(target)) {}
+
+  /// Later writes go to the returned string, which `Close` sends.
+  std::string& hold_back() {
+    holds_back_ = true;
+    return tail_;
+  }
+
+  using arrow::io::OutputStream::Write;
+  Status Write(const void* data, std::int64_t bytes) override {
+    if (!holds_back_) return target_->Write(data, bytes);
+    tail_.append(static_cast<const char*>(data), bytes);
+    return Status::OK();
+  }
+  arrow::Result<std::int64_t> Tell() const override {
+    ARROW_ASSIGN_OR_RAISE(const std::int64_t sent, target_->Tell());
+    return sent + std::ssize(tail_);
+  }
+  Status Close() override {
+    if (!tail_.empty()) ARROW_RETURN_NOT_OK(target_->Write(std::exchange(tail_, {})));
+    return target_->Close();
+  }
+  Status Abort() override { return target_->Abort(); }
+  bool closed() const override { return target_->closed(); }
+
+ private:
+  std::shared_ptr<arrow::io::OutputStream> target_;
+  std::string tail_;
+  bool holds_back_ = false;
+};
+
 }  // namespace
 
 struct Output::State {
@@ -78,7 +124,8 @@ struct Output::State {
         options.parquet.disable_dictionary(schema.Column(i)->path());
       }
     }
-    ARROW_ASSIGN_OR_RAISE(sink, host.create_output());
+    ARROW_ASSIGN_OR_RAISE(auto target, host.create_output());
+    sink = std::make_shared<EditableSink>(std::move(target));
     writer = parquet::ParquetFileWriter::Open(sink, root, options.parquet.memory_pool(&pool)->build());
     for (const Batch& batch : std::exchange(sample, {})) append(batch);
     return Status::OK();
@@ -87,6 +134,7 @@ struct Output::State {
   void append(const Batch& batch) {
     if (!group) {
       group = writer->AppendBufferedRowGroup();
+      ++groups;
       group_rows = 0;
       memory_at_start = pool.bytes_allocated();
     }
@@ -95,6 +143,10 @@ struct Output::State {
       visit_physical(column.type(), [&]<class T>(T*) {
         write_column(batch.columns[i], static_cast<parquet::TypedColumnWriter<T>&>(column));
       });
+      if ((column.type() == parquet::Type::FLOAT && contains_nan<float>(batch.columns[i])) ||
+          (column.type() == parquet::Type::DOUBLE && contains_nan<double>(batch.columns[i]))) {
+        chunks_with_nan[groups - 1].insert(i);
+      }
     }
     group_rows += std::ssize(batch.origins);
     const auto open_pages = group->estimated_buffered_stats();
@@ -104,6 +156,16 @@ struct Output::State {
         pool.bytes_allocated() - memory_at_start >= limits.memory_bytes) {
       std::exchange(group, nullptr)->Close();
     }
+  }
+
+  /// Arrow's bounds ignore NaN. DuckDB, PyIceberg and ClickHouse would prune by them, and miss the rows with NaN.
+  Status write_footer() {
+    if (group) std::exchange(group, nullptr)->Close();
+    std::string* const tail = chunks_with_nan.empty() ? nullptr : &sink->hold_back();
+    writer->Close();
+    if (!tail) return Status::OK();
+    const Result<> removed = remove_chunk_bounds(*tail, chunks_with_nan);
+    return removed ? Status::OK() : Status::Invalid(removed.error().message);
   }
 
   DataFile describe(std::int64_t size_bytes) const {
@@ -134,10 +196,12 @@ struct Output::State {
   std::vector<Batch> sample;  ///< The rows until the file is opened.
   std::size_t sample_rows = 0, sample_bytes = 0;
 
-  std::shared_ptr<arrow::io::OutputStream> sink;
+  std::shared_ptr<EditableSink> sink;
   std::unique_ptr<parquet::ParquetFileWriter> writer;
   parquet::RowGroupWriter* group = nullptr;
   std::int64_t group_rows = 0, memory_at_start = 0;
+  std::size_t groups = 0;
+  ChunkPositions chunks_with_nan;
 };
 
 Output::Output(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -169,7 +233,7 @@ arrow::Result<std::optional<DataFile>> Output::finish() {
   State& state = *state_;
   if (state.sample_rows == 0) return std::optional<DataFile>();
   if (!state.writer) ARROW_RETURN_NOT_OK(state.open());
-  state.writer->Close();
+  ARROW_RETURN_NOT_OK(state.write_footer());
   ARROW_ASSIGN_OR_RAISE(const std::int64_t size_bytes, state.sink->Tell());
   ARROW_RETURN_NOT_OK(state.sink->Close());
   return std::optional(state.describe(size_bytes));
