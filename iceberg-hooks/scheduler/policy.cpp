@@ -12,6 +12,7 @@
 #include "firn/config/quantities.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/compaction.h"
+#include "firn/iceberg/table_metadata.h"
 
 namespace firn::iceberg {
 namespace {
@@ -62,6 +63,19 @@ Policy defaults() {
           .exclusive_location = 0,
           .trash_retention = 7 * kDay,
           .cold_tier = std::string(kNoColdTier)};
+}
+
+/// The values that the jobs use if neither a policy nor a property states one.
+Policy property_defaults() {
+  return {.target_file_size = 256 * kMiB, .expire_older_than = 5 * kDay, .expire_retain_last = 1};
+}
+
+/// The members of `properties` that take precedence over `parent`.
+Policy prevailing(Policy properties, const Policy& parent) {
+  for (const auto member : {&Policy::expire_older_than, &Policy::expire_retain_last}) {
+    if (properties.*member < parent.*member) (properties.*member).reset();
+  }
+  return properties;
 }
 
 /// Setting an age or a count asks for the job, unless the same level switches it off.
@@ -116,11 +130,32 @@ Policy overlay(Policy over, const Policy& under) {
 }
 
 Policy PolicyLevels::effective() const {
-  return overlay(with_implied(table), overlay(with_implied(parent), defaults()));
+  Policy inherited = with_implied(parent);
+  const Policy stated = prevailing(properties.value_or(Policy()), parent);
+  for (const Setting& setting : kSettings) {
+    if (inherited.*setting.member && stated.*setting.member) inherited.*setting.member = stated.*setting.member;
+  }
+  return overlay(with_implied(table), overlay(std::move(inherited), defaults()));
+}
+
+Policy policy_of_properties(const TableMetadata& table) {
+  const auto stated = [&](std::string_view name, std::uint64_t min, std::uint64_t max) -> Policy::Value {
+    const auto value = parse_number(table.property(name).value_or(""));
+    if (!value || *value < min) return std::nullopt;
+    return std::min<std::uint64_t>(*value, max);
+  };
+  Policy policy{.target_file_size = stated("write.target-file-size-bytes", 1, 4096 * kMiB),
+                .expire_retain_last = stated("history.expire.min-snapshots-to-keep", 1, kCountMax)};
+  if (const auto age_ms = stated("history.expire.max-snapshot-age-ms", 0, 1000 * kSecondsMax)) {
+    policy.expire_older_than = (*age_ms + 999) / 1000;
+  }
+  return policy;
 }
 
 boost::json::object PolicyLevels::describe() const {
-  const Policy values = effective(), own = with_implied(table), inherited = with_implied(parent);
+  const Policy own = with_implied(table), inherited = with_implied(parent);
+  const Policy stated = prevailing(properties.value_or(Policy()), parent);
+  const Policy values = properties ? overlay(effective(), overlay(stated, property_defaults())) : effective();
   boost::json::object described;
   for (const Setting& setting : kSettings) {
     const Policy::Value& value = values.*setting.member;
@@ -128,6 +163,7 @@ boost::json::object PolicyLevels::describe() const {
     boost::json::object row{{"value", nullptr}, {"source", has_property ? "table property" : "default"}};
     if (value) row["value"] = format_value(setting.kind, *value);
     if (inherited.*setting.member) row["source"] = parent_kind;
+    if (stated.*setting.member) row["source"] = "table property";
     if (own.*setting.member) row["source"] = "table";
     described[setting.name] = std::move(row);
   }

@@ -10,6 +10,8 @@
 
 namespace firn::iceberg {
 
+class TableMetadata;
+
 /// The maintenance settings of a table, a warehouse or a catalog. An unset member is inherited. Switches are 0 or 1,
 /// and durations are in seconds. Stored by position: append only.
 struct Policy {
@@ -40,12 +42,18 @@ struct PolicyLevels {
   Policy table;
   Policy parent;
   std::string_view parent_kind = "warehouse";  ///< Or "catalog".
+  /// The settings that the table's Iceberg properties state. Unset if the table could not be loaded.
+  std::optional<Policy> properties;
 
-  /// Leaves only those members unset that the table's properties decide.
+  /// Leaves only those members unset that the table's properties decide. A table's own policy wins. The parent's
+  /// cannot shorten the retention that the properties state, and yields to their target file size.
   Policy effective() const;
   /// {name: {"value", "source"}}
   boost::json::object describe() const;
 };
+
+/// The settings that a table's properties state. Invalid values are left out.
+Policy policy_of_properties(const TableMetadata& table);
 
 /// Sets one setting from text, or resets it for "default". Errc::invalid_argument.
 Result<> change_policy(Policy& policy, std::string_view name, std::string_view text);

@@ -126,7 +126,8 @@ Task<> TableRun::run_jobs() {
   CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
   if (!obstacle.empty()) co_return client_error(Errc::unprocessable, obstacle);
 
-  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, *key, table.row, schedule_.uuid));
+  CO_TRY_LET(const PolicyLevels levels,
+             co_await read_policies(context_, *key, table.row, table.version.metadata.get()));
   const Policy policy = levels.effective();
   BucketTiering tiering;
   if (table.row) {

@@ -185,13 +185,13 @@ TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobContr
   return {context.runtime, context.store, context.clock, *table.access, control, table.bucket, true};
 }
 
-std::string uuid_or_empty(const Result<OpenTable>& table) {
-  return table ? std::string(table->version.metadata->uuid()) : std::string();
+const TableMetadata* metadata_or_null(const Result<OpenTable>& table) {
+  return table ? table->version.metadata.get() : nullptr;
 }
 
 Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins) {
   if (needs_pins && table.row && !table.row->fully_pinned) {
-    co_return std::string("The table is not fully pinned: its files are still being checked, or some are unreadable.");
+    co_return std::string(kUnpinnedObstacle);
   }
   std::string prefix(key_in(table.bucket.name, table.version.metadata->location()).value_or(""));
   if (!prefix.empty()) prefix += '/';
@@ -209,8 +209,9 @@ Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string 
 }
 
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
-                                 const std::optional<metadata::Table>& row, std::string uuid) {
+                                 const std::optional<metadata::Table>& row, const TableMetadata* table) {
   PolicyLevels levels;
+  if (table) levels.properties = policy_of_properties(*table);
   if (row) {
     CO_TRY_LET(levels.table, decode_policy(row->policy));
     CO_TRY_LET(levels.parent, co_await read_policy(context, row->bucket, ""));
@@ -218,7 +219,7 @@ Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
   }
   levels.parent_kind = "catalog";
   CO_TRY_LET(levels.table, co_await read_policy(context, key.scope(), key.text()));
-  if (!uuid.empty() && levels.table.table_uuid != uuid) levels.table = {};
+  if (table && !table->uuid().empty() && levels.table.table_uuid != table->uuid()) levels.table = {};
   CO_TRY_LET(levels.parent, co_await read_policy(context, key.scope(), catalog_key(key.catalog_id)));
   co_return levels;
 }

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "context.h"
 #include "firn/iceberg/remote_catalogs.h"
@@ -43,8 +44,11 @@ Task<OpenTable> open_table(SchedulerContext& context, const TableKey& key, std::
 /// A job that only reads.
 TableJob reading_job(SchedulerContext& context, const OpenTable& table, JobControl& control);
 
-/// Empty if the table could not be opened.
-std::string uuid_or_empty(const Result<OpenTable>& table);
+/// Null if the table could not be opened.
+const TableMetadata* metadata_or_null(const Result<OpenTable>& table);
+
+inline constexpr std::string_view kUnpinnedObstacle =
+    "The table is not fully pinned: its files are still being checked, or some are unreadable.";
 
 /// Why no job may run on the table. Empty if jobs may run.
 Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& table, bool needs_pins);
@@ -52,10 +56,10 @@ Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& tabl
 /// An empty value is the empty policy.
 Result<Policy> decode_policy(std::string_view value);
 Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string key);
-/// `row` is that of a built-in table. A remote table's own policy is ignored if it was set for another `uuid`, which
-/// is empty if unknown.
+/// `row` is that of a built-in table. A remote table's own policy is ignored if it was set for another UUID than that
+/// of `table`, which is null if it could not be loaded.
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
-                                 const std::optional<metadata::Table>& row, std::string uuid);
+                                 const std::optional<metadata::Table>& row, const TableMetadata* table);
 
 /// The name of the bucket of a built-in table.
 std::string warehouse_of(const metadata::Table& row);

@@ -98,7 +98,7 @@ def test_a_table_overrides_its_warehouse_and_each_setting_can_be_reset(server, a
     name = table.full_name
     assert setting(admin.policy(name), "compaction") == ("on", "default")
     assert setting(admin.policy(name), "expire") == ("off", "default")
-    assert setting(admin.policy(name), "target_file_size") == (None, "table property")
+    assert setting(admin.policy(name), "target_file_size") == ("256MiB", "default")
     assert setting(admin.policy(name), "trash_retention") == ("7d", "default")
 
     admin.policy(warehouse, expire_older_than="2 weeks", target_file_size="64MiB")
@@ -125,6 +125,24 @@ def test_a_table_overrides_its_warehouse_and_each_setting_can_be_reset(server, a
     assert admin.policy(name) == before
     lines = [line.split() for line in Firn(server).text("table", "policy", name).splitlines()]
     assert ["expire-older-than", "14d", "warehouse"] in lines
+
+
+def test_the_policy_shows_the_values_that_apply(admin, table, warehouse):
+    def shown():
+        policy = admin.policy(table.full_name)
+        assert policy["policy"] == admin.show(table.full_name)["policy"]
+        return [setting(policy, name) for name in ("target_file_size", "expire_older_than", "expire_retain_last")]
+
+    assert shown() == [("256MiB", "default"), ("5d", "default"), ("1", "default")]
+    properties = {
+        "write.target-file-size-bytes": str(8 << 20),
+        "history.expire.max-snapshot-age-ms": str(30 * 86_400_000),
+        "history.expire.min-snapshots-to-keep": "2",
+    }
+    table.update({"action": "set-properties", "updates": properties})
+    assert shown() == [("8MiB", "table property"), ("30d", "table property"), ("2", "table property")]
+    admin.policy(warehouse, target_file_size="64MiB", expire_older_than="7d", expire_retain_last=5)
+    assert shown() == [("8MiB", "table property"), ("30d", "table property"), ("5", "warehouse")]
 
 
 def test_a_command_uses_the_policy_for_options_that_it_lacks(admin, table):

@@ -57,14 +57,15 @@ Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string
 
 Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& name, const Settings& changes) {
   CO_TRY_LET(FoundTable table, co_await find_table(context, name));
+  const std::optional<metadata::EntryFence> no_fence;
+  const auto open = co_await open_table(context, table.key, no_fence);
+  const TableMetadata* const document = metadata_or_null(open);
+  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row, document);
   std::string uuid;
   if (table.key.is_remote()) {
-    const std::optional<metadata::EntryFence> no_fence;
-    const auto open = co_await open_table(context, table.key, no_fence);
-    if (!open && !changes.empty()) co_return open.error();
-    uuid = uuid_or_empty(open);
+    if (!open) co_return open.error();
+    uuid = open->version.metadata->uuid();
   }
-  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row, uuid);
   if (table.row) {
     metadata::ConfigureTable command{.bucket = table.key.bucket, .id = table.key.id};
     CO_TRY_LET(command.policy, changed_policy(table.row->policy, changes, uuid));
@@ -74,7 +75,7 @@ Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& na
   }
   std::vector<std::string> keys(1, table.key.text());
   CO_TRY(co_await queue_tables(context.metadata, table.key.scope(), std::move(keys)));
-  co_return co_await read_policies(context, table.key, table.row, uuid);
+  co_return co_await read_policies(context, table.key, table.row, document);
 }
 
 /// Has all tables of a warehouse or catalog checked against its new policy.
@@ -107,7 +108,7 @@ Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& n
     CO_TRY(co_await change_policy_entry(context.metadata, entry_scope, key, changes, ""));
     CO_TRY(co_await queue_all(context.metadata, scope));
   }
-  PolicyLevels levels;
+  PolicyLevels levels{.properties = Policy()};
   if (scope.catalog) levels.parent_kind = "catalog";
   CO_TRY_LET(levels.parent, co_await read_policy(context, entry_scope, key));
   co_return levels;

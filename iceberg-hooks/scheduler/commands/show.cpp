@@ -93,7 +93,7 @@ Task<json::object> TableCommands::show(std::string table) {
   // The schedule and the policy are worth showing even if the table cannot be loaded.
   const std::optional<metadata::EntryFence> no_fence;
   const auto open = co_await open_table(context_, found.key, no_fence);
-  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, found.key, found.row, uuid_or_empty(open)));
+  CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, found.key, found.row, metadata_or_null(open)));
   Outlook outlook{.policy = levels.effective(), .automatic = context_.options.automatic};
   json::object out{{"table", found.name}, {"guard", found.row && !found.row->guard_off}};
   if (found.row) out["fully_pinned"] = found.row->fully_pinned;
