@@ -149,7 +149,8 @@ class Expiry {
     if (deferred_) report_.reason += " Files move to the trash a day after their snapshots expired.";
     if (kept_for_writers_ != 0) {
       report_.counts["snapshots_kept_for_writers"] = kept_for_writers_;
-      report_.reason += fmt::format(" Kept {} for Flink or Kafka Connect.", counted(kept_for_writers_, "snapshot"));
+      report_.reason += fmt::format(" Kept {} for writers that resume, such as Flink or Spark.",
+                                    counted(kept_for_writers_, "snapshot"));
     }
     if (!before_.empty()) report_.reason += fmt::format(" The previous metadata file is {}.", before_);
     return std::move(report_);

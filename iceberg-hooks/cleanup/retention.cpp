@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <limits>
 #include <unordered_map>
@@ -24,6 +25,9 @@ struct Limits {
   std::int64_t ref_age_ms = kForever;
   /// A streaming job that is down for a week can still resume.
   std::int64_t writer_age_ms = 7 * kDayMs;
+  /// For a branch's last commit, which would still be the head without Firn's compactions.
+  std::int64_t last_writer_age_ms = kForever;
+  std::int64_t reader_grace_max_ms = kForever;
 };
 
 Result<> read_property(const TableMetadata& table, std::string_view name, std::int64_t minimum, std::int64_t& value) {
@@ -41,6 +45,8 @@ Result<Limits> limits_of(const TableMetadata& table, const ExpiryOptions& option
   TRY(read_property(table, "history.expire.min-snapshots-to-keep", 1, limits.snapshots_min));
   TRY(read_property(table, "history.expire.max-ref-age-ms", 0, limits.ref_age_ms));
   TRY(read_property(table, "firn.expire.max-writer-age-ms", 0, limits.writer_age_ms));
+  if (table.property("firn.expire.max-writer-age-ms")) limits.last_writer_age_ms = limits.writer_age_ms;
+  if (options.reader_grace_max) limits.reader_grace_max_ms = options.reader_grace_max->count();
   if (options.older_than) limits.snapshot_age_ms = options.older_than->count();
   if (options.retain_last) limits.snapshots_min = *options.retain_last;
   return limits;
@@ -53,11 +59,26 @@ std::vector<std::string> writers_of(const json::object& summary) {
     writers.push_back(fmt::format("flink {} {}", optional_text(summary, "flink.job-id").value_or(""),
                                   optional_text(summary, "flink.operator-id").value_or("")));
   }
+  if (const auto query = optional_text(summary, "spark.sql.streaming.queryId")) {
+    writers.push_back(fmt::format("spark {}", *query));
+  }
   for (const auto& member : summary) {
     // The rest of the key names the control topic and the consumer group.
     if (member.key().starts_with("kafka.connect.offsets")) writers.emplace_back(member.key());
   }
   return writers;
+}
+
+/// Whether the summary has a property other than Iceberg's counts and the labels that engines add to each commit.
+bool may_hold_position(const json::object& summary) {
+  constexpr auto kRoutinePrefixes = std::to_array<std::string_view>(
+      {"operation", "added-", "deleted-", "removed-", "total-", "changed-partition-count", "partitions.",
+       "partition-summaries-included", "replace-partitions", "manifests-", "entries-processed", "engine-",
+       "iceberg-version", "app-id", "app-name", "spark.", "trino_"});
+  const auto is_routine = [&](const auto& member) {
+    return std::ranges::any_of(kRoutinePrefixes, [&](auto prefix) { return member.key().starts_with(prefix); });
+  };
+  return !writers_of(summary).empty() || !std::ranges::all_of(summary, is_routine);
 }
 
 class Retention {
@@ -69,12 +90,20 @@ class Retention {
                                                      .parent = optional_number(snapshot, "parent-snapshot-id"),
                                                      .summary = &child(snapshot, "summary")};
     }
+    // Only the log shows when a rollback or a fast-forward replaced the head of main.
+    const json::array& log = items(table_, "snapshot-log");
+    for (std::size_t i = 1; i < log.size(); ++i) {
+      const auto replaced = snapshots_.find(number(log[i - 1].as_object(), "snapshot-id"));
+      if (replaced != snapshots_.end()) replaced->second.note_replaced(number(log[i].as_object(), "timestamp-ms"));
+    }
   }
 
   ExpiryPlan plan() {
     for (const auto& ref : child(table_, "refs")) apply_ref(ref.key(), ref.value().as_object());
     for (const auto& [id, snapshot] : snapshots_) {
-      if (snapshot.kept || (!snapshot.referenced && is_within(snapshot, limits_.snapshot_age_ms))) continue;
+      if (snapshot.kept) continue;
+      const std::int64_t age_ms = limits_.snapshot_age_ms;
+      if (!snapshot.referenced && (is_within(snapshot.time, age_ms) || may_have_readers(snapshot, age_ms))) continue;
       if (snapshot.needed_by_writer) {
         ++plan_.kept_for_writers;
       } else {
@@ -90,15 +119,22 @@ class Retention {
     std::optional<std::int64_t> parent;
     const json::object* summary = nullptr;
     bool kept = false, referenced = false, needed_by_writer = false;
+    std::optional<UnixMs> replaced;  ///< When it last stopped being the head of a branch.
+
+    void note_replaced(UnixMs when) { replaced = std::max(replaced.value_or(when), when); }
   };
 
   /// Also notes when the result changes.
-  bool is_within(const Snapshot& snapshot, std::int64_t age_ms) {
-    if (now_ - snapshot.time > age_ms) return false;
-    if (age_ms < kForever - snapshot.time) {
-      plan_.next_change = std::min(plan_.next_change.value_or(kForever), snapshot.time + age_ms + 1);
-    }
+  bool is_within(UnixMs time, std::int64_t age_ms) {
+    if (now_ - time > age_ms) return false;
+    if (age_ms < kForever - time) plan_.next_change = std::min(plan_.next_change.value_or(kForever), time + age_ms + 1);
     return true;
+  }
+
+  /// A scan can begin until the snapshot is replaced, however old the snapshot is by then.
+  bool may_have_readers(const Snapshot& snapshot, std::int64_t age_ms) {
+    const std::int64_t grace_ms = std::min(age_ms, limits_.reader_grace_max_ms);
+    return grace_ms > 0 && snapshot.replaced && is_within(*snapshot.replaced, grace_ms);
   }
 
   /// From `head` back. The bound ends a cycle.
@@ -114,7 +150,7 @@ class Retention {
 
   void apply_ref(std::string_view name, const json::object& ref) {
     Snapshot& head = snapshots_.at(number(ref, "snapshot-id"));
-    if (name != "main" && !is_within(head, optional_number(ref, "max-ref-age-ms").value_or(limits_.ref_age_ms))) {
+    if (name != "main" && !is_within(head.time, optional_number(ref, "max-ref-age-ms").value_or(limits_.ref_age_ms))) {
       plan_.refs.emplace_back(name);
       return;
     }
@@ -125,8 +161,12 @@ class Retention {
     const std::vector<Snapshot*> chain = ancestors(head);
     for (Snapshot* snapshot : chain) snapshot->referenced = true;
     for (std::size_t i = 1; i < chain.size(); ++i) {
-      if (std::cmp_greater_equal(i, count_min) && !is_within(*chain[i], age_ms)) break;
+      if (std::cmp_greater_equal(i, count_min) && !is_within(chain[i]->time, age_ms)) break;
       chain[i]->kept = true;
+    }
+    for (std::size_t i = 1; i < chain.size(); ++i) {
+      chain[i]->note_replaced(chain[i - 1]->time);
+      chain[i]->kept = chain[i]->kept || may_have_readers(*chain[i], age_ms);
     }
     keep_writer_positions(chain);
   }
@@ -137,8 +177,14 @@ class Retention {
     std::size_t needed = 0;
     for (std::size_t i = 0; i < chain.size(); ++i) {
       for (std::string& writer : writers_of(*chain[i]->summary)) {
-        if (seen.insert(std::move(writer)).second && is_within(*chain[i], limits_.writer_age_ms)) needed = i + 1;
+        if (seen.insert(std::move(writer)).second && is_within(chain[i]->time, limits_.writer_age_ms)) needed = i + 1;
       }
+    }
+    const auto last =
+        std::ranges::find_if(chain, [](const auto* each) { return !each->summary->contains("firn.job"); });
+    if (last != chain.end() && may_hold_position(*(*last)->summary) &&
+        is_within((*last)->time, limits_.last_writer_age_ms)) {
+      needed = std::max(needed, static_cast<std::size_t>(last - chain.begin()) + 1);
     }
     for (std::size_t i = 0; i < needed; ++i) chain[i]->needed_by_writer = true;
   }

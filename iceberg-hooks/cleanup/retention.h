@@ -15,7 +15,7 @@ using SnapshotIds = std::set<std::int64_t>;
 struct ExpiryPlan {
   std::vector<std::string> refs;
   SnapshotIds snapshots;
-  /// Snapshots that stay only because a Flink job or Kafka Connect sink needs them to find its position.
+  /// Snapshots that stay only because a writer needs them to find its position.
   std::uint64_t kept_for_writers = 0;
   /// When the next snapshot or ref passes its age limit.
   std::optional<UnixMs> next_change;

@@ -40,7 +40,9 @@ Task<JobReport> run_expiry(const TableJob& job, const JobSettings& settings) {
   const Policy& policy = settings.policy;
   // An earlier expiry may have left files pending. They are moved even if no policy asks for further expiry.
   if (!job.manual && !is_on(policy.expire)) co_return co_await finish_expiry(job);
-  const ExpiryOptions options = expiry_options(policy);
+  ExpiryOptions options = expiry_options(policy);
+  // A request counts the age from a snapshot's creation, as engines do, and spares only the scans under way.
+  if (job.manual) options.reader_grace_max = std::chrono::hours(1);
   co_return co_await expire_snapshots(job, options);
 }
 

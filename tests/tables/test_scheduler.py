@@ -10,6 +10,7 @@ from harness.firn import Firn
 from harness.small_catalog import SmallCatalog, error
 from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
 from harness.table_jobs import await_checked, await_run, rows_of, runs, small_files
+from harness.table_tiering import DatedTable
 from harness.table_writer import TableWriter
 from harness.worker_gate import WorkerGate
 
@@ -103,6 +104,14 @@ def test_history_is_removed_only_once_a_policy_asks(lake):
     lake.admin.policy(table.full_name, trash_retention="1s")
     assert await_run(lake.admin, table, "empty-trash")["counts"]["files_deleted"] == trashed
     assert lake.trash() == 0 and len(table.rows()) == 10
+
+
+def test_automatic_expiry_counts_the_age_from_when_a_snapshot_was_replaced(lake):
+    table = DatedTable(lake.server, lake.name).create()
+    snapshots = [table.replace(days, rows_of(days))[0] for days in (30, 20, 2)]
+    lake.admin.policy(lake.name, expire_older_than="5d")
+    await_run(lake.admin, table, "expire")
+    assert [each["snapshot-id"] for each in table.refresh().metadata["snapshots"]] == snapshots[1:]
 
 
 def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(lake):

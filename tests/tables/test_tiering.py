@@ -162,7 +162,7 @@ def test_a_file_goes_to_the_tier_of_its_latest_transition(lake):
 
 def test_a_file_stays_if_its_snapshot_expires_soon(lake):
     table = lake.table()
-    _, files = history(table, 58, 45, 40, 0)
+    _, files = history(table, 70, 58, 40, 0)
     lake.admin.policy(table.full_name, expire_older_than="60d")
     lake.set_rules(tiers.transition_rule("COLD", days=30))
     assert await_run(lake.admin, table, "tier")["skipped"] == {"its snapshot expires soon": 1}

@@ -22,6 +22,8 @@ struct ExpiryOptions {
   std::optional<std::chrono::milliseconds> older_than;
   /// Unset: the table property `history.expire.min-snapshots-to-keep`, or 1. A branch's own setting wins.
   std::optional<std::uint32_t> retain_last;
+  /// A snapshot also stays for its age limit after it was last current, but at most this long. Unset: no such maximum.
+  std::optional<std::chrono::milliseconds> reader_grace_max;
 };
 
 /// Removes expired snapshots and refs, and moves the files that only they reached into the trash. Without the guard,
