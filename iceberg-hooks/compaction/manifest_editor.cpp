@@ -66,7 +66,7 @@ std::vector<ManifestEditor::Part> ManifestEditor::divide(const View& view, const
     parts[place->second].added.push_back(&added);
   }
   for (const Manifests* selected : {&first, &later}) {
-    for (Manifests& group : group_manifests(*selected)) {
+    for (Manifests& group : group_manifests(view, *selected)) {
       const ManifestIndex* model = group.front().get();
       if (group.size() == 1 && !loses_files(*model, change.removed)) continue;
       parts.push_back({.model = model, .content = model->file.content, .sources = std::move(group)});
@@ -98,7 +98,8 @@ Task<> ManifestEditor::store(const std::string& path, std::string bytes, std::sp
 Task<ManifestFile> ManifestEditor::write_part(const View& view, const SnapshotChange& change, const Part& part) {
   std::unique_ptr<ManifestWriter> writer;
   const std::function<Result<>()> start = [&]() -> Result<> {
-    ManifestOptions options = manifest_options(view.table(), part.model->file.partition_spec_id);
+    const auto schema_id = part.added.empty() ? schema_to_keep(view, *part.model) : std::nullopt;
+    ManifestOptions options = manifest_options(view.table(), part.model->file.partition_spec_id, schema_id);
     options.content = part.content;
     options.snapshot_id = change.snapshot_id;
     options.layout.partition = part.model->layout.partition;

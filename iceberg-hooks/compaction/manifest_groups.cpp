@@ -15,15 +15,17 @@ constexpr std::int64_t kManifestBytes = 8 << 20;
 /// Rewriting a manifest with this many entries takes some milliseconds.
 constexpr std::size_t kCheapEntries = 1000;
 
-std::vector<Manifests> by_kind(const Manifests& manifests) {
+std::vector<Manifests> by_kind(const View& view, const Manifests& manifests) {
   using Texts = std::vector<std::string>;
-  std::map<std::tuple<ManifestContent, std::int32_t, std::string, Texts, Texts>, std::size_t> places;
+  std::map<std::tuple<ManifestContent, std::int32_t, std::string, Texts, Texts, std::optional<std::int64_t>>,
+           std::size_t>
+      places;
   std::vector<Manifests> kinds;
   for (const auto& manifest : manifests) {
     const ManifestLayout& layout = manifest->layout;
     const auto [place, is_new] =
         places.try_emplace({manifest->file.content, manifest->file.partition_spec_id, layout.partition,
-                            layout.unknown_entry_fields, layout.unknown_file_fields},
+                            layout.unknown_entry_fields, layout.unknown_file_fields, schema_to_keep(view, *manifest)},
                            kinds.size());
     if (is_new) kinds.emplace_back();
     kinds[place->second].push_back(manifest);
@@ -63,7 +65,7 @@ Manifests select_manifests(const View& view, const IdSet& removed, bool thorough
     if (is_small || loses_files(*manifest, removed)) candidates.push_back(manifest);
   }
   Manifests selected;
-  for (const Manifests& kind : by_kind(candidates)) {
+  for (const Manifests& kind : by_kind(view, candidates)) {
     const std::size_t limit = outweighing_entries(kind);
     for (const auto& manifest : kind) {
       const bool worthwhile = manifest->files.size() < limit || (thorough && !is_own_manifest(manifest));
@@ -73,9 +75,15 @@ Manifests select_manifests(const View& view, const IdSet& removed, bool thorough
   return selected;
 }
 
-std::vector<Manifests> group_manifests(const Manifests& selected) {
+std::optional<std::int64_t> schema_to_keep(const View& view, const ManifestIndex& manifest) {
+  const std::optional<std::int64_t> id = manifest.layout.schema_id;
+  const bool lists_data = manifest.file.content == ManifestContent::data;
+  return lists_data && id && view.schemas_with_other_names().contains(*id) ? id : std::nullopt;
+}
+
+std::vector<Manifests> group_manifests(const View& view, const Manifests& selected) {
   std::vector<Manifests> groups;
-  for (const Manifests& kind : by_kind(selected)) {
+  for (const Manifests& kind : by_kind(view, selected)) {
     std::int64_t room = -1;
     for (const auto& manifest : kind) {
       const std::int64_t bytes = std::clamp<std::int64_t>(manifest->file.length_bytes, 0, kManifestBytes);

@@ -197,6 +197,8 @@ Task<std::vector<OutputWriter::Shape>> OutputWriter::find_shapes(const Bin& bin)
     const auto probe = co_await probe_for_stitch(context_.job, view_.table(), batch_.entries.at(input.file->id));
     if (!probe && probe.code() != Errc::unprocessable) co_return probe.error();
     if (!probe || !probe->obstacle.empty()) continue;
+    // ClickHouse would look for the current column names in the output. A rewrite adds field ids.
+    if (!probe->has_field_ids && !view_.schemas_with_other_names().empty()) continue;
     if (input.file->size_bytes < kStitchedRowGroupBytesMin * std::int64_t{probe->row_groups}) continue;
     std::size_t& place = open.try_emplace(probe->shape, shapes.size()).first->second;
     if (place < shapes.size() && (shapes[place].slices + probe->slices > kStitchSlicesMax ||

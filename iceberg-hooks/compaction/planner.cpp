@@ -218,7 +218,7 @@ class Planner {
     for (const LiveFile* deletes : view_.delete_files()) plan_.dangling_deletes += view_.is_dangling(*deletes, none);
     std::size_t saved = 0;
     bool has_foreign = false;
-    for (const Manifests& group : group_manifests(select_manifests(view_, none, request_.manual))) {
+    for (const Manifests& group : group_manifests(view_, select_manifests(view_, none, request_.manual))) {
       if (group.size() < 2) continue;
       plan_.mergeable_manifests += group.size();
       saved += group.size() - 1;

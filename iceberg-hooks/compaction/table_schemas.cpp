@@ -47,6 +47,27 @@ void add_types(const json::object& parent, ColumnTypes& types) {
   }
 }
 
+/// By field id: the id of the enclosing field, and the name.
+using FieldNames = std::map<std::int64_t, std::pair<std::int64_t, std::string_view>>;
+
+void add_names(const json::object& type, std::int64_t parent, FieldNames& names) {
+  const auto descend = [&](const json::object& owner, std::string_view member, std::string_view id) {
+    const json::value* nested = find_member(owner, member);
+    if (nested && nested->is_object()) add_names(nested->get_object(), number(owner, id), names);
+  };
+  const std::string_view kind = optional_text(type, "type").value_or("struct");
+  if (kind == "list") descend(type, "element", "element-id");
+  if (kind == "map") {
+    descend(type, "key", "key-id");
+    descend(type, "value", "value-id");
+  }
+  if (kind != "struct") return;
+  for (const json::value& item : items(type, "fields")) {
+    names[number(item.as_object(), "id")] = {parent, text(item.as_object(), "name")};
+    descend(item.as_object(), "type", "id");
+  }
+}
+
 /// Removes the sign extension, whose length depends on the decimal's precision.
 std::string_view shortest_decimal(std::string_view bytes) {
   while (bytes.size() > 1 && bytes[0] == ((bytes[1] & 0x80) != 0 ? '\xff' : '\0')) bytes.remove_prefix(1);
@@ -103,6 +124,25 @@ std::set<std::int64_t> dropped_columns(const TableMetadata& table) {
     if (!current.contains(id)) dropped.insert(id);
   }
   return dropped;
+}
+
+std::set<std::int64_t> find_schemas_with_other_names(const TableMetadata& table) {
+  const auto schemas = schemas_by_preference(table);
+  FieldNames current;
+  add_names(*schemas.front(), -1, current);
+  std::set<FieldNames::mapped_type> taken;
+  for (const auto& [id, name] : current) taken.insert(name);
+  const auto differs = [&](const FieldNames::value_type& field) {
+    const auto now = current.find(field.first);
+    return now == current.end() ? taken.contains(field.second) : now->second != field.second;
+  };
+  std::set<std::int64_t> ids;
+  for (const json::object* schema : schemas) {
+    FieldNames names;
+    add_names(*schema, -1, names);
+    if (std::ranges::any_of(names, differs)) ids.insert(number(*schema, "schema-id"));
+  }
+  return ids;
 }
 
 Result<PartitionIds> PartitionIds::create(const TableMetadata& table, const ColumnTypes& types, std::int32_t spec_id) {
@@ -168,10 +208,12 @@ std::string describe_for_worker(const TableMetadata& table) {
   return json::serialize(description);
 }
 
-ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id) {
+ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id,
+                                 std::optional<std::int64_t> schema_id) {
   const json::array& fields = items(*find_spec(table, spec_id), "fields");
   // Readers bind the spec to the schema in the header, so it should have the spec's source columns.
-  const auto schemas = schemas_by_preference(table);
+  auto schemas = schemas_by_preference(table);
+  std::ranges::stable_partition(schemas, [&](const auto* each) { return number(*each, "schema-id") == schema_id; });
   const auto binds = std::ranges::find_if(schemas, [&](const json::object* schema) {
     ColumnTypes types;
     add_types(*schema, types);

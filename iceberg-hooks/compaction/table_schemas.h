@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -23,6 +24,10 @@ ColumnTypes column_types(const TableMetadata& table);
 bool returned_to_earlier_schema(const TableMetadata& before, const TableMetadata& now);
 /// The primitive columns of earlier schemas that the current one does not have.
 std::set<std::int64_t> dropped_columns(const TableMetadata& table);
+
+/// The ids of the schemas in which a field has another name than in the current one, or a name belongs to another
+/// field.
+std::set<std::int64_t> find_schemas_with_other_names(const TableMetadata& table);
 
 /// Gives the partition tuples of one spec an id. Equal tuples get equal ids, also across type promotions.
 class PartitionIds {
@@ -49,7 +54,9 @@ class PartitionIds {
 bool has_sort_order(const TableMetadata& table);
 /// The value of RewriteTask::table.
 std::string describe_for_worker(const TableMetadata& table);
-/// Sets the format, schema and spec of a new manifest. The spec must exist.
-ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id);
+/// Sets the format, schema and spec of a new manifest. The spec must exist. Without `schema_id`, the current schema is
+/// preferred.
+ManifestOptions manifest_options(const TableMetadata& table, std::int32_t spec_id,
+                                 std::optional<std::int64_t> schema_id);
 
 }  // namespace firn::iceberg::compaction

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <span>
 #include <unordered_map>
 #include <vector>
@@ -48,6 +49,7 @@ class View {
   const Partition& partition(const Id& id) const { return partitions_.at(id); }
   const Files& global_deletes() const { return global_; }
   const Files& delete_files() const { return deletes_; }
+  const std::set<std::int64_t>& schemas_with_other_names() const { return schemas_with_other_names_; }
 
   const LiveFile* find(const Id& id) const;
   /// Whether `file`, from any view, is live here and unchanged.
@@ -71,6 +73,7 @@ class View {
   const boost::json::object* head_;
   Manifests manifests_;
   ColumnTypes types_;
+  std::set<std::int64_t> schemas_with_other_names_ = find_schemas_with_other_names(*table_);
   std::int64_t sequence_number_ = 0;
   IdMap<const LiveFile*> by_id_;
   IdSet duplicates_;

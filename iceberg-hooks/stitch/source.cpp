@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "firn/base/try.h"
+#include "firn/iceberg/parquet/fields.h"
 
 namespace firn::iceberg {
 namespace {
@@ -28,6 +29,9 @@ std::int64_t include(parquet::Region& span, const std::optional<parquet::Region>
 
 Result<> StitchSource::survey() {
   TRY_LET(const parquet::Footer parsed, parse());
+  has_field_ids = std::ranges::all_of(parsed.top_columns(), [](const parquet::TopColumn& column) {
+    return column.tree.find(parquet::schema_element::kFieldId, thrift::Type::i32) != nullptr;
+  });
   std::int64_t rows = 0;
   parquet::Region data;
   for (std::size_t i = 0; i < parsed.row_groups(); ++i) {

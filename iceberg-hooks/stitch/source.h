@@ -23,6 +23,7 @@ struct StitchSource {
   std::int64_t column_index_bytes = 0;
   std::int64_t offset_index_bytes = 0;
   std::uint32_t row_groups = 0;  ///< Without the empty ones.
+  bool has_field_ids = false;
 
   /// Validates the footer and its row counts against the manifest entry.
   Result<> survey();

@@ -139,7 +139,8 @@ Task<StitchProbe> probe(const TableJob& job, const ManifestEntry& input, bool li
   co_return StitchProbe{.shape = std::move(joined.shape),
                         .row_groups = files.sources.front().row_groups,
                         .slices = static_cast<std::uint32_t>(slices),
-                        .footer_bytes = files.tail_bytes};
+                        .footer_bytes = files.tail_bytes,
+                        .has_field_ids = files.sources.front().has_field_ids};
 }
 
 /// Finds the extent and position of an object's bytes, or of their ciphertext.

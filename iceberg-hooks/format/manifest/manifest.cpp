@@ -1,5 +1,7 @@
 #include "firn/iceberg/manifest.h"
 
+#include <boost/json/parse.hpp>
+
 #include "manifest/partition.h"
 #include "manifest/records.h"
 
@@ -153,11 +155,16 @@ Result<ManifestLayout> ManifestReader::layout() const {
   if (!partition || !partition->definition) {
     return client_error(Errc::corrupt, "invalid manifest: its partition type cannot be copied");
   }
+  // Java writes no header property with the id, so it is taken from the schema itself.
+  boost::system::error_code failure;
+  const boost::json::value table_schema = boost::json::parse(property("schema").value_or(""), failure);
+  const auto* id = table_schema.is_object() ? table_schema.get_object().if_contains("schema-id") : nullptr;
   return ManifestLayout{
       .partition = *partition->definition,
       .unknown_entry_fields = unknown_definitions<ManifestEntry>(schema->root()),
       .unknown_file_fields =
           unknown_definitions<DataFile>(*find_field<ManifestEntry>(schema->root(), kDataFileId)->type),
+      .schema_id = id && id->is_int64() ? std::optional(id->get_int64()) : std::nullopt,
   };
 }
 

@@ -63,6 +63,8 @@ struct ManifestEntry {
 struct ManifestLayout {
   std::string partition = R"({"name":"partition","type":{"type":"record","name":"r102","fields":[]},"field-id":102})";
   std::vector<std::string> unknown_entry_fields, unknown_file_fields;
+  /// The id of the table schema in the header, if it states one. A writer ignores it.
+  std::optional<std::int64_t> schema_id;
 };
 
 /// Reads a manifest of format 1 to 3 from chunks of any size. Fields are resolved by id. Entries inherit their snapshot

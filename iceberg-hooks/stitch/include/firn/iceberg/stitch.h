@@ -23,6 +23,7 @@ struct StitchProbe {
   std::uint32_t row_groups = 0;
   std::uint32_t slices = 0;        ///< Counts towards kStitchSlicesMax.
   std::uint64_t footer_bytes = 0;  ///< With page indexes and lineage. Counts towards kStitchFooterBytesMax.
+  bool has_field_ids = false;
 };
 
 /// Reads the footer of a Parquet data file. A malformed file gives an obstacle, not an error.
