@@ -1,10 +1,14 @@
 #include "commit_pins.h"
 
+#include <fmt/format.h>
+
 #include <map>
 #include <set>
 #include <unordered_set>
 
 #include "file_walk.h"
+#include "firn/iceberg/s3_path.h"
+#include "firn/metadata/table_locations.h"
 #include "pin_batches.h"
 #include "stale_deletes.h"
 
@@ -47,6 +51,26 @@ Difference compare(const Pins::Commit& commit) {
   return difference;
 }
 
+/// Pins end at the bucket, so the other table's maintenance would remove such a file.
+Task<> reject_files_of_other_warehouses(PinContext& context, const OtherBucketPaths& paths) {
+  for (const auto& [folder, path] : paths) {
+    const auto parsed = parse_s3_path(path);
+    if (!parsed) continue;
+    const auto bucket = co_await context.metadata().find_bucket(std::string(parsed->bucket));
+    if (bucket.code() == Errc::no_such_bucket) continue;
+    if (!bucket) co_return bucket.error();
+    const metadata::OverlapsTableLocation query{bucket->id, fmt::format("{}/", parsed->key)};
+    const auto owned = co_await context.metadata().read(query);
+    if (!owned && owned.code() != Errc::no_such_bucket) co_return owned.error();
+    if (!owned || !*owned) continue;
+    co_return client_error(Errc::invalid_argument,
+                           fmt::format("Cannot add {}: it is in the location of a table in another warehouse, whose "
+                                       "maintenance would remove it. Copy the file to this warehouse.",
+                                       path));
+  }
+  co_return Unit{};
+}
+
 }  // namespace
 
 Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, metadata::TableChange& change) {
@@ -56,9 +80,22 @@ Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, m
 
   const bool creates = change.action == metadata::TableChange::Action::create;
   PinBatches batches(files.context().metadata(), {.bucket = files.bucket(), .id = change.id, .stage = creates});
-  FileWalk walk(files, std::bind_front(&PinBatches::add, &batches), {.may_read = commit.may_read});
+  std::set<std::string> added_data;
+  OtherBucketPaths elsewhere;
+  WarehouseFiles walked = files;
+  walked.collect_other_buckets(elsewhere);
+  FileWalk walk(walked, std::bind_front(&PinBatches::add, &batches),
+                {.may_read = commit.may_read, .added_data = &added_data});
   for (const SnapshotFiles& parent : difference.parents) CO_TRY(co_await walk.exclude_manifests(parent));
+  const OtherBucketPaths inherited = elsewhere;
   CO_TRY(co_await walk.visit_all(difference.added));
+  for (const SnapshotFiles& snapshot : difference.added.snapshots)
+    walked.note_if_in_other_bucket(snapshot.manifest_list);
+  std::erase_if(elsewhere, [&](const auto& folder) { return inherited.contains(folder.first); });
+  CO_TRY(co_await reject_files_of_other_warehouses(files.context(), elsewhere));
+  if (commit.before && !added_data.empty()) {
+    CO_TRY(co_await reject_compacted_files(files, *commit.after, difference.added.snapshots, added_data));
+  }
   if (walk.saw_position_deletes())
     CO_TRY(co_await reject_stale_deletes(files, *commit.after, difference.added.snapshots));
 

@@ -14,6 +14,7 @@ constexpr std::size_t kManifestsPerListMax = 200'000;
 constexpr std::size_t kKeyBytesPerListMax = 32 << 20;
 /// The longest string that needs no allocation: 120 bits.
 constexpr std::size_t kDigestBytes = 15;
+constexpr std::size_t kAddedDataMax = 50'000;
 
 Task<> append(std::vector<NamedFile>& all, std::size_t& key_bytes, std::vector<NamedFile> batch) {
   for (const NamedFile& file : batch) key_bytes += file.key.size();
@@ -132,6 +133,8 @@ Task<> FileWalk::report_all(std::vector<NamedFile> files) {
   for (NamedFile& file : files) {
     if (options_.may_read) CO_TRY(co_await options_.may_read(file.key));
     saw_position_deletes_ = saw_position_deletes_ || file.adds_position_deletes;
+    std::set<std::string>* const added = options_.added_data;
+    if (added && file.adds_data && added->size() < kAddedDataMax) added->insert(file.key);
     pinned.push_back({std::move(file.key)});
   }
   co_return co_await sink_(std::move(pinned));

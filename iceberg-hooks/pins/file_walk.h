@@ -33,6 +33,8 @@ class FileWalk {
     std::function<Task<>(std::string_view key)> may_read;
     /// Continues past missing and malformed files, and keeps the first such error in `damage()`.
     bool tolerate_damage = false;
+    /// If set, receives the keys of the first 50,000 ADDED data files.
+    std::set<std::string>* added_data = nullptr;
   };
 
   FileWalk(const WarehouseFiles& files, Sink sink, Options options);

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
+#include <map>
 #include <set>
 #include <span>
 #include <unordered_map>
@@ -10,6 +12,7 @@
 
 #include "file_walk.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/metadata/table_claims.h"
 
 namespace firn::iceberg {
 namespace {
@@ -23,6 +26,8 @@ constexpr std::size_t kReplacesMax = 1024;
 constexpr std::size_t kRemovedFilesMax = 500'000;
 constexpr std::size_t kTargetsMax = 50'000;
 constexpr std::size_t kSnapshotsMax = 100;
+/// These compactions are consulted whatever the age of the added files, since clocks differ.
+constexpr std::size_t kRecentCompactions = 4;
 
 std::size_t hash_of(std::string_view key) { return std::hash<std::string_view>()(key); }
 
@@ -33,9 +38,11 @@ class History {
     const json::array& described = items(table.json(), "snapshots");
     std::vector<SnapshotFiles> snapshots = table.snapshots();
     for (std::size_t i = 0; i < snapshots.size(); ++i) {
-      const bool replaces = optional_text(child(described[i].as_object(), "summary"), "operation") == "replace";
+      const json::object& summary = child(described[i].as_object(), "summary");
+      const bool replaces = optional_text(summary, "operation") == "replace";
       const std::int64_t id = snapshots[i].id;
-      nodes_[id] = {std::move(snapshots[i]), replaces};
+      nodes_[id] = {std::move(snapshots[i]), replaces, summary.contains("firn.job"),
+                    number(described[i].as_object(), "timestamp-ms")};
     }
   }
 
@@ -53,10 +60,20 @@ class History {
     return found;
   }
 
+  /// Those of `replaces_before` that Firn committed.
+  std::vector<const SnapshotFiles*> compactions_before(std::int64_t id) const {
+    std::vector<const SnapshotFiles*> found = replaces_before(id);
+    std::erase_if(found, [this](const SnapshotFiles* replace) { return !nodes_.at(replace->id).by_firn; });
+    return found;
+  }
+
+  UnixMs time_of(const SnapshotFiles& snapshot) const { return nodes_.at(snapshot.id).time; }
+
  private:
   struct Node {
     SnapshotFiles files;
-    bool replaces = false;
+    bool replaces = false, by_firn = false;
+    UnixMs time = 0;
   };
   std::unordered_map<std::int64_t, Node> nodes_;
 };
@@ -143,7 +160,100 @@ Task<> check_snapshot(const WarehouseFiles& files, const SnapshotFiles& snapshot
                                      *stale.begin()));
 }
 
+/// When the oldest of the objects was written.
+Task<UnixMs> oldest_write(const WarehouseFiles& files, const Keys& keys) {
+  UnixMs oldest = std::numeric_limits<UnixMs>::max();
+  for (auto key = keys.begin(); key != keys.end();) {
+    metadata::GetTableFiles query{.bucket = files.bucket()};
+    while (key != keys.end() && query.keys.size() < metadata::kPinFilesMax) query.keys.push_back(*key++);
+    CO_TRY_LET(const auto found, co_await files.context().metadata().read(std::move(query)));
+    for (const auto& file : found) {
+      if (file) oldest = std::min(oldest, file->modified_ms);
+    }
+  }
+  co_return oldest;
+}
+
+/// Finds a compacted file that a snapshot adds again, and whose rows an output of a compaction may still hold.
+class RepeatSearch {
+ public:
+  explicit RepeatSearch(Keys compacted) : compacted_(std::move(compacted)) {}
+
+  /// Empty if there is none.
+  Task<std::string> run(const WarehouseFiles& files, const SnapshotFiles& snapshot) {
+    CO_TRY_LET(const SnapshotManifests manifests, co_await manifests_of(files, snapshot));
+    for (const NamedFile& manifest : manifests.files) {
+      if (!manifest.lists_data || manifest.encrypted) continue;
+      const WarehouseFiles::Batch note = std::bind_front(&RepeatSearch::add, this, manifest.partition_spec_id,
+                                                         manifest.added_snapshot_id == snapshot.id);
+      CO_TRY(co_await files.read(Kind::partitions, manifest.key, note));
+    }
+    for (const auto& [place, key] : repeats_) {
+      // Partitions of different specs may overlap.
+      const bool other_spec = output_specs_.size() > output_specs_.count(place.first);
+      if (other_spec || outputs_.contains(place)) co_return key;
+    }
+    co_return std::string();
+  }
+
+ private:
+  /// A spec id and a hash of the partition values.
+  using Place = std::pair<std::int32_t, std::size_t>;
+
+  Task<> add(std::int32_t spec_id, bool is_new, std::vector<NamedFile> batch) {
+    for (const NamedFile& file : batch) {
+      Place place{spec_id, 0};
+      for (const PartitionValue& value : file.partition)
+        place.second = 31 * place.second + std::hash<PartitionValue>()(value);
+      if (is_new && file.adds_data && compacted_.contains(file.key)) {
+        repeats_.try_emplace(place, file.key);
+      } else if (std::string_view(file.key).substr(file.key.rfind('/') + 1).starts_with("firn-")) {
+        outputs_.insert(place);
+        output_specs_.insert(spec_id);
+      }
+    }
+    co_return Unit{};
+  }
+
+  Keys compacted_;
+  std::map<Place, std::string> repeats_;
+  std::set<Place> outputs_;
+  std::set<std::int32_t> output_specs_;
+};
+
+Task<std::string> find_repeat(const WarehouseFiles& files, const History& history, const SnapshotFiles& snapshot,
+                              const Keys& added_data) {
+  std::vector<const SnapshotFiles*> compactions = history.compactions_before(snapshot.id);
+  if (compactions.empty()) co_return std::string();
+  if (compactions.size() > kRecentCompactions) {
+    // An ordinary append has new files, and must not pay for the table's whole history.
+    CO_TRY_LET(const UnixMs oldest, co_await oldest_write(files, added_data));
+    while (compactions.size() > kRecentCompactions && history.time_of(*compactions.back()) < oldest)
+      compactions.pop_back();
+  }
+  CO_TRY_LET(Keys compacted, co_await select_removed(files, added_data, compactions));
+  if (compacted.empty()) co_return std::string();
+  RepeatSearch search(std::move(compacted));
+  co_return co_await search.run(files, snapshot);
+}
+
 }  // namespace
+
+Task<> reject_compacted_files(const WarehouseFiles& files, const TableMetadata& table,
+                              const std::vector<SnapshotFiles>& added, const Keys& added_data) {
+  const std::function<Result<History>()> index = [&table] { return History(table); };
+  CO_TRY_LET(const History history, co_await run_blocking(files.context().runtime, index));
+  for (const SnapshotFiles& snapshot : std::span(added).last(std::min(added.size(), kSnapshotsMax))) {
+    const Result<std::string> repeat = co_await find_repeat(files, history, snapshot, added_data);
+    if (!repeat && !is_damage(repeat.error())) co_return repeat.error();
+    if (!repeat || repeat->empty()) continue;
+    co_return client_error(Errc::invalid_argument,
+                           fmt::format("Cannot add the data file {}: the table already had it, and a compaction has "
+                                       "copied its rows. To add the rows again, copy the file to a new key.",
+                                       *repeat));
+  }
+  co_return Unit{};
+}
 
 Task<> reject_stale_deletes(const WarehouseFiles& files, const TableMetadata& table,
                             const std::vector<SnapshotFiles>& added) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+#include <string>
 #include <vector>
 
 #include "warehouse_files.h"
@@ -12,5 +14,11 @@ namespace firn::iceberg {
 /// Consults the 1,024 most recent such ancestors, and accepts the commit if a manifest cannot be read.
 Task<> reject_stale_deletes(const WarehouseFiles& files, const TableMetadata& table,
                             const std::vector<SnapshotFiles>& added);
+
+/// Errc::invalid_argument if one of the `added` snapshots adds a data file that Firn compacted in an ancestor, while a
+/// compacted file is live in its partition. The writer cannot see that the table has these rows. `added_data` are the
+/// keys of the data files that the snapshots add. The limits are those of `reject_stale_deletes`.
+Task<> reject_compacted_files(const WarehouseFiles& files, const TableMetadata& table,
+                              const std::vector<SnapshotFiles>& added, const std::set<std::string>& added_data);
 
 }  // namespace firn::iceberg

@@ -4,7 +4,6 @@
 
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
-#include "firn/iceberg/manifest.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/objects/names.h"
@@ -16,6 +15,7 @@ namespace {
 constexpr unsigned kOpenAvroFilesMax = 8;
 constexpr std::chrono::milliseconds kAdmissionPause{2};
 constexpr int kOpenAttemptsMax = 3;
+constexpr std::size_t kOtherBucketFoldersMax = 1000;
 
 bool is_valid_key(std::string_view key) { return !key.empty() && key.size() <= objects::kKeyBytesMax; }
 
@@ -60,7 +60,8 @@ class KeyDecoder {
     if (kind == Kind::manifest_list) {
       list_.emplace(Projection::scalars);
     } else {
-      manifest_.emplace(ManifestFile{}, kind == Kind::delete_targets ? Projection::all : Projection::scalars);
+      const bool needs_all = kind == Kind::delete_targets || kind == Kind::partitions;
+      manifest_.emplace(ManifestFile{}, needs_all ? Projection::all : Projection::scalars);
     }
   }
 
@@ -80,7 +81,9 @@ class KeyDecoder {
   Result<bool> next_manifest() {
     TRY_LET(const auto manifest, list_->next());
     if (!manifest) return false;
+    files_.note_if_in_other_bucket(manifest->path);
     TRY(add(manifest->path, {.encrypted = manifest->key_metadata && !manifest->key_metadata->empty(),
+                             .partition_spec_id = manifest->partition_spec_id,
                              .lists_data = manifest->content == ManifestContent::data,
                              .has_deleted_entries = manifest->deleted_files != 0,
                              .added_snapshot_id = manifest->added_snapshot_id}));
@@ -90,11 +93,15 @@ class KeyDecoder {
   Result<bool> next_entry() {
     TRY_LET(const auto entry, manifest_->next());
     if (!entry) return false;
-    const bool deletes = entry->status == EntryStatus::added && entry->file.content == FileContent::position_deletes;
+    const bool added = entry->status == EntryStatus::added;
+    if (added) files_.note_if_in_other_bucket(entry->file.path);
+    const bool deletes = added && entry->file.content == FileContent::position_deletes;
     if (kind_ == Kind::delete_targets) {
       if (const auto target = delete_target(entry->file); deletes && target) TRY(add(*target, {}));
-    } else if (entry->live() == (kind_ == Kind::manifest)) {
-      TRY(add(entry->file.path, {.adds_position_deletes = deletes}));
+    } else if (entry->live() == (kind_ != Kind::removed_files)) {
+      TRY(add(entry->file.path, {.adds_position_deletes = deletes,
+                                 .adds_data = added && entry->file.content == FileContent::data,
+                                 .partition = entry->file.partition}));
     }
     return true;
   }
@@ -174,6 +181,14 @@ Task<WarehouseFiles> WarehouseFiles::of_table(PinContext& context, const metadat
 
 std::optional<std::string_view> WarehouseFiles::key_of(std::string_view path) const {
   return key_in(bucket_.name, path);
+}
+
+void WarehouseFiles::note_if_in_other_bucket(std::string_view path) const {
+  if (!other_buckets_ || other_buckets_->size() >= kOtherBucketFoldersMax) return;
+  const auto parsed = parse_s3_path(path);
+  if (!parsed || parsed->bucket == bucket_.name || !is_valid_key(parsed->key)) return;
+  if (path.size() > 2 * objects::kKeyBytesMax) return;
+  other_buckets_->try_emplace(std::string(path.substr(0, path.rfind('/'))), path);
 }
 
 Task<TableRoots> WarehouseFiles::read_roots(std::string_view metadata_path) const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "firn/base/runtime.h"
+#include "firn/iceberg/manifest.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
@@ -60,12 +61,18 @@ TableRoots roots_of(const TableMetadata& table);
 struct NamedFile {
   std::string key;
   bool encrypted = false;
-  bool adds_position_deletes = false;  ///< An ADDED position delete file or deletion vector.
+  bool adds_position_deletes = false;     ///< An ADDED position delete file or deletion vector.
+  bool adds_data = false;                 ///< An ADDED data file.
+  std::vector<PartitionValue> partition;  ///< Only for WarehouseFiles::Kind::partitions.
   // For a manifest:
+  std::int32_t partition_spec_id = 0;
   bool lists_data = true;
   bool has_deleted_entries = false;
   std::optional<std::int64_t> added_snapshot_id;
 };
+
+/// One path for each folder in another bucket, by folder.
+using OtherBucketPaths = std::map<std::string, std::string>;
 
 /// Reads a warehouse's Iceberg files. Paths outside its bucket are left out of all results.
 ///
@@ -80,6 +87,7 @@ class WarehouseFiles {
     manifest,        ///< Its live files.
     removed_files,   ///< The files of a manifest's DELETED entries.
     delete_targets,  ///< The data files that a manifest's ADDED position deletes name, if each names only one.
+    partitions,      ///< A manifest's live files, with their partition values.
   };
 
   WarehouseFiles(PinContext& context, metadata::Bucket bucket) : context_(context), bucket_(std::move(bucket)) {}
@@ -90,6 +98,10 @@ class WarehouseFiles {
   BucketId bucket() const { return bucket_.id; }
   std::optional<std::string_view> key_of(std::string_view path) const;
 
+  /// From now on, `read` notes the manifests and ADDED files that are in other buckets. `paths` must outlive the reads.
+  void collect_other_buckets(OtherBucketPaths& paths) { other_buckets_ = &paths; }
+  void note_if_in_other_bucket(std::string_view path) const;
+
   Task<TableRoots> read_roots(std::string_view metadata_path) const;
   /// Passes the files that `kind` selects to `batch`, at most kPinFilesMax at a time. A
   /// file may turn out malformed after some batches. Returns the version that was read.
@@ -98,6 +110,7 @@ class WarehouseFiles {
  private:
   PinContext& context_;
   metadata::Bucket bucket_;
+  OtherBucketPaths* other_buckets_ = nullptr;
 };
 
 /// Whether the error says that a file is missing or malformed, so that trying again will not help.
