@@ -143,6 +143,20 @@ def test_the_guard_and_maintenance_follow_the_writer(make_site):  # noqa: F811
         assert job_problems(site) == []
 
 
+def test_the_table_list_follows_the_site_s_role(pair):  # noqa: F811
+    east, west = pair
+    create_warehouse(east)
+    create_table(east, "t")
+    east.settle()
+    admin = TableAdmin(west.server)
+    assert "replica" in admin.compact(f"{BUCKET}/db.t")["reason"]
+    assert "replica" in admin.tables(BUCKET)[0]["obstacle"]
+    east.firn.json("site", "switchover", "west")
+    eventually(lambda: show(west, "t")["fully_pinned"])
+    assert admin.tables(BUCKET)[0]["obstacle"] is None
+    assert "replica" in TableAdmin(east.server).tables(BUCKET)[0]["obstacle"]
+
+
 def test_jobs_that_delete_table_files_wait_for_resume_after_a_promotion(make_site):  # noqa: F811
     east, west = make_site("east"), make_site("west", environment=AUTOMATIC)
     east.add(west)

@@ -8,6 +8,7 @@
 #include "firn/iceberg/table_commands.h"
 #include "firn/metadata/table_queue.h"
 #include "job_kinds.h"
+#include "site_duties.h"
 #include "tables.h"
 
 namespace firn::iceberg {
@@ -26,7 +27,10 @@ void add_schedule(json::object& row, const TableSchedule& schedule) {
   }
   if (last != nullptr) row["last"] = to_json(*last);
   if (schedule.timer_ms) row["due_unix_ms"] = *schedule.timer_ms;
-  if (!schedule.obstacle.empty()) row["obstacle"] = schedule.obstacle;
+  // The stored obstacle is that of the last check. These two are read from the present state of a built-in table.
+  const bool is_derived = schedule.obstacle == kReplicaObstacle || schedule.obstacle == kUnpinnedObstacle;
+  if (schedule.obstacle.empty() || (is_derived && row["built_in"].as_bool())) return;
+  if (row["obstacle"].is_null()) row["obstacle"] = schedule.obstacle;
 }
 
 /// `row` is null for a table of a remote catalog.
@@ -59,8 +63,17 @@ Task<json::object> built_in_page(SchedulerContext& context, BucketId scope, cons
   const metadata::ListAllTables query{scope, after.bucket, after.id};
   CO_TRY_LET(const auto listed, co_await context.metadata.read(query));
   Rows rows;
+  std::map<BucketId, bool> is_replica;
   for (const metadata::Table& row : listed.rows) {
-    rows[metadata::table_key(row.bucket, row.id)] = new_row(qualified_name(warehouse_of(row), row.name), &row);
+    if (!is_replica.contains(row.bucket)) {
+      const auto duties = co_await metadata::read_duties(context.metadata, row.bucket);
+      if (!duties && duties.code() != Errc::no_such_bucket) co_return duties.error();
+      is_replica[row.bucket] = duties && !duties->writes;
+    }
+    json::object& described = rows[metadata::table_key(row.bucket, row.id)];
+    described = new_row(qualified_name(warehouse_of(row), row.name), &row);
+    if (!row.fully_pinned) described["obstacle"] = kUnpinnedObstacle;
+    if (is_replica[row.bucket]) described["obstacle"] = kReplicaObstacle;
   }
   const std::string last = rows.empty() ? std::string() : rows.rbegin()->first;
   const BucketId group = metadata::group_scope(metadata::group_of(scope));
