@@ -18,6 +18,8 @@ firn_library(tier_store
     remote_versions.h
     session.cpp
     session.h
+    relocation.cpp
+    relocation.h
   HEADERS
     include/firn/tiers/error_counters.h
     include/firn/tiers/remote_tiers.h

@@ -14,6 +14,7 @@
 #include "probe.h"
 #include "reader.h"
 #include "registry.h"
+#include "relocation.h"
 #include "remote_versions.h"
 #include "session.h"
 
@@ -33,10 +34,10 @@ Result<> check_replaceable(const Tier& old, const TierSettings& settings, bool r
     return client_error(Errc::already_exists,
                         fmt::format("Tier {} exists. Use --replace to change its credentials.", old.name));
   }
-  if (kept.url == settings.url && kept.bucket == settings.bucket && kept.prefix == settings.prefix) return {};
+  if (kept.bucket == settings.bucket && kept.prefix == settings.prefix) return {};
   return client_error(Errc::invalid_request,
-                      fmt::format("Tier {} is at {}/{}/{}. --replace cannot change its URL, bucket or prefix.",
-                                  old.name, kept.url, kept.bucket, kept.prefix));
+                      fmt::format("Tier {} is at {}/{}/{}. --replace cannot change its bucket or prefix.", old.name,
+                                  kept.url, kept.bucket, kept.prefix));
 }
 
 }  // namespace
@@ -135,14 +136,17 @@ Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& setting
     added.record.cluster = map.cluster;
     added.record.added_ms = system_clock_source().now_unix_ms();
   }
+  const bool relocates = entry && added.record.settings.url != normal.url;
   added.record.settings = normal;
   const auto session = state_->new_session(added);
   CO_TRY_LET(added.record.checksum, co_await probe(*session, state_->metadata, std::nullopt));
+  if (relocates) CO_TRY(co_await check_has_objects(*session, state_->metadata));
   // Also for an existing tier, which an interrupted removal may have closed.
   CO_TRY(co_await admit());
   const metadata::Revision expected = entry ? entry->revision : metadata::kAbsent;
   CO_TRY(co_await write_entry(state_->metadata, added, expected));
   log::info("{} tier {} at {}/{}/{}", entry ? "changed" : "added", tier, normal.url, normal.bucket, normal.prefix);
+  if (relocates) CO_TRY(co_await finish_relocation(*session, state_->metadata));
   co_return without_credentials(std::move(added));
 }
 

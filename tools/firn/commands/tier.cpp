@@ -38,7 +38,7 @@ constexpr Option kTierAddOptions[]{
     {"--credentials-file", Kind::existing_file, "FILE", "Read the two variables from this file's NAME=VALUE lines."},
     {"--tier-ca-file", Kind::existing_file, "FILE", "Trust only these PEM certificates for the remote store."},
     {"--timeout", Kind::number, "SECONDS", "How long a read may stall. The default is 10.", false, 1, 300},
-    {"--replace", Kind::flag, "", "Replace the credentials and options of a tier. Its location must stay the same."},
+    {"--replace", Kind::flag, "", "Replace the credentials and options of a tier. A new URL must have its objects."},
 };
 constexpr Option kTierNameOptions[]{kTierName};
 

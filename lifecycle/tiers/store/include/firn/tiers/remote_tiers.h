@@ -60,7 +60,7 @@ class RemoteTiers final : public objects::TierSource {
   // The errors of `add` and `check` have a message for the administrator.
 
   /// Probes the store and records the tier, and calls `admit` in between. With `replace`, the tier may
-  /// exist with the same URL, bucket and prefix.
+  /// exist with the same bucket and prefix. Another URL must have its objects.
   Task<Tier> add(const std::string& tier, const TierSettings& settings, bool replace, std::function<Task<>()> admit);
   /// Writes, reads, lists and deletes a probe object.
   Task<Tier> check(const std::string& tier);
