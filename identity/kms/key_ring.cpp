@@ -1,5 +1,6 @@
 #include "key_ring.h"
 
+#include <fmt/format.h>
 #include <openssl/crypto.h>
 
 #include <utility>
@@ -24,6 +25,8 @@ constexpr std::chrono::minutes kLifetime{5};
 /// From this age on, one request at a time unwraps the key again while the others use the cached one.
 constexpr std::chrono::minutes kRefreshAge{4};
 constexpr std::chrono::seconds kRefreshPause{20};
+/// Each try of a key in Vault is a request.
+constexpr std::size_t kVaultTriesMax = 8;
 
 struct StoredSlot {
   Uuid key;
@@ -43,6 +46,10 @@ BucketKeyPtr wiped_on_release(BucketKey key) {
 }
 
 }  // namespace
+
+std::string sealing_slot(const Wrapper& wrapper) {
+  return fmt::format("secrets/{}/{}", to_string(wrapper.source), wrapper.name);
+}
 
 Task<std::optional<StoredKey>> KeyRing::read(Uuid id) {
   const metadata::GetEntry query{metadata::kClusterScope, std::string(kKeyKind), to_string(id)};
@@ -88,7 +95,7 @@ Task<BucketKeyPtr> KeyRing::find(Uuid id) {
   co_return loaded;
 }
 
-Task<BucketKeyPtr> KeyRing::find_in(std::string slot) {
+Task<std::optional<Uuid>> KeyRing::id_in(std::string slot) {
   std::optional<Uuid> id;
   {
     const std::lock_guard lock(mutex_);
@@ -97,13 +104,54 @@ Task<BucketKeyPtr> KeyRing::find_in(std::string slot) {
   if (!id) {
     const metadata::GetEntry query{metadata::kClusterScope, std::string(kSlotKind), slot};
     CO_TRY_LET(const auto entry, co_await metadata_.read(query));
-    if (!entry) co_return BucketKeyPtr();
+    if (!entry) co_return id;
     CO_TRY_LET(const auto stored, metadata::decode_value<StoredSlot>(entry->value));
     id = stored.key;
     const std::lock_guard lock(mutex_);
     slots_[std::move(slot)] = *id;
   }
+  co_return id;
+}
+
+Task<BucketKeyPtr> KeyRing::find_in(std::string slot) {
+  CO_TRY_LET(const std::optional<Uuid> id, co_await id_in(std::move(slot)));
+  if (!id) co_return BucketKeyPtr();
   co_return co_await find(*id);
+}
+
+Task<std::optional<StoredKey>> KeyRing::read_in(std::string slot) {
+  CO_TRY_LET(const std::optional<Uuid> id, co_await id_in(std::move(slot)));
+  if (!id) co_return std::optional<StoredKey>();
+  co_return co_await read(*id);
+}
+
+Task<> KeyRing::check_value(Wrapper wrapper) {
+  std::optional<StoredKey> sample;
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto found = samples_.find(wrapper); found != samples_.end()) sample = found->second;
+  }
+  if (sample) {
+    const Result<std::string> secret = co_await masters_.unwrap(wrapper, sample->id, sample->wrapped);
+    if (secret) co_return Unit{};
+  }
+  CO_TRY_LET(const std::vector<ListedKey> keys, co_await list());
+  std::size_t tries = 0;
+  for (const ListedKey& listed : keys) {
+    if (listed.key.wrapper != wrapper) continue;
+    const Result<std::string> secret = co_await masters_.unwrap(wrapper, listed.key.id, listed.key.wrapped);
+    if (secret) {
+      const std::lock_guard lock(mutex_);
+      samples_[wrapper] = listed.key;
+      co_return Unit{};
+    }
+    if (++tries == kVaultTriesMax && wrapper.source == Source::vault) break;
+  }
+  if (tries == 0) co_return Unit{};
+  co_return error(Errc::kms_unavailable,
+                  fmt::format("master key {} does not unwrap the keys that are stored under its name; restore its "
+                              "value, or give the new value another name",
+                              wrapper.name));
 }
 
 Task<EntryChange> KeyRing::wrapped_entry(BucketKey key, Wrapper wrapper, metadata::Revision expected) {
@@ -111,6 +159,7 @@ Task<EntryChange> KeyRing::wrapped_entry(BucketKey key, Wrapper wrapper, metadat
   // A key that cannot be unwrapped would lose all data under it, as with a Vault policy that only allows encryption.
   CO_TRY_LET(const std::string unwrapped, co_await masters_.unwrap(wrapper, key.id, wrapped));
   if (unwrapped != key.secret) co_return error(Errc::kms_unavailable, "master key " + wrapper.name + " changed a key");
+  if (wrapper.is_master_key()) CO_TRY(co_await check_value(wrapper));
   const StoredKey stored{key.id, std::move(key.bucket), std::move(wrapper), std::move(wrapped)};
   co_return EntryChange{EntryChange::Action::put, std::string(kKeyKind), to_string(key.id),
                         metadata::encode_value(stored), expected};
@@ -129,8 +178,16 @@ Task<BucketKeyPtr> KeyRing::create_in(std::string slot, std::string bucket, Wrap
 }
 
 Task<> KeyRing::add(BucketKey key, Wrapper wrapper) {
+  const metadata::GetEntry query{metadata::kClusterScope, std::string(kKeyKind), to_string(key.id)};
+  CO_TRY_LET(const auto existing, co_await metadata_.read(query));
+  metadata::Revision expected = metadata::kAbsent;
+  if (existing) {
+    CO_TRY_LET(const StoredKey stored, decode(*existing));
+    if (stored.bucket != key.bucket || masters_.has(stored.wrapper)) co_return Unit{};
+    expected = existing->revision;
+  }
   metadata::ChangeEntries command{.scope = metadata::kClusterScope};
-  CO_TRY_LET(EntryChange entry, co_await wrapped_entry(std::move(key), std::move(wrapper), metadata::kAbsent));
+  CO_TRY_LET(EntryChange entry, co_await wrapped_entry(std::move(key), std::move(wrapper), expected));
   command.changes.push_back(std::move(entry));
   const auto added = co_await metadata::change_entries(metadata_, std::move(command));
   if (!added && added.code() != Errc::revision_mismatch) co_return added.error();

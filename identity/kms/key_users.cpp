@@ -26,6 +26,18 @@ Task<std::string> name_of(metadata::Client& metadata, BucketId id) {
 
 }  // namespace
 
+Task<Wrapper> BucketKeys::wrapper_for(std::string name) {
+  const Result<Wrapper> named = masters_.find(name);
+  Wrapper former{.name = named ? named->name : std::string(master_key_name(name).substr(0, kMasterNameBytesMax + 1))};
+  // A rotation moves the name's sealing key too, so that key shows where the name leads now.
+  for (const Source source : {Source::setting, Source::vault}) {
+    former.source = source;
+    CO_TRY_LET(const std::optional<StoredKey> key, co_await ring_.read_in(sealing_slot(former)));
+    if (key && key->wrapper != former && masters_.has(key->wrapper)) co_return key->wrapper;
+  }
+  co_return named;
+}
+
 Task<BucketKeyPtr> BucketKeys::current(BucketId bucket, std::string master_key) {
   const Result<Wrapper> wrapper = masters_.find(master_key);
   if (wrapper.code() == Errc::kms_not_configured) co_return wrapper.error();
@@ -34,9 +46,9 @@ Task<BucketKeyPtr> BucketKeys::current(BucketId bucket, std::string master_key) 
   const std::string slot = fmt::format("{:x}/{}", bucket.value, master.substr(0, kMasterNameBytesMax + 1));
   CO_TRY_LET(BucketKeyPtr key, co_await ring_.find_in(slot));
   if (key) co_return key;
-  if (!wrapper) co_return wrapper.error();
+  CO_TRY_LET(Wrapper resolved, co_await wrapper_for(master_key));
   CO_TRY_LET(std::string name, co_await name_of(metadata_, bucket));
-  co_return co_await ring_.create_in(slot, std::move(name), *wrapper);
+  co_return co_await ring_.create_in(slot, std::move(name), std::move(resolved));
 }
 
 Task<BucketKeyPtr> BucketKeys::find(Uuid id) {
@@ -54,19 +66,20 @@ Task<> BucketKeys::adopt(objects::BucketKey key) {
   if (key.bucket.empty() || key.secret.size() != kAeadKeyBytes) {
     co_return client_error(Errc::invalid_argument, "the other site sent an invalid bucket key");
   }
-  const Result<Wrapper> named = masters_.find(key.master_key);
-  if (named.code() == Errc::kms_not_configured) co_return named.error();
+  const Result<Wrapper> named = co_await wrapper_for(key.master_key);
+  if (!named && named.code() != Errc::no_such_kms_key) co_return named.error();
   if (named) {
     const Result<> added = co_await ring_.add(key, *named);
     if (added.code() != Errc::no_such_kms_key) co_return added;
   }
-  co_return co_await ring_.add(std::move(key), masters_.best());
+  CO_TRY_LET(Wrapper fallback, co_await wrapper_for(std::string()));
+  co_return co_await ring_.add(std::move(key), std::move(fallback));
 }
 
 Task<std::string> SecretSealer::seal(std::string value) {
   // Each wrapper has its own key: one that was once stored unwrapped must not seal later secrets.
   const Wrapper wrapper = masters_.best();
-  const std::string slot = fmt::format("secrets/{}/{}", to_string(wrapper.source), wrapper.name);
+  const std::string slot = sealing_slot(wrapper);
   CO_TRY_LET(BucketKeyPtr key, co_await ring_.find_in(slot));
   if (!key) {
     CO_TRY_LET(key, co_await ring_.create_in(slot, std::string(), wrapper));
@@ -82,9 +95,17 @@ Task<std::string> SecretSealer::open(std::string sealed) {
   }
   Uuid id;
   std::memcpy(id.bytes.data(), &sealed[1], id.bytes.size());
-  CO_TRY_LET(const BucketKeyPtr key, co_await ring_.find(id));
+  const Result<BucketKeyPtr> key = co_await ring_.find(id);
+  if (key.code() == Errc::kms_unavailable && masters_.best().is_master_key()) {
+    CO_TRY_LET(const std::optional<StoredKey> stored, co_await ring_.read(id));
+    if (stored && !masters_.has(stored->wrapper)) {
+      co_return Error{Errc::kms_not_configured, key.error().detail,
+                      "Cannot open a stored secret: " + key.error().detail};
+    }
+  }
+  if (!key) co_return key.error();
   const std::string_view whole = sealed;
-  auto value = aead_open(key->secret, whole.substr(0, kSealedHeadBytes), whole.substr(kSealedHeadBytes));
+  auto value = aead_open((*key)->secret, whole.substr(0, kSealedHeadBytes), whole.substr(kSealedHeadBytes));
   if (!value) co_return error(Errc::corrupt, "a stored secret was changed");
   co_return *std::move(value);
 }

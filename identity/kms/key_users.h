@@ -19,6 +19,9 @@ class BucketKeys final : public objects::KeySource {
   std::string default_master_key() const override { return masters_.best().name; }
 
  private:
+  /// The master key for a new bucket key: the one that `name` was rotated to, or else the one of that name.
+  Task<Wrapper> wrapper_for(std::string name);
+
   metadata::Client& metadata_;
   MasterKeys& masters_;
   KeyRing& ring_;
@@ -30,6 +33,8 @@ class SecretSealer final : public metadata::Sealer {
   SecretSealer(MasterKeys& masters, KeyRing& ring) : masters_(masters), ring_(ring) {}
 
   Task<std::string> seal(std::string value) override;
+  /// Errc::kms_not_configured if other master keys have replaced the key that `sealed` needs. Its owner may then let
+  /// an operator overwrite the value. A wrong value or an outage of Vault is Errc::kms_unavailable.
   Task<std::string> open(std::string sealed) override;
 
  private:

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 
 #include "firn/base/aead.h"
 #include "firn/base/log.h"
@@ -11,6 +12,16 @@
 
 namespace firn::kms {
 namespace {
+
+struct Rotation {
+  std::string from;  ///< Empty: all keys.
+  bool keeps_master_keys = false;
+  Wrapper target = {};
+  std::set<Uuid> seen = {};
+  std::set<Wrapper> retired = {};
+  std::uint64_t rewrapped = 0;
+  std::string problem = {};  ///< Why the last key was skipped.
+};
 
 class SiteKeys final : public Keys {
  public:
@@ -35,8 +46,13 @@ class SiteKeys final : public Keys {
   void stop() override { masters_.stop(); }
 
  private:
-  /// Tries the wrapper on one of its keys, or on a random one. Returns the problem, if any.
-  boost::asio::awaitable<std::string> probe(Wrapper wrapper, const StoredKey* sample);
+  /// Tries the wrapper on its keys (on one, if it is in Vault), or on a random one. Returns the problem, if any.
+  boost::asio::awaitable<std::string> probe(Wrapper wrapper, std::vector<const StoredKey*> keys);
+  /// Creates the sealing key of `owner` under `wrapper`, unless it exists.
+  Task<> ensure_sealing_key(Wrapper owner, Wrapper wrapper);
+  /// Skips the keys that the settings cannot unwrap.
+  Task<> rotate_unseen(Rotation& rotation);
+  Task<> check_master_keys();
   Task<jobs::Outcome> protect_sealing_keys();
 
   const bool has_previous_cluster_key_;
@@ -46,56 +62,105 @@ class SiteKeys final : public Keys {
   SecretSealer sealer_;
 };
 
-boost::asio::awaitable<std::string> SiteKeys::probe(Wrapper wrapper, const StoredKey* sample) {
-  Result<std::string> result;
-  if (sample != nullptr) {
-    result = co_await masters_.unwrap(std::move(wrapper), sample->id, sample->wrapped);
-  } else {
-    result = co_await masters_.wrap(std::move(wrapper), Uuid(), aead_key());
+boost::asio::awaitable<std::string> SiteKeys::probe(Wrapper wrapper, std::vector<const StoredKey*> keys) {
+  if (keys.empty()) {
+    const Result<std::string> wrapped = co_await masters_.wrap(std::move(wrapper), Uuid(), aead_key());
+    co_return wrapped ? std::string() : wrapped.error().detail;
   }
-  co_return result ? std::string() : result.error().detail;
+  if (wrapper.source == Source::vault) keys.resize(1);
+  std::string problem;
+  std::size_t failures = 0;
+  for (const StoredKey* const key : keys) {
+    const Result<std::string> secret = co_await masters_.unwrap(wrapper, key->id, key->wrapped);
+    if (secret) continue;
+    problem = secret.error().detail;
+    ++failures;
+  }
+  if (failures != 0 && failures != keys.size()) problem += fmt::format(" for {} of its {} keys", failures, keys.size());
+  co_return problem;
 }
 
 Task<Status> SiteKeys::status() {
-  struct Use {
-    MasterKeyStatus status;
-    const StoredKey* sample = nullptr;
-  };
   CO_TRY_LET(const std::vector<ListedKey> keys, co_await ring_.list());
-  std::map<Wrapper, Use> uses;
+  std::map<Wrapper, std::vector<const StoredKey*>> uses;
   if (masters_.best().is_master_key()) uses[masters_.best()];
-  for (const ListedKey& listed : keys) {
-    Use& use = uses[listed.key.wrapper];
-    use.sample = &listed.key;
-    ++(listed.key.bucket.empty() ? use.status.sealing_keys : use.status.bucket_keys);
-  }
+  for (const ListedKey& listed : keys) uses[listed.key.wrapper].push_back(&listed.key);
   Status status{.default_key = masters_.best().name};
-  for (auto& each : uses) {
-    MasterKeyStatus& row = status.master_keys.emplace_back(each.second.status);
+  for (const auto& each : uses) {
+    MasterKeyStatus& row = status.master_keys.emplace_back();
     row.name = each.first.name;
     row.source = to_string(each.first.source);
-    row.problem = co_await probe(each.first, each.second.sample);
+    for (const StoredKey* const key : each.second) ++(key->bucket.empty() ? row.sealing_keys : row.bucket_keys);
+    row.problem = co_await probe(each.first, each.second);
   }
   co_return status;
 }
 
-Task<std::uint64_t> SiteKeys::rotate(std::string from, std::string to) {
-  CO_TRY_LET(const Wrapper target, masters_.find(to));
+Task<> SiteKeys::ensure_sealing_key(Wrapper owner, Wrapper wrapper) {
+  const std::string slot = sealing_slot(owner);
+  CO_TRY_LET(const std::optional<StoredKey> key, co_await ring_.read_in(slot));
+  if (!key) CO_TRY(co_await ring_.create_in(slot, std::string(), std::move(wrapper)));
+  co_return Unit{};
+}
+
+Task<> SiteKeys::rotate_unseen(Rotation& rotation) {
   CO_TRY_LET(const std::vector<ListedKey> keys, co_await ring_.list());
-  std::uint64_t count = 0;
   for (const ListedKey& listed : keys) {
     const Wrapper& current = listed.key.wrapper;
-    if (!from.empty() && current.name != from) continue;
-    const Wrapper& next = from.empty() && to.empty() && current.is_master_key() ? current : target;
+    if (!rotation.from.empty() && current.name != rotation.from) continue;
+    if (!rotation.seen.insert(listed.key.id).second) continue;
+    if (current.source != Source::vault) {
+      const Result<std::string> secret = co_await masters_.unwrap(current, listed.key.id, listed.key.wrapped);
+      if (!secret) {
+        rotation.problem = secret.error().detail;
+        continue;
+      }
+    }
+    const Wrapper& next = rotation.keeps_master_keys && current.is_master_key() ? current : rotation.target;
     CO_TRY(co_await ring_.rewrap(listed, next));
-    ++count;
+    ++rotation.rewrapped;
+    if (current.is_master_key() && current != next) rotation.retired.insert(current);
   }
-  if (count == 0 && !from.empty()) CO_TRY(masters_.find(from));
-  log::info("wrapped {} stored keys again", count);
-  co_return count;
+  co_return Unit{};
+}
+
+Task<std::uint64_t> SiteKeys::rotate(std::string from, std::string to) {
+  Rotation rotation{.from = from, .keeps_master_keys = from.empty() && to.empty()};
+  CO_TRY_LET(rotation.target, masters_.find(to));
+  CO_TRY(co_await rotate_unseen(rotation));
+  if (rotation.seen.empty() && !from.empty()) {
+    CO_TRY_LET(const Wrapper unused, masters_.find(from));
+    if (unused.source == Source::setting && unused != rotation.target) rotation.retired.insert(unused);
+  }
+  // New bucket keys follow the sealing key of their master key's name. The second pass finds those created until then.
+  for (const Wrapper& retired : rotation.retired) CO_TRY(co_await ensure_sealing_key(retired, rotation.target));
+  if (!from.empty()) CO_TRY(co_await rotate_unseen(rotation));
+  log::info("wrapped {} stored keys again", rotation.rewrapped);
+  if (rotation.problem.empty()) co_return rotation.rewrapped;
+  co_return client_error(Errc::kms_unavailable, fmt::format("Rewrapped {} of {} keys: {}", rotation.rewrapped,
+                                                            rotation.seen.size(), rotation.problem));
+}
+
+Task<> SiteKeys::check_master_keys() {
+  CO_TRY_LET(const std::vector<ListedKey> keys, co_await ring_.list());
+  std::set<std::string> problems;
+  for (const ListedKey& listed : keys) {
+    const StoredKey& key = listed.key;
+    if (key.wrapper.source == Source::vault && masters_.has(key.wrapper)) continue;
+    const Result<std::string> secret = co_await masters_.unwrap(key.wrapper, key.id, key.wrapped);
+    if (!secret) problems.insert(secret.error().detail);
+  }
+  for (const std::string& problem : problems) log::warn("cannot unwrap stored keys: {}; see firn kms status", problem);
+  // Binds the default key's name to its value before the first secret is stored.
+  const Wrapper best = masters_.best();
+  if (best.source != Source::setting) co_return Unit{};
+  const Result<> bound = co_await ensure_sealing_key(best, best);
+  if (bound.code() == Errc::feature_level_required) co_return Unit{};
+  co_return bound;
 }
 
 Task<jobs::Outcome> SiteKeys::protect_sealing_keys() {
+  CO_TRY(co_await check_master_keys());
   const Wrapper best = masters_.best();
   CO_TRY_LET(const std::vector<ListedKey> keys, co_await ring_.list());
   std::uint64_t count = 0;

@@ -62,6 +62,11 @@ Result<Wrapper> MasterKeys::find(std::string_view name) const {
   return wrapper;
 }
 
+bool MasterKeys::has(const Wrapper& wrapper) const {
+  if (wrapper.source == Source::vault) return vault_ != nullptr;
+  return wrapper.source == Source::setting && !local_key(wrapper).empty();
+}
+
 std::string MasterKeys::local_key(const Wrapper& wrapper) const {
   if (wrapper.source == Source::cluster_key) return from_cluster_key(options_.cluster_key);
   for (const auto& [name, key] : options_.master_keys) {

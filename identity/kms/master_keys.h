@@ -37,6 +37,8 @@ class MasterKeys {
   /// The master key of that name or ARN, or the default one. Only `wrap` finds out whether Vault has it.
   /// Errc::kms_not_configured, no_such_kms_key.
   Result<Wrapper> find(std::string_view name) const;
+  /// Whether the settings name this master key, or Vault if it is one of Vault's.
+  bool has(const Wrapper& wrapper) const;
 
   /// The result is bound to `id`.
   Task<std::string> wrap(Wrapper wrapper, Uuid id, std::string secret);

@@ -41,6 +41,27 @@ Error key_failure(const Error& cause, std::string_view site, std::string_view ve
                       fmt::format("site {} cannot {} a bucket key: {} {}", site, verb, to_string(cause.code), text));
 }
 
+Task<> fetch_bucket_key(const Services& services, const Member& source, const ReadBucketKey& request) {
+  objects::KeySource* const keys = services.store.key_source();
+  CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(services.metadata));
+  if (!membership) co_return error(Errc::site_conflict, "this site has left its set");
+  const std::string& site = membership->own().name;
+  if (keys == nullptr || keys->default_master_key().empty()) co_return no_master_key(site);
+
+  const CallOptions options{.timeout = kCallTimeout};
+  CO_TRY_LET(FedKey fed, co_await services.peers.call(source, request, options));
+  CO_TRY_LET(const std::string pair_key, link_key(*membership, source));
+  std::optional<std::string> secret = aead_open(pair_key, to_string(request.id), fed.encrypted_secret);
+  if (!secret || secret->size() != kAeadKeyBytes) co_return error(Errc::bad_digest, "a bucket key is invalid");
+  objects::BucketKey key{.id = request.id,
+                         .secret = *std::move(secret),
+                         .bucket = std::move(fed.bucket),
+                         .master_key = std::move(fed.master_key)};
+  const Result<> adopted = co_await keys->adopt(std::move(key));
+  if (!adopted) co_return key_failure(adopted.error(), site, "store");
+  co_return Unit{};
+}
+
 }  // namespace
 
 Task<FedKey> read_bucket_key(const Services& services, const Caller& caller, const ReadBucketKey& request) {
@@ -64,27 +85,19 @@ Task<FedKey> read_bucket_key(const Services& services, const Caller& caller, con
 
 Task<> ensure_bucket_key(const Services& services, const Member& source, const ReadBucketKey& request) {
   objects::KeySource* const keys = services.store.key_source();
+  bool known = false;
   if (keys != nullptr) {
-    CO_TRY_LET(const bool known, co_await keys->has(request.id));
-    if (known) co_return Unit{};
+    CO_TRY_LET(known, co_await keys->has(request.id));
   }
-  CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(services.metadata));
-  if (!membership) co_return error(Errc::site_conflict, "this site has left its set");
-  const std::string& site = membership->own().name;
-  if (keys == nullptr || keys->default_master_key().empty()) co_return no_master_key(site);
-
-  const CallOptions options{.timeout = kCallTimeout};
-  CO_TRY_LET(FedKey fed, co_await services.peers.call(source, request, options));
-  CO_TRY_LET(const std::string pair_key, link_key(*membership, source));
-  std::optional<std::string> secret = aead_open(pair_key, to_string(request.id), fed.encrypted_secret);
-  if (!secret || secret->size() != kAeadKeyBytes) co_return error(Errc::bad_digest, "a bucket key is invalid");
-  objects::BucketKey key{.id = request.id,
-                         .secret = *std::move(secret),
-                         .bucket = std::move(fed.bucket),
-                         .master_key = std::move(fed.master_key)};
-  const Result<> adopted = co_await keys->adopt(std::move(key));
-  if (!adopted) co_return key_failure(adopted.error(), site, "store");
-  co_return Unit{};
+  if (known) {
+    const auto opened = co_await keys->find(request.id);
+    if (opened.code() != Errc::kms_unavailable) co_return Unit{};
+  }
+  const Result<> fetched = co_await fetch_bucket_key(services, source, request);
+  // Ciphertext replicates without the master key, which may return later.
+  const bool lacks_master_key = fetched.code() == Errc::kms_unavailable || fetched.code() == Errc::kms_not_configured;
+  if (known && lacks_master_key) co_return Unit{};
+  co_return fetched;
 }
 
 }  // namespace firn::replication
