@@ -20,6 +20,7 @@ firn_library(metadata_client
     include/firn/metadata/map_record.h
     include/firn/metadata/sealed.h
     include/firn/metadata/sealed_entries.h
+    include/firn/metadata/replaceable_entries.h
     include/firn/metadata/entry_value.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h

@@ -36,8 +36,11 @@ Result<CredentialPtr> RequestCredentials::look_up(std::string_view access_key, s
     missed_ = true;
     return failure_ ? *failure_ : error(Errc::internal, "the directory is not loaded");
   }
-  if (token.empty()) return snapshot_->signer(access_key, now_);
-  return snapshot_->session_signer(access_key, token, now_);
+  if (!token.empty()) return snapshot_->session_signer(access_key, token, now_);
+  if (CredentialPtr signer = snapshot_->signer(access_key, now_)) return signer;
+  const identity::AccessKey* const key = snapshot_->key(access_key);
+  if (key == nullptr || !key->secret.empty()) return CredentialPtr();
+  return error(Errc::kms_unavailable, "the access key is sealed under a missing master key");
 }
 
 Result<CredentialPtr> RequestCredentials::find(std::string_view access_key, std::string_view token) const {

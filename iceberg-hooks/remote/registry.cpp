@@ -6,6 +6,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/replaceable_entries.h"
 #include "firn/metadata/sealed_entries.h"
 #include "firn/outbound/url.h"
 #include "responses.h"
@@ -49,6 +50,7 @@ Result<> check_auth(const CatalogSettings& settings) {
 }
 
 Result<CatalogEntry> decode(const metadata::Entry& entry) {
+  if (entry.value.empty()) return metadata::missing_master_key("catalog", entry, "firn catalog remove " + entry.key);
   auto stored = metadata::decode_value<StoredCatalog>(entry.value);
   if (!stored || !check_settings(entry.key, stored->settings)) {
     return client_error(stored.code().value_or(Errc::corrupt),
@@ -60,7 +62,7 @@ Result<CatalogEntry> decode(const metadata::Entry& entry) {
 Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
   if (!is_valid_name(name)) co_return no_such_catalog(name);
   const metadata::GetEntry query{metadata::kClusterScope, std::string(kKind), name};
-  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_sealed(client, query));
+  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_replaceable(client, query));
   if (!entry) co_return no_such_catalog(name);
   co_return *std::move(entry);
 }
@@ -101,7 +103,7 @@ Task<std::vector<CatalogEntry>> read_catalogs(metadata::Client& client) {
   std::vector<CatalogEntry> catalogs;
   metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kKind)};
   for (;;) {
-    CO_TRY_LET(const auto page, co_await metadata::read_sealed(client, query));
+    CO_TRY_LET(const auto page, co_await metadata::read_replaceable(client, query));
     for (const metadata::Entry& entry : page.rows) {
       CO_TRY_LET(CatalogEntry catalog, decode(entry));
       catalogs.push_back(std::move(catalog));

@@ -182,7 +182,7 @@ Task<StoredSnapshotPtr> Directory::State::with_token_key(RecordType type) {
   CO_TRY_LET(StoredSnapshotPtr found, co_await current());
   if (!(is_local ? found->token_keys().local : found->token_keys().shared).empty()) co_return found;
   const Edit create = [type](Editor& editor, Source&) -> Result<> {
-    if (editor.records().find(record_key(type, kTokenKeyId)) != nullptr) return {};
+    if (has_token_key(editor.records(), type)) return {};
     return replace_token_key(editor, type);
   };
   const Writer writer = is_local ? Writer::any_site : Writer::manager;

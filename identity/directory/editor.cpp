@@ -246,6 +246,9 @@ Result<> Editor::remove(const ManagedPolicy& managed) {
 Result<AccessKey> Editor::put(AccessKey key) {
   if (key.id.empty()) key.id = "AKIA" + random_text(kIdLetters, kKeyLength);
   const AccessKey* const old = this->key(key.id);
+  if (old != nullptr && old->secret.empty()) {
+    return invalid_edit("The access key " + key.id + " is sealed under a missing master key. Delete it first.");
+  }
   const bool has_other_owner = old != nullptr && (old->account != key.account || old->user != key.user);
   if (has_other_owner || (old == nullptr && key.id == root_access_key_)) return exists("access key", key.id);
   if (key.secret.empty()) key.secret = old != nullptr ? old->secret : random_text(kSecretLetters, kSecretLength);

@@ -73,8 +73,11 @@ Task<LogPage> read_page(Client& client, std::uint64_t after, std::uint32_t limit
 }
 
 Task<LogRow> open_row(Client& client, std::string sealed) {
-  CO_TRY_LET(const std::string value, co_await metadata::open_value(client, std::move(sealed)));
-  co_return metadata::decode_value<LogRow>(value);
+  const Result<std::string> value = co_await metadata::open_value(client, std::move(sealed));
+  // During a rolling restart, another node may have a new master key already.
+  if (value.code() == Errc::kms_not_configured) co_return error(Errc::kms_unavailable, value.error().detail);
+  if (!value) co_return value.error();
+  co_return metadata::decode_value<LogRow>(*value);
 }
 
 /// Applies the log from `at` to the head. False if the log does not continue from there. The stamp of `at` is unknown
@@ -109,7 +112,12 @@ Task<> read_records(Client& client, Records& records) {
     CO_TRY_LET(auto page, co_await client.read(query));
     for (Entry& entry : page.rows) {
       if (is_secret(entry.key)) {
-        CO_TRY_LET(entry.value, co_await metadata::open_value(client, std::move(entry.value)));
+        Result<std::string> opened = co_await metadata::open_value(client, std::move(entry.value));
+        if (opened.code() == Errc::kms_not_configured) {
+          if (const RecordPtr stand_in = make_stand_in(entry.key)) records.put(stand_in);
+          continue;
+        }
+        CO_TRY_LET(entry.value, std::move(opened));
       }
       CO_TRY(records.apply(entry.key, entry.value));
     }

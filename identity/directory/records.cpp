@@ -190,6 +190,31 @@ std::string_view without_scheme(std::string_view url) {
 
 RecordPtr make_record(std::string key, Record::Value value) { return compile(std::move(key), std::move(value)); }
 
+RecordPtr make_stand_in(const std::string& key) {
+  if (has_type(key, RecordType::key)) {
+    return make_record(key, AccessKey{.id = key.substr(record_key(RecordType::key, {}).size()),
+                                      .account = std::string(kDefaultAccount),
+                                      .active = false,
+                                      .description = "Sealed under a missing master key"});
+  }
+  if (key.starts_with(block_key({}))) return make_record(key, Bytes{key.substr(block_key({}).size())});
+  if (key == record_key(RecordType::shared, kTokenKeyId) || key == record_key(RecordType::local, kTokenKeyId)) {
+    return make_record(key, Bytes{});
+  }
+  return nullptr;
+}
+
+bool is_stand_in(const Record& record) {
+  if (const auto* key = std::get_if<AccessKey>(&record.value)) return key->secret.empty();
+  const auto* bytes = std::get_if<Bytes>(&record.value);
+  return bytes != nullptr && bytes->bytes.empty();
+}
+
+bool has_token_key(const Records& records, RecordType type) {
+  const Record* const record = records.find(record_key(type, kTokenKeyId));
+  return record != nullptr && !is_stand_in(*record);
+}
+
 std::string encode_record(const Record& record) {
   return std::visit([](const auto& value) { return metadata::encode_value(value); }, record.value);
 }

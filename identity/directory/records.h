@@ -61,6 +61,11 @@ std::string encode_record(const Record& record);
 /// Errc::corrupt, unsupported_version.
 Result<RecordPtr> decode_record(const std::string& key, std::string_view value);
 
+/// Stands in for a record that is sealed under a missing master key, and is never stored. An access key becomes an
+/// inactive key of the root without a secret, so that it can be deleted. Null if the record is left out.
+RecordPtr make_stand_in(const std::string& key);
+bool is_stand_in(const Record& record);
+
 /// A change of one record, with encoded values. An empty value means that the record is absent. Stored by position
 /// (wire.h): append only.
 struct RecordChange {
@@ -109,6 +114,8 @@ class Records {
   std::shared_ptr<const Node> root_;
   std::size_t size_ = 0;
 };
+
+bool has_token_key(const Records& records, RecordType type);
 
 /// The keys of the indexes. With an empty last argument, each is the prefix of a listing.
 std::string canonical_index(std::string_view canonical_id);

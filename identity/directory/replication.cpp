@@ -70,7 +70,7 @@ Result<> update_readers(Editor& editor, const Management& management) {
   for (const Uuid& site : management.former) dropped += sites.erase(site);
   sites.insert(management.readers.begin(), management.readers.end());
   if (dropped != 0) log::info("identity: a site has left, so the token key is replaced and all sessions end");
-  if (dropped != 0 || editor.records().find(record_key(RecordType::shared, kTokenKeyId)) == nullptr) {
+  if (dropped != 0 || !has_token_key(editor.records(), RecordType::shared)) {
     TRY(replace_token_key(editor, RecordType::shared));
   }
   const Readers readers{{sites.begin(), sites.end()}};
@@ -282,14 +282,18 @@ Task<Delta> Replication::read(Cursor cursor) const {
   const Position head = delta.standing.position;
   if (cursor.page_after) {
     std::size_t bytes = 0;
+    bool is_complete = true;
     snapshot->records().scan_stored(*cursor.page_after, [&](const Record& record) {
       if (is_local(record.key)) return true;
       delta.more = bytes >= kBatchBytes;
       if (delta.more) return false;
+      is_complete = is_complete && !is_stand_in(record);
       bytes += delta.records.emplace_back(RecordValue{record.key, encode_record(record)}).value.size();
       return true;
     });
-    co_return delta;
+    if (is_complete) co_return delta;
+    co_return client_error(Errc::kms_unavailable,
+                           "the site has access keys under a missing master key; restore that key, or delete them");
   }
   CO_TRY_LET(std::vector<LogRow> rows, co_await read_log(state_.client, cursor.from, head.sequence, kBatchBytes));
   for (LogRow& row : rows) {

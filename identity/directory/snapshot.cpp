@@ -66,7 +66,8 @@ StoredSnapshot::StoredSnapshot(Stored stored, Server server)
   if (const auto* shared = records().get<Bytes>(record_key(RecordType::shared, kTokenKeyId))) {
     token_keys_.shared = shared->bytes;
   }
-  if (const auto* local = records().get<Bytes>(record_key(RecordType::local, kTokenKeyId))) {
+  const auto* local = records().get<Bytes>(record_key(RecordType::local, kTokenKeyId));
+  if (local != nullptr && !local->bytes.empty()) {
     token_keys_.local = hmac_sha256(local->bytes, server_.root_digest);
   }
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "checks.h"
+#include "firn/identity/edits.h"
 #include "handlers.h"
 
 namespace firn::iam_api {
@@ -20,6 +21,8 @@ Result<AccessKey> find_key(const Call& call) {
   TRY_LET(const Entity* const user, call.entity_or_root());
   const std::string id = call.form.text("AccessKeyId");
   const AccessKey* const key = call.view.key(id);
+  // The owner of a key that is sealed under a missing master key is unknown.
+  if (key != nullptr && key->secret.empty() && identity::check_key_owner(call.caller, *key)) return *key;
   // The check named the user, so a key of anyone else is out of reach.
   if (key == nullptr || key->account != call.caller.account || key->user != id_of(user)) {
     return client_error(Errc::no_such_entity, fmt::format("The Access Key with id {} cannot be found.", id));

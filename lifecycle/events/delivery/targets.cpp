@@ -1,4 +1,5 @@
 #include "firn/events/targets.h"
+#include "firn/metadata/replaceable_entries.h"
 #include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
@@ -28,7 +29,7 @@ Error unknown(const std::string& name) { return rejected("there is no event targ
 
 Task<metadata::Page<metadata::Entry>> list_entries(metadata::Client& metadata) {
   const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  return metadata::read_sealed(metadata, query);
+  return metadata::read_replaceable(metadata, query);
 }
 
 Task<metadata::Revision> change_target(metadata::Client& metadata, EntryChange change) {
@@ -81,7 +82,10 @@ Task<> Targets::add(std::string name, Target target, AddOptions options) {
   EntryChange change{EntryChange::Action::put, {}, name, metadata::encode_value(target), metadata::kAbsent};
   if (const auto entry = std::ranges::find(page.rows, name, &metadata::Entry::key); entry != page.rows.end()) {
     if (!options.replace) co_return rejected("event target " + name + " exists already; use --replace to change it");
-    CO_TRY_LET(const Target old, metadata::decode_value<Target>(entry->value));
+    Target old = target;
+    if (!entry->value.empty()) {
+      CO_TRY_LET(old, metadata::decode_value<Target>(entry->value));
+    }
     if (old.type != target.type)
       co_return rejected("the type of a target cannot change, because it is part of the ARN");
     change.expected = entry->revision;
@@ -95,10 +99,11 @@ Task<> Targets::add(std::string name, Target target, AddOptions options) {
 }
 
 Task<std::uint64_t> Targets::remove(std::string name) {
-  CO_TRY_LET(const auto target, co_await read_target(metadata_, name));
+  CO_TRY_LET(const auto page, co_await list_entries(metadata_));
+  const bool exists = std::ranges::find(page.rows, name, &metadata::Entry::key) != page.rows.end();
   CO_TRY_LET(auto streams, co_await all_streams(metadata_));
   std::erase_if(streams, [&name](const ConsumerStatus& status) { return target_of(status.consumer) != name; });
-  if (!target && streams.empty()) co_return unknown(name);
+  if (!exists && streams.empty()) co_return unknown(name);
   std::vector<std::pair<const ConsumerStatus*, StoredConfiguration>> backlogs;
   for (const ConsumerStatus& status : streams) {
     auto current = co_await read_configuration(metadata_, status.consumer.bucket);
@@ -132,6 +137,10 @@ Task<std::vector<TargetStatus>> Targets::list() {
   std::map<std::string, TargetStatus> by_name;
   CO_TRY_LET(const auto page, co_await list_entries(metadata_));
   for (const metadata::Entry& entry : page.rows) {
+    if (entry.value.empty()) {
+      co_return metadata::missing_master_key("event target", entry,
+                                             "firn event-target add " + entry.key + " --replace");
+    }
     CO_TRY_LET(by_name[entry.key].target, metadata::decode_value<Target>(entry.value));
   }
   CO_TRY_LET(const auto streams, co_await all_streams(metadata_));

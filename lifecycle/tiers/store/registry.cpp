@@ -8,6 +8,7 @@
 
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/replaceable_entries.h"
 #include "firn/metadata/sealed_entries.h"
 #include "firn/metadata/tiers.h"
 #include "firn/outbound/url.h"
@@ -116,7 +117,7 @@ Result<TierSettings> normalize(std::string_view name, TierSettings settings) {
 Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
   if (!is_class_name(name)) co_return no_such_tier(name);
   const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), name};
-  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_sealed(client, query));
+  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_replaceable(client, query));
   if (!entry) co_return no_such_tier(name);
   co_return *std::move(entry);
 }
@@ -125,7 +126,7 @@ Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client) {
   std::vector<metadata::Entry> entries;
   metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(metadata::kTierKind)};
   for (;;) {
-    CO_TRY_LET(const auto page, co_await metadata::read_sealed(client, query));
+    CO_TRY_LET(const auto page, co_await metadata::read_replaceable(client, query));
     entries.insert(entries.end(), page.rows.begin(), page.rows.end());
     if (!page.truncated) co_return entries;
     query.start_after = page.rows.back().key;
@@ -133,6 +134,12 @@ Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client) {
 }
 
 Result<Tier> decode(const metadata::Entry& entry) {
+  if (entry.value.empty()) {
+    Error failure = metadata::missing_master_key("tier", entry, "firn tier add " + entry.key + " --replace");
+    failure.code = Errc::tier_unavailable;
+    failure.message.clear();  // Readers of objects receive this error.
+    return failure;
+  }
   auto record = metadata::decode_value<TierRecord>(entry.value);
   if (!record || record->checksum > UploadChecksum::crc32c || !normalize(entry.key, record->settings)) {
     return error(Errc::tier_unavailable, fmt::format("This version cannot read the settings of tier {}.", entry.key));

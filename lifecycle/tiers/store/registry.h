@@ -14,7 +14,7 @@ namespace firn::tiers {
 /// Validates the settings, and fills in the defaults. Errc::invalid_argument, with a message.
 Result<TierSettings> normalize(std::string_view name, TierSettings settings);
 
-/// Errc::not_found, with a message.
+/// Errc::not_found, with a message. The value is empty if its master key is missing.
 Task<metadata::Entry> read_entry(metadata::Client& client, std::string name);
 Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client);
 Result<Tier> decode(const metadata::Entry& entry);

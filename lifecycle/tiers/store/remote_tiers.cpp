@@ -27,13 +27,16 @@ Tier without_credentials(Tier tier) {
   return tier;
 }
 
+/// Only the name, if the settings are sealed under a missing master key.
+Result<Tier> public_tier(const metadata::Entry& entry) {
+  if (entry.value.empty()) return Tier{.name = entry.key};
+  TRY_LET(Tier tier, decode(entry));
+  return without_credentials(std::move(tier));
+}
+
 /// The objects of a tier cannot move with it.
-Result<> check_replaceable(const Tier& old, const TierSettings& settings, bool replace) {
+Result<> check_replaceable(const Tier& old, const TierSettings& settings) {
   const TierSettings& kept = old.record.settings;
-  if (!replace) {
-    return client_error(Errc::already_exists,
-                        fmt::format("Tier {} exists. Use --replace to change its credentials.", old.name));
-  }
   if (kept.bucket == settings.bucket && kept.prefix == settings.prefix) return {};
   return client_error(Errc::invalid_request,
                       fmt::format("Tier {} is at {}/{}/{}. --replace cannot change its bucket or prefix.", old.name,
@@ -111,15 +114,15 @@ Task<std::vector<Tier>> RemoteTiers::tiers() {
   CO_TRY_LET(const auto entries, co_await read_entries(state_->metadata));
   std::vector<Tier> all;
   for (const metadata::Entry& entry : entries) {
-    CO_TRY_LET(Tier tier, decode(entry));
-    all.push_back(without_credentials(std::move(tier)));
+    CO_TRY_LET(Tier tier, public_tier(entry));
+    all.push_back(std::move(tier));
   }
   co_return all;
 }
 
 Task<Tier> RemoteTiers::find(const std::string& tier) {
-  CO_TRY_LET(const auto session, co_await state_->session(tier));
-  co_return without_credentials(session->tier());
+  CO_TRY_LET(const metadata::Entry entry, co_await read_entry(state_->metadata, tier));
+  co_return public_tier(entry);
 }
 
 Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& settings, bool replace,
@@ -127,15 +130,21 @@ Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& setting
   CO_TRY_LET(const TierSettings normal, normalize(tier, settings));
   const auto entry = co_await read_entry(state_->metadata, tier);
   if (!entry && entry.code() != Errc::not_found) co_return entry.error();
+  if (entry && !replace) {
+    co_return client_error(Errc::already_exists,
+                           fmt::format("Tier {} exists. Use --replace to change its credentials.", tier));
+  }
+  const bool is_unreadable = entry && entry->value.empty();
   Tier added{.name = tier};
-  if (entry) {
+  if (entry && !is_unreadable) {
     CO_TRY_LET(added, decode(*entry));
-    CO_TRY(check_replaceable(added, normal, replace));
+    CO_TRY(check_replaceable(added, normal));
   } else {
     CO_TRY_LET(const metadata::MapRecord map, co_await state_->metadata.cluster_map());
     added.record.cluster = map.cluster;
     added.record.added_ms = system_clock_source().now_unix_ms();
   }
+  // Also if the former location cannot be read.
   const bool relocates = entry && added.record.settings.url != normal.url;
   added.record.settings = normal;
   const auto session = state_->new_session(added);

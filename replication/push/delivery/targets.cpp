@@ -1,4 +1,5 @@
 #include "firn/push/targets.h"
+#include "firn/metadata/replaceable_entries.h"
 #include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
@@ -128,6 +129,11 @@ Task<> change_target(metadata::Client& metadata, EntryChange change) {
   co_return Unit{};
 }
 
+Task<metadata::Page<metadata::Entry>> list_target_entries(metadata::Client& metadata) {
+  const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
+  return metadata::read_replaceable(metadata, query);
+}
+
 struct NamedStream {
   std::string bucket;
   ConsumerStatus status;
@@ -182,16 +188,19 @@ Task<Targets::Added> Targets::add(std::string name, Target target, bool replace)
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await metadata_.read(query));
   if (level < 2) co_return Errc::feature_level_required;
-  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
+  CO_TRY_LET(const auto existing, co_await list_target_entries(metadata_));
   EntryChange change{.action = EntryChange::Action::put, .key = name};
-  if (const auto old = existing.find(name); old == existing.end()) {
-    if (existing.size() >= kTargetsMax)
+  if (const auto old = std::ranges::find(existing.rows, name, &metadata::Entry::key); old == existing.rows.end()) {
+    if (existing.rows.size() >= kTargetsMax)
       co_return rejected(fmt::format("there cannot be more than {} targets", kTargetsMax));
     change.expected = metadata::kAbsent;
   } else if (!replace) {
     co_return rejected("replication target " + name + " exists already; use --replace to change it");
-  } else if (old->second.bucket != target.bucket) {
-    co_return rejected("the bucket of a target cannot change, because it is part of the ARN");
+  } else if (!old->value.empty()) {
+    CO_TRY_LET(const Target former, metadata::decode_value<Target>(old->value));
+    if (former.bucket != target.bucket) {
+      co_return rejected("the bucket of a target cannot change, because it is part of the ARN");
+    }
   }
   const Result<Added> added = co_await probe(metadata_, std::move(target));
   if (!added) co_return rejected("the target failed the check: " + added.error().detail);
@@ -202,8 +211,8 @@ Task<Targets::Added> Targets::add(std::string name, Target target, bool replace)
 }
 
 Task<> Targets::remove(std::string name) {
-  CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
-  if (!existing.contains(name)) co_return unknown(name);
+  CO_TRY_LET(const auto existing, co_await list_target_entries(metadata_));
+  if (std::ranges::find(existing.rows, name, &metadata::Entry::key) == existing.rows.end()) co_return unknown(name);
   CO_TRY_LET(auto streams, co_await all_streams(metadata_));
   if (!streams[name].empty()) {
     co_return rejected(fmt::format("bucket {} replicates to {}; change its replication configuration first",

@@ -1,5 +1,5 @@
 #include "firn/push/configuration.h"
-#include "firn/metadata/sealed_entries.h"
+#include "firn/metadata/replaceable_entries.h"
 
 #include <algorithm>
 #include <array>
@@ -162,9 +162,13 @@ Task<std::string> read_identity(metadata::Client& metadata, BucketId bucket, con
 
 Task<TargetsByName> read_targets(metadata::Client& metadata) {
   const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  CO_TRY_LET(const auto page, co_await metadata::read_sealed(metadata, query));
+  CO_TRY_LET(const auto page, co_await metadata::read_replaceable(metadata, query));
   TargetsByName targets;
   for (const metadata::Entry& entry : page.rows) {
+    if (entry.value.empty()) {
+      const std::string remedy = "firn replication-target add " + entry.key + " --replace";
+      co_return metadata::missing_master_key("replication target", entry, remedy);
+    }
     CO_TRY_LET(targets[entry.key], metadata::decode_value<Target>(entry.value));
   }
   co_return targets;

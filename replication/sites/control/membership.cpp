@@ -45,9 +45,19 @@ Task<UnixMs> after_newest_bucket(metadata::Client& client) {
   co_return after;
 }
 
+/// A private key that this site cannot open stays as it is stored, because its master key may return.
+Task<std::string> sealed_private_key(metadata::Client& client, const Membership& membership) {
+  if (!membership.private_key.empty()) co_return co_await metadata::seal_value(client, membership.private_key);
+  const metadata::GetEntry query{.scope = metadata::kClusterScope, .kind = std::string(kMembershipKind)};
+  CO_TRY_LET(const auto entry, co_await client.read(query));
+  if (!entry) co_return Errc::revision_mismatch;
+  CO_TRY_LET(auto stored, metadata::decode_value<StoredMembership>(entry->value));
+  co_return std::move(stored.sealed_key);
+}
+
 Task<Membership> store(metadata::Client& client, Membership membership) {
   CO_TRY(check_site_set(membership.set));
-  CO_TRY_LET(const std::string sealed_key, co_await metadata::seal_value(client, membership.private_key));
+  CO_TRY_LET(const std::string sealed_key, co_await sealed_private_key(client, membership));
   const StoredMembership stored{membership.set, membership.self, sealed_key, membership.local_before_ms};
   metadata::ChangeEntries command{.scope = metadata::kClusterScope};
   command.changes.push_back({.action = EntryChange::Action::put,
@@ -69,10 +79,12 @@ Task<std::optional<Membership>> read_membership(metadata::Client& client) {
   if (std::ranges::count(stored.set.members, stored.self, &Member::id) != 1) {
     co_return error(Errc::corrupt, "the stored site set does not list this site");
   }
-  CO_TRY_LET(std::string private_key, co_await metadata::open_value(client, std::move(stored.sealed_key)));
+  const Result<std::string> private_key = co_await metadata::open_value(client, std::move(stored.sealed_key));
+  // Without the key this site reaches no other, but it can be promoted and detached.
+  if (!private_key && private_key.code() != Errc::kms_not_configured) co_return private_key.error();
   co_return std::optional(Membership{.set = std::move(stored.set),
                                      .self = stored.self,
-                                     .private_key = std::move(private_key),
+                                     .private_key = private_key.value_or(std::string()),
                                      .revision = entry->revision,
                                      .local_before_ms = stored.local_before_ms});
 }

@@ -215,6 +215,14 @@ Result<> check_room(SiteSet set, Member invited) {
   return check_site_set(set);
 }
 
+Result<> check_private_key(const Membership& membership) {
+  if (!membership.private_key.empty()) return {};
+  return pairing_conflict(
+      "the private key of site {0} is sealed under a missing master key; restore that key, or run there: firn site "
+      "remove {0} --force",
+      membership.own().name);
+}
+
 Task<> require_site_level(metadata::Client& client, std::string site) {
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await client.read(query));
@@ -230,6 +238,7 @@ Task<Membership> pair_with(const Services& services, AddSite request) {
   CO_TRY(co_await require_site_level(client, "this site"));
   CO_TRY_LET(const auto stored, co_await read_membership(client));
   CO_TRY_LET(Membership membership, stored ? Result<Membership>(*stored) : found_set(request));
+  CO_TRY(check_private_key(membership));
   CO_TRY(check_inviter(membership, request));
   CO_TRY(check_room(membership.set, request.site));
   CO_TRY(co_await check_named_buckets(client, request.site));
@@ -260,6 +269,7 @@ Task<std::string> accept_pairing(const Services& services, std::string_view mess
   }
   CO_TRY(co_await require_site_level(client, "it"));
   CO_TRY_LET(const auto membership, co_await read_membership(client));
+  if (membership) CO_TRY(check_private_key(*membership));
   JoinResponse response;
   CO_TRY_LET(response.member, plan_member(request, membership));
   CO_TRY(co_await check_no_own_identities(services, response.member));

@@ -84,6 +84,10 @@ Result<KeyPair> generate_key_pair() {
 }
 
 Result<std::string> shared_key(const Membership& membership, const Member& peer) {
+  if (membership.private_key.empty()) {
+    return client_error(Errc::kms_unavailable, "the private key of site " + membership.own().name +
+                                                   " is sealed under a missing master key; see firn kms status");
+  }
   thread_local std::map<std::string, std::string> cache;
   const auto [low, high] = std::minmax(membership.self, peer.id);
   const std::string salt = to_string(membership.set.id);

@@ -99,6 +99,12 @@ Report render_tier_list(const object& result, const Arguments&) {
     table.add({name, location_of(tier), std::to_string(number_at(tier, "objects")),
                format_bytes(number_at(tier, "stored_bytes")), format_bytes(number_at(tier, "referenced_bytes")),
                std::to_string(number_at(tier, "pending_deletions"))});
+    if (text_at(tier, "url").empty()) {
+      warnings += fmt::format(
+          "\nThe settings of tier {0} are sealed under a missing master key. Restore that key, or run: firn tier add "
+          "{0} --replace\n",
+          name);
+    }
     if (!flag_at(tier, "needs_recovery")) continue;
     warnings += fmt::format(
         "Warning: the metadata was restored. Nothing is deleted in {0} until you run: firn tier recover {0}\n", name);
