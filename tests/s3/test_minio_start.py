@@ -7,7 +7,9 @@ import subprocess
 import pytest
 
 from harness.certificates import Authority
+from harness.cluster import Places
 from harness.server import ACCESS_KEY, SECRET_KEY, DidNotStart, find_binary
+from harness.tiers import wait_until
 
 MARK = "firn.settings-v2"
 
@@ -175,3 +177,12 @@ def test_an_unmounted_disk_is_noticed_below_another_mount(make_server):
         assert server.start().stop() == 0
         assert subprocess.check_output([*inside, "ls", "-A", "srv/disk4"]) == b""
     assert "empty, and not mounted" in server.log_text()
+
+
+def test_the_warning_about_a_derived_cluster_key_names_the_way_to_change_it(make_server):
+    places, server = Places(3), make_server()
+    started_with(server, "server", "--address", f"127.0.0.1:{places.first}", *places.flags,
+                 f"{places.list}{server.root}/disk{{1...2}}")
+    server.launch()
+    wait_until(lambda: "derived from the root credential" in server.log_text(), 20)
+    assert "FIRN_PREVIOUS_CLUSTER_KEY=root:USER/PASSWORD" in server.log_text()

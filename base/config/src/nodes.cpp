@@ -138,7 +138,8 @@ Result<> take_key(const Values& values, Config& config) {
   if (config.cluster->key.empty() && config.root && config.drives.empty() && has_minio_syntax(values, Key::drives)) {
     config.cluster->key = key_of_root(config.root->user, config.root->password);
     config.warnings.push_back(variable + " is not set, so the cluster key is derived from the root credential: " +
-                              "changing that credential requires restarting all nodes together");
+                              "changing that credential requires restarting all nodes together, with " +
+                              "FIRN_PREVIOUS_CLUSTER_KEY=root:USER/PASSWORD set to the old one");
   }
   if (config.cluster->key.empty()) {
     return client_error(Errc::invalid_argument, "a cluster needs " + variable + ": the same secret on every node");
