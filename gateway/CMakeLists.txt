@@ -178,6 +178,8 @@ firn_library(gateway
     s3/xml_reader.h
     s3/xml_writer.cpp
     s3/xml_writer.h
+    s3/stored_parts.cpp
+    s3/stored_parts.h
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/audit.h

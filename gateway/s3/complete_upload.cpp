@@ -20,6 +20,7 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
+#include "s3/stored_parts.h"
 #include "s3/upload_checksum.h"
 #include "s3/upload_id.h"
 #include "s3/version_ids.h"
@@ -204,6 +205,8 @@ Task<Reply> complete_multipart_upload(Request& request) {
     CO_TRY(check_upload(request, *upload, complete));
     if (has_quota(request)) CO_TRY(co_await check_quota_of_parts(request, complete));
     CO_TRY(co_await check_object_checksum(request, *upload, std::move(whole), complete));
+    const auto stored = co_await check_parts_are_stored(*request.store, *upload, complete);
+    if (!stored) co_return co_await part_failure(request, complete, stored.error());
   }
   const auto completed = co_await request.store->complete_upload(complete);
   if (completed.code() == Errc::invalid_part || completed.code() == Errc::entity_too_small) {

@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+from botocore.exceptions import ClientError
 from s3.test_administration import remove_metadata, restore
 
 from harness.firn import Firn
@@ -53,3 +55,27 @@ def test_a_restore_counts_the_objects_whose_shards_are_gone(make_server, tmp_pat
     s3.delete_object(Bucket="bucket", Key="deleted")
     firn.status_when(lambda status: sum(drive["live_bytes"] for drive in status["drives"]) == both // 2)
     assert restore_and_start(server, tmp_path / "backup")["objects_below_full_redundancy"] == 1
+
+
+def test_a_restored_upload_whose_part_was_deleted_cannot_be_completed(make_server, tmp_path, rng):
+    server = make_server(flags=["--reclaim-grace", "1"]).start()
+    s3, firn, body = server.client(), Firn(server), rng.randbytes(100_000)
+    s3.create_bucket(Bucket="bucket")
+    uploads, parts = {}, {}
+    for key in "kept", "aborted":
+        uploads[key] = {"Bucket": "bucket", "Key": key, "UploadId": s3.create_multipart_upload(Bucket="bucket", Key=key)["UploadId"]}
+        parts[key] = {"Parts": [{"PartNumber": 1, "ETag": s3.upload_part(**uploads[key], PartNumber=1, Body=body)["ETag"]}]}
+    firn.text("metadata", "backup", tmp_path / "backup")
+    both = sum(drive["live_bytes"] for drive in firn.json("status")["drives"])
+    s3.abort_multipart_upload(**uploads["aborted"])
+    firn.status_when(lambda status: sum(drive["live_bytes"] for drive in status["drives"]) == both // 2)
+    restore_and_start(server, tmp_path / "backup")
+
+    s3 = server.client()
+    with pytest.raises(ClientError, match="InvalidPart"):
+        s3.complete_multipart_upload(**uploads["aborted"], MultipartUpload=parts["aborted"])
+    etag = s3.upload_part(**uploads["aborted"], PartNumber=1, Body=body)["ETag"]
+    assert etag == parts["aborted"]["Parts"][0]["ETag"]
+    for key, upload in uploads.items():
+        s3.complete_multipart_upload(**upload, MultipartUpload=parts[key])
+        assert s3.get_object(Bucket="bucket", Key=key)["Body"].read() == body
