@@ -475,7 +475,7 @@ def test_a_restore_replaces_nothing(backed_up, make_server, tmp_path):
     own, bodies, file = backed_up
     assert "holds metadata" in restore(own, file).stderr
     check_reads(own.start(), bodies)
-    assert "holds metadata" in restore(own, file).stderr, "nor while it runs"
+    assert "firnd is running on these drives" in restore(own, file).stderr
     assert own.stop() == 0
 
     remove_metadata(own)

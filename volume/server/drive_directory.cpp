@@ -4,6 +4,7 @@
 
 #include "disk/drive_calls.h"
 #include "firn/base/digest.h"
+#include "firn/volume/drive_lock.h"
 #include "firn/volume/record.h"
 #include "firn/volume/space.h"
 #include "shard/drive_format.h"
@@ -69,7 +70,7 @@ Task<> Drive::format(Disk& machine, std::string directory, DriveIdentity identit
   }
   if (!erasure::valid(identity.shape)) co_return error(Errc::invalid_argument, "format: invalid erasure coding");
   CO_TRY(co_await disk.make_directories(directory));
-  CO_TRY_LET(const auto lock, co_await disk.lock(directory + "/" + kLockFile));
+  CO_TRY_LET(const auto lock, co_await lock_drive(disk, directory));
   if (identity.segment_bytes == 0) {
     CO_TRY_LET(const DiskSpace space, co_await disk.space(directory));
     identity.segment_bytes = segment_bytes_for({.total_bytes = space.total_bytes, .free_bytes = space.free_bytes});
@@ -81,6 +82,10 @@ Task<> Drive::format(Disk& machine, std::string directory, DriveIdentity identit
   if (identity.drive == Uuid{}) fill_random(std::as_writable_bytes(std::span(identity.drive.bytes)));
   if (identity.created_unix_ms == 0) identity.created_unix_ms = system_clock_source().now_unix_ms();
   co_return co_await disk.replace_small(directory + "/" + kIdentityFile, make_identity_file(identity));
+}
+
+Task<std::unique_ptr<DiskLock>> lock_drive(Disk& disk, const std::string& directory) {
+  return disk.lock(directory + "/" + kLockFile);
 }
 
 }  // namespace firn::volume

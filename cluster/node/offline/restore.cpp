@@ -18,6 +18,7 @@
 #include "firn/node/offline/changeover.h"
 #include "firn/placement/map_lookup.h"
 #include "firn/volume/disk.h"
+#include "firn/volume/drive_lock.h"
 #include "metadata_options.h"
 #include "offline/restore_mark.h"
 
@@ -95,6 +96,16 @@ Result<DrivePlan> plan_node_restore(const std::vector<FoundDirectory>& found, co
   return plan_node(found, *survey, drives_after_recovery(formatted, found.size(), in_map));
 }
 
+/// Other failures to lock a drive are left to the later checks, which explain them.
+Task<> check_server_stopped(volume::Disk& disk, const std::vector<FoundDirectory>& found) {
+  for (const auto& directory : found) {
+    if (!is_drive(directory)) continue;
+    const auto lock = co_await volume::lock_drive(disk, directory.path.string());
+    if (lock.code() == Errc::already_exists) co_return refusal("firnd is running on these drives: stop it first");
+  }
+  co_return Unit{};
+}
+
 Task<Restored> prepare_restore(Runtime& runtime, volume::Disk& disk, DrivePlan& plan) {
   CO_TRY_LET(const auto formatted, co_await format_drives(runtime, disk, plan));
   co_return Restored{plan.cluster, plan.shape, plan.places.size(), formatted.size(), {}};
@@ -121,6 +132,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   if (!disk) return disk.error();
   const Running running(runtime);
   const auto found = wait_on(runtime.io(0), look_at_drives(runtime, **disk, drives));
+  if (auto stopped = wait_on(runtime.io(0), check_server_stopped(**disk, found)); !stopped) return stopped.error();
   NodeId node;
   if (spans_nodes(*map)) {
     const auto settled = find_node(found, *map, said.node);
