@@ -30,6 +30,7 @@ firn_library(metadata_client
     include/firn/metadata/checked_change.h
     include/firn/metadata/import.h
     include/firn/metadata/replay.h
+    include/firn/metadata/reserve_file.h
     include/firn/metadata/retired_buckets.h
     include/firn/metadata/site_settings.h
     include/firn/metadata/sites.h

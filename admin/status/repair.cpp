@@ -1,5 +1,6 @@
 #include "status/repair.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "firn/node/services.h"
@@ -10,6 +11,10 @@ namespace {
 
 /// A list of millions is not walked to answer one request.
 constexpr std::uint64_t kOwedCountedMax = 100'000;
+
+bool is_moving(const volume::StripeSet& set) {
+  return std::ranges::any_of(set.moves, [](const auto& move) { return !move.done; });
+}
 
 Task<Owed> count_owed(const NodeServices& node) {
   constexpr std::size_t kPage = 1'000;
@@ -60,6 +65,7 @@ void add_unreadable(boost::json::object& json, const Result<metadata::Unreadable
 std::string_view state_of_repair(const Shortfall& shortfall) {
   const Owed& owed = shortfall.owed;
   if (owed.extents > owed.waiting + owed.lost) return "queued";
+  if (shortfall.spreading && shortfall.objects > shortfall.unreadable.lost) return "queued";
   if (owed.waiting > 0 || shortfall.objects > shortfall.unreadable.lost) return "waiting for a drive";
   return owed.lost > 0 ? "stuck" : "idle";
 }
@@ -69,6 +75,9 @@ Task<Shortfall> count_shortfall(const NodeServices& node) {
   CO_TRY_LET(shortfall.objects, co_await node.metadata.count_below_full_redundancy());
   CO_TRY_LET(shortfall.owed, co_await count_owed(node));
   CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(node.runtime, node.metadata_node));
+  const auto map = node.volumes.map();
+  shortfall.spreading = std::ranges::all_of(map->drives, [&](const auto& each) { return map->is_in(each.first); }) &&
+                        std::ranges::any_of(map->sets, [](const auto& each) { return is_moving(each.second); });
   co_return shortfall;
 }
 

@@ -33,6 +33,7 @@ struct Shortfall {
   std::uint64_t objects = 0;  ///< Below full redundancy.
   Owed owed;
   metadata::UnreadableCount unreadable = {};
+  bool spreading = false;  ///< All drives are in, and shards are moving.
 };
 
 /// The state of repair while it is not running. Objects written before a drive went out are not in the queue, but also

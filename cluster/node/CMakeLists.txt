@@ -19,6 +19,8 @@ firn_library(node
     drives/replace_drive.cpp
     drives/replace_drive.h
     drives/space_budget.cpp
+    drives/start_space.cpp
+    drives/start_space.h
     events.cpp
     group_members.cpp
     group_members.h
@@ -45,6 +47,8 @@ firn_library(node
     packing/pack_writer.h
     peers.cpp
     peers.h
+    rebalance.cpp
+    rebalance.h
     resources/cgroup_limits.cpp
     resources/open_files.cpp
     resources/resource_limits.cpp

@@ -15,6 +15,7 @@
 #include "firn/placement/map_lookup.h"
 #include "group_members.h"
 #include "peers.h"
+#include "rebalance.h"
 
 namespace firn::server {
 namespace {
@@ -25,23 +26,6 @@ constexpr std::chrono::milliseconds kDrivesOutPause{10};
 constexpr std::chrono::milliseconds kWritesPause{50};
 /// A transfer of leadership takes milliseconds. After this time without a leader, nobody will mark the drives out.
 constexpr std::chrono::milliseconds kLeaderlessTimeout{500};
-
-Task<> remove_left(const DriveTable& drives, DriveIndex index, std::vector<volume::RecordKey> keys, SetEpoch until) {
-  const auto drive = drives.find(index);
-  if (!drive) co_return error(Errc::drive_out, "absent");
-  co_return co_await drive->remove_left(std::move(keys), until);
-}
-
-Mover::Parts mover_parts(const NodeServices& node) {
-  const DriveTable& drives = node.drives;
-  return {.runtime = node.runtime,
-          .metadata = node.metadata,
-          .keeper = node.keeper,
-          .own = [&drives](DriveIndex drive) { return drives.find(drive); },
-          .remove_left = [&drives](DriveIndex drive, std::vector<volume::RecordKey> keys,
-                                   SetEpoch until) { return remove_left(drives, drive, std::move(keys), until); },
-          .find = [&drives](DriveIndex drive) { return drives.find_service(drive); }};
-}
 
 /// The leader sweeps orphans only below the lowest lease that any node has open.
 boost::asio::awaitable<void> renew_leases(objects::Store& store) {
@@ -55,8 +39,7 @@ Controller::Controller(Parts parts)
       node_(parts.node),
       leadership_(leadership_parts()),
       moves_(shard_moves_parts()),
-      mover_(mover_parts(node_),
-             {.bytes_per_second = node_.options.move_bytes_per_second, .grace = node_.options.reclaim_grace}),
+      mover_(mover_parts(node_), mover_options(node_.options)),
       groups_(std::make_unique<GroupMembers>(node_)) {}
 
 Controller::~Controller() = default;

@@ -5,6 +5,7 @@
 
 #include "drives/drive_indexes.h"
 #include "drives/missing_drives.h"
+#include "drives/start_space.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/refusal.h"
@@ -19,6 +20,7 @@
 #include "metadata_options.h"
 #include "offline/restore_mark.h"
 #include "peers.h"
+#include "rebalance.h"
 
 namespace firn::server {
 namespace {
@@ -117,7 +119,9 @@ Result<> Node::open_in_order() {
 /// Both at once, because each may have to scan its latest writes.
 Result<> Node::open_drives_and_metadata() {
   const DrivePlan plan = local_drives_.plan();  // A copy: opening the drives changes it.
+  const bool full = release_reserves_for_start(plan, cluster_ ? plan.places.size() - 1 : plan.shape.parity);
   auto opening = begin_on(runtime_.io(0), local_drives_.open_all());
+  if (full) opening.wait();
   auto options = metadata_options(plan, options_);
   auto metadata = cluster_ ? metadata::Node::open_cluster(runtime_, cluster_->node_options(std::move(options)),
                                                           events_.metadata_events())
@@ -214,6 +218,7 @@ Task<> Node::start_background(PendingDrives pending) {
   } else {
     jobs_->start(*reconciler_, nullptr);
     reconciler_->start_polling();
+    state_.spawn(rebalance_machine(node, *jobs_, *reconciler_));
   }
   for (const auto drive : pending.replaced) drive_changes_->finish_replacement(drive);
   state_.spawn(watch_missing_drives(node, *drive_changes_, std::move(pending.assigned)));

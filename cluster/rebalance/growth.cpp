@@ -47,6 +47,16 @@ std::vector<PlannedMove> plan(const metadata::MapRecord& map, bool stopgap, cons
   return plan_moves(balance_drives(map), shape_of(map), sets, seed_of(map.cluster), kPlanned);
 }
 
+/// A single machine does not level its drives. It only spreads the sets that have several shards on one drive.
+std::vector<PlannedMove> plan_for_machine(const metadata::MapRecord& map, const std::set<SetId>& busy) {
+  std::vector<BalanceSet> sets;
+  for (const auto& set : map.sets) {
+    const std::set<DriveIndex> drives(set.members.begin(), set.members.end());
+    if (drives.size() < set.members.size()) sets.push_back({set.id, set.members, busy.contains(set.id)});
+  }
+  return plan_moves(balance_drives(map), shape_of(map), sets, seed_of(map.cluster), kPlanned);
+}
+
 class Starter {
  public:
   explicit Starter(const metadata::MapRecord& map) : map_(map) {
@@ -127,13 +137,17 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
   const bool waits = std::ranges::any_of(map.drives, [](const auto& drive) {
     return drive.closing || (drive.out && !drive.leaving && drive.uuid != Uuid{});
   });
-  if (waits || map.sets.empty() || !spans_nodes(map)) return step;
+  if (waits || map.sets.empty()) return step;
   std::set<SetId> busy = held;
   for (const auto& set : map.sets) {
     if (moves(map, set)) busy.insert(set.id);
   }
-  step.give_up = stuck_moves(map, held);
   Starter starter(map);
+  if (!spans_nodes(map)) {
+    starter.add(plan_for_machine(map, busy), step);
+    return step;
+  }
+  step.give_up = stuck_moves(map, held);
   starter.add(plan(map, false, busy), step);
   starter.add(plan(map, true, busy), step);
   if (!busy.empty() || !step.begin.empty() || !step.give_up.empty()) return step;

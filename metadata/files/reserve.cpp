@@ -8,6 +8,7 @@
 #include "files/posix_file.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
+#include "firn/metadata/reserve_file.h"
 
 namespace firn::metadata {
 namespace {
@@ -43,7 +44,7 @@ void Reserve::watch(DriveIndex drive, const std::filesystem::path& directory) {
   const std::lock_guard lock(mutex_);
   if (bytes_ == 0) return;
   Drive& entry = drives_[drive];
-  entry = Drive{.file = directory / "meta" / "reserve"};
+  entry = Drive{.file = reserve_file(directory)};
   take(entry);
   count();
 }

@@ -8,19 +8,34 @@
 namespace firn::metadata::query {
 namespace {
 
-/// The sets that have a shard on a drive that is out, or one that was given up and is not listed as missing yet.
+/// The number of different drives that hold the set's shards. A shard counts at its source until its move is done.
+std::size_t drives_holding(const SetRecord& set) {
+  std::vector<DriveIndex> holders = set.members;
+  for (const MoveRecord& move : set.moves) {
+    if (!move.done && move.shard < holders.size()) holders[move.shard] = move.from;
+  }
+  return std::set<DriveIndex>(holders.begin(), holders.end()).size();
+}
+
+/// The sets that have a shard on a drive that is out, or one that was given up and is not listed as missing yet, and
+/// the temporary sets that lie on fewer drives than any regular set.
 std::set<SetId> sets_short_of_a_drive(const MapRecord& map) {
   std::set<DriveIndex> out;
   for (const DriveRecord& drive : map.drives) {
     if (drive.out) out.insert(drive.index);
   }
+  std::optional<std::size_t> regular_width;
+  for (const SetRecord& set : map.sets) {
+    if (!set.stopgap) regular_width = std::min(regular_width.value_or(SIZE_MAX), drives_holding(set));
+  }
   std::set<SetId> sets;
   for (const SetRecord& set : map.sets) {
+    const bool narrow = set.stopgap && drives_holding(set) < regular_width.value_or(0);
     const bool member_out = std::ranges::any_of(set.members, [&](DriveIndex member) { return out.contains(member); });
     const bool source_gone = std::ranges::any_of(set.moves, [&](const MoveRecord& move) {
       return !move.done && (out.contains(move.from) || move.from_uuid == Uuid{});
     });
-    if (member_out || source_gone) sets.insert(set.id);
+    if (member_out || source_gone || narrow) sets.insert(set.id);
   }
   return sets;
 }

@@ -131,8 +131,8 @@ def test_with_two_drives_out_writes_go_to_the_four_that_are_left(filled, rng):
 
 
 def test_deletes_made_while_drives_were_out_stay_deleted(filled, rng):
-    """What was written then lies on the four drives that were in, two of them with two shards each: one of those may go, or both
-    others."""
+    """Until it is spread again, what was written then lies on the four drives that were in, two of them with two shards each: one
+    of those may go, or both others."""
     server, bodies = filled
     remove(server, [2, 3])
     s3 = server.start().client()
