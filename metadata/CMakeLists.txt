@@ -31,6 +31,7 @@ firn_library(metadata_client
     include/firn/metadata/import.h
     include/firn/metadata/replay.h
     include/firn/metadata/reserve_file.h
+    include/firn/metadata/recovered_buckets.h
     include/firn/metadata/retired_buckets.h
     include/firn/metadata/site_settings.h
     include/firn/metadata/sites.h

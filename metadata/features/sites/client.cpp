@@ -4,7 +4,9 @@
 #include <tuple>
 #include <utility>
 
+#include "apply/leap.h"
 #include "firn/metadata/former_replicas.h"
+#include "firn/metadata/recovered_buckets.h"
 #include "firn/metadata/retired_buckets.h"
 #include "firn/metadata/sites.h"
 #include "sites/commands.h"
@@ -169,6 +171,18 @@ Task<BoundBucket> create_shadow(Client& client, BucketId replica, SyncStart star
     Result<BoundBucket> shadow = co_await client.execute(command);
     if (shadow.code() != Errc::conditional_request_conflict || attempt == kBindingAttemptsMax) co_return shadow;
   }
+}
+
+Task<bool> RecoveredBuckets::contains(Client& client, BucketId bucket) {
+  // Group 0 gives out all bucket ids, and each recovery skips kLeap of them.
+  std::uint64_t recoveries = recoveries_.value_or(0);
+  if (!recoveries_) {
+    const ReserveBucketId reserve{};
+    CO_TRY_LET(const BucketId next, co_await client.execute(reserve));
+    recoveries = next.value / kLeap;
+    recoveries_ = recoveries;
+  }
+  co_return within_group(bucket.value) / kLeap < recoveries;
 }
 
 Task<BoundBucket> swap_in_shadow(Client& client, BucketId shadow) {

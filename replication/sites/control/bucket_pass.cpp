@@ -93,11 +93,30 @@ Task<> fence_buckets(const Services& services, const std::vector<BoundBucket>& b
   return run_all(services.runtime, std::move(tasks));
 }
 
+Task<> mark_unchecked(const Services& services, const std::vector<BoundBucket>& buckets,
+                      metadata::RecoveredBuckets& recovered) {
+  const metadata::Problem problem{.kind = metadata::Problem::Kind::failing, .message = std::string(kUncheckedProblem)};
+  std::vector<Task<>> tasks;
+  for (const BoundBucket& own : buckets) {
+    const Binding& binding = own.binding;
+    if (binding.role != Binding::Role::replica || binding.counterpart != BucketId{} ||
+        binding.problem.kind != metadata::Problem::Kind::none) {
+      continue;
+    }
+    CO_TRY_LET(const bool unchecked, co_await recovered.contains(services.metadata, binding.bucket));
+    const metadata::ChangeBinding command{.bucket = binding.bucket, .problem = problem};
+    if (unchecked) tasks.push_back(propose(services.metadata, command));
+  }
+  co_return co_await run_all(services.runtime, std::move(tasks));
+}
+
 Task<std::size_t> reconcile_group(const Services& services, const Membership& membership, const Views& views,
-                                  metadata::GroupId group, Followers& followers) {
+                                  metadata::GroupId group, Followers& followers,
+                                  metadata::RecoveredBuckets& recovered) {
   CO_TRY_LET(LocalBuckets local, co_await list_local_buckets(services.metadata, group));
   // A step that fails, as on full drives, must not keep the others from running.
   std::vector<Result<>> steps;
+  steps.push_back(co_await mark_unchecked(services, local.bound, recovered));
   steps.push_back(co_await fence_buckets(services, local.bound, views));
   // Without its fence, a replica that replays an old switchover to this site would accept writes.
   if (steps.back()) steps.push_back(co_await serve_replicas(services, membership, views, local.bound, followers));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "control/site_view.h"
+#include "firn/metadata/recovered_buckets.h"
 #include "firn/replication/followers.h"
 
 namespace firn::replication {
@@ -14,6 +15,10 @@ Task<> fence_buckets(const Services& services, const std::vector<metadata::Bound
 /// One pass over the buckets of a metadata group: it binds, fences and deletes them, starts followers, and keeps the
 /// peers' consumers. It calls no other site. Returns the number of buckets.
 Task<std::size_t> reconcile_group(const Services& services, const Membership& membership, const Views& views,
-                                  metadata::GroupId group, Followers& followers);
+                                  metadata::GroupId group, Followers& followers, metadata::RecoveredBuckets& recovered);
+
+/// Gives kUncheckedProblem to the replicas from before a recovery, so that no site takes them for being in sync.
+Task<> mark_unchecked(const Services& services, const std::vector<metadata::BoundBucket>& buckets,
+                      metadata::RecoveredBuckets& recovered);
 
 }  // namespace firn::replication

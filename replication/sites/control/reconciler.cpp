@@ -97,12 +97,13 @@ Task<> fence_from(const Services& services, Uuid set, Member peer, const std::ve
   co_return co_await fence_buckets(services, written, views);
 }
 
-Task<> fence_written_buckets(const Services& services) {
+Task<> fence_written_buckets(const Services& services, metadata::RecoveredBuckets& recovered) {
   CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
   if (!membership) co_return Unit{};
   CO_TRY_LET(auto written, co_await list_bindings(services.metadata));
+  const Result<> marked = co_await mark_unchecked(services, written, recovered);
   std::erase_if(written, std::not_fn(is_writer));
-  if (written.empty()) co_return Unit{};
+  if (written.empty()) co_return marked;
   std::vector<Task<>> tasks;
   for (Member& peer : membership->peers()) tasks.push_back(fence_from(services, membership->set.id, peer, written));
   co_return co_await run_all(services.runtime, std::move(tasks));
@@ -124,15 +125,16 @@ struct Reconciler::State {
   Followers& followers;
   PeerWatch watch;
   SiteMetrics::Labelled labelled = {};
+  metadata::RecoveredBuckets recovered = {};
   std::optional<Result<>> fenced_at_start = {};
   std::optional<Result<>> copied_at_start = {};
 
-  boost::asio::awaitable<void> fence() { fenced_at_start = co_await fence_written_buckets(services); }
+  boost::asio::awaitable<void> fence() { fenced_at_start = co_await fence_written_buckets(services, recovered); }
   boost::asio::awaitable<void> copy() { copied_at_start = co_await copy_identities(services); }
 
   Task<std::size_t> pass_over(metadata::GroupId group, const Membership& membership) {
     const Views views = watch.views();
-    co_return co_await reconcile_group(services, membership, views, group, followers);
+    co_return co_await reconcile_group(services, membership, views, group, followers, recovered);
   }
 
   Task<> keep_buckets(jobs::Run& run) {

@@ -69,6 +69,7 @@ void judge_copy(const ReplicaEvidence& evidence, ReplicaStatus& status) {
   const BoundBucket& writer = inspected ? *evidence.at_writer->copy : *evidence.writer;
   const metadata::Relation relation = metadata::relate(replica, writer);
   const bool scans = replica.binding.sync || evidence.shadow != nullptr;
+  const bool unchecked = is_unchecked(replica.binding.problem);
   const bool forked = relation.kind == RelationKind::forked;
   const bool diverged =
       relation.kind == RelationKind::diverged ||
@@ -78,7 +79,7 @@ void judge_copy(const ReplicaEvidence& evidence, ReplicaStatus& status) {
   const bool in_log = inspected && evidence.at_writer->next_ms != 0;
   const bool caught_up =
       replica.head == writer.head || (in_log && replica.head.sequence >= evidence.writer->head.sequence);
-  if (!scans && !diverged && !forked && caught_up) return set_in_sync(status);
+  if (!scans && !diverged && !forked && !unchecked && caught_up) return set_in_sync(status);
   if (!scans && (diverged || problem.kind == ProblemKind::diverged)) {
     return set_state(status, ReplicaState::diverged,
                      problem.kind == ProblemKind::diverged
@@ -89,11 +90,11 @@ void judge_copy(const ReplicaEvidence& evidence, ReplicaStatus& status) {
   if (!replica.binding.sync && !diverged && relation.kind != RelationKind::ahead) {
     measure_lag(evidence, writer, relation, status);
   }
-  if (scans || forked) status.sync = progress_of(evidence);
-  if (problem.kind != ProblemKind::none) {
+  if (scans || forked || unchecked) status.sync = progress_of(evidence);
+  if (problem.kind != ProblemKind::none && !unchecked) {
     set_state(status, problem.kind == ProblemKind::diverged ? ReplicaState::diverged : ReplicaState::stalled,
               problem.message);
-  } else if (scans || forked) {
+  } else if (scans || forked || unchecked) {
     status.state = ReplicaState::syncing;
   } else if (relation.kind == RelationKind::ahead) {
     set_state(status, ReplicaState::unknown, "the writer has not confirmed the replica's position");
@@ -108,7 +109,7 @@ void judge_copy(const ReplicaEvidence& evidence, ReplicaStatus& status) {
 bool is_in_sync(const ReplicaEvidence& evidence) {
   return evidence.writer != nullptr && is_writer(*evidence.writer) && evidence.replica != nullptr &&
          !evidence.replica->binding.sync && evidence.shadow == nullptr &&
-         evidence.replica->head == evidence.writer->head;
+         !is_unchecked(evidence.replica->binding.problem) && evidence.replica->head == evidence.writer->head;
 }
 
 void judge_replica(const ReplicaEvidence& evidence, ReplicaStatus& status) {

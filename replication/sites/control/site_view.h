@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -56,6 +57,11 @@ inline bool is_writer(const metadata::BoundBucket& bucket) {
 inline bool is_shadow(const metadata::BoundBucket& bucket) {
   return bucket.binding.role == metadata::Binding::Role::shadow;
 }
+
+/// The problem of a replica from a recovery of its metadata until its resync begins. Other sites compare the text.
+inline constexpr std::string_view kUncheckedProblem =
+    "its metadata was recovered, and a resync has yet to check its bytes";
+inline bool is_unchecked(const metadata::Problem& problem) { return problem.message == kUncheckedProblem; }
 
 /// The fence, or else the last term.
 const metadata::Term& known_term(const metadata::Binding& binding);

@@ -11,7 +11,9 @@ target_sources(firn_replication PRIVATE
   repair.cpp
   resources.cpp
   resources.h
-  resync.h)
+  resync.h
+  local_bytes.cpp
+  local_bytes.h)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
   ../include/firn/replication/followers.h
   ../include/firn/replication/repair.h)

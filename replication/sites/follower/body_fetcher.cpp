@@ -12,6 +12,7 @@
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
 #include "firn/replication/peers.h"
+#include "follower/local_bytes.h"
 
 namespace firn::replication::follower {
 namespace {
@@ -138,6 +139,61 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   pipeline->changed.notify();
 }
 
+asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::uint64_t length_bytes) {
+  const std::int64_t count = length_bytes > kMiB ? kLargeTransferUnits : 1;
+  Units units;
+  units.first = co_await pipeline.transfers.acquire(count);
+  units.second = co_await pipeline.resources.transfers.acquire(count);
+  co_return units;
+}
+
+asio::awaitable<void> start_transfer(Pipeline& pipeline, const std::shared_ptr<Step>& step, Piece piece) {
+  Units units = co_await acquire_units(pipeline, piece.range.length);
+  if (pipeline.aborted() || step->failure || step->body.hole) co_return;
+  ++step->transfers;
+  pipeline.spawn(transfer(pipeline.shared_from_this(), step, piece, std::move(units)));
+}
+
+Task<> start_transfers(Pipeline& pipeline, const std::shared_ptr<Step>& step) {
+  const Wanted& wanted = *step->wanted;
+  if (!wanted.fed.bytes && wanted.fed.token.empty()) {
+    co_return error(Errc::unreadable_source, "the version was skipped at that site");
+  }
+  if (!comes_in_pieces(wanted)) {
+    const Piece whole{.range = {0, wanted.size_bytes}};
+    co_await start_transfer(pipeline, step, whole);
+    co_return Unit{};
+  }
+  const metadata::ListPieces query{.bucket = pipeline.bucket(), .transfer = transfer_id(wanted)};
+  CO_TRY_LET(const auto numbers, co_await pipeline.resources.services.metadata.read(query));
+  const std::set<std::uint32_t> staged(numbers.begin(), numbers.end());
+  step->body.transfer = query.transfer;
+  for (const Piece& piece : pieces_of(wanted.size_bytes)) {
+    if (pipeline.aborted() || step->failure || step->body.hole) break;
+    if (!staged.contains(piece.number)) co_await start_transfer(pipeline, step, piece);
+  }
+  co_return Unit{};
+}
+
+/// A resync shares the bytes of the old bucket only after it has read them. This counts as one of the step's transfers.
+asio::awaitable<void> check_or_transfer(std::shared_ptr<Pipeline> pipeline, std::shared_ptr<Step> step,
+                                        metadata::SharedVersion old, Units units) {
+  Units held = std::move(units);
+  auto task = can_read(*pipeline, std::move(old), ReadDepth::all_bytes);
+  auto readable = co_await asio::co_spawn(pipeline->resources.next_thread(), std::move(task), asio::use_awaitable);
+  held = Units();
+  if (!readable) {
+    // A transfer would bring the whole tier onto the drives.
+    pipeline->fail(*step, std::move(readable).error());
+  } else if (!*readable) {
+    step->body.shared.reset();
+    Result<> started = co_await start_transfers(*pipeline, step);
+    if (!started) give_up(*pipeline, *step, std::move(started).error());
+  }
+  --step->transfers;
+  pipeline->changed.notify();
+}
+
 /// Reads the old bucket of a resync alongside the scan, a page at a time. It keeps only hashes: the commit compares the
 /// versions themselves.
 class OldVersions {
@@ -197,15 +253,14 @@ class BodyFetcher {
       step->body.bytes.inline_bytes = std::move(*wanted.fed.bytes);
       co_return Unit{};
     }
-    if (pipeline_.plan.unshared != wanted.name) step->body.shared = co_await find_local_bytes(*step);
+    Shared& shared = step->body.shared;
+    if (pipeline_.plan.unshared != wanted.name) shared = co_await find_local_bytes(*step);
     if (!wanted.fed.content_id.empty()) resources_.contents.put(content_key(wanted), wanted.name);
-    if (step->body.shared) co_return Unit{};
-    if (!wanted.fed.bytes && wanted.fed.token.empty()) {
-      co_return error(Errc::unreadable_source, "the version was skipped at that site");
-    }
-    if (comes_in_pieces(wanted)) co_return co_await start_pieces(step);
-    const Piece whole{.range = {0, wanted.size_bytes}};
-    co_await start(step, whole);
+    if (!shared) co_return co_await start_transfers(pipeline_, step);
+    if (shared->bucket == pipeline_.bucket()) co_return Unit{};
+    Units units = co_await acquire_units(pipeline_, wanted.size_bytes);
+    ++step->transfers;
+    pipeline_.spawn(check_or_transfer(pipeline_.shared_from_this(), step, *shared, std::move(units)));
     co_return Unit{};
   }
 
@@ -245,7 +300,11 @@ class BodyFetcher {
         (exact && stored.modified_ms != exact->modified_ms)) {
       co_return std::nullopt;
     }
-    co_return share(bucket, {.key = key, .version = stored.version, .modified_ms = stored.modified_ms});
+    const metadata::SharedVersion shared{
+        .bucket = bucket, .key = key, .version = stored.version, .modified_ms = stored.modified_ms};
+    const Result<bool> readable = co_await can_read(pipeline_, shared, ReadDepth::last_byte);
+    if (!readable.value_or(false)) co_return std::nullopt;
+    co_return shared;
   }
 
   /// The same, as the bucket will be after the earlier steps.
@@ -276,28 +335,6 @@ class BodyFetcher {
     if (!known) co_return std::nullopt;
     const VersionName original = *known;
     co_return co_await find_in_target(original.key, &original, wanted);
-  }
-
-  asio::awaitable<void> start(const std::shared_ptr<Step>& step, Piece piece) {
-    const std::int64_t count = piece.range.length > kMiB ? kLargeTransferUnits : 1;
-    Units units;
-    units.first = co_await pipeline_.transfers.acquire(count);
-    units.second = co_await resources_.transfers.acquire(count);
-    if (pipeline_.aborted() || step->failure || step->body.hole) co_return;
-    ++step->transfers;
-    pipeline_.spawn(transfer(pipeline_.shared_from_this(), step, piece, std::move(units)));
-  }
-
-  Task<> start_pieces(const std::shared_ptr<Step>& step) {
-    const metadata::ListPieces query{.bucket = pipeline_.bucket(), .transfer = transfer_id(*step->wanted)};
-    CO_TRY_LET(const auto numbers, co_await resources_.services.metadata.read(query));
-    const std::set<std::uint32_t> staged(numbers.begin(), numbers.end());
-    step->body.transfer = query.transfer;
-    for (const Piece& piece : pieces_of(step->wanted->size_bytes)) {
-      if (pipeline_.aborted() || step->failure || step->body.hole) break;
-      if (!staged.contains(piece.number)) co_await start(step, piece);
-    }
-    co_return Unit{};
   }
 
   Pipeline& pipeline_;

@@ -7,6 +7,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <utility>
 
+#include "control/site_view.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
@@ -73,6 +74,10 @@ std::string explain(const Error& failure, const std::string& site, const std::st
       return fmt::format("a change from site {} is not supported: {}. Upgrade both sites to one release", site, cause);
     case Errc::object_locked:
       return fmt::format("site {} removed a version that is still locked by this site's clock: {}", site, cause);
+    case Errc::tier_unavailable:
+      return fmt::format(
+          "a tier is unavailable: {}. If this site's tier is lost, run: firn site resync --bucket {} --refetch", cause,
+          bucket);
     case Errc::bad_digest:
       return fmt::format("{} from site {} was damaged in transit: {}", subject, site, cause);
     default:
@@ -152,6 +157,11 @@ Task<BucketFollower::Next> BucketFollower::advance() {
     const Resync forked{.reason = Resync::Reason::forked};
     co_return co_await resync(*copies, source, forked);
   }
+  CO_TRY_LET(const bool unchecked, co_await resources_.recovered.contains(metadata_, target.binding.bucket));
+  if (unchecked && source.writes()) {
+    const Resync recovered{.reason = Resync::Reason::recovered};
+    co_return co_await resync(*copies, source, recovered);
+  }
   // A scan would copy a hole as a deletion.
   if (target.binding.sync && !source.writes() && source.bucket.binding.holes > 0) {
     co_return error(Errc::replica_not_ready, "it has skipped versions, so the scan waits for the writer");
@@ -220,6 +230,7 @@ Task<Plan> BucketFollower::make_plan(const Copies& copies, const Source& source)
 }
 
 bool BucketFollower::has_recovered(const Progress& progress, const Source& source) const {
+  if (is_unchecked(problem_) && !source.writes()) return false;
   // Only the writer can show that the histories agree.
   if (problem_.kind == Problem::Kind::diverged && !source.writes()) return false;
   if (problem_.kind == Problem::Kind::failing && progress.pieces > 0) return true;

@@ -16,6 +16,7 @@
 #include "firn/base/gate.h"
 #include "firn/base/metrics.h"
 #include "firn/base/thrown_log.h"
+#include "firn/metadata/recovered_buckets.h"
 #include "firn/replication/repair.h"
 #include "firn/replication/services.h"
 
@@ -108,6 +109,7 @@ struct Resources {
   std::size_t commits = 0;
   std::size_t turn = 0;
   ContentIndex contents;
+  metadata::RecoveredBuckets recovered;
 
   Counter& changes;
   Counter& received_bytes;
