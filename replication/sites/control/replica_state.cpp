@@ -120,6 +120,9 @@ void judge_replica(const ReplicaEvidence& evidence, ReplicaStatus& status) {
                      "the writer no longer has the bucket; promote the replica, or detach it with firn site remove");
   }
   if (!is_writer(*evidence.writer)) {
+    if (const metadata::Problem& problem = evidence.writer->binding.problem; problem.kind != ProblemKind::none) {
+      return set_state(status, ReplicaState::stalled, "the new writer accepts no writes yet: " + problem.message);
+    }
     status.unknown_since_ms = evidence.writer_now_ms;
     return set_state(status, ReplicaState::unknown, "the writer is still catching up, and accepts no writes yet");
   }

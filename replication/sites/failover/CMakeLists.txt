@@ -3,4 +3,6 @@ target_sources(firn_replication PRIVATE
   promotion.cpp
   selection.cpp
   selection.h
-  switchover.cpp)
+  switchover.cpp
+  target_reads.cpp
+  target_reads.h)

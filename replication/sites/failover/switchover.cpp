@@ -2,11 +2,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
+#include "control/site_view.h"
 #include "failover/selection.h"
+#include "failover/target_reads.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/identity/replication.h"
 #include "firn/replication/failover.h"
 #include "firn/replication/identities.h"
@@ -25,6 +29,8 @@ constexpr std::uint64_t kSwitchoverLagMax = 2000;
 constexpr std::uint64_t kLagBytesMax = 64 << 20;
 constexpr std::uint64_t kLagSecondsMax = 2;
 constexpr std::size_t kNamesMax = 10;
+constexpr std::chrono::seconds kBacklogWaitMax = 5s;
+constexpr std::chrono::milliseconds kBacklogPoll = 100ms;
 
 /// Takes a step of the switchover to the caller.
 struct RequestSwitchover {
@@ -36,11 +42,17 @@ struct RequestSwitchover {
 
 /// A former writer must first be fenced, and resync if it has changes of its own.
 bool needs_sync(const BoundBucket& own, const BoundBucket& theirs) {
-  if (theirs.binding.sync || theirs.binding.role == Role::shadow) return true;
+  if (theirs.binding.sync || theirs.binding.role == Role::shadow || is_unchecked(theirs.binding.problem)) return true;
   if (theirs.binding.role == Role::writer) {
     return theirs.binding.terms.back().number < highest_term(own.binding).number;
   }
   return metadata::relate(theirs, own).kind == metadata::Relation::Kind::forked;
+}
+
+Error cannot_take_over(const BoundBucket& own, const Member& target, const std::string& why) {
+  return client_error(Errc::site_conflict, fmt::format("The site {} cannot take over the bucket {}. {} See "
+                                                       "`firn site status`.",
+                                                       target.name, own.binding.name, why));
 }
 
 /// The target cannot take over a history that it does not follow.
@@ -51,9 +63,7 @@ Result<> check_follows(const BoundBucket& own, const BoundBucket& theirs, const 
   std::string why = problem.kind > metadata::Problem::Kind::failing ? problem.message : "";
   if (relation == Kind::ahead || relation == Kind::diverged) why = "It has changes that this site does not have.";
   if (why.empty()) return {};
-  return client_error(Errc::site_conflict, fmt::format("The site {} cannot take over the bucket {}. {} See "
-                                                       "`firn site status`.",
-                                                       target.name, own.binding.name, why));
+  return cannot_take_over(own, target, why);
 }
 
 /// One step at the site that gives up its buckets.
@@ -71,7 +81,9 @@ class Handover {
                              fmt::format("The site {} does not replicate {}.", target_.name, request_.bucket));
     }
     CO_TRY(co_await compare());
+    if (!request_.now) CO_TRY(co_await await_backlog());
     if (progress_.state < State::handed_over) co_return progress_;
+    CO_TRY(co_await check_target_reads(services_, membership_, target_, written_));
     if (moves_home()) {
       CO_TRY(co_await move_home(services_.metadata, target_.id));
       CO_TRY_LET(membership_, co_await require_membership(services_.metadata));
@@ -89,6 +101,25 @@ class Handover {
  private:
   bool moves_home() const {
     return request_.bucket.empty() && target_.all_buckets && membership_.set.home.site == membership_.self;
+  }
+
+  /// A replica reports a stall only after some seconds. So writes continue until it has applied the present backlog.
+  Task<> await_backlog() {
+    const auto deadline = std::chrono::steady_clock::now() + kBacklogWaitMax;
+    const BoundBuckets first = written_;
+    const auto is_pending = [this](const BoundBucket& own) {
+      const auto applied = applied_.find(own.binding.uuid);
+      return applied != applied_.end() && applied->second < own.head.sequence;
+    };
+    while (progress_.state >= State::handed_over && std::ranges::any_of(first, is_pending)) {
+      if (std::chrono::steady_clock::now() >= deadline) {
+        progress_.state = State::catching_up;
+        break;
+      }
+      co_await async_sleep(kBacklogPoll);
+      CO_TRY(co_await compare());
+    }
+    co_return Unit{};
   }
 
   /// Sets `progress_`, and lists the buckets that this site still writes.
@@ -109,6 +140,12 @@ class Handover {
     const auto index = index_by_uuid(*summary);
     progress_ = {};
     written_.clear();
+    applied_.clear();
+    problems_.clear();
+    // The replica has the problem, also during a resync, in which the index has its shadow.
+    for (const BoundBucket& theirs : summary->buckets) {
+      if (theirs.binding.role == Role::replica) problems_[theirs.binding.uuid] = theirs.binding.problem;
+    }
     for (const BoundBucket& bound : own) {
       const auto theirs = index.find(bound.binding.uuid);
       if (target_.takes(bound.binding.name)) CO_TRY(add(bound, theirs == index.end() ? nullptr : theirs->second));
@@ -135,6 +172,11 @@ class Handover {
     }
     ++progress_.buckets;
     if (writes) written_.push_back(own);
+    const metadata::Problem& problem = problems_[own.binding.uuid];
+    const bool awaits_resync = is_unchecked(problem) || problem.kind == metadata::Problem::Kind::diverged;
+    if (problem.kind != metadata::Problem::Kind::none && !awaits_resync) {
+      return cannot_take_over(own, target_, fmt::format("Its replica is stalled: {}.", problem.message));
+    }
     if (theirs == nullptr || needs_sync(own, *theirs)) {
       if (progress_.syncing.size() < kNamesMax) progress_.syncing.push_back(own.binding.name);
       return {};
@@ -144,6 +186,7 @@ class Handover {
       return {};
     }
     TRY(check_follows(own, *theirs, target_));
+    applied_[own.binding.uuid] = theirs->head.sequence;
     progress_.lag_changes += own.head.sequence - std::min(own.head.sequence, theirs->head.sequence);
     progress_.lag_bytes += own.total_bytes - std::min(own.total_bytes, theirs->total_bytes);
     return {};
@@ -177,6 +220,9 @@ class Handover {
   const RequestSwitchover request_;
   SwitchoverProgress progress_;
   BoundBuckets written_;
+  // Of the target's replicas.
+  std::map<Uuid, std::uint64_t> applied_;
+  std::map<Uuid, metadata::Problem> problems_;
 };
 
 Task<SwitchoverProgress> serve_request(const Services& services, const Caller& caller,
