@@ -8,6 +8,7 @@
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/sites.h"
 #include "firn/metadata/watch.h"
 #include "trim_limits.h"
 
@@ -36,6 +37,14 @@ struct Total {
     largest = status;
   }
 };
+
+/// Only the log tells which changes of such a copy the new writer does not have. It no longer grows.
+bool may_have_forked(const metadata::Binding& binding) {
+  using Role = metadata::Binding::Role;
+  if (binding.role != Role::replica) return binding.role == Role::retired;
+  return binding.fence || binding.counterpart != BucketId{} ||
+         binding.problem.kind == metadata::Problem::Kind::diverged;
+}
 
 /// One step of the job: a pass over the busy logs of one metadata group.
 class Pass {
@@ -72,8 +81,16 @@ class Pass {
   Task<> visit(ChangeLogStatus status) {
     if (is_abandoned(status.oldest_ms) || status.lost_consumers > 0)
       CO_TRY(co_await end_abandoned_watch(status.bucket));
-    for (int i = 0; i < kCommandsPerBucket && (status.trimmable || is_too_old(status)); ++i) {
-      const TrimChanges command{.bucket = status.bucket, .lose_below = is_too_old(status) ? status.slowest + 1 : 0};
+    bool ages = true;
+    if (is_too_old(status)) {
+      const metadata::GetBinding query{.bucket = status.bucket};
+      CO_TRY_LET(const auto bound, co_await client_.read(query));
+      ages = !bound || !may_have_forked(bound->binding);
+    }
+    for (int i = 0; i < kCommandsPerBucket; ++i) {
+      const bool expired = ages && is_too_old(status);
+      if (!status.trimmable && !expired) break;
+      const TrimChanges command{.bucket = status.bucket, .lose_below = expired ? status.slowest + 1 : 0};
       CO_TRY_LET(status, co_await trim(command, "its backlog is older than --change-log-age"));
     }
     all_.rows += status.rows;
