@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include "control/consumers.h"
@@ -18,6 +19,8 @@ using RelationKind = metadata::Relation::Kind;
 
 /// A peer may be creating its replica while its summary does not show the bucket yet.
 constexpr std::chrono::milliseconds kDeletedAgeMin{60'000};
+/// For each metadata group.
+constexpr std::size_t kArchivedDeletionsMax = 1000;
 
 Task<> fence(metadata::Client& client, const BoundBucket& own, metadata::Term term) {
   const metadata::ChangeBinding command{.bucket = own.binding.bucket, .fence = term};
@@ -65,20 +68,28 @@ bool is_needed(const Membership& membership, const Views& views, const DeletedBu
     const SiteView* view = find_view(views, peer.id);
     if (view == nullptr) return true;
     const BoundBucket* copy = view->copy(deleted.uuid);
-    return copy != nullptr && metadata::is_deleted_by(*copy, deleted);
+    return copy != nullptr && !is_newer_than(*copy, deleted);
   });
 }
 
-Task<> forget_deletions(const Services& services, const Membership& membership, const Views& views,
-                        metadata::GroupId group) {
-  CO_TRY_LET(auto records, co_await list_deleted(services.metadata, group));
+Task<> archive_deletions(const Services& services, const Membership& membership, const Views& views,
+                         metadata::GroupId group) {
+  CO_TRY_LET(const auto records, co_await list_deleted(services.metadata, group));
   const UnixMs old_ms = system_clock_source().now_unix_ms() - kDeletedAgeMin.count();
   std::vector<Task<>> tasks;
-  for (DeletedRecord& record : records) {
+  for (const DeletedRecord& record : records) {
     if (record.stored_ms > old_ms || is_needed(membership, views, record.bucket)) continue;
-    tasks.push_back(forget_deleted(services.metadata, std::move(record)));
+    tasks.push_back(move_deleted(services.metadata, record, Shelf::archived));
   }
-  co_return co_await run_all(services.runtime, std::move(tasks));
+  if (tasks.empty()) co_return Unit{};
+  CO_TRY(co_await run_all(services.runtime, std::move(tasks)));
+  CO_TRY_LET(auto archived, co_await list_deleted(services.metadata, group, Shelf::archived));
+  std::ranges::sort(archived, std::greater{}, &DeletedRecord::stored_ms);
+  std::vector<Task<>> removals;
+  for (std::size_t i = kArchivedDeletionsMax; i < archived.size(); ++i) {
+    removals.push_back(forget_deleted(services.metadata, archived[i]));
+  }
+  co_return co_await run_all(services.runtime, std::move(removals));
 }
 
 }  // namespace
@@ -125,7 +136,7 @@ Task<std::size_t> reconcile_group(const Services& services, const Membership& me
     CO_TRY_LET(local.bound, co_await list_bindings(services.metadata, group));
   }
   steps.push_back(co_await keep_consumers(services, membership, views, group, local.bound));
-  steps.push_back(co_await forget_deletions(services, membership, views, group));
+  steps.push_back(co_await archive_deletions(services, membership, views, group));
   if (!bound) co_return bound.error();
   for (const Result<>& step : steps) CO_TRY(step);
   co_return local.bound.size() + local.unbound.size();

@@ -19,6 +19,8 @@ using metadata::GroupId;
 
 /// Concurrent commands share a sync of the log, and concurrent calls a round trip.
 constexpr std::size_t kTasksAtOnce = 16;
+/// Both sort before the hexadecimal keys of announced records.
+constexpr std::string_view kArchivedPrefix = "-", kAfterArchived = ".";
 
 std::vector<GroupId> each_of(const metadata::Client& client, Groups groups) {
   if (groups) return {*groups};
@@ -39,6 +41,15 @@ Task<std::vector<BoundBucket>> list_with_retired(metadata::Client& client, Group
     }
   }
   co_return all;
+}
+
+metadata::ChangeEntries removal_of(const DeletedRecord& record) {
+  metadata::ChangeEntries command{.scope = metadata::group_scope(record.group)};
+  command.changes.push_back({.action = metadata::EntryChange::Action::remove,
+                             .kind = std::string(metadata::kDeletedKind),
+                             .key = record.key,
+                             .expected = record.revision});
+  return command;
 }
 
 bool is_retired(const BoundBucket& bucket) { return bucket.binding.role == metadata::Binding::Role::retired; }
@@ -84,16 +95,21 @@ Task<LocalBuckets> list_local_buckets(metadata::Client& client, Groups groups) {
   co_return local;
 }
 
-Task<std::vector<DeletedRecord>> list_deleted(metadata::Client& client, Groups groups) {
+Task<std::vector<DeletedRecord>> list_deleted(metadata::Client& client, Groups groups, Shelf shelf) {
   std::vector<DeletedRecord> records;
   for (const GroupId group : each_of(client, groups)) {
     metadata::ListEntries query{.scope = metadata::group_scope(group), .kind = std::string(metadata::kDeletedKind)};
+    if (shelf == Shelf::archived) {
+      query.prefix = kArchivedPrefix;
+    } else {
+      query.start_after = kAfterArchived;
+    }
     for (bool more = true; more;) {
       CO_TRY_LET(const auto page, co_await client.read(query));
       more = page.truncated;
       for (const metadata::Entry& entry : page.rows) {
         CO_TRY_LET(auto bucket, metadata::decode_value<metadata::DeletedBucket>(entry.value));
-        records.push_back({group, std::move(bucket), entry.modified_ms});
+        records.push_back({group, std::move(bucket), entry.modified_ms, entry.key, entry.revision});
         query.start_after = entry.key;
       }
     }
@@ -101,12 +117,26 @@ Task<std::vector<DeletedRecord>> list_deleted(metadata::Client& client, Groups g
   co_return records;
 }
 
-Task<> forget_deleted(metadata::Client& client, DeletedRecord record) {
-  metadata::ChangeEntries command{.scope = metadata::group_scope(record.group)};
-  command.changes.push_back({.action = metadata::EntryChange::Action::remove,
-                             .kind = std::string(metadata::kDeletedKind),
-                             .key = to_string(record.bucket.uuid)});
-  co_return co_await propose(client, std::move(command));
+Task<std::vector<DeletedRecord>> list_all_deleted(metadata::Client& client) {
+  const Groups all;
+  CO_TRY_LET(auto records, co_await list_deleted(client, all, Shelf::archived));
+  CO_TRY_LET(auto announced, co_await list_deleted(client, all, Shelf::announced));
+  std::ranges::move(announced, std::back_inserter(records));
+  co_return records;
+}
+
+Task<> move_deleted(metadata::Client& client, const DeletedRecord& record, Shelf shelf) {
+  metadata::ChangeEntries command = removal_of(record);
+  std::string key = std::string(shelf == Shelf::archived ? kArchivedPrefix : "") + to_string(record.bucket.uuid);
+  if (key != record.key)
+    command.changes.push_back({.kind = std::string(metadata::kDeletedKind), .key = std::move(key)});
+  command.changes.back().action = metadata::EntryChange::Action::put;
+  command.changes.back().value = metadata::encode_value(record.bucket);
+  return propose(client, std::move(command));
+}
+
+Task<> forget_deleted(metadata::Client& client, const DeletedRecord& record) {
+  return propose(client, removal_of(record));
 }
 
 Task<bool> has_contents(metadata::Client& client, BucketId bucket) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,9 +29,18 @@ struct DeletedRecord {
   metadata::GroupId group;
   metadata::DeletedBucket bucket;
   UnixMs stored_ms = 0;
+  std::string key;
+  metadata::Revision revision = metadata::kAbsent;
 };
-Task<std::vector<DeletedRecord>> list_deleted(metadata::Client& client, Groups groups = {});
-Task<> forget_deleted(metadata::Client& client, DeletedRecord record);
+/// An announced record is part of this site's summary. An archived one waits for a restore that brings its bucket back.
+enum class Shelf : std::uint8_t { announced, archived };
+Task<std::vector<DeletedRecord>> list_deleted(metadata::Client& client, Groups groups = {},
+                                              Shelf shelf = Shelf::announced);
+/// The archived records of all groups, and then the announced ones.
+Task<std::vector<DeletedRecord>> list_all_deleted(metadata::Client& client);
+/// Replaces a listed record by `record.bucket`. Errc::revision_mismatch if it has changed since.
+Task<> move_deleted(metadata::Client& client, const DeletedRecord& record, Shelf shelf);
+Task<> forget_deleted(metadata::Client& client, const DeletedRecord& record);
 
 /// The local use of a bucket name.
 struct Occupant {

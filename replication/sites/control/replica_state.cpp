@@ -127,6 +127,12 @@ void judge_replica(const ReplicaEvidence& evidence, ReplicaStatus& status) {
     return set_state(status, ReplicaState::unknown, "the writer is still catching up, and accepts no writes yet");
   }
   if (evidence.replica != nullptr) return judge_copy(evidence, status);
+  if (evidence.lost_deletion) {
+    return set_state(status, ReplicaState::diverged,
+                     "the writer has restored a deleted bucket. To delete it again, run at the replica: firn site "
+                     "promote --force. To replicate it, run there: firn site resync --bucket " +
+                         evidence.writer->binding.name);
+  }
   if (evidence.at_replica && evidence.at_replica->name_taken) {
     return set_state(status, ReplicaState::conflict,
                      "the site has another bucket of this name; nothing is copied until that one is deleted");

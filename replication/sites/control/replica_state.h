@@ -15,6 +15,7 @@ struct ReplicaEvidence {
   bool deleted = false;  ///< The writer has deleted the bucket.
   UnixMs writer_now_ms = 0;
   std::optional<BucketFacts> at_writer = {}, at_replica = {};
+  bool lost_deletion = false;  ///< The replica's site has deleted the bucket, and the writer has it again.
 };
 
 /// Whether the summaries alone prove that the replica has all changes.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <unordered_map>
 #include <utility>
 
 #include "control/contact.h"
@@ -26,6 +27,30 @@ constexpr std::chrono::seconds kCreateRetry{5};
 /// The source and the records of deletions are chosen again after this many buckets.
 constexpr std::size_t kCreationsMax = 256;
 
+/// Announces the archived deletions of buckets that a peer has again. Returns whether there were any.
+Task<bool> announce_deletions(const Services& services, const Member& self, const SiteView& own, const Views& peers) {
+  std::unordered_map<Uuid, const BoundBucket*> unknown;
+  for (const auto& view : peers) {
+    for (const BoundBucket& theirs : view->summary().buckets) {
+      const Uuid& uuid = theirs.binding.uuid;
+      if (own.copy(uuid) != nullptr || own.deleted(uuid) != nullptr || !self.takes(theirs.binding.name)) continue;
+      unknown[uuid] = &theirs;
+    }
+  }
+  if (unknown.empty()) co_return false;
+  const Groups all;
+  CO_TRY_LET(const auto archived, co_await list_deleted(services.metadata, all, Shelf::archived));
+  std::vector<Task<>> tasks;
+  for (const DeletedRecord& record : archived) {
+    const auto copy = unknown.find(record.bucket.uuid);
+    if (copy == unknown.end() || is_newer_than(*copy->second, record.bucket)) continue;
+    tasks.push_back(move_deleted(services.metadata, record, Shelf::announced));
+  }
+  const bool any = !tasks.empty();
+  CO_TRY(co_await run_all(services.runtime, std::move(tasks)));
+  co_return any;
+}
+
 }  // namespace
 
 Task<std::size_t> SitePass::run(const Membership& membership) {
@@ -33,8 +58,10 @@ Task<std::size_t> SitePass::run(const Membership& membership) {
   const Result<> merged = co_await merge(membership, views);
   CO_TRY_LET(Summary summary, co_await summarize(services_, membership));
   const auto own = std::make_shared<const SiteView>(membership.self, std::move(summary));
-  start_creations(membership, views, own);
+  const Result<bool> announced = co_await announce_deletions(services_, membership.own(), *own, views);
+  if (announced && !*announced) start_creations(membership, views, own);
   CO_TRY(co_await store_contacts(membership, *own));
+  CO_TRY(announced);
   CO_TRY(merged);
   co_return own->summary().buckets.size();
 }
@@ -84,6 +111,7 @@ void SitePass::start_creations(const Membership& membership, const Views& peers,
       const metadata::Binding& binding = theirs.binding;
       if (own->copy(binding.uuid) != nullptr || not_before_.contains(binding.uuid)) continue;
       if (!membership.own().takes(binding.name) || valid_deletion(all, binding.uuid) != nullptr) continue;
+      if (knows_lost_deletion(*own, theirs)) continue;
       if (best_source(membership.set, peers, binding).bucket != &theirs) continue;
       if (metadata::outranks(highest_term(binding, all), binding.terms.back())) continue;
       // The writer may have deleted the bucket while this source was no member. It must not return by itself.

@@ -74,6 +74,11 @@ Source best_source(const SiteSet& set, const Views& views, const metadata::Bindi
   return best;
 }
 
+bool knows_lost_deletion(const SiteView& site, const BoundBucket& copy) {
+  const DeletedBucket* deleted = site.deleted(copy.binding.uuid);
+  return deleted != nullptr && !is_newer_than(copy, *deleted) && !metadata::is_deleted_by(copy, *deleted);
+}
+
 const DeletedBucket* valid_deletion(const Views& views, const Uuid& bucket) {
   for (const auto& view : views) {
     const DeletedBucket* deleted = view->deleted(bucket);

@@ -75,6 +75,13 @@ struct Source {
 /// Among the complete copies of the highest term: the writer's, or else the most advanced one.
 Source best_source(const SiteSet& set, const Views& views, const metadata::Binding& bucket);
 
+/// Whether a site was promoted without knowing of the deletion. The bucket then lives on.
+inline bool is_newer_than(const metadata::BoundBucket& copy, const metadata::DeletedBucket& deleted) {
+  return metadata::outranks(known_term(copy.binding), deleted.terms.back());
+}
+/// Whether `site` knows of a deletion that `copy` has lost, as by a restore. An operator decides which of them holds.
+bool knows_lost_deletion(const SiteView& site, const metadata::BoundBucket& copy);
+
 /// A record of the bucket's deletion, unless the copy of a site survives it. May be null.
 const metadata::DeletedBucket* valid_deletion(const Views& views, const Uuid& bucket);
 

@@ -186,6 +186,7 @@ class Survey {
                 .deleted = valid_deletion(views_, binding.uuid) != nullptr,
                 .writer_now_ms = writer.summary().now_ms};
     if (evidence.writer == nullptr || is_in_sync(evidence)) return;
+    evidence.lost_deletion = knows_lost_deletion(replica, *evidence.writer);
     BucketQuestion question{binding.name, binding.uuid, std::nullopt};
     if (evidence.replica == nullptr) {
       ask(replica.site(), question, evidence.at_replica);

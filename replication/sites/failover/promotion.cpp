@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "control/local_buckets.h"
+#include "control/site_view.h"
 #include "failover/selection.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
@@ -112,6 +114,8 @@ class Promoter {
     const auto deadline = std::chrono::steady_clock::now() + kCatchUpMax;
     CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
     CO_TRY(co_await read_peers());
+    CO_TRY_LET(const auto deletions, co_await list_deleted(services_.metadata));
+    for (const DeletedRecord& record : deletions) deleted_.insert(record.bucket.uuid);
     while (true) {
       CO_TRY_LET(own_, co_await select_followed(services_.metadata, membership_.own(), bucket_));
       if (!force || !is_catching_up() || std::chrono::steady_clock::now() >= deadline) break;
@@ -125,6 +129,9 @@ class Promoter {
     std::vector<Task<>> commands;
     for (const BoundBucket& bound : own_) commands.push_back(begin_term(bound.binding));
     CO_TRY(co_await run_in_batches(services_.runtime, std::move(commands)));
+    // Full drives must not stop a failover.
+    const Result<> confirmed = co_await confirm_deletions();
+    if (!confirmed) log::warn("cannot confirm the deletions of buckets: {}", problem_text(confirmed.error()));
     if (bucket_.empty()) CO_TRY(co_await take_home());
     if (!report.buckets.empty()) log::warn("forced promotion: this site now writes {} buckets", report.buckets.size());
     CO_TRY(co_await announce(report));
@@ -197,6 +204,7 @@ class Promoter {
     std::set<Uuid> writers;
     for (const Peer& peer : peers_) {
       for (const auto& [uuid, theirs] : peer.buckets) {
+        if (deleted_.contains(uuid)) continue;
         if (bucket_.empty() && membership_.own().takes(theirs->binding.name)) incomplete.insert(theirs->binding.name);
       }
     }
@@ -256,6 +264,35 @@ class Promoter {
     }
   }
 
+  /// The buckets that this site knows as deleted get a term too. It outranks a former writer that has restored them.
+  Task<> confirm_deletions() {
+    CO_TRY_LET(auto records, co_await list_all_deleted(services_.metadata));
+    std::set<Uuid> existing;
+    for (const BoundBucket& own : own_) existing.insert(own.binding.uuid);
+    std::vector<Task<>> tasks;
+    for (DeletedRecord& record : records) {
+      metadata::DeletedBucket& deleted = record.bucket;
+      const auto lives_on = [&deleted](const Peer& peer) {
+        const auto theirs = peer.buckets.find(deleted.uuid);
+        return theirs != peer.buckets.end() && is_newer_than(*theirs->second, deleted);
+      };
+      const bool selected = (bucket_.empty() || bucket_ == deleted.name) && membership_.own().takes(deleted.name);
+      if (!selected || existing.contains(deleted.uuid) || deleted.terms.back().writer.id == membership_.self ||
+          std::ranges::any_of(peers_, lives_on)) {
+        continue;
+      }
+      deleted.terms.push_back({.number = deleted.terms.back().number + 1,
+                               .writer = membership_.own().ref(),
+                               .kind = Term::Kind::promotion,
+                               .start = deleted.last,
+                               .start_ms = system_clock_source().now_unix_ms()});
+      if (deleted.terms.size() > metadata::kTermsMax) deleted.terms.erase(deleted.terms.begin());
+      ++deleted.last.sequence;
+      tasks.push_back(move_deleted(services_.metadata, record, Shelf::announced));
+    }
+    co_return co_await run_all(services_.runtime, std::move(tasks));
+  }
+
   /// The new home outranks those of all sites in reach.
   Task<> take_home() {
     const std::function<Result<>(SiteSet&)> merge = [this](SiteSet& set) {
@@ -302,6 +339,7 @@ class Promoter {
   const std::string bucket_;
   std::vector<Peer> peers_;
   BoundBuckets own_;
+  std::set<Uuid> deleted_;
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "control/local_buckets.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
@@ -68,6 +69,20 @@ Task<follower::Copies> find_replica(metadata::Client& client, const std::string&
                            fmt::format("Bucket {} is not a replica at this site. Run the command at a replica.", name));
   }
   co_return *std::move(copies);
+}
+
+/// Lets this site replicate a bucket that its writer has restored. Returns that writer, if there was a deletion.
+Task<std::optional<std::string>> forget_deletions_of(metadata::Client& client, const std::string& name) {
+  std::optional<std::string> writer;
+  const auto bucket = co_await client.find_bucket(name);
+  if (bucket.code() != Errc::no_such_bucket) co_return writer;
+  CO_TRY_LET(const auto announced, co_await list_deleted(client));
+  for (const DeletedRecord& record : announced) {
+    if (record.bucket.name != name) continue;
+    CO_TRY(co_await forget_deleted(client, record));
+    writer = record.bucket.terms.back().writer.name;
+  }
+  co_return writer;
 }
 
 }  // namespace
@@ -167,6 +182,11 @@ Task<VersionName> skip_stuck_version(const Services& services, std::string bucke
 }
 
 Task<StartedResync> start_resync(const Services& services, std::string bucket, bool refetch) {
+  CO_TRY_LET(auto restorer, co_await forget_deletions_of(services.metadata, bucket));
+  if (restorer) {
+    StartedResync first_sync{.source = *std::move(restorer)};
+    co_return first_sync;
+  }
   CO_TRY_LET(const follower::Copies copies, co_await find_replica(services.metadata, bucket));
   CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
   const Binding& own = copies.replica.binding;
