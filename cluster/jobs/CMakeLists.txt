@@ -12,6 +12,7 @@ firn_library(jobs
     worker.h
   HEADERS
     include/firn/jobs/job.h
+    include/firn/jobs/passes.h
     include/firn/jobs/runner.h
     include/firn/jobs/status.h
   DEPS base metadata_client volume_client

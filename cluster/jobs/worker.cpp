@@ -7,6 +7,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
+#include "firn/jobs/passes.h"
 
 namespace firn::jobs {
 namespace {
@@ -90,22 +91,37 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
       continues = false;
     }
     woken_ = false;
-    status_.state = State::running;
     if (!continues) set_progress({});
-    const auto begun = context_.clock.steady_now();
+    begin();
     const Result<Outcome> outcome = co_await step();
-    record(outcome, std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun));
     // Another node has raised the attempt. If this node is still the leader after the back-off, it takes over again.
     if (outcome.code() == Errc::stale_attempt) drop_attempt();
     continues = outcome && outcome->kind == Outcome::Kind::more;
     const auto rest = outcome ? schedule_.after(outcome->kind) : schedule_.after_failure();
+    end(outcome, rest);
     if (woken_) continue;
-    status_.state = outcome ? State::waiting : State::backoff;
-    status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
     co_await sleep(between_steps_, rest);
-    status_.next_run_ms.reset();
   }
+  status_.next_run_ms.reset();
   looping_ = false;
+}
+
+void Worker::begin() {
+  status_.state = State::running;
+  status_.next_run_ms.reset();
+  begun_ = context_.clock.steady_now();
+}
+
+void Worker::end(const Result<Outcome>& outcome, std::chrono::milliseconds rest) {
+  record(outcome, std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun_));
+  status_.state = outcome ? State::waiting : State::backoff;
+  status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
+}
+
+void begin_pass(Run& run) { dynamic_cast<Worker&>(run).begin(); }
+
+void end_pass(Run& run, const Result<Outcome>& outcome, std::chrono::milliseconds rest) {
+  dynamic_cast<Worker&>(run).end(outcome, rest);
 }
 
 void Worker::drop_attempt() {

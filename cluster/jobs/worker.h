@@ -33,6 +33,10 @@ class Worker final : public Run {
   boost::asio::awaitable<void> pause(std::chrono::milliseconds duration) override;
   void set_progress(Progress progress) override;
 
+  /// Around each step, and each pass within one.
+  void begin();
+  void end(const Result<Outcome>& outcome, std::chrono::milliseconds rest);
+
  private:
   boost::asio::awaitable<void> loop(Gate::Pass pass);
   void drop_attempt();
@@ -49,6 +53,7 @@ class Worker final : public Run {
   Schedule schedule_;
   Attempt attempt_;
   Status status_;
+  std::chrono::steady_clock::time_point begun_;
   boost::asio::steady_timer between_steps_;
   boost::asio::steady_timer within_step_;
   bool active_ = false;

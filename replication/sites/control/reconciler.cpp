@@ -17,6 +17,7 @@
 #include "control/site_pass.h"
 #include "firn/base/log.h"
 #include "firn/base/wait_on.h"
+#include "firn/jobs/passes.h"
 #include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 
@@ -36,7 +37,6 @@ constexpr milliseconds kStartCallTimeout{2'000};
 /// A loop that runs while this node is a leader and the site is in a set. The loop is one step of its job, because
 /// only a running step learns that the leadership was lost.
 struct Duty {
-  std::string name;
   std::function<Task<std::size_t>(const Membership&)> pass;
   PeerWatch* watch = nullptr;  ///< If set, a new summary starts the next pass early.
   int intervals = 1;           ///< Between two passes.
@@ -62,8 +62,8 @@ boost::asio::awaitable<void> rest(jobs::Run& run, const Duty& duty, std::size_t 
 
 boost::asio::awaitable<void> repeat(jobs::Run& run, const Duty& duty) {
   if (duty.watch != nullptr) duty.watch->acquire();
-  std::string logged;
   for (std::size_t buckets = 0; !run.stopping();) {
+    jobs::begin_pass(run);
     const std::uint64_t generation = duty.watch != nullptr ? duty.watch->generation() : 0;
     const auto membership = co_await read_membership(run.context().metadata);
     if (membership && !*membership) break;
@@ -75,11 +75,10 @@ boost::asio::awaitable<void> repeat(jobs::Run& run, const Duty& duty) {
       passed = membership.error();
     }
     buckets = passed.value_or(buckets);
-    const std::string problem = passed ? "" : problem_text(passed.error());
-    const bool expected = passed.code() == Errc::durability_unavailable || passed.code() == Errc::cancelled;
-    if (std::exchange(logged, problem) != problem && !passed) {
-      log::at(expected ? log::Level::info : log::Level::warn, "job {} failed: {}", duty.name, problem);
-    }
+    if (run.stopping()) break;
+    Result<jobs::Outcome> outcome = jobs::Outcome{};
+    if (!passed) outcome = error(passed.error().code, problem_text(passed.error()));
+    jobs::end_pass(run, outcome, std::chrono::ceil<milliseconds>(duty.intervals * pass_interval(buckets)));
     co_await rest(run, duty, buckets, generation);
   }
 }
@@ -138,7 +137,7 @@ struct Reconciler::State {
   }
 
   Task<> keep_buckets(jobs::Run& run) {
-    const Duty duty{"site-buckets", std::bind_front(&State::pass_over, this, run.group()), &watch};
+    const Duty duty{std::bind_front(&State::pass_over, this, run.group()), &watch};
     co_await repeat(run, duty);
     const Result<> stopped = co_await followers.stop(run.group());
     co_await watch.release();
@@ -147,7 +146,7 @@ struct Reconciler::State {
 
   Task<> keep_peers(jobs::Run& run) {
     SitePass pass(services, watch);
-    const Duty duty{"site-peers", std::bind_front(&SitePass::run, &pass), &watch};
+    const Duty duty{std::bind_front(&SitePass::run, &pass), &watch};
     co_await repeat(run, duty);
     co_await pass.stop();
     co_await watch.release();
@@ -156,14 +155,14 @@ struct Reconciler::State {
 
   Task<> keep_identities(jobs::Run& run) {
     IdentityPass pass(services);
-    const Duty duty{"site-identities", std::bind_front(&IdentityPass::run, &pass)};
+    const Duty duty{std::bind_front(&IdentityPass::run, &pass)};
     co_await repeat(run, duty);
     co_return Unit{};
   }
 
   Task<> keep_metrics(jobs::Run& run) {
     SiteMetrics metrics(services, labelled);
-    const Duty duty{"site-metrics", std::bind_front(&SiteMetrics::refresh, &metrics), nullptr, 6};
+    const Duty duty{std::bind_front(&SiteMetrics::refresh, &metrics), nullptr, 6};
     co_await repeat(run, duty);
     co_return Unit{};
   }
