@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "control/local_buckets.h"
+#include "control/site_view.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
@@ -71,16 +72,21 @@ Task<follower::Copies> find_replica(metadata::Client& client, const std::string&
   co_return *std::move(copies);
 }
 
-/// Lets this site replicate a bucket that its writer has restored. Returns that writer, if there was a deletion.
-Task<std::optional<std::string>> forget_deletions_of(metadata::Client& client, const std::string& name) {
+/// Lets this site replicate a deleted bucket that its writer has restored. Returns that writer, if there is one.
+Task<std::optional<std::string>> accept_restored_bucket(const Services& services, const std::string& name) {
   std::optional<std::string> writer;
-  const auto bucket = co_await client.find_bucket(name);
-  if (bucket.code() != Errc::no_such_bucket) co_return writer;
-  CO_TRY_LET(const auto announced, co_await list_deleted(client));
-  for (const DeletedRecord& record : announced) {
+  const auto bucket = co_await services.metadata.find_bucket(name);
+  CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
+  if (bucket.code() != Errc::no_such_bucket || !membership) co_return writer;
+  CO_TRY_LET(const auto records, co_await list_all_deleted(services.metadata));
+  CO_TRY_LET(auto summaries, co_await read_summaries(services, *membership));
+  const Views views = views_of(std::move(summaries));
+  for (const DeletedRecord& record : records) {
     if (record.bucket.name != name) continue;
-    CO_TRY(co_await forget_deleted(client, record));
-    writer = record.bucket.terms.back().writer.name;
+    const BoundBucket* copy = best_source(membership->set, views, {.name = name, .uuid = record.bucket.uuid}).bucket;
+    if (copy == nullptr || metadata::is_deleted_by(*copy, record.bucket)) continue;
+    CO_TRY(co_await forget_deleted(services.metadata, record));
+    writer = copy->binding.terms.back().writer.name;
   }
   co_return writer;
 }
@@ -182,7 +188,7 @@ Task<VersionName> skip_stuck_version(const Services& services, std::string bucke
 }
 
 Task<StartedResync> start_resync(const Services& services, std::string bucket, bool refetch) {
-  CO_TRY_LET(auto restorer, co_await forget_deletions_of(services.metadata, bucket));
+  CO_TRY_LET(auto restorer, co_await accept_restored_bucket(services, bucket));
   if (restorer) {
     StartedResync first_sync{.source = *std::move(restorer)};
     co_return first_sync;
