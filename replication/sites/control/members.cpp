@@ -232,7 +232,7 @@ Task<std::uint64_t> detach_site(const Services& services, const Membership& memb
   CO_TRY(co_await change_site_set(services.metadata, change));
   CO_TRY_LET(auto buckets, co_await list_bindings(services.metadata));
   CO_TRY_LET(const std::uint64_t kept, co_await release_all(services.metadata, std::move(buckets)));
-  CO_TRY_LET(const auto records, co_await list_deleted(services.metadata));
+  CO_TRY_LET(const auto records, co_await list_all_deleted(services.metadata));
   for (const DeletedRecord& record : records) CO_TRY(co_await forget_deleted(services.metadata, record));
   for (const Member& peer : membership.set.members) CO_TRY(co_await forget_contact(services.metadata, peer.id));
   CO_TRY(co_await detach_identities(services));
