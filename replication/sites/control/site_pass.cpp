@@ -43,7 +43,7 @@ Task<bool> announce_deletions(const Services& services, const Member& self, cons
   std::vector<Task<>> tasks;
   for (const DeletedRecord& record : archived) {
     const auto copy = unknown.find(record.bucket.uuid);
-    if (copy == unknown.end() || is_newer_than(*copy->second, record.bucket)) continue;
+    if (copy == unknown.end() || !was_restored_after(*copy->second, record.bucket)) continue;
     tasks.push_back(move_deleted(services.metadata, record, Shelf::announced));
   }
   const bool any = !tasks.empty();

@@ -74,6 +74,13 @@ Source best_source(const SiteSet& set, const Views& views, const metadata::Bindi
   return best;
 }
 
+bool was_restored_after(const BoundBucket& copy, const DeletedBucket& deleted) {
+  if (is_newer_than(copy, deleted)) return false;
+  const Term& last = copy.binding.terms.back();
+  const bool restored_writer = last.kind == Term::Kind::restore && last.writer.id == copy.binding.self;
+  return restored_writer || is_unchecked(copy.binding.problem) || !metadata::is_deleted_by(copy, deleted);
+}
+
 bool knows_lost_deletion(const SiteView& site, const BoundBucket& copy) {
   const DeletedBucket* deleted = site.deleted(copy.binding.uuid);
   return deleted != nullptr && !is_newer_than(copy, *deleted) && !metadata::is_deleted_by(copy, *deleted);

@@ -79,6 +79,8 @@ Source best_source(const SiteSet& set, const Views& views, const metadata::Bindi
 inline bool is_newer_than(const metadata::BoundBucket& copy, const metadata::DeletedBucket& deleted) {
   return metadata::outranks(known_term(copy.binding), deleted.terms.back());
 }
+/// Whether a restore has brought the copy back. A site that was no member at the deletion keeps its copy instead.
+bool was_restored_after(const metadata::BoundBucket& copy, const metadata::DeletedBucket& deleted);
 /// Whether `site` knows of a deletion that `copy` has lost, as by a restore. An operator decides which of them holds.
 bool knows_lost_deletion(const SiteView& site, const metadata::BoundBucket& copy);
 

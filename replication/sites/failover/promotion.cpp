@@ -274,7 +274,7 @@ class Promoter {
       metadata::DeletedBucket& deleted = record.bucket;
       const auto lives_on = [&deleted](const Peer& peer) {
         const auto theirs = peer.buckets.find(deleted.uuid);
-        return theirs != peer.buckets.end() && is_newer_than(*theirs->second, deleted);
+        return theirs != peer.buckets.end() && !was_restored_after(*theirs->second, deleted);
       };
       const bool selected = (bucket_.empty() || bucket_ == deleted.name) && membership_.own().takes(deleted.name);
       if (!selected || existing.contains(deleted.uuid) || deleted.terms.back().writer.id == membership_.self ||
