@@ -18,7 +18,8 @@ def on_small_volume(make_server):
     volume = server.root / "volume"
     volume.mkdir()
     mount = 'mount -t tmpfs -o size=256m volume "$0"; echo mounted; read -r _'
-    with subprocess.Popen(["unshare", "--mount", "sh", "-ec", mount, volume], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as namespace:
+    holder = ["unshare", "--mount", "sh", "-ec", mount, volume]
+    with subprocess.Popen(holder, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as namespace:
         assert namespace.stdout.readline() == b"mounted\n"
         server.drives = [volume / f"drive{number}" for number in range(1, 7)]
         command = server.command

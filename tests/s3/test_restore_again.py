@@ -63,8 +63,10 @@ def test_a_restored_upload_whose_part_was_deleted_cannot_be_completed(make_serve
     s3.create_bucket(Bucket="bucket")
     uploads, parts = {}, {}
     for key in "kept", "aborted":
-        uploads[key] = {"Bucket": "bucket", "Key": key, "UploadId": s3.create_multipart_upload(Bucket="bucket", Key=key)["UploadId"]}
-        parts[key] = {"Parts": [{"PartNumber": 1, "ETag": s3.upload_part(**uploads[key], PartNumber=1, Body=body)["ETag"]}]}
+        upload = s3.create_multipart_upload(Bucket="bucket", Key=key)["UploadId"]
+        uploads[key] = {"Bucket": "bucket", "Key": key, "UploadId": upload}
+        etag = s3.upload_part(**uploads[key], PartNumber=1, Body=body)["ETag"]
+        parts[key] = {"Parts": [{"PartNumber": 1, "ETag": etag}]}
     firn.text("metadata", "backup", tmp_path / "backup")
     both = sum(drive["live_bytes"] for drive in firn.json("status")["drives"])
     s3.abort_multipart_upload(**uploads["aborted"])

@@ -1,6 +1,7 @@
 """A standalone server spreads the objects that it wrote during a drive outage over all drives again."""
 
 import itertools
+import operator
 import shutil
 
 import pytest
@@ -38,8 +39,10 @@ def assert_readable_without(server, places, bodies):
 
 
 def await_full_redundancy(server):
-    return Firn(server).status_when(
-        lambda status: status["objects_below_full_redundancy"] == 0 and all(row["state"] == "in" for row in status["drives"]))
+    def holds(status):
+        return status["objects_below_full_redundancy"] == 0 and all(row["state"] == "in" for row in status["drives"])
+
+    Firn(server).status_when(holds)
 
 
 def live_bytes(status, places):
@@ -87,7 +90,7 @@ def test_a_backup_from_before_the_spreading_restores_every_object(outage, tmp_pa
     move_drives(server, OUT, away=False)
     await_full_redundancy(server.start())
     # Waits until the old copies of the moved shards are deleted.
-    Firn(server).status_when(lambda status: all(now < then for now, then in zip(live_bytes(status, doubled), before, strict=True)))
+    Firn(server).status_when(lambda status: all(map(operator.lt, live_bytes(status, doubled), before)))
     restore_and_start(server, tmp_path / "backup")
     await_full_redundancy(server)
     assert_readable_without(server, doubled, bodies)
