@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "apply/context.h"
@@ -8,29 +9,42 @@
 namespace firn::metadata::query {
 namespace {
 
-/// The number of different drives that hold the set's shards. A shard counts at its source until its move is done.
-std::size_t drives_holding(const SetRecord& set) {
+/// How many drives may fail, whichever they are, before the set has too few shards. A shard counts at its source until
+/// its move is done.
+std::size_t tolerated_drive_failures(const SetRecord& set) {
   std::vector<DriveIndex> holders = set.members;
   for (const MoveRecord& move : set.moves) {
     if (!move.done && move.shard < holders.size()) holders[move.shard] = move.from;
   }
-  return std::set<DriveIndex>(holders.begin(), holders.end()).size();
+  std::vector<std::size_t> shards_per_drive;
+  for (const DriveIndex drive : std::set<DriveIndex>(holders.begin(), holders.end())) {
+    shards_per_drive.push_back(static_cast<std::size_t>(std::ranges::count(holders, drive)));
+  }
+  std::ranges::sort(shards_per_drive, std::greater{});
+  std::size_t failures = 0;
+  std::size_t lost = 0;
+  for (const std::size_t shards : shards_per_drive) {
+    lost += shards;
+    if (lost > set.parity_shards) break;
+    ++failures;
+  }
+  return failures;
 }
 
 /// The sets that have a shard on a drive that is out, or one that was given up and is not listed as missing yet, and
-/// the temporary sets that lie on fewer drives than any regular set.
+/// the temporary sets that tolerate fewer drive failures than every regular set.
 std::set<SetId> sets_short_of_a_drive(const MapRecord& map) {
   std::set<DriveIndex> out;
   for (const DriveRecord& drive : map.drives) {
     if (drive.out) out.insert(drive.index);
   }
-  std::optional<std::size_t> regular_width;
+  std::optional<std::size_t> regular;
   for (const SetRecord& set : map.sets) {
-    if (!set.stopgap) regular_width = std::min(regular_width.value_or(SIZE_MAX), drives_holding(set));
+    if (!set.stopgap) regular = std::min(regular.value_or(SIZE_MAX), tolerated_drive_failures(set));
   }
   std::set<SetId> sets;
   for (const SetRecord& set : map.sets) {
-    const bool narrow = set.stopgap && drives_holding(set) < regular_width.value_or(0);
+    const bool narrow = set.stopgap && tolerated_drive_failures(set) < regular.value_or(0);
     const bool member_out = std::ranges::any_of(set.members, [&](DriveIndex member) { return out.contains(member); });
     const bool source_gone = std::ranges::any_of(set.moves, [&](const MoveRecord& move) {
       return !move.done && (out.contains(move.from) || move.from_uuid == Uuid{});

@@ -1,8 +1,10 @@
 #include "cluster.h"
 
 #include <algorithm>
+#include <bit>
 #include <boost/asio/co_spawn.hpp>
 #include <cmath>
+#include <set>
 
 #include "apply/extents.h"
 #include "firn/cluster/rebalance/growth.h"
@@ -277,9 +279,33 @@ void Cluster::check_shards(const metadata::MapRecord& now, const metadata::SetRe
   }
 }
 
+/// The fewest drives whose loss destroys the set's extents, found by trying every choice of its shards.
+static std::size_t fewest_fatal_drives(const metadata::SetRecord& set) {
+  std::size_t fewest = SIZE_MAX;
+  for (std::uint32_t chosen = 0; chosen < 1U << set.members.size(); ++chosen) {
+    if (std::popcount(chosen) <= set.parity_shards) continue;
+    std::set<DriveIndex> drives;
+    for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
+      if ((chosen >> shard & 1U) != 0) drives.insert(places_of(set, shard).back());
+    }
+    fewest = std::min(fewest, drives.size());
+  }
+  return fewest;
+}
+
 /// The count of objects below full redundancy, recounted from the objects themselves.
 void Cluster::check_count() {
   const auto& now = map();
+  const auto is_fragile = [&](const metadata::SetRecord& set) {
+    if (!set.stopgap) return false;
+    const std::size_t fatal = fewest_fatal_drives(set);
+    return std::ranges::all_of(now.sets,
+                               [&](const auto& other) { return other.stopgap || fewest_fatal_drives(other) > fatal; });
+  };
+  std::set<SetId> fragile;
+  for (const auto& set : now.sets) {
+    if (is_fragile(set)) fragile.insert(set.id);
+  }
   std::uint64_t below = 0;
   for (std::size_t i = 0; i < Clients::kKeys; ++i) {
     const auto found = metadata::query::find_object(log.state(), Clients::bucket(), Clients::key(i), false);
@@ -287,7 +313,7 @@ void Cluster::check_count() {
     below += std::ranges::any_of(found->object.slices, [&](const metadata::Slice& slice) {
       if (slice.is_inline()) return false;
       const auto* set = server::find_set(now, slice.set);
-      bool out = false;
+      bool out = fragile.contains(set->id);
       for (std::uint8_t shard = 0; shard < set->members.size(); ++shard) {
         const auto places = places_of(*set, shard);
         out |= std::ranges::any_of(places, [&](auto drive) { return server::find_drive(now, drive)->out; });
