@@ -10,6 +10,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
+#include "firn/base/try.h"
 #include "object_upload.h"
 #include "probe.h"
 #include "reader.h"

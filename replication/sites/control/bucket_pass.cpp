@@ -122,15 +122,14 @@ Task<> mark_unchecked(const Services& services, const std::vector<BoundBucket>& 
 }
 
 Task<std::size_t> reconcile_group(const Services& services, const Membership& membership, const Views& views,
-                                  metadata::GroupId group, Followers& followers,
-                                  metadata::RecoveredBuckets& recovered) {
+                                  metadata::GroupId group, PassState state) {
   CO_TRY_LET(LocalBuckets local, co_await list_local_buckets(services.metadata, group));
   // A step that fails, as on full drives, must not keep the others from running.
   std::vector<Result<>> steps;
-  steps.push_back(co_await mark_unchecked(services, local.bound, recovered));
+  steps.push_back(co_await mark_unchecked(services, local.bound, state.recovered));
   steps.push_back(co_await fence_buckets(services, local.bound, views));
   // Without its fence, a replica that replays an old switchover to this site would accept writes.
-  if (steps.back()) steps.push_back(co_await serve_replicas(services, membership, views, local.bound, followers));
+  if (steps.back()) steps.push_back(co_await serve_replicas(services, membership, views, local.bound, state.followers));
   const Result<bool> bound = co_await bind_pending(services, membership, local.unbound);
   if (bound.value_or(true)) {
     CO_TRY_LET(local.bound, co_await list_bindings(services.metadata, group));

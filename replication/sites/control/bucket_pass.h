@@ -12,10 +12,16 @@ namespace firn::replication {
 /// Fences the buckets for which a site knows a higher term.
 Task<> fence_buckets(const Services& services, const std::vector<metadata::BoundBucket>& buckets, const Views& views);
 
+/// What a node keeps between its passes.
+struct PassState {
+  Followers& followers;
+  metadata::RecoveredBuckets& recovered;
+};
+
 /// One pass over the buckets of a metadata group: it binds, fences and deletes them, starts followers, and keeps the
 /// peers' consumers. It calls no other site. Returns the number of buckets.
 Task<std::size_t> reconcile_group(const Services& services, const Membership& membership, const Views& views,
-                                  metadata::GroupId group, Followers& followers, metadata::RecoveredBuckets& recovered);
+                                  metadata::GroupId group, PassState state);
 
 /// Gives kUncheckedProblem to the replicas from before a recovery, so that no site takes them for being in sync.
 Task<> mark_unchecked(const Services& services, const std::vector<metadata::BoundBucket>& buckets,

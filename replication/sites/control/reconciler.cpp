@@ -133,7 +133,8 @@ struct Reconciler::State {
 
   Task<std::size_t> pass_over(metadata::GroupId group, const Membership& membership) {
     const Views views = watch.views();
-    co_return co_await reconcile_group(services, membership, views, group, followers, recovered);
+    const PassState state{.followers = followers, .recovered = recovered};
+    co_return co_await reconcile_group(services, membership, views, group, state);
   }
 
   Task<> keep_buckets(jobs::Run& run) {
