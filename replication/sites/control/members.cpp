@@ -236,8 +236,7 @@ Task<std::uint64_t> detach_site(const Services& services, const Membership& memb
   for (const DeletedRecord& record : records) CO_TRY(co_await forget_deleted(services.metadata, record));
   for (const Member& peer : membership.set.members) CO_TRY(co_await forget_contact(services.metadata, peer.id));
   CO_TRY(co_await detach_identities(services));
-  CO_TRY_LET(const Membership last, co_await require_membership(services.metadata));
-  CO_TRY(co_await delete_membership(services.metadata, last));
+  CO_TRY(co_await delete_membership(services.metadata));
   log::info("this site has left its set");
   co_return kept;
 }

@@ -118,10 +118,9 @@ Task<Membership> change_site_set(metadata::Client& client, std::function<Result<
   }
 }
 
-Task<> delete_membership(metadata::Client& client, const Membership& membership) {
+Task<> delete_membership(metadata::Client& client) {
   metadata::ChangeEntries command{.scope = metadata::kClusterScope};
-  command.changes.push_back(
-      {.action = EntryChange::Action::remove, .kind = std::string(kMembershipKind), .expected = membership.revision});
+  command.changes.push_back({.action = EntryChange::Action::remove, .kind = std::string(kMembershipKind)});
   command.changes.push_back({.action = EntryChange::Action::remove, .kind = std::string(metadata::kHomeKind)});
   CO_TRY(co_await metadata::change_entries(client, std::move(command)));
   co_return Unit{};

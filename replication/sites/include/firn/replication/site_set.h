@@ -90,7 +90,8 @@ Task<Membership> require_membership(metadata::Client& client);
 Task<Membership> create_membership(metadata::Client& client, Membership membership);
 /// Applies `change` to the stored set, again after a concurrent change. Proposes nothing if the set stays the same.
 Task<Membership> change_site_set(metadata::Client& client, std::function<Result<>(SiteSet&)> change);
-Task<> delete_membership(metadata::Client& client, const Membership& membership);
+/// Whatever its revision: a peer's news may arrive while the site detaches.
+Task<> delete_membership(metadata::Client& client);
 
 /// Makes `site` the home under a new term. Peers learn of it from the summary. A site that takes only some buckets
 /// cannot be the home: the call then changes nothing.
