@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 #include <string_view>
 
 #include "activity.h"
+#include "firn/base/numbers.h"
 #include "firn/iceberg/stitch.h"
 #include "firn/iceberg/wording.h"
 #include "firn/iceberg/worker_tasks.h"
@@ -46,7 +46,7 @@ constexpr auto kObstacles =
 std::uint64_t target_bytes(const TableMetadata& table, const CompactionOptions& options) {
   std::uint64_t bytes = options.target_file_bytes.value_or(0);
   const std::string_view property = table.property("write.target-file-size-bytes").value_or("");
-  if (bytes == 0) std::from_chars(property.data(), property.data() + property.size(), bytes);
+  if (bytes == 0) bytes = parse_number(property).value_or(0);
   return bytes == 0 ? kDefaultTargetBytes : std::min(bytes, kTargetBytesMax);
 }
 

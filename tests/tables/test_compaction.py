@@ -125,6 +125,13 @@ def test_large_files_are_rewritten_where_a_stitch_is_wrong_or_useless(server, ad
         assert [row.values[1] for row in table.scan(table.snapshot())] == list(range(19, -1, -1))
 
 
+def test_a_target_size_that_is_no_number_is_ignored(server, admin):
+    table = new_table(server, properties={"write.target-file-size-bytes": "512MB"})
+    table.commit(small_files(table, 4))
+    compact(admin, table)
+    assert len(table.files()) == 1
+
+
 def test_a_second_run_does_nothing_and_says_why(server, admin):
     """amoro#3855: compaction made as many files as it took, again and again."""
     table = new_table(server, properties={"write.target-file-size-bytes": "5000"})
