@@ -86,7 +86,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   }
   change.pointer.metadata_location = file.location;
 
-  if (plan.after->table && (!plan.registers || plan.checks_files)) CO_TRY(co_await pin_files(plan, change));
+  if (plan.after->table) CO_TRY(co_await pin_files(plan, change));
   if (plan.registers) {
     change.needs_pinning = plan.kind == metadata::TableKind::table;
     change.unsettle = change.needs_pinning && plan.row;
@@ -103,6 +103,8 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
 }
 
 Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
+  if (plan.registers && !plan.checks_files)
+    co_return co_await pins_.check_registration(caller_.warehouse, *plan.after->table);
   const std::string location = *change.pointer.location;
   Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr, .after = &*plan.after->table};
   if (caller_.authorize) {

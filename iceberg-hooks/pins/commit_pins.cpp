@@ -71,7 +71,22 @@ Task<> reject_files_of_other_warehouses(PinContext& context, const OtherBucketPa
   co_return Unit{};
 }
 
+Task<> ignore_files(std::vector<metadata::PinnedFile> /*files*/) { co_return Unit{}; }
+
 }  // namespace
+
+Task<> check_registered(WarehouseFiles files, const TableMetadata& table) {
+  const std::function<Result<TableRoots>()> work = [&table] { return roots_of(table); };
+  CO_TRY_LET(const TableRoots roots, co_await run_blocking(files.context().runtime, work));
+  OtherBucketPaths elsewhere;
+  files.collect_other_buckets(elsewhere, true);
+  FileWalk walk(files, ignore_files, {.tolerate_damage = true});
+  for (const SnapshotFiles& snapshot : roots.snapshots) {
+    files.note_if_in_other_bucket(snapshot.manifest_list);
+    if (snapshot.id == table.current_snapshot_id()) CO_TRY(co_await walk.visit(snapshot));
+  }
+  co_return co_await reject_files_of_other_warehouses(files.context(), elsewhere);
+}
 
 Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, metadata::TableChange& change) {
   const std::function<Result<Difference>()> work = [&commit] { return compare(commit); };
@@ -83,7 +98,7 @@ Task<> prepare_commit(const WarehouseFiles& files, const Pins::Commit& commit, m
   std::set<std::string> added_data;
   OtherBucketPaths elsewhere;
   WarehouseFiles walked = files;
-  walked.collect_other_buckets(elsewhere);
+  walked.collect_other_buckets(elsewhere, commit.before == nullptr);
   FileWalk walk(walked, std::bind_front(&PinBatches::add, &batches),
                 {.may_read = commit.may_read, .added_data = &added_data});
   for (const SnapshotFiles& parent : difference.parents) CO_TRY(co_await walk.exclude_manifests(parent));

@@ -46,6 +46,10 @@ Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, me
   co_return co_await prepare_commit(files, commit, change);
 }
 
+Task<> Pins::check_registration(const metadata::Bucket& warehouse, const TableMetadata& table) {
+  return check_registered(WarehouseFiles(state_->context, warehouse), table);
+}
+
 Task<> Pins::pin_registered(BucketId warehouse, metadata::TableId id) {
   constexpr std::chrono::seconds kWaitMax{5};
   const auto deadline = std::chrono::steady_clock::now() + kWaitMax;

@@ -94,7 +94,7 @@ class KeyDecoder {
     TRY_LET(const auto entry, manifest_->next());
     if (!entry) return false;
     const bool added = entry->status == EntryStatus::added;
-    if (added) files_.note_if_in_other_bucket(entry->file.path);
+    if (added || (entry->live() && files_.notes_existing())) files_.note_if_in_other_bucket(entry->file.path);
     const bool deletes = added && entry->file.content == FileContent::position_deletes;
     if (kind_ == Kind::delete_targets) {
       if (const auto target = delete_target(entry->file); deletes && target) TRY(add(*target, {}));

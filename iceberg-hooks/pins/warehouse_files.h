@@ -98,9 +98,14 @@ class WarehouseFiles {
   BucketId bucket() const { return bucket_.id; }
   std::optional<std::string_view> key_of(std::string_view path) const;
 
-  /// From now on, `read` notes the manifests and ADDED files that are in other buckets. `paths` must outlive the reads.
-  void collect_other_buckets(OtherBucketPaths& paths) { other_buckets_ = &paths; }
+  /// From now on, `read` notes the manifests and ADDED files that are in other buckets, and on request the EXISTING
+  /// files. `paths` must outlive the reads.
+  void collect_other_buckets(OtherBucketPaths& paths, bool existing_too) {
+    other_buckets_ = &paths;
+    notes_existing_ = existing_too;
+  }
   void note_if_in_other_bucket(std::string_view path) const;
+  bool notes_existing() const { return notes_existing_; }
 
   Task<TableRoots> read_roots(std::string_view metadata_path) const;
   /// Passes the files that `kind` selects to `batch`, at most kPinFilesMax at a time. A
@@ -111,6 +116,7 @@ class WarehouseFiles {
   PinContext& context_;
   metadata::Bucket bucket_;
   OtherBucketPaths* other_buckets_ = nullptr;
+  bool notes_existing_ = false;
 };
 
 /// Whether the error says that a file is missing or malformed, so that trying again will not help.

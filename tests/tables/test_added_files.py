@@ -85,6 +85,25 @@ def test_a_table_cannot_add_the_files_of_a_table_in_another_warehouse(server, s3
     assert ids(clone) == [1]
 
 
+def test_a_table_with_the_files_of_a_table_in_another_warehouse_cannot_be_registered(server, s3, lake):
+    other = f"{lake.warehouse}-dev"
+    s3.create_bucket(Bucket=other)
+    Rest(server, other).create_namespace("db")
+    dev = Lake(server, other)
+    clone, location = dev.create(id=0), f"s3://{lake.warehouse}/source"
+    shared = lake.put(f"{location}/data", id=0)
+    clone.add_files([shared])
+    clone.add_files([dev.put(id=1)])
+    dev.catalog.drop_table("db.t")
+    lake.catalog.create_table("db.t", clone.schema(), location=location).add_files([shared])
+
+    with pytest.raises(BadRequestError, match="another warehouse"):
+        dev.catalog.register_table("db.t", clone.metadata_location)
+
+    lake.catalog.drop_table("db.t")
+    assert ids(dev.catalog.register_table("db.t", clone.metadata_location)) == [0, 1]
+
+
 def names_by_manifest(lake, table):
     """The column names of each file without field ids, and those by which ClickHouse reads it."""
     pairs = []

@@ -38,6 +38,10 @@ class Pins {
   /// Errc::commit_conflict for a position delete that names a data file which a `replace` snapshot has removed.
   Task<> prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change);
 
+  /// For a registration without `prepare`: Errc::invalid_argument if a manifest list, or a file of the current
+  /// snapshot, is in the location of a table in another warehouse. Damaged files are skipped.
+  Task<> check_registration(const metadata::Bucket& warehouse, const TableMetadata& table);
+
   /// Starts pinning a table that was just registered, and waits a few seconds for it. After an error, including
   /// Errc::slow_down at the deadline, the work continues in the background.
   Task<> pin_registered(BucketId warehouse, metadata::TableId id);
