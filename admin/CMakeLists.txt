@@ -63,6 +63,15 @@ firn_library(admin
     status_metrics.cpp
     status_watch.cpp
     traffic_history.cpp
+    health/checks.cpp
+    health/checks.h
+    health/codes.h
+    health/findings.cpp
+    health/findings.h
+    health/monitor.cpp
+    health/monitor.h
+    health/storage.cpp
+    health/storage.h
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h

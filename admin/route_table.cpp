@@ -12,7 +12,7 @@ namespace firn::server {
 
 // The handlers, each defined in a file under routes/. A handler takes any of the parts that `call` lists, in any order.
 using JsonTask = Task<boost::json::object>;
-JsonTask get_status(Node&);
+JsonTask get_status(Node&, health::Monitor&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
@@ -97,12 +97,12 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
-                   const config::Config&>
+                   const config::Config&, health::Monitor&>
       parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
             mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
             mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys, node.runtime(),
-            *mounted.traffic, *mounted.config);
+            *mounted.traffic, *mounted.config, *mounted.health);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -116,7 +116,7 @@ JsonTask respond(const RouteContext& context) {
 template <auto handler>
 JsonTask then_status(const RouteContext& context) {
   CO_TRY(co_await call(handler, context));
-  co_return co_await node_status(context.node);
+  co_return co_await node_status(context.node, *context.mounted.health);
 }
 
 template <IdentityRead* handler>

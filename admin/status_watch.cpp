@@ -12,6 +12,7 @@
 #include "firn/metadata/unreadable.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/space_budget.h"
+#include "health/monitor.h"
 
 namespace firn::server {
 namespace {
@@ -52,13 +53,25 @@ FileSystemNumbers number_file_systems(const DrivePlan& plan) {
 }  // namespace
 
 StatusWatch::StatusWatch(Node& node, MetricRegistry& registry)
-    : node_(node), metrics_(registry), gate_(node.runtime().io(0).get_executor()), pause_(node.runtime().io(0)) {}
+    : node_(node),
+      registry_(registry),
+      metrics_(registry),
+      gate_(node.runtime().io(0).get_executor()),
+      pause_(node.runtime().io(0)) {}
+
+StatusWatch::~StatusWatch() = default;
+
+health::Monitor& StatusWatch::monitor(const MountedServices& services) {
+  health_ = std::make_unique<health::Monitor>(node_, services, registry_);
+  return *health_;
+}
 
 void StatusWatch::start() { spawn_quiet(node_.runtime().io(0), run()); }
 
 boost::asio::awaitable<void> StatusWatch::close() {
   pause_.cancel();
   co_await gate_.close();
+  if (health_) co_await health_->close();
 }
 
 boost::asio::awaitable<void> StatusWatch::run() {
@@ -99,6 +112,7 @@ void StatusWatch::look() {
   poll_spaces(*map);
   poll_metadata(summary_.reading);
   summary_.sets = summarize_sets(*map, healing_);
+  health_->poll();
 }
 
 void StatusWatch::poll_metadata(const StatusReading& reading) {
@@ -211,6 +225,7 @@ boost::asio::awaitable<void> StatusWatch::ask_metadata(std::int64_t drives_out) 
   counting_ = false;
   if (!counts) healing_.reset();
   metrics_.show_counts(counts ? std::optional(*counts) : std::nullopt);
+  if (!node_.state().closing()) health_->set_counts(counts);
 }
 
 Task<StatusMetrics::Counts> StatusWatch::count(std::int64_t drives_out) {

@@ -31,8 +31,8 @@ boost::json::object sample_json(const TrafficHistory::Sample& sample) {
 
 }  // namespace
 
-Task<boost::json::object> get_status(Node& node) {
-  CO_TRY_LET(auto status, co_await node_status(node));
+Task<boost::json::object> get_status(Node& node, health::Monitor& health) {
+  CO_TRY_LET(auto status, co_await node_status(node, health));
   co_await add_reconciliation(status, node.services().metadata, node.services().keeper.current());
   co_return status;
 }

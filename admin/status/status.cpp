@@ -7,6 +7,7 @@
 #include "firn/config/config.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
+#include "health/monitor.h"
 #include "route.h"
 #include "status/drives.h"
 #include "status/membership.h"
@@ -25,9 +26,18 @@ void total_failing_repairs(boost::json::object& status, const Result<Shortfall>&
   if (counted) failing = std::min(failing, counted->owed.extents);
 }
 
+Result<StatusMetrics::Counts> health_counts(const Result<Shortfall>& counted) {
+  if (!counted) return counted.error();
+  return StatusMetrics::Counts{.below_full_redundancy = counted->objects,
+                               .unreadable = counted->unreadable.objects,
+                               .lost = counted->unreadable.lost,
+                               .queued_extents = counted->owed.extents};
+}
+
 }  // namespace
 
-Task<boost::json::object> node_status(Node& node) {
+Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
+  const auto checks_deadline = health.refresh();
   const NodeServices& services = node.services();
   const auto map = services.volumes.map();
   const auto counted = co_await count_shortfall(services);
@@ -64,6 +74,9 @@ Task<boost::json::object> node_status(Node& node) {
     status["metadata_groups"] = groups_status(services.metadata_node);
   }
   total_failing_repairs(status, counted);
+  co_await health.await_checks(checks_deadline);
+  health.set_counts(health_counts(counted));
+  health.describe(status);
   co_return status;
 }
 

@@ -237,9 +237,21 @@ Result<> Process::open(const config::Services& services) {
   start_packing(services.pack_after);
   mount_catalog();
   mount_minio_metrics();
-  admin_.mount({*remotes_, scheduler_->commands(), buckets_->tiers(), buckets_->mover(), buckets_->lifecycle(),
-                buckets_->notifier(), replication_->sites(), replication_->pusher(), replication_->importer(),
-                &security_.directory(), &security_.keys(), &watch_.traffic(), &config_});
+  MountedServices mounted{*remotes_,
+                          scheduler_->commands(),
+                          buckets_->tiers(),
+                          buckets_->mover(),
+                          buckets_->lifecycle(),
+                          buckets_->notifier(),
+                          replication_->sites(),
+                          replication_->pusher(),
+                          replication_->importer(),
+                          &security_.directory(),
+                          &security_.keys(),
+                          &watch_.traffic(),
+                          &config_};
+  mounted.health = &watch_.monitor(mounted);
+  admin_.mount(mounted);
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   if (services.console) {
     console_.emplace(*gateway_, security_.directory(), security_.web_tokens(), config_, *services.console);

@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "command.h"
+#include "firn/base/time_formats.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -245,6 +246,26 @@ std::string nodes_table(const boost::json::array& nodes) {
   return table.text();
 }
 
+/// Servers of older releases have no health list.
+std::string health_line(const boost::json::object& status) {
+  if (!status.contains("problems")) return {};
+  const auto problems = array_at(status, "problems");
+  return "health    " + (problems.empty() ? "no problems" : format_count(problems.size(), "problem")) + "\n";
+}
+
+std::string problems_block(const boost::json::array& problems) {
+  std::string text;
+  for (const auto& each : problems) {
+    const auto& problem = each.as_object();
+    const auto since = parse_rfc3339(text_at(problem, "since"));
+    text += fmt::format("{:<10}{}, since {}\n{:10}{}\n{:10}{}\n",
+                        text_at(problem, "severity") == "critical" ? "CRITICAL" : "WARNING", text_at(problem, "code"),
+                        since ? readable_utc(*since) : "-", "", text_at(problem, "message"), "",
+                        text_at(problem, "remedy"));
+  }
+  return text.empty() ? text : text + "\n";
+}
+
 Result<boost::json::object> request_status(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "status");
 }
@@ -253,6 +274,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   const auto drives = array_at(status, "drives");
   std::string text =
       fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
+  text += health_line(status);
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
   text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);
@@ -266,6 +288,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   text += groups.size() > 1 ? groups_lines(groups) + "\n"
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
                                   (led ? "" : "; NO LEADER: too few voters are reachable") + "\n\n";
+  text += problems_block(array_at(status, "problems"));
   if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes) + "\n";
   return {text + drives_table(drives)};
 }
@@ -305,7 +328,7 @@ std::string unreadable_summary(const boost::json::object& counts) {
 }
 
 extern const Command kStatus{.name = "status",
-                             .summary = "Show nodes, drives, capacity, degraded objects and repair progress.",
+                             .summary = "Show health problems, nodes, drives, capacity and repair progress.",
                              .options = kWatchOptions,
                              .request = request_status,
                              .render = render_status};

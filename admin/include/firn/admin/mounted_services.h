@@ -38,6 +38,9 @@ class RemoteTiers;
 namespace firn::server {
 
 class TrafficHistory;
+namespace health {
+class Monitor;
+}
 
 /// The services above the node that the admin API reaches. They must outlive its requests.
 struct MountedServices {
@@ -54,6 +57,7 @@ struct MountedServices {
   kms::Keys* keys = nullptr;
   const TrafficHistory* traffic = nullptr;
   const config::Config* config = nullptr;
+  health::Monitor* health = nullptr;
 };
 
 }  // namespace firn::server

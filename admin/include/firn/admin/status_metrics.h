@@ -72,6 +72,7 @@ class StatusMetrics {
   struct Counts {
     std::uint64_t below_full_redundancy = 0, unreadable = 0, lost = 0;  ///< Objects.
     std::uint64_t queued_extents = 0;
+    bool operator==(const Counts&) const = default;
   };
   /// Without counts the metrics are left out: an old value could be a false zero.
   void show_counts(const std::optional<Counts>& counts);

@@ -8,6 +8,7 @@
 
 #include "firn/admin/cluster_summary.h"
 #include "firn/admin/count_schedule.h"
+#include "firn/admin/mounted_services.h"
 #include "firn/admin/status_metrics.h"
 #include "firn/admin/traffic_history.h"
 #include "firn/base/gate.h"
@@ -23,6 +24,10 @@ namespace firn::server {
 class StatusWatch {
  public:
   StatusWatch(Node& node, MetricRegistry& registry);
+  ~StatusWatch();
+
+  /// Creates the monitor of the health list, which checks these services. Before `start`.
+  health::Monitor& monitor(const MountedServices& services);
 
   /// Once the node is open. Ends when it begins to close.
   void start();
@@ -47,6 +52,8 @@ class StatusWatch {
   Task<StatusMetrics::Counts> count(std::int64_t drives_out);
 
   Node& node_;
+  MetricRegistry& registry_;
+  std::unique_ptr<health::Monitor> health_;
   StatusMetrics metrics_;
   TrafficHistory traffic_{gateway::s3_traffic()};
   Gate gate_;

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <string_view>
+
+namespace firn::server::health {
+
+inline constexpr std::string_view kCritical = "critical";  ///< Requests fail or data is lost now.
+inline constexpr std::string_view kWarning = "warning";
+
+struct CodeRow {
+  std::string_view name;
+  std::string_view severity;
+  std::string_view remedy;  ///< "{0}" stands for the subject.
+};
+
+/// Names are released and never change. docs/operations/health.md has a section for each. Within one severity, the
+/// health list has this order.
+inline constexpr CodeRow kCodes[]{
+    {"metadata_no_leader", kCritical, "Bring back a majority of the voting nodes."},
+    {"objects_unreadable", kCritical, "Bring back the drives that are out. 'firn verify' lists the objects."},
+    {"writes_rejected", kCritical, "Bring back or replace the drives that are out."},
+    {"metadata_full", kCritical, "Delete objects, or free space on the drives' file systems."},
+    {"drive_full", kCritical, "Delete objects, or add space."},
+    {"node_unreachable", kWarning, "Start the node or repair its network. Drain it if it will not return."},
+    {"drive_out", kWarning, "Bring the drive back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
+    {"objects_degraded", kWarning, "Bring back or replace the drives that are out. Repair then runs by itself."},
+    {"placement_at_risk", kWarning, "Bring all drives in and wait for the rebalance. If it is idle, add drives."},
+    {"metadata_degraded", kWarning, "Bring back or replace the drives and nodes that are down."},
+    {"reconciliation_pending", kWarning, "Bring back all drives and nodes, or replace those that will not return."},
+    {"repair_failing", kWarning, "Read the cause in the server log, and run 'firn verify'."},
+    {"clock_skew", kWarning, "Synchronise the clock of node {0}."},
+    {"check_failed", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
+};
+
+/// A row of the table. An unknown name does not compile.
+class Code {
+ public:
+  consteval Code(const char* name) {  // NOLINT(google-explicit-constructor)
+    while (row_->name != name) ++row_;
+  }
+  const CodeRow& row() const { return *row_; }
+
+ private:
+  const CodeRow* row_ = kCodes;
+};
+
+}  // namespace firn::server::health

@@ -1,0 +1,160 @@
+#include "health/monitor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/redirect_error.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/json/array.hpp>
+#include <exception>
+#include <tuple>
+#include <utility>
+
+#include "firn/base/wait_on.h"
+#include "firn/node/node.h"
+#include "health/storage.h"
+#include "route.h"
+
+namespace firn::server::health {
+namespace {
+
+/// A status request waits this long for the checks.
+constexpr std::chrono::seconds kCheckWait{2};
+/// A run that takes longer is listed as failed.
+constexpr std::chrono::seconds kCheckTimeout{10};
+/// Until then, a status request accepts the previous result up to this age.
+constexpr std::chrono::seconds kResultAgeMax{30};
+/// The period of a check that has found something, so that the metric follows a remedy soon.
+constexpr std::chrono::seconds kRecheckPeriod{15};
+
+std::size_t position_of(const Problem& problem) {
+  return static_cast<std::size_t>(std::ranges::find(kCodes, problem.code, &CodeRow::name) - std::begin(kCodes));
+}
+
+/// Shorter subjects come first, which puts numbers in order.
+bool is_listed_before(const Problem& left, const Problem& right) {
+  const auto key = [](const Problem& problem) {
+    return std::tuple(problem.severity != kCritical, position_of(problem), problem.subject.size(),
+                      std::string_view(problem.subject));
+  };
+  return key(left) < key(right);
+}
+
+}  // namespace
+
+Monitor::Monitor(Node& node, const MountedServices& mounted, MetricRegistry& registry)
+    : context_{node, mounted},
+      gate_(node.runtime().io(0).get_executor()),
+      counts_(error(Errc::request_timeout, "the first count has not finished")) {
+  for (const Check& check : checks()) slots_.push_back({.check = &check});
+  for (const CodeRow& code : kCodes) {
+    const MetricLabels labels{{"code", std::string(code.name)}, {"severity", std::string(code.severity)}};
+    gauges_.push_back(&registry.gauge("firn_health_problems", "Entries of the health list", labels));
+  }
+}
+
+void Monitor::poll() {
+  start_checks(false);
+  list(false);
+}
+
+void Monitor::set_counts(Result<StatusMetrics::Counts> counts) {
+  const bool changed = !counts || !counts_ || *counts != *counts_;
+  counts_ = std::move(counts);
+  if (changed) list(false);
+}
+
+Monitor::Clock::time_point Monitor::refresh() {
+  start_checks(true);
+  return Clock::now() + kCheckWait;
+}
+
+void Monitor::start_checks(bool requested) {
+  Node& node = context_.node;
+  if (node.state().closing()) return;
+  const bool led = has_leader(node);
+  for (Slot& slot : slots_) {
+    const Check& check = *slot.check;
+    if (slot.running_since) continue;
+    if (check.reads_metadata && !led) {
+      slot.failure = "the metadata has no leader";
+      slot.finished.reset();
+      continue;
+    }
+    const bool clean = slot.problems.empty() && slot.failure.empty();
+    const auto period = clean ? check.period : std::min(check.period, kRecheckPeriod);
+    if (slot.finished && Clock::now() < *slot.finished + (requested ? check.reuse : period)) continue;
+    if (!gate_.enter()) return;
+    slot.running_since = Clock::now();
+    spawn_quiet(node.runtime().io(0), run(slot));  // close() waits at the gate.
+  }
+}
+
+boost::asio::awaitable<void> Monitor::run(Slot& slot) {
+  const Gate::Pass pass(gate_);
+  Findings findings;
+  Result<> result;
+  try {
+    result = co_await slot.check->run(context_, findings);
+  } catch (const std::exception& thrown) {
+    result = error(Errc::io_error, thrown.what());
+  }
+  const bool was_clean = slot.finished && slot.problems.empty() && slot.failure.empty();
+  slot.problems = findings.take(slot.problems);
+  slot.failure = result ? "" : describe_failure(result.error());
+  slot.running_since.reset();
+  slot.finished = Clock::now();
+  wake_waiters();
+  if (!(was_clean && result && slot.problems.empty()) && !context_.node.state().closing()) list(false);
+}
+
+void Monitor::wake_waiters() {
+  for (auto* const waiter : waiters_) waiter->cancel();
+}
+
+boost::asio::awaitable<void> Monitor::await_checks(Clock::time_point deadline) {
+  const auto is_awaited = [](const Slot& slot) {
+    return slot.running_since && Clock::now() < *slot.running_since + kCheckWait;
+  };
+  boost::asio::steady_timer timer(context_.node.runtime().io(0));
+  const auto forget = [this](boost::asio::steady_timer* waiter) { waiters_.erase(waiter); };
+  const std::unique_ptr<boost::asio::steady_timer, decltype(forget)> registration(&timer, forget);
+  waiters_.insert(&timer);
+  while (Clock::now() < deadline && std::ranges::any_of(slots_, is_awaited)) {
+    boost::system::error_code ignored;
+    timer.expires_at(deadline);
+    co_await timer.async_wait(boost::asio::redirect_error(boost::asio::use_awaitable, ignored));
+  }
+}
+
+std::vector<Problem> Monitor::list(bool requested) {
+  const auto now = Clock::now();
+  Findings findings;
+  check_redundancy(context_, counts_, findings);
+  std::vector<Problem> problems;
+  for (const Slot& slot : slots_) {
+    problems.insert(problems.end(), slot.problems.begin(), slot.problems.end());
+    const bool outdated = !slot.finished || (requested && now > *slot.finished + kResultAgeMax);
+    const bool late = slot.running_since && (outdated || now > *slot.running_since + kCheckTimeout);
+    if (slot.failure.empty() && !late) continue;
+    findings.add("check_failed", std::string(slot.check->name),
+                 fmt::format("Cannot check the {}{}: {}", slot.check->name,
+                             slot.check->scope == Scope::node ? context_.on_node() : "",
+                             slot.failure.empty() ? "no response in time" : slot.failure));
+  }
+  derived_ = findings.take(derived_);
+  problems.insert(problems.end(), derived_.begin(), derived_.end());
+  std::ranges::stable_sort(problems, is_listed_before);
+  for (std::size_t row = 0; row < gauges_.size(); ++row) {
+    gauges_[row]->set(std::ranges::count(problems, kCodes[row].name, &Problem::code));
+  }
+  return problems;
+}
+
+void Monitor::describe(boost::json::object& status) {
+  boost::json::array rows;
+  for (const Problem& problem : list(true)) rows.push_back(to_json(problem));
+  status["problems"] = std::move(rows);
+}
+
+}  // namespace firn::server::health
