@@ -281,6 +281,8 @@ firn_library(metadata
     typed/define.h
     typed/table.cpp
     typed/table.h
+    server/allowance.cpp
+    server/allowance.h
   HEADERS
     include/firn/metadata/node.h
     include/firn/metadata/transport.h

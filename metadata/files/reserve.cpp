@@ -36,8 +36,9 @@ void Reserve::take(Drive& drive) const {
 
 void Reserve::count() {
   const auto complete = [](const auto& drive) { return drive.second.complete; };
-  given_up_.store(drives_.size() - static_cast<std::size_t>(std::ranges::count_if(drives_, complete)),
-                  std::memory_order_release);
+  const std::size_t given_up = drives_.size() - static_cast<std::size_t>(std::ranges::count_if(drives_, complete));
+  if (given_up != 0 && !short_of_space()) ++shortages_;
+  given_up_.store(given_up, std::memory_order_release);
 }
 
 void Reserve::watch(DriveIndex drive, const std::filesystem::path& directory) {

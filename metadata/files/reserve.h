@@ -35,6 +35,10 @@ class Reserve {
   void refill();
   /// Some reserve is given up: what adds data must be refused.
   bool short_of_space() const { return given_up_.load(std::memory_order_acquire) != 0; }
+  /// How often `short_of_space` has become true.
+  std::uint64_t shortages() const { return shortages_.load(); }
+  /// The size of each drive's reserve.
+  std::uint64_t bytes() const { return bytes_.load(); }
 
  private:
   struct Drive {
@@ -50,6 +54,7 @@ class Reserve {
   mutable std::mutex mutex_;
   std::map<DriveIndex, Drive> drives_;
   std::atomic<std::size_t> given_up_{0};
+  std::atomic<std::uint64_t> shortages_{0};
 };
 
 }  // namespace firn::metadata

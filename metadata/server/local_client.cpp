@@ -25,8 +25,11 @@ constexpr std::uint32_t kSweepRows = 100;
 /// The other nodes say what time it is within milliseconds; those of the release before never do.
 constexpr std::chrono::seconds kTimePatience{2};
 constexpr std::chrono::milliseconds kTimeLook{5};
+constexpr const char* kNoRoomForMarker =
+    "A metadata drive is full, so no delete marker can be added. Delete versions by their id.";
 
 Error stopping() { return error(Errc::cancelled, "the metadata service is stopping"); }
+Error drive_is_full() { return error(Errc::insufficient_storage, "a metadata drive is full"); }
 Error closed() { return error(Errc::durability_unavailable, "the metadata state is closed"); }
 
 /// Runs `task` if `precondition` succeeds.
@@ -46,8 +49,7 @@ bool needs_level_2(const DeleteObject& wanted) {
 Task<> expect_no_markers(Client& client, BucketId bucket) {
   CO_TRY_LET(const Versioning versioning, co_await read_versioning(client, bucket));
   if (versioning.state == Versioning::State::off) co_return Unit{};
-  co_return client_error(Errc::insufficient_storage,
-                         "A metadata drive is full, so no delete marker can be added. Delete versions by their id.");
+  co_return client_error(Errc::insufficient_storage, kNoRoomForMarker);
 }
 
 bool fits_level_1(const Attributes& attributes) {
@@ -88,9 +90,7 @@ template <class T>
 Task<T> LocalClient::command(Operation operation, Grows grows, std::uint32_t level) {
   const Gatekeeper::Pass pass(parts_.gatekeeper);
   if (!pass) co_return stopping();
-  if (grows == Grows::yes && parts_.reserve.short_of_space()) {
-    co_return error(Errc::insufficient_storage, "a metadata drive is full");
-  }
+  if (grows == Grows::yes && parts_.reserve.short_of_space()) co_return drive_is_full();
   if (parts_.replica.failed()) co_return error(Errc::durability_unavailable, "the metadata state has failed");
   if (!caught_up_) CO_TRY(co_await catch_up());
   std::string entry = encode(std::move(operation), level);
@@ -169,9 +169,21 @@ Task<TypedResponse> LocalClient::execute_typed(TypedRequest request) {
   const CommandType& type = command_type_of(request.value);
   // The previous release cannot decode a typed command, so none may reach the log before the level is raised.
   CO_TRY(co_await require_level(type.level));
-  const Grows grows = type.grows(request.value) ? Grows::yes : Grows::no;
+  if (parts_.reserve.short_of_space() && type.grows(request.value)) {
+    co_return co_await execute_from_allowance(std::move(request));
+  }
   Operation operation = encode_typed(request.value);
-  co_return co_await command<TypedResponse>(std::move(operation), grows);
+  co_return co_await command<TypedResponse>(std::move(operation), Grows::no);
+}
+
+Task<TypedResponse> LocalClient::execute_from_allowance(TypedRequest request) {
+  const auto estimate = [&request](const Reader& state) { return cost_of_command(state, request.value); };
+  CO_TRY_LET(const std::optional<Allowance::Cost> cost, co_await read_cached(estimate));
+  if (!cost || !allowance_.take(*cost)) co_return drive_is_full();
+  Operation operation = encode_typed(request.value);
+  Result<TypedResponse> response = co_await command<TypedResponse>(std::move(operation), Grows::no);
+  if (!response && response.code() != Errc::ambiguous) allowance_.give_back(*cost);
+  co_return response;
 }
 
 Task<TypedResponse> LocalClient::read_typed(TypedRequest query) {
@@ -282,17 +294,28 @@ Task<Committed> LocalClient::put_object(PutObject put) {
   return after(require_level(2), command<Committed>(std::move(put), Grows::yes));
 }
 
+Task<std::size_t> LocalClient::allow_markers(BucketId bucket, const std::vector<DeleteObject>& keys) {
+  CO_TRY_LET(const Versioning versioning, co_await read_versioning(*this, bucket));
+  if (versioning.state == Versioning::State::off) co_return keys.size();
+  std::size_t index = 0;
+  while (index < keys.size() && (keys[index].version || allowance_.take(cost_of_marker(keys[index].key)))) ++index;
+  co_return index;
+}
+
 Task<std::vector<Deleted>> LocalClient::delete_objects(BucketId bucket, std::vector<DeleteObject> keys) {
   if (std::ranges::any_of(keys, needs_level_2)) CO_TRY(co_await require_level(2));
-  Result<> markers;
-  if (parts_.reserve.short_of_space()) markers = co_await expect_no_markers(*this, bucket);
-  if (!markers && markers.code() != Errc::insufficient_storage) co_return markers.error();
-  const auto is_rejected = [&markers](const DeleteObject& wanted) { return !markers && !wanted.version; };
+  std::size_t allowed = keys.size();
+  if (parts_.reserve.short_of_space()) {
+    CO_TRY_LET(allowed, co_await allow_markers(bucket, keys));
+  }
+  const auto is_rejected = [end = keys.data() + allowed](const DeleteObject& wanted) {
+    return &wanted >= end && !wanted.version;
+  };
   std::vector<Deleted> all;
   do {
     const std::span left = std::span(keys).subspan(all.size());
     if (!left.empty() && is_rejected(left.front())) {
-      all.push_back({.failure = markers.code(), .message = markers.error().message});
+      all.push_back({.failure = Errc::insufficient_storage, .message = kNoRoomForMarker});
       continue;
     }
     const std::span next = left.first(std::min(left.size(), kKeysDeletedAtOnce));

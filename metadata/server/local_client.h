@@ -11,6 +11,7 @@
 #include "firn/base/runtime.h"
 #include "log/replicated_log.h"
 #include "query/query.h"
+#include "server/allowance.h"
 #include "server/gatekeeper.h"
 #include "server/replica.h"
 #include "store/rocks_store.h"
@@ -122,11 +123,16 @@ class LocalClient final : public Client {
   /// Runs `work` on the blocking pool, on one snapshot.
   template <class Work>
   auto read_snapshot(Work work) -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type>;
+  /// For a command that grows the state while a drive is full.
+  Task<TypedResponse> execute_from_allowance(TypedRequest request);
+  /// The index of the first key whose delete marker does not fit on a full drive; `keys.size()` if there is none.
+  Task<std::size_t> allow_markers(BucketId bucket, const std::vector<DeleteObject>& keys);
   Task<> remove_bucket(std::string name, BucketId id);
   void sweep(BucketId bucket);
   void sweep_on(BucketId bucket);
 
   Parts parts_;
+  Allowance allowance_{parts_.reserve};
   std::atomic<std::uint64_t> next_request_;
   std::atomic<bool> caught_up_{false};  ///< The state has been, since the start, where the cluster was.
   std::mutex sweeps_mutex_;

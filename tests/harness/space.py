@@ -2,8 +2,14 @@
 
 import errno
 import json
+import os
 import pathlib
+import shutil
+import subprocess
 import sys
+import time
+
+import pytest
 
 from harness.server import FirnServer
 
@@ -34,3 +40,52 @@ def reject_fallocate(server):
     command = server.command
     launcher = pathlib.Path(__file__).with_name("seccomp.py")
     server.command = lambda: [sys.executable, str(launcher), str(profile), *command()]
+
+
+@pytest.fixture
+def on_small_volume(make_server):
+    """A server with its drives on a tmpfs of its own, and that volume as the test sees it."""
+    if not shutil.which("unshare") or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
+        pytest.skip("needs a mount namespace")
+    server = make_server()
+    volume = server.root / "volume"
+    volume.mkdir()
+    mount = 'mount -t tmpfs -o size=256m volume "$0"; echo mounted; read -r _'
+    holder = ["unshare", "--mount", "sh", "-ec", mount, volume]
+    with subprocess.Popen(holder, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as namespace:
+        assert namespace.stdout.readline() == b"mounted\n"
+        server.drives = [volume / f"drive{number}" for number in range(1, 7)]
+        command = server.command
+        server.command = lambda: ["nsenter", "--mount", "--wd", "--target", str(namespace.pid), *command()]
+        yield server, pathlib.Path(f"/proc/{namespace.pid}/root{volume}")
+        server.kill()
+
+
+def put_keys(server, bucket, keys, body):
+    wire = server.wire()
+    for key in keys:
+        assert wire.put(f"/{bucket}/{key}", body=body).status == 200
+
+
+def fill_with_small_objects(server, bucket, body=None):
+    """Uploads until the metadata stays full, and returns the keys."""
+    wire, keys, body = server.wire(), [], body or os.urandom(16_000)
+    rejections = 0
+    # A compaction may take the last space only for a moment.
+    while rejections < 4:
+        key = f"{len(keys):06}"
+        status = wire.put(f"/{bucket}/{key}", body=body).status
+        assert status in (200, 507)
+        if status == 200:
+            keys.append(key)
+            rejections = 0
+        else:
+            rejections += 1
+            time.sleep(0.5)
+    return keys
+
+
+def delete_keys(s3, bucket, keys):
+    for first in range(0, len(keys), 1000):
+        objects = [{"Key": key} for key in keys[first:first + 1000]]
+        assert "Errors" not in s3.delete_objects(Bucket=bucket, Delete={"Objects": objects})

@@ -65,7 +65,7 @@ TEST_F(VersionsOnANode, AreNotProposedAtLevel1) {
   EXPECT_TRUE(remove({.key = "key", .version = VersionId{}}).value().at(0).existed);
 }
 
-TEST_F(VersionsOnANode, AreDeletedByIdButGetNoMarkerOnAFullDrive) {
+TEST_F(VersionsOnANode, AreDeletedByIdButGetFewMarkersOnAFullDrive) {
   ASSERT_NO_FATAL_FAILURE(start(2));
   enable_versioning();
   const VersionId first = put("key", 1), second = put("key", 2);
@@ -76,13 +76,14 @@ TEST_F(VersionsOnANode, AreDeletedByIdButGetNoMarkerOnAFullDrive) {
   ASSERT_TRUE(node.start());
 
   EXPECT_EQ(node.run(client().rename_object({bucket, "key", "other"})).code(), Errc::insufficient_storage);
-  const std::vector<DeleteObject> keys{{"key", {}, first}, {"key"}, {"key", {}, second}, {"other"}};
+  std::vector<DeleteObject> keys(100, DeleteObject{std::string(1000, 'k')});
+  keys.insert(keys.end(), {{"key", {}, first}, {"key"}, {"key", {}, second}, {"other"}});
   const auto all = node.run(client().delete_objects(bucket, keys)).value();
   ASSERT_EQ(all.size(), keys.size());
-  EXPECT_TRUE(all[0].existed && all[2].existed);
-  EXPECT_EQ(all[1].failure, Errc::insufficient_storage);
-  EXPECT_EQ(all[3].failure, Errc::insufficient_storage);
-  EXPECT_TRUE(node.run(client().delete_bucket("first")));
+  EXPECT_NE(all[0].failure, Errc::insufficient_storage);
+  EXPECT_TRUE(all[100].existed && all[102].existed);
+  EXPECT_EQ(all[101].failure, Errc::insufficient_storage);
+  EXPECT_EQ(all[103].failure, Errc::insufficient_storage);
 }
 
 TEST_F(VersionsOnANode, SurviveARestoreAndNeverRepeatAnId) {

@@ -1,0 +1,94 @@
+#include "server/allowance.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "firn/base/try.h"
+#include "firn/metadata/changes.h"
+#include "firn/metadata/due_keys.h"
+#include "rows/scoped.h"
+
+namespace firn::metadata {
+namespace {
+
+using Cost = Allowance::Cost;
+using Pool = Allowance::Pool;
+
+constexpr std::uint64_t kPoolsPerReserve = 16;
+/// A row's header, key prefix and checksum, rounded up.
+constexpr std::uint64_t kRowOverheadBytes = 64;
+/// A command's receipt has two rows.
+constexpr std::uint64_t kReceiptCostBytes = 4 * kRowOverheadBytes;
+constexpr std::size_t kFreeReplacementBytesMax = 4 << 10;
+/// Every change of an identity appends an entry of this kind, also a revocation.
+constexpr std::string_view kIdentityLogKind = "iam-log";
+
+std::uint64_t bytes_put_by(const std::vector<EntryChange>& changes) {
+  std::uint64_t bytes = 0;
+  for (const EntryChange& change : changes) {
+    if (change.action != EntryChange::Action::put) continue;
+    bytes += kRowOverheadBytes + change.kind.size() + change.key.size() + change.value.size();
+  }
+  return bytes;
+}
+
+/// The bucket's change log may keep a second copy.
+Cost cost_in_bucket(const std::vector<EntryChange>& changes) {
+  return {.pool = Pool::bucket_entries, .bytes = kReceiptCostBytes + 2 * bytes_put_by(changes)};
+}
+
+/// Jobs rewrite their small entries for as long as the drive is full, so that costs nothing.
+Result<Cost> cost_in_cluster(const Reader& state, const ChangeEntries& command) {
+  Cost cost{.pool = Pool::cluster_entries};
+  bool only_replaces = true;
+  for (const EntryChange& change : command.changes) {
+    if (change.action != EntryChange::Action::put) continue;
+    TRY_LET(const auto stored, kEntryRows.get<Entry>(state, command.scope, entry_suffix(change.kind, change.key)));
+    if (!stored || change.value.size() > kFreeReplacementBytesMax) only_replaces = false;
+    if (!stored && change.kind != kIdentityLogKind) cost.leaves_half = true;
+  }
+  if (!only_replaces) cost.bytes = kReceiptCostBytes + bytes_put_by(command.changes);
+  return cost;
+}
+
+}  // namespace
+
+bool Allowance::take(const Cost& cost) {
+  const std::lock_guard lock(mutex_);
+  const std::uint64_t shortage = reserve_.shortages();
+  if (std::exchange(shortage_, shortage) != shortage) used_bytes_ = {};
+  const std::uint64_t limit = reserve_.bytes() / kPoolsPerReserve / (cost.leaves_half ? 2 : 1);
+  std::uint64_t& used = used_bytes_.at(static_cast<std::size_t>(cost.pool));
+  if (cost.bytes != 0 && used + cost.bytes > limit) return false;
+  used += cost.bytes;
+  return true;
+}
+
+void Allowance::give_back(const Cost& cost) {
+  const std::lock_guard lock(mutex_);
+  std::uint64_t& used = used_bytes_.at(static_cast<std::size_t>(cost.pool));
+  used -= std::min(used, cost.bytes);
+}
+
+/// The marker, its index row and its change.
+Cost cost_of_marker(std::string_view key) {
+  return {.pool = Pool::markers, .bytes = 3 * (kRowOverheadBytes + key.size())};
+}
+
+Result<std::optional<Cost>> cost_of_command(const Reader& state, const std::any& command) {
+  std::optional<Cost> cost;
+  if (const auto* entries = std::any_cast<ChangeEntries>(&command)) {
+    if (within_group(entries->scope.value) != 0) return std::optional(cost_in_bucket(entries->changes));
+    TRY_LET(cost, cost_in_cluster(state, *entries));
+  } else if (const auto* consumers = std::any_cast<ChangeConsumers>(&command)) {
+    cost = cost_in_bucket(consumers->entries);
+    for (const ConsumerChange& change : consumers->consumers) cost->bytes += kRowOverheadBytes + change.name.size();
+  } else if (const auto* due = std::any_cast<AddDueKeys>(&command)) {
+    cost = Cost{.pool = Pool::due_keys};
+    for (const DueHint& hint : due->hints) cost->bytes += kRowOverheadBytes + 2 * hint.key.size();
+  }
+  return cost;
+}
+
+}  // namespace firn::metadata

@@ -1,0 +1,71 @@
+"""On a volume that small objects have filled, rights can be revoked and space can be freed."""
+
+import pytest
+
+from harness.catalog import Rest, table_path
+from harness.identities import allow, deny, document, error_code, iam, make_user
+from harness.lifecycle_rules import put_rules, rule
+from harness.revocations import can_list
+from harness.sites import Site, make_site  # noqa: F401
+from harness.space import fill_with_small_objects, on_small_volume  # noqa: F401
+
+FULL = "InsufficientStorage"
+
+
+@pytest.fixture
+def store(on_small_volume):  # noqa: F811
+    server, _ = on_small_volume
+    server.start().client().create_bucket(Bucket="small")
+    return server
+
+
+def test_requests_that_revoke_or_free_pass(store, make_site):  # noqa: F811
+    s3, site, other = store.client(), Site("east", store), make_site("west")
+    for bucket in ("versioned", "tables", "shared"):
+        s3.create_bucket(Bucket=bucket)
+    s3.put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
+    s3.put_object(Bucket="versioned", Key="key", Body=b"1")
+    catalog = Rest(store, "tables")
+    catalog.create_namespace("db")
+    for name in ("dropped", "purged"):
+        catalog.create_table(name)
+    users = [make_user(store, allow("s3:*")) for _ in range(5)]
+    site.add(other, "--bucket", "shared")
+    site.settle()
+    fill_with_small_objects(store, "small")
+
+    admin = iam(store)
+    admin.update_access_key(UserName=users[0].name, AccessKeyId=users[0].access_key, Status="Inactive")
+    admin.delete_access_key(UserName=users[1].name, AccessKeyId=users[1].access_key)
+    admin.delete_user_policy(UserName=users[2].name, PolicyName="test")
+    admin.put_user_policy(UserName=users[3].name, PolicyName="stop", PolicyDocument=document(deny("s3:*")))
+    site.firn.text("user", "end-sessions", users[4].name)
+    site.firn.text("user", "disable", users[4].name)
+    assert not any(can_list(user, store) for user in users)
+    admin.delete_user_policy(UserName=users[1].name, PolicyName="test")
+    admin.delete_user(UserName=users[1].name)
+    s3.put_public_access_block(Bucket="small", PublicAccessBlockConfiguration={"BlockPublicPolicy": True})
+    assert s3.delete_object(Bucket="versioned", Key="key")["DeleteMarker"]
+    put_rules(s3, "versioned", rule("old", NoncurrentVersionExpiration={"NoncurrentDays": 1}))
+    catalog.ok("DELETE", table_path("dropped"))
+    catalog.ok("DELETE", table_path("purged") + "?purgeRequested=true")
+    site.firn.text("site", "remove", "west")
+    assert error_code(s3.put_object, Bucket="small", Key="more", Body=b"1") == FULL
+
+
+def test_markers_and_new_users_are_bounded_and_leave_room_for_revocations(store):
+    s3, admin = store.client(), iam(store)
+    s3.create_bucket(Bucket="versioned")
+    s3.put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
+    user = make_user(store, allow("s3:*"))
+    fill_with_small_objects(store, "small")
+
+    keys = [{"Key": f"{number:01000}"} for number in range(1000)]
+    response = s3.delete_objects(Bucket="versioned", Delete={"Objects": keys})
+    assert 50 < len(response["Deleted"]) < 500
+    assert {failure["Code"] for failure in response["Errors"]} == {FULL}
+    policy = document(allow("s3:GetObject", [f"arn:aws:s3:::bucket/{number:0100}" for number in range(40)]))
+    assert any(error_code(admin.create_policy, PolicyName=f"p{number}", PolicyDocument=policy) for number in range(100))
+    assert any(error_code(admin.create_user, UserName=f"u{number}") for number in range(100))
+    admin.update_access_key(UserName=user.name, AccessKeyId=user.access_key, Status="Inactive")
+    assert not can_list(user, store)
