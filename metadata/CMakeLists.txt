@@ -283,6 +283,8 @@ firn_library(metadata
     typed/table.h
     server/allowance.cpp
     server/allowance.h
+    store/reclaim.cpp
+    store/reclaim.h
   HEADERS
     include/firn/metadata/node.h
     include/firn/metadata/transport.h

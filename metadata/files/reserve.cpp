@@ -1,9 +1,14 @@
 #include "files/reserve.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <bit>
+#include <limits>
+#include <memory>
+#include <vector>
 
 #include "files/posix_file.h"
 #include "firn/base/log.h"
@@ -15,6 +20,24 @@ namespace {
 
 /// Enough for a small log file and for flushing a new store's state.
 constexpr std::uint64_t kInitialBytes = 4 << 20;
+
+struct DriveRoom {
+  dev_t device = 0;
+  std::uint64_t free_bytes = 0, reserved_bytes = 0;
+};
+
+Result<DriveRoom> measure_room(const std::filesystem::path& reserve) {
+  const auto room = std::make_shared<DriveRoom>();
+  const Result<> measured = on_drive(reserve.parent_path(), [room, reserve]() -> Result<> {
+    struct stat file{};
+    struct statvfs space{};
+    if (::stat(reserve.c_str(), &file) != 0 || ::statvfs(reserve.c_str(), &space) != 0) return Errc::io_error;
+    *room = {file.st_dev, std::uint64_t{space.f_bavail} * space.f_frsize, static_cast<std::uint64_t>(file.st_size)};
+    return {};
+  });
+  if (!measured) return measured.error();
+  return *room;
+}
 
 }  // namespace
 
@@ -47,6 +70,7 @@ void Reserve::watch(DriveIndex drive, const std::filesystem::path& directory) {
   Drive& entry = drives_[drive];
   entry = Drive{.file = reserve_file(directory)};
   take(entry);
+  if (const Result<DriveRoom> room = measure_room(entry.file)) entry.device = room->device;
   count();
 }
 
@@ -64,15 +88,55 @@ void Reserve::grow_to(std::uint64_t bytes) {
   count();
 }
 
+void Reserve::shrink_to(std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  const std::uint64_t wanted = std::bit_ceil(std::max(bytes, kInitialBytes));
+  if (wanted >= bytes_) return;
+  bytes_ = wanted;
+  for (const auto& [index, drive] : drives_) {
+    Result<PosixFile> file = PosixFile::open(drive.file, O_RDWR);
+    if (file && file->size().value_or(0) > wanted) (void)file->truncate(wanted);
+  }
+}
+
 bool Reserve::release(DriveIndex drive) {
   const std::lock_guard lock(mutex_);
-  const auto found = drives_.find(drive);
-  if (found == drives_.end() || !found->second.held) return false;
+  auto found = drives_.find(drive);
+  if (found != drives_.end() && !found->second.held) {
+    // The other copies wait for this one, so they would never release theirs.
+    const auto device = found->second.device;
+    found = std::ranges::find_if(
+        drives_, [&device](const auto& other) { return other.second.held && device && other.second.device == device; });
+  }
+  if (found == drives_.end()) return false;
   found->second.held = found->second.complete = false;
   count();
-  log::warn("metadata: {} is full; released its reserved space", spelled(drive));
+  log::warn("metadata: {} is full; released its reserved space", spelled(found->first));
   Result<PosixFile> file = PosixFile::open(found->second.file, O_RDWR);
   return file && file->truncate(0);
+}
+
+std::uint64_t Reserve::room() const {
+  std::vector<std::filesystem::path> files;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [index, drive] : drives_) files.push_back(drive.file);
+  }
+  std::vector<DriveRoom> rooms;
+  for (const std::filesystem::path& file : files) {
+    if (const Result<DriveRoom> room = measure_room(file)) rooms.push_back(*room);
+  }
+  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
+  for (const DriveRoom& room : rooms) {
+    std::uint64_t bytes = room.free_bytes, sharing = 0;
+    for (const DriveRoom& other : rooms) {
+      if (other.device != room.device) continue;
+      bytes += other.reserved_bytes;
+      ++sharing;
+    }
+    least = std::min(least, bytes / std::max<std::uint64_t>(sharing, 1));
+  }
+  return least;
 }
 
 void Reserve::refill() {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <optional>
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
@@ -28,8 +29,10 @@ class Reserve {
   bool covers(std::uint64_t bytes) const { return std::min(bytes, bytes_max_) <= bytes_.load(); }
   /// Raises each drive's reserve to at least `bytes`, or to the maximum. A drive without room for it is short of space.
   void grow_to(std::uint64_t bytes);
+  /// Lowers it again, but not below its first size. A full drive may never find room for more than is needed.
+  void shrink_to(std::uint64_t bytes);
 
-  /// Gives the drive's reserve up. Whether that made space.
+  /// Gives up the drive's reserve, or else another one on its file system. Whether that made space.
   bool release(DriveIndex drive);
   /// Takes given up reserves again where there is space.
   void refill();
@@ -39,10 +42,13 @@ class Reserve {
   std::uint64_t shortages() const { return shortages_.load(); }
   /// The size of each drive's reserve.
   std::uint64_t bytes() const { return bytes_.load(); }
+  /// How much can still be written to every drive, including its reserve. Asks the drives.
+  std::uint64_t room() const;
 
  private:
   struct Drive {
     std::filesystem::path file;
+    std::optional<std::uint64_t> device;
     bool held = false;      ///< The file has some space to release.
     bool complete = false;  ///< The file has the full size.
   };

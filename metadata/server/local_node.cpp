@@ -19,6 +19,20 @@
 #include "store/mirror_file_system.h"
 
 namespace firn::metadata {
+namespace {
+
+/// RocksDB may begin a compaction while it opens, before `fit_blob_collection` has run.
+double first_blob_collection_share(StateDirectory& state, const std::filesystem::path& drive, std::size_t copies) {
+  std::uint64_t blob_bytes = 0;
+  for (const std::string& name : state.list().value_or(std::vector<std::string>())) {
+    if (name.ends_with(".blob")) blob_bytes += state.size(name).value_or(0);
+  }
+  std::error_code failure;
+  const auto space = std::filesystem::space(drive, failure);
+  return failure || space.available / copies >= blob_bytes ? kBlobCollectionShare : 0;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Node>> Node::open(Runtime& runtime, Options options, Events events) {
   auto node = std::make_unique<LocalNode>(runtime, std::move(options), std::move(events));
@@ -122,6 +136,7 @@ Result<> LocalNode::open_state(const LogSet::Drive& authority) {
   if (!set_->fresh() && !directory->size("CURRENT")) {
     return error(Errc::corrupt, "a member of the log set has no state");
   }
+  const double share = first_blob_collection_share(*directory, authority.directory, options_.losses + 1U);
   mirror_ = std::make_unique<StateMirror>(
       std::vector<StateMirror::Member>{{authority.index, std::move(directory)}},
       StateMirror::Events{.lost = [this](DriveIndex drive, const Error& why) { return set_->drop(drive, why); },
@@ -130,7 +145,9 @@ Result<> LocalNode::open_state(const LogSet::Drive& authority) {
                             .file_system = make_mirror_file_system(*mirror_),
                             .block_cache_bytes = options_.block_cache_bytes,
                             .memtable_bytes = options_.memtable_bytes,
-                            .replaceable = is_cluster()};
+                            .replaceable = is_cluster(),
+                            .blob_collection_share = share,
+                            .reserve_bytes = options_.reserve_bytes};
   RocksStore::Events events{.files_changed =
                                 [this] {
                                   if (Maintenance* maintenance = notified_.load()) maintenance->files_changed();

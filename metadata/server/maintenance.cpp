@@ -1,17 +1,24 @@
 #include "server/maintenance.h"
 
 #include <chrono>
+#include <future>
 
 #include "files/crash_point.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/base/try.h"
+#include "store/reclaim.h"
 
 namespace firn::metadata {
 namespace {
 
-/// How often space is looked for while a drive is full. There is no such timer otherwise.
+/// How often space is looked for while a drive is full or has little room. There is no such timer otherwise.
 constexpr std::chrono::seconds kSpaceLookPeriod{1};
+/// A drive has little room if it cannot take the state this many times more.
+constexpr std::uint64_t kStatesOfRoom = 4;
+/// A compaction that did not fit is considered again after this time.
+constexpr std::chrono::seconds kReclaimRetry{10};
+constexpr std::chrono::milliseconds kReplacedFilesPoll{100};
 
 void warn(std::string_view doing, const Result<>& result) {
   if (!result) log::warn("metadata: {}: {}", doing, result.error().detail);
@@ -29,6 +36,7 @@ void Maintenance::start() {
 }
 
 void Maintenance::stop() {
+  cancelled_ = true;
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
@@ -83,12 +91,13 @@ bool Maintenance::retire_drive(DriveIndex drive) {
 }
 
 void Maintenance::run() {
+  if (const auto use = parts_.store.use(); parts_.store.is_open()) measure_state();
   std::unique_lock lock(mutex_);
   const auto wanted = [this] {
     return stopping_ || log_grew_ || files_changed_ || members_wanted_ || !failed_.empty() || !returned_.empty();
   };
   while (true) {
-    if (parts_.reserve.short_of_space()) {
+    if (little_room_ || parts_.reserve.short_of_space()) {
       wake_.wait_for(lock, kSpaceLookPeriod, wanted);
     } else {
       wake_.wait(lock, wanted);
@@ -104,6 +113,7 @@ void Maintenance::run() {
       // What it kept for others. Since the start nobody may have looked how far the state on drives goes.
       if (persisted_index() == 0) drop_log();
       parts_.log.drop_below(persisted_index());
+      parts_.reserve.shrink_to(std::max(state_bytes_ / 2, log_kept_bytes_max_));
       parts_.reserve.refill();
     }
     serve_drives();
@@ -116,6 +126,7 @@ void Maintenance::run() {
       fill_members();
       let_drives_go();
     }
+    reclaim_space(files_changed);
     if (use) use.unlock();
     lock.lock();
   }
@@ -170,7 +181,7 @@ void Maintenance::keep_log() {
   // On a full drive the log reuses its files instead of adding one.
   const bool must_reuse = status.wants_file && parts_.reserve.short_of_space();
   if (status.flush_frees_space && (status.retained_bytes > log_kept_bytes_max_ || must_reuse)) {
-    warn("flush", parts_.store.flush());
+    warn("flush", while_freeing_files([this] { return parts_.store.flush(); }));
     drop_log();
   }
   warn("cannot prepare a log file", parts_.log.prepare());
@@ -193,11 +204,44 @@ void Maintenance::drop_log() {
 
 /// Deleted rows free their space only when a compaction has rewritten the files that hold them.
 void Maintenance::reserve_for_compaction() {
+  measure_state();
+  parts_.reserve.grow_to(state_bytes_ / 2);
+}
+
+void Maintenance::measure_state() {
   const auto files = parts_.store.live_files();
   if (!files) return warn("cannot list the state files", files.error());
-  std::uint64_t bytes = 0;
-  for (const RocksStore::LiveFile& file : *files) bytes += file.bytes;
-  parts_.reserve.grow_to(bytes / 2);
+  state_bytes_ = 0;
+  for (const RocksStore::LiveFile& file : *files) state_bytes_ += file.bytes;
+}
+
+/// The inputs of a compaction stay on the drives until this thread has read its outputs back.
+void Maintenance::free_replaced_files() {
+  if (!parts_.mirror.doomed().empty()) drop_log();
+}
+
+/// Runs `work` on another thread, because it may wait for the space of replaced files.
+Result<> Maintenance::while_freeing_files(const std::function<Result<>()>& work) {
+  std::future<Result<>> result = std::async(std::launch::async, work);
+  while (result.wait_for(kReplacedFilesPoll) != std::future_status::ready) free_replaced_files();
+  return result.get();
+}
+
+/// RocksDB compacts as writes arrive, and a full store gets none.
+void Maintenance::reclaim_space(bool files_changed) {
+  const auto now = std::chrono::steady_clock::now();
+  const bool urgent = parts_.reserve.short_of_space();
+  const bool due = files_changed || now >= next_reclaim_;
+  if (!due && !urgent && !little_room_) return;
+  if (due) next_reclaim_ = now + kReclaimRetry;
+  if (urgent || little_room_) free_replaced_files();
+  const ReclaimOptions options{.room_bytes = parts_.reserve.room(), .urgent = urgent, .cancelled = &cancelled_};
+  little_room_ = options.room_bytes / kStatesOfRoom < state_bytes_;
+  if (due) warn("cannot limit compactions", fit_blob_collection(parts_.store, options.room_bytes));
+  if (!urgent && !little_room_) return;
+  const auto compact = [this, &options] { return compact_deletions(parts_.store, options); };
+  if (due) warn("cannot compact the state", while_freeing_files(compact));
+  warn("flush", flush_deletions(parts_.store, options));
 }
 
 void Maintenance::fill_members() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -61,12 +62,22 @@ class Maintenance {
   void keep_log();
   void drop_log();
   void reserve_for_compaction();
+  void measure_state();
+  void free_replaced_files();
+  Result<> while_freeing_files(const std::function<Result<>()>& work);
+  void reclaim_space(bool files_changed);
   void fill_members();
   Result<> join(const LogSet::Drive& drive);
 
   const Parts parts_;
   const std::uint64_t log_kept_bytes_max_;
   std::atomic<std::uint64_t> persisted_index_{0};
+  std::atomic<bool> cancelled_{false};  ///< Ends a compaction at the stop.
+
+  // Only for the thread.
+  std::uint64_t state_bytes_ = 0;
+  bool little_room_ = false;
+  std::chrono::steady_clock::time_point next_reclaim_;  ///< Unless the files change earlier.
 
   std::mutex mutex_;
   std::condition_variable wake_;

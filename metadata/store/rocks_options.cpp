@@ -36,6 +36,8 @@ constexpr std::size_t kRemovalTrigger = 1'024;
 /// A table of inline bodies with this share of removals is compacted soon, so that packing frees their space.
 /// Overwrites reach only half.
 constexpr double kBodyRemovalShare = 0.9;
+/// No volume that can hold a store has a smaller reserve.
+constexpr std::uint64_t kScaledReserveBytesMin = 4 << 20;
 
 /// XXH3-64 of each file as it is written, kept in the manifest: what copies on several drives are compared with.
 class Xxh3Generator final : public rocksdb::FileChecksumGenerator {
@@ -140,11 +142,17 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
     out.min_blob_size = kBlobBytesMin;
     out.blob_file_size = kBlobFileBytes;
     out.enable_blob_garbage_collection = true;
-    out.blob_garbage_collection_age_cutoff = 0.5;
+    out.blob_garbage_collection_age_cutoff = options.blob_collection_share;
     out.blob_garbage_collection_force_threshold = kBlobGarbageMax;
     out.blob_cache = rocksdb::NewLRUCache(blob_cache_bytes(options));
     out.table_properties_collector_factories.push_back(
         rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kBodyRemovalShare));
+  }
+  if (options.reserve_bytes >= kScaledReserveBytesMin && options.reserve_bytes < kBlobFileBytes) {
+    out.blob_file_size = out.max_bytes_for_level_base = options.reserve_bytes / 4;
+    out.max_compaction_bytes = options.reserve_bytes / 3;
+    out.target_file_size_base = options.reserve_bytes / 32;
+    out.level0_file_num_compaction_trigger = 2;
   }
   return out;
 }

@@ -20,6 +20,9 @@ namespace firn::metadata {
 /// then asked again on the blocking pool.
 enum class Wait : std::uint8_t { allowed, never };
 
+/// The share of the blob files, oldest first, whose bodies a compaction rewrites if there is room.
+inline constexpr double kBlobCollectionShare = 0.5;
+
 class RocksStore;
 
 /// The store as a reader sees it: as it is at each read, or one snapshot.
@@ -79,6 +82,9 @@ class RocksStore {
     std::uint64_t removals_per_flush = 32'768;
     /// and later ones of the same rows hardly more than this: half a millisecond.
     std::uint64_t removals_worth_a_flush = 1'500;
+    double blob_collection_share = kBlobCollectionShare;  ///< Until `fit_blob_collection` (reclaim.h) changes it.
+    /// The most that the drives keep in reserve. Files and compactions are sized to fit into a small one.
+    std::uint64_t reserve_bytes = 0;
   };
   /// Called on RocksDB's threads. Must return soon.
   struct Events {

@@ -4,10 +4,10 @@ import pytest
 
 from harness.catalog import Rest, table_path
 from harness.identities import allow, deny, document, error_code, iam, make_user
-from harness.lifecycle_rules import put_rules, rule
+from harness.lifecycle_rules import PAST, await_equal, keys_of, put_rules, rule
 from harness.revocations import can_list
-from harness.sites import Site, make_site  # noqa: F401
-from harness.space import fill_with_small_objects, on_small_volume  # noqa: F401
+from harness.sites import Site, eventually, make_site  # noqa: F401
+from harness.space import delete_keys, fill_with_small_objects, on_small_volume  # noqa: F401
 
 FULL = "InsufficientStorage"
 
@@ -69,3 +69,27 @@ def test_markers_and_new_users_are_bounded_and_leave_room_for_revocations(store)
     assert any(error_code(admin.create_user, UserName=f"u{number}") for number in range(100))
     admin.update_access_key(UserName=user.name, AccessKeyId=user.access_key, Status="Inactive")
     assert not can_list(user, store)
+
+
+@pytest.mark.parametrize("step", [1, 2])
+def test_the_space_of_deleted_objects_returns(store, rng, step):
+    """With every second object deleted, no file of the metadata is wholly dead."""
+    s3, body = store.client(), rng.randbytes(16_000)
+    keys = fill_with_small_objects(store, "small", body)
+    delete_keys(s3, "small", keys[::step])
+
+    for number in range(len(keys) // step // 2):
+        eventually(lambda key=f"again{number}": not error_code(s3.put_object, Bucket="small", Key=key, Body=body), 60)
+    store.restart()
+    kept = sorted(set(keys) - set(keys[::step]))
+    assert all(store.client().get_object(Bucket="small", Key=key)["Body"].read() == body for key in kept[::20])
+    assert store.run_job("verify")["problems"] == 0
+
+
+def test_a_new_lifecycle_rule_frees_a_full_volume(store, rng):
+    s3 = store.client()
+    fill_with_small_objects(store, "small")
+    put_rules(s3, "small", rule("all", Expiration={"Date": PAST}))
+    await_equal(lambda: len(keys_of(s3, "small")), 0)
+    body = rng.randbytes(8 << 20)
+    eventually(lambda: not error_code(s3.put_object, Bucket="small", Key="key", Body=body), 60)
