@@ -9,6 +9,7 @@ firn_library(metadata_client
     src/table_queue.cpp
     src/versions.cpp
     src/wire.cpp
+    src/catch_up.cpp
   HEADERS
     include/firn/metadata/catalog.h
     include/firn/metadata/table_locations.h
@@ -42,6 +43,7 @@ firn_library(metadata_client
     include/firn/metadata/versions.h
     include/firn/metadata/watch.h
     include/firn/metadata/wire.h
+    include/firn/metadata/catch_up.h
   DEPS base hash
   LINKS xxHash::headers
   PRIVATE_DIRS features

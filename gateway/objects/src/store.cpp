@@ -1,5 +1,9 @@
 #include "firn/objects/store.h"
 
+#include <array>
+#include <chrono>
+
+#include "firn/metadata/catch_up.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/versions.h"
@@ -12,6 +16,21 @@
 #include "src/protection.h"
 
 namespace firn::objects {
+namespace {
+
+/// A replica that was recently found complete. This spares most of its reads a barrier.
+struct CompleteReplica {
+  const Store* store = nullptr;
+  BucketId bucket;
+  std::chrono::steady_clock::time_point until;
+};
+
+CompleteReplica& complete_replica_slot(BucketId bucket) {
+  thread_local std::array<CompleteReplica, 64> slots;
+  return slots.at(bucket.value % slots.size());
+}
+
+}  // namespace
 
 Store::Store(metadata::Client& metadata, volume::Client& volumes, Options options)
     : metadata_(metadata),
@@ -76,6 +95,13 @@ Task<metadata::Bucket> Store::create_bucket(std::string name, std::string locati
 Task<metadata::Bucket> Store::find_bucket(std::string_view name) {
   Result<metadata::Bucket> bucket = co_await metadata_.find_bucket(name);
   if (bucket && bucket->access == metadata::BucketAccess::unavailable) co_return Errc::replica_not_ready;
+  if (!bucket || bucket->access == metadata::BucketAccess::writable) co_return bucket;
+  const auto now = std::chrono::steady_clock::now();
+  const CompleteReplica known = complete_replica_slot(bucket->id);
+  if (known.store == this && known.bucket == bucket->id && now < known.until) co_return bucket;
+  CO_TRY_LET(const bool incomplete, co_await metadata::is_incomplete(metadata_, bucket->id));
+  if (incomplete) co_return Errc::replica_not_ready;
+  complete_replica_slot(bucket->id) = {this, bucket->id, now + metadata::kCatchUpDelay / 2};
   co_return bucket;
 }
 

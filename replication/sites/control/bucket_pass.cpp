@@ -48,7 +48,8 @@ void follow(const Membership& membership, const Views& views, const BoundBucket&
 }
 
 Task<> serve_replicas(const Services& services, const Membership& membership, const Views& views,
-                      const std::vector<BoundBucket>& buckets, Followers& followers) {
+                      std::vector<BoundBucket> buckets, Followers& followers) {
+  CO_TRY(co_await mark_incomplete(services.metadata, buckets));
   std::vector<Task<>> retirements;
   for (const BoundBucket& own : buckets) {
     if (is_shadow(own) || !membership.own().takes(own.binding.name)) continue;
@@ -59,7 +60,7 @@ Task<> serve_replicas(const Services& services, const Membership& membership, co
       follow(membership, views, own, followers);
     }
   }
-  return run_all(services.runtime, std::move(retirements));
+  co_return co_await run_all(services.runtime, std::move(retirements));
 }
 
 bool is_needed(const Membership& membership, const Views& views, const DeletedBucket& deleted) {

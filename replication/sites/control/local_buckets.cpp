@@ -7,6 +7,7 @@
 
 #include "firn/base/gather.h"
 #include "firn/base/random_bytes.h"
+#include "firn/metadata/catch_up.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/site_settings.h"
 
@@ -79,6 +80,16 @@ Task<std::vector<BoundBucket>> list_bindings(metadata::Client& client, Groups gr
   CO_TRY_LET(auto all, co_await list_with_retired(client, groups));
   std::erase_if(all, is_retired);
   co_return all;
+}
+
+Task<> mark_incomplete(metadata::Client& client, std::vector<BoundBucket>& buckets) {
+  for (BoundBucket& bucket : buckets) {
+    metadata::Binding& binding = bucket.binding;
+    if (binding.role != metadata::Binding::Role::replica || binding.holes == 0 || binding.sync) continue;
+    CO_TRY_LET(const auto catch_up, co_await metadata::read_catch_up(client, binding.bucket));
+    if (catch_up && metadata::is_incomplete(bucket, *catch_up)) binding.sync.emplace();
+  }
+  co_return Unit{};
 }
 
 Task<LocalBuckets> list_local_buckets(metadata::Client& client, Groups groups) {

@@ -12,6 +12,10 @@
 /// Reads the buckets of this site, and binds new ones.
 namespace firn::replication {
 
+/// Makes replicas that lack versions after a catch-up look like those in their first sync. No site then calls them in
+/// sync, follows them or hands over to them.
+Task<> mark_incomplete(metadata::Client& client, std::vector<metadata::BoundBucket>& buckets);
+
 struct LocalBuckets {
   std::vector<metadata::BoundBucket> bound;  ///< Without retired ones.
   std::vector<metadata::Bucket> unbound;

@@ -107,7 +107,12 @@ Task<> check_bucket_list(const Services& services, const Membership& membership,
 
 /// Returns whether the bucket remains.
 Task<bool> release(metadata::Client& client, const BoundBucket& bucket) {
-  if (bucket.binding.sync || is_shadow(bucket)) {
+  // A summary also shows an incomplete replica as syncing. That one is kept.
+  const metadata::GetBinding query{.bucket = bucket.binding.bucket};
+  const auto stored = co_await client.read(query);
+  if (!stored && stored.code() != Errc::no_such_bucket) co_return stored.error();
+  const bool syncs = stored && *stored ? (*stored)->binding.sync.has_value() : bucket.binding.sync.has_value();
+  if (syncs || is_shadow(bucket)) {
     const Result<> discarded = co_await metadata::discard_replica(client, bucket.binding.bucket);
     if (!discarded && discarded.code() != Errc::no_such_bucket) co_return discarded.error();
     co_return false;

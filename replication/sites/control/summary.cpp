@@ -108,6 +108,7 @@ Task<Summary> summarize(const Services& services, const Membership& membership, 
   } else {
     CO_TRY_LET(summary.buckets, co_await list_bindings(services.metadata));
   }
+  CO_TRY(co_await mark_incomplete(services.metadata, summary.buckets));
   CO_TRY_LET(auto records, co_await list_deleted(services.metadata));
   for (DeletedRecord& record : records) summary.deleted.push_back(std::move(record.bucket));
   summary.now_ms = system_clock_source().now_unix_ms();

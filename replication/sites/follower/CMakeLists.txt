@@ -13,7 +13,9 @@ target_sources(firn_replication PRIVATE
   resources.h
   resync.h
   local_bytes.cpp
-  local_bytes.h)
+  local_bytes.h
+  full_replica.cpp
+  full_replica.h)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES
   ../include/firn/replication/followers.h
   ../include/firn/replication/repair.h)

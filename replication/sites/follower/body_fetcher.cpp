@@ -156,6 +156,10 @@ asio::awaitable<void> start_transfer(Pipeline& pipeline, const std::shared_ptr<S
 
 Task<> start_transfers(Pipeline& pipeline, const std::shared_ptr<Step>& step) {
   const Wanted& wanted = *step->wanted;
+  if (pipeline.plan.catch_up) {
+    step->body = {.hole = true};
+    co_return Unit{};
+  }
   if (!wanted.fed.bytes && wanted.fed.token.empty()) {
     co_return error(Errc::unreadable_source, "the version was skipped at that site");
   }
@@ -244,6 +248,8 @@ class BodyFetcher {
 
   Task<> fetch(const std::shared_ptr<Step>& step) {
     Wanted& wanted = *step->wanted;
+    const auto& catch_up = pipeline_.plan.catch_up;
+    if (catch_up && catch_up->skips_all) co_return co_await start_transfers(pipeline_, step);
     if (!wanted.bucket_keys.empty()) CO_TRY(co_await ensure_keys(wanted));
     if (wanted.fed.bytes) {
       if (wanted.fed.bytes->size() != wanted.size_bytes) co_return error(Errc::bad_digest, "a body has the wrong size");
@@ -311,9 +317,10 @@ class BodyFetcher {
   asio::awaitable<Shared> find_in_target(const std::string& key, const VersionName* exact, const Wanted& wanted) {
     while (const Step* earlier = pipeline_.last_change_of(key)) {
       if (pipeline_.aborted()) co_return std::nullopt;
+      // In a catch-up the earlier step may leave a hole.
       const std::optional<Wanted>& made = earlier->wanted;
       if (made && made->name.key == key && (exact ? made->name == *exact : made->latest) &&
-          made->size_bytes == wanted.size_bytes && made->digest == wanted.digest) {
+          made->size_bytes == wanted.size_bytes && made->digest == wanted.digest && !pipeline_.plan.catch_up) {
         co_return share(pipeline_.bucket(), made->name);
       }
       co_await pipeline_.changed.wait();

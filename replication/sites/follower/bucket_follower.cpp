@@ -10,9 +10,11 @@
 #include "control/site_view.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "follower/body_fetcher.h"
 #include "follower/feed_reader.h"
+#include "follower/full_replica.h"
 
 namespace firn::replication::follower {
 namespace {
@@ -33,6 +35,13 @@ constexpr milliseconds kUpdateTimeout{30'000};
 constexpr milliseconds kSourceGrace{3'000};
 /// The writer may still have the log that another replica has trimmed, so it gets this long to return.
 constexpr milliseconds kWriterGrace{30'000};
+/// A full replica begins a catch-up after the first of these times without progress. While deleted data may still give
+/// its space back, it waits up to the second.
+constexpr milliseconds kFullGrace{15'000}, kFullGraceMax{600'000};
+/// From the removal of a shard until its segment is reused.
+constexpr milliseconds kSpaceReturnTime{90'000};
+
+bool is_lack_of_space(Errc code) { return code == Errc::insufficient_storage || code == Errc::drive_full; }
 
 /// Problem::Kind::none if a retry will probably succeed.
 Problem::Kind immediate_problem(Errc code) {
@@ -80,6 +89,9 @@ std::string explain(const Error& failure, const std::string& site, const std::st
           bucket);
     case Errc::bad_digest:
       return fmt::format("{} from site {} was damaged in transit: {}", subject, site, cause);
+    case Errc::insufficient_storage:
+    case Errc::drive_full:
+      return fmt::format("this site is full: {}. Add drives here, or delete objects at site {}", cause, site);
     default:
       return fmt::format("cannot replicate from site {}: {}", site, cause);
   }
@@ -125,6 +137,7 @@ bool BucketFollower::is_wanted() const { return !gate_->closed() && SteadyClock:
 asio::awaitable<void> BucketFollower::run() {
   while (is_wanted()) {
     failed_version_.reset();
+    failed_in_commit_ = false;
     const Result<Next> next = co_await advance();
     if (next && *next == Next::end) co_return;
     if (next) continue;
@@ -135,6 +148,11 @@ asio::awaitable<void> BucketFollower::run() {
       log::debug("bucket {}: replication failed: {} {}", name_, to_string(next.error().code), describe(next.error()));
       const Result<> reported = co_await report(next.error());
       if (!reported) log::debug("bucket {}: cannot record the failure: {}", name_, describe(reported.error()));
+    }
+    if (is_lack_of_space(next.error().code)) {
+      const Result<bool> begun = co_await make_space();
+      if (!begun) log::debug("bucket {}: cannot begin a catch-up: {}", name_, describe(begun.error()));
+      if (begun.value_or(false)) continue;
     }
     if (gate_->closed()) co_return;
     backoff_.expires_after(std::min(kBackoffMin * (1 << std::min(failures_, 10U)), kBackoffMax));
@@ -161,6 +179,11 @@ Task<BucketFollower::Next> BucketFollower::advance() {
   if (unchecked && source.writes()) {
     const Resync recovered{.reason = Resync::Reason::recovered};
     co_return co_await resync(*copies, source, recovered);
+  }
+  CO_TRY_LET(const auto catch_up, co_await active_catch_up(metadata_, *copies));
+  if (catch_up && !skips_bodies(*copies, *catch_up) && !copies->shadow && source.writes()) {
+    const Resync incomplete{.reason = Resync::Reason::incomplete};
+    co_return co_await resync(*copies, source, incomplete);
   }
   // A scan would copy a hole as a deletion.
   if (target.binding.sync && !source.writes() && source.bucket.binding.holes > 0) {
@@ -226,6 +249,13 @@ Task<Plan> BucketFollower::make_plan(const Copies& copies, const Source& source)
     CO_TRY_LET(const bool refetch, co_await must_refetch(metadata_, replica_));
     if (!refetch) plan.old_bucket = replica_;
   }
+  CO_TRY_LET(const auto catch_up, co_await metadata::read_catch_up(metadata_, replica_));
+  if (catch_up && skips_bodies(copies, *catch_up)) {
+    // Only the writer is sure to have the bodies later.
+    if (!source.writes()) co_return error(Errc::replica_not_ready, "a full replica waits for the writer");
+    if (copies.replica.binding.holes == 0) co_await async_sleep(metadata::kCatchUpDelay);
+    plan.catch_up = catch_up;
+  }
   co_return plan;
 }
 
@@ -268,10 +298,24 @@ Task<> BucketFollower::run_pipeline(const Copies& copies, const Source& source) 
   if (paused) co_return Unit{};
   if (const Step* step = pipeline->failed_step()) {
     failed_in_scan_ = step->scans();
+    failed_in_commit_ = step->done;
     if (step->wanted) failed_version_ = step->wanted->name;
     if (paused.code() == Errc::source_changed) unshared_ = failed_version_;
   }
   co_return paused.error();
+}
+
+/// Returns whether a catch-up has begun.
+Task<bool> BucketFollower::make_space() {
+  const auto now = SteadyClock::now();
+  CO_TRY_LET(const auto freed, co_await metadata_.group(metadata::group_of(replica_)).list_freed(0, 1));
+  if (!freed.empty()) space_expected_ = now + kSpaceReturnTime;
+  const Source source = source_;
+  if (!source.writes() || now - failing_since_ < (now < space_expected_ ? kFullGraceMax : kFullGrace)) co_return false;
+  CO_TRY_LET(const std::optional<Copies> copies, co_await read_copies(metadata_, replica_));
+  if (!copies) co_return false;
+  // A transfer fails on full drives, and a commit on full metadata.
+  co_return co_await begin_catch_up(resources_.services, *copies, source.member, failed_in_commit_);
 }
 
 Task<> BucketFollower::report(const Error& failure) {

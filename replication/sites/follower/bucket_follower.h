@@ -46,6 +46,7 @@ class BucketFollower {
   Task<> run_pipeline(const Copies& copies, const Source& source);
   bool has_recovered(const Progress& progress, const Source& source) const;
   Task<Next> handle_rejection(const Copies& before, const Source& source, Error rejection);
+  Task<bool> make_space();
   Task<> report(const Error& failure);
   Task<> set_problem(metadata::Problem::Kind kind, std::string message);
 
@@ -67,6 +68,8 @@ class BucketFollower {
   SteadyClock::time_point failing_since_;
   std::optional<VersionName> failed_version_, unshared_;
   bool failed_in_scan_ = false;
+  bool failed_in_commit_ = false;
+  SteadyClock::time_point space_expected_;  ///< Until then, deleted data may still give its space back.
 };
 
 }  // namespace firn::replication::follower

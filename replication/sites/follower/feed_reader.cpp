@@ -183,6 +183,9 @@ class FeedReader {
         pipeline_.progress.reached_head = at_head;
         co_return Unit{};
       }
+      if (const auto& catch_up = pipeline_.plan.catch_up; catch_up && cursor_.sequence >= catch_up->through) {
+        co_return Unit{};
+      }
       if (!at_head) continue;
       if (pipeline_.plan.target.binding.role == metadata::Binding::Role::shadow) co_return Unit{};
       co_await next_poll.async_wait(asio::as_tuple(asio::use_awaitable));

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "firn/metadata/catch_up.h"
 #include "firn/metadata/ciphertext.h"
 #include "firn/replication/feed.h"
 #include "firn/replication/site_set.h"
@@ -67,6 +68,7 @@ struct Plan {
   std::optional<VersionName> unshared;  ///< Sharing its bytes has failed.
   bool cautious = false;                ///< After a failure: fetches further ahead only as commits succeed.
   bool drops_abandoned_pieces = false;
+  std::optional<metadata::CatchUp> catch_up;  ///< Set if bodies become holes instead of being transferred.
 };
 
 struct Progress {

@@ -151,7 +151,8 @@ Task<BoundBucket> begin_resync(const Services& services, const Copies& copies, c
   CO_TRY_LET(BoundBucket shadow,
              co_await metadata::create_shadow(services.metadata, own.bucket, std::move(start), fork));
   constexpr std::string_view kReasons[]{"its change log was trimmed", "it has a newer term", "an operator requested it",
-                                        "this site's metadata was recovered"};
+                                        "this site's metadata was recovered",
+                                        "it skipped versions while this site was full"};
   log::warn("bucket {}: resync from site {} started, because {}{}", own.name, source.name,
             kReasons[static_cast<std::size_t>(resync.reason)], fork ? "; this site's own changes are kept aside" : "");
   if (own.problem.kind != Problem::Kind::none) {

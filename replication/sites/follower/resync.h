@@ -40,7 +40,7 @@ struct Copies {
 Task<std::optional<Copies>> read_copies(metadata::Client& client, BucketId replica);
 
 struct Resync {
-  enum class Reason : std::uint8_t { log_trimmed, forked, requested, recovered };
+  enum class Reason : std::uint8_t { log_trimmed, forked, requested, recovered, incomplete };
   Reason reason = Reason::log_trimmed;
   bool hash_differs = false;  ///< The source has rejected a position, so the terms do not show where the logs part.
 };

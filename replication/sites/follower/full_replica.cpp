@@ -1,0 +1,91 @@
+#include "follower/full_replica.h"
+
+#include <string>
+#include <utility>
+
+#include "control/inspection.h"
+#include "firn/base/log.h"
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/replication/peers.h"
+
+namespace firn::replication::follower {
+namespace {
+
+/// Each skipped version takes a row, which on a full metadata drive comes out of the reserve.
+constexpr std::uint64_t kSkippedOnFullMetadataMax = 10'000;
+
+Task<metadata::Revision> write_catch_up(metadata::Client& client, BucketId replica,
+                                        const std::optional<metadata::CatchUp>& catch_up) {
+  using Action = metadata::EntryChange::Action;
+  metadata::EntryChange change{.action = catch_up ? Action::put : Action::remove,
+                               .kind = std::string(metadata::kCatchUpKind)};
+  if (catch_up) change.value = metadata::encode_value(*catch_up);
+  return metadata::change_entries(client, {.scope = replica, .changes = {std::move(change)}});
+}
+
+/// The replica gives up a consistent state, so the writer's present one must fit into the space that this frees.
+bool will_fit(const BucketFacts& writer, const metadata::BucketUsage& own, std::uint64_t lag, bool metadata_full) {
+  const std::uint64_t bytes = own.bytes + own.noncurrent_bytes;
+  if (!metadata_full) return writer.bytes < bytes;
+  // The resync stores the rows and the small bodies a second time.
+  const std::uint64_t versions = own.objects + own.noncurrent_versions + own.delete_markers;
+  if (2 * writer.bytes >= bytes || 2 * writer.versions >= versions) return false;
+  // The changes that are not additions are removals.
+  return lag + writer.versions <= versions + 2 * kSkippedOnFullMetadataMax;
+}
+
+}  // namespace
+
+Task<bool> begin_catch_up(const Services& services, const Copies& copies, const Member& writer, bool metadata_full) {
+  const metadata::Binding& own = copies.replica.binding;
+  const metadata::BoundBucket& target = copies.target();
+  CO_TRY_LET(const auto earlier, co_await active_catch_up(services.metadata, copies));
+  if (earlier && skips_bodies(copies, *earlier) && (earlier->skips_all || !metadata_full)) co_return false;
+  const bool continues = earlier && earlier->covers(own.bucket);
+  // The resync would stop again at the versions that an operator has skipped.
+  if (own.holes > 0 && !continues) co_return false;
+  // A scan needs room in the metadata.
+  if (metadata_full && (copies.shadow || own.sync)) co_return false;
+  if (copies.shadow) {
+    CO_TRY_LET(const bool refetch, co_await must_refetch(services.metadata, own.bucket));
+    if (refetch || target.binding.fork) co_return false;
+  }
+  InspectBuckets request;
+  request.buckets.push_back({.name = own.name, .uuid = own.uuid});
+  CO_TRY_LET(const Inspection inspection, co_await services.peers.call(writer, request));
+  if (inspection.buckets.size() != 1) co_return false;
+  const BucketFacts& facts = inspection.buckets.front();
+  if (!facts.copy || facts.copy->head.sequence < target.head.sequence) co_return false;
+  const std::uint64_t through = facts.copy->head.sequence;
+  CO_TRY_LET(const metadata::BucketUsage usage, co_await services.metadata.usage(own.bucket));
+  if (!will_fit(facts, usage, through - target.head.sequence, metadata_full)) co_return false;
+
+  const std::optional catch_up = metadata::CatchUp{.first = continues ? earlier->first : target.binding.bucket,
+                                                   .last = target.binding.bucket,
+                                                   .through = through,
+                                                   .skips_all = metadata_full};
+  CO_TRY(co_await write_catch_up(services.metadata, own.bucket, catch_up));
+  log::warn(
+      "bucket {}: this site is full; applying the deletions of site {} first. Reads get 503 until it has caught up",
+      own.name, writer.name);
+  co_return true;
+}
+
+Task<std::optional<metadata::CatchUp>> active_catch_up(metadata::Client& client, const Copies& copies) {
+  const BucketId replica = copies.replica.binding.bucket;
+  CO_TRY_LET(std::optional<metadata::CatchUp> catch_up, co_await metadata::read_catch_up(client, replica));
+  if (catch_up && !skips_bodies(copies, *catch_up) && !metadata::is_incomplete(copies.replica, *catch_up)) {
+    catch_up.reset();
+    CO_TRY(co_await write_catch_up(client, replica, catch_up));
+  }
+  co_return catch_up;
+}
+
+bool skips_bodies(const Copies& copies, const metadata::CatchUp& catch_up) {
+  const metadata::BoundBucket& target = copies.target();
+  return target.binding.bucket == catch_up.last &&
+         (copies.shadow || target.binding.sync || target.head.sequence < catch_up.through);
+}
+
+}  // namespace firn::replication::follower

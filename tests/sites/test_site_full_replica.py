@@ -1,0 +1,92 @@
+"""A replica that has run full catches up once the writer has deleted enough."""
+
+import os
+
+import pytest
+from botocore.exceptions import ClientError
+
+from harness.lifecycle_rules import keys_of
+from harness.returned import bucket_names
+from harness.sites import Site, contents, eventually, make_site  # noqa: F401
+from harness.space import MIB, delete_keys, on_small_volume, put_keys  # noqa: F401
+
+
+@pytest.fixture
+def sites(make_site, on_small_volume):  # noqa: F811
+    server, _ = on_small_volume
+    server.environment["FIRN_RECLAIM_GRACE"] = "1"
+    east, west = make_site("east"), Site("west", server.start())
+    east.s3.create_bucket(Bucket="lake")
+    east.add(west)
+    east.settle()
+    return east, west
+
+
+def state(site):
+    return site.replicas()[0]["state"]
+
+
+def listing(site):
+    """None while the bucket is unavailable."""
+    try:
+        return keys_of(site.s3, "lake")
+    except ClientError as failure:
+        assert failure.response["ResponseMetadata"]["HTTPStatusCode"] == 503
+        return None
+
+
+def overfill(east, count, size):
+    """Returns the keys to delete. One more object lies between the stall and the deletions."""
+    keys = [f"old{number:05}" for number in range(count)]
+    put_keys(east.server, "lake", keys, os.urandom(size))
+    eventually(lambda: state(east) == "stalled")
+    east.s3.put_object(Bucket="lake", Key="waiting", Body=os.urandom(size))
+    return keys
+
+
+def await_catch_up(east, west):
+    """The replica serves its stalled state, nothing, or the writer's final state."""
+    stalled, final = listing(west), keys_of(east.s3, "lake")
+
+    def caught_up():
+        in_sync = "in_sync" in (state(east), state(west))
+        served = listing(west)
+        assert served == final if in_sync else served in (stalled, None, final)
+        return in_sync
+
+    eventually(caught_up, 240, east.status)
+    assert contents(west.s3, "lake") == contents(east.s3, "lake")
+    assert east.replicas()[0]["holes"] == 0
+    assert bucket_names(west) == bucket_names(east)
+
+
+def test_a_replica_full_of_small_objects_catches_up(sites):
+    east, west = sites
+    keys = overfill(east, 4500, 16_000)
+    delete_keys(east.s3, "lake", keys[10:])
+    await_catch_up(east, west)
+
+
+@pytest.mark.faults_only
+@pytest.mark.parametrize("resync", [False, True])
+def test_a_replica_full_of_large_objects_catches_up(sites, resync):
+    east, west = sites
+    keys = overfill(east, 27, 4 * MIB)
+    if resync:
+        west.firn.json("site", "resync", "--bucket", "lake")
+    delete_keys(east.s3, "lake", keys[2:])
+    await_catch_up(east, west)
+
+
+@pytest.mark.faults_only
+@pytest.mark.parametrize("command", [("promote", "--force"), ("remove", "west", "--force")])
+def test_an_incomplete_replica_keeps_its_objects_when_the_writer_is_lost(sites, command):
+    east, west = sites
+    keys = overfill(east, 27, 4 * MIB)
+    delete_keys(east.s3, "lake", keys[2:])
+    eventually(lambda: west.replicas()[0]["holes"] == 1 and listing(west) is None)
+    east.server.kill()
+    west.server.restart()
+    assert listing(west) is None
+    west.firn.json("site", *command)
+    assert set(keys[:2]) <= set(listing(west))
