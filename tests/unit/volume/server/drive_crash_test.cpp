@@ -227,6 +227,38 @@ TEST(DriveCrash, KeepsTheRepairedCopyOfARecordThatRewritingHadMoved) {
   }
 }
 
+TEST(DriveCrash, ReportsTheLeaseOfARemovedRecordThatReturnsFromARewrite) {
+  DriveRig rig(test_seed());
+  rig.options().rewrite_bytes_per_second = 1;  // The rewrite rests for days after its first copy.
+  ASSERT_TRUE(rig.open());
+  RecordKey copied = key_of(0);
+  copied.extent.lease = LeaseId{3};
+  ASSERT_TRUE(rig.append_and_sync(copied, kLarge));
+  std::vector<ExtentId> neighbours;
+  for (std::uint64_t i = 1; i <= 7; ++i) {
+    ASSERT_TRUE(rig.append_and_sync(key_of(i), kLarge));
+    if (i < 7) neighbours.push_back(key_of(i).extent);
+  }
+  ASSERT_TRUE(rig.run(rig.drive().remove(neighbours)));
+  ASSERT_TRUE(rig.eventually([&rig] { return rig.drive().stats().rewritten_bytes > 0; }));
+
+  // The copy is written, but the index does not know it. So the removal does not reach it.
+  ASSERT_TRUE(rig.run(rig.drive().remove({copied.extent})));
+  ASSERT_TRUE(rig.run(rig.drive().sync_index()));
+  ASSERT_EQ(rig.check(copied, kLarge).code(), Errc::not_found);
+  ASSERT_EQ(rig.drive().stats().recovered_from, std::nullopt);
+  for (const char* start : {"the start that finds the copy", "the next start"}) {
+    SCOPED_TRACE(start);
+    rig.kill();
+    ASSERT_TRUE(rig.open());
+    EXPECT_TRUE(rig.check(copied, kLarge));
+    EXPECT_EQ(rig.drive().stats().recovered_from, copied.extent.lease) << "no sweep would remove it again";
+    for (const ExtentId& extent : neighbours) {
+      EXPECT_EQ(rig.check(key_of(extent.counter), kLarge).code(), Errc::not_found) << "it was never copied";
+    }
+  }
+}
+
 TEST(DriveCrash, LosesNothingWhenTheIndexIsLostToo) {
   const std::uint64_t seed = test_seed() + 3;
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
