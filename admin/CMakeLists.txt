@@ -72,11 +72,14 @@ firn_library(admin
     health/monitor.h
     health/storage.cpp
     health/storage.h
+    deletion_watch.cpp
+    routes/deletion.cpp
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
     include/firn/admin/cluster_summary.h
     include/firn/admin/count_schedule.h
+    include/firn/admin/deletion_watch.h
     include/firn/admin/minio_metrics.h
     include/firn/admin/mounted_services.h
     include/firn/admin/status_metrics.h

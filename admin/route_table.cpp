@@ -42,6 +42,8 @@ JsonTask check_tier(const RouteRequest&, tiers::RemoteTiers&);
 JsonTask start_tier_recovery(const RouteRequest&, tiers::Mover&);
 JsonTask get_tier_recovery(const RouteRequest&, tiers::Mover&);
 JsonTask check_lifecycle(const RouteRequest&, lifecycle::Engine&);
+JsonTask get_deletion(DeletionWatch&, metadata::Client&, const config::Config&);
+JsonTask resume_deletion(DeletionWatch&, const replication::Services&);
 JsonTask list_event_targets(events::Notifier&);
 JsonTask add_event_target(const RouteRequest&, events::Notifier&);
 JsonTask remove_event_target(const RouteRequest&, events::Notifier&);
@@ -92,13 +94,13 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;
   const NodeServices& services = node.services();
   const MountedServices& mounted = context.mounted;
-  const std::tuple<const RouteRequest&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&, metadata::Node&,
-                   objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*, Cluster*,
-                   iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
+  const std::tuple<const RouteRequest&, DeletionWatch&, OnDemandJobs&, Node&, const NodeServices&, metadata::Client&,
+                   metadata::Node&, objects::Store&, objects::Repair&, const jobs::Runner&, DriveChanges&, Controller*,
+                   Cluster*, iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
                    const config::Config&, health::Monitor&>
-      parts(context.request, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
+      parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
             node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
             mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
             mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys, node.runtime(),
@@ -174,6 +176,8 @@ constexpr Route kRoutes[]{
     {"POST", "tiers/{name}/recovery", "firn:RecoverTier", respond<start_tier_recovery>, kAccepted},
     {"GET", "tiers/{name}/recovery", "firn:GetTierRecovery", respond<get_tier_recovery>},
     {"GET", "lifecycle/{name}", "firn:CheckLifecycle", respond<check_lifecycle>},
+    {"GET", "deletion", "firn:GetDeletionPause", respond<get_deletion>},
+    {"POST", "deletion/resume", "firn:ResumeDeletion", respond<resume_deletion>},
     {"GET", "event-targets", "firn:ListEventTargets", respond<list_event_targets>},
     {"PUT", "event-targets/{name}", "firn:AddEventTarget", respond<add_event_target>},
     {"DELETE", "event-targets/{name}", "firn:RemoveEventTarget", respond<remove_event_target>},

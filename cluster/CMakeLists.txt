@@ -53,6 +53,6 @@ firn_library(cluster
     include/firn/cluster/recovery/reconciler.h
     include/firn/cluster/recovery/state.h
     include/firn/cluster/recovery/status.h
-  DEPS base hash config erasure metadata metadata_client volume_client placement maintenance
+  DEPS base hash config erasure metadata metadata_client volume_client placement jobs maintenance
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

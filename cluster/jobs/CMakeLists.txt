@@ -10,9 +10,12 @@ firn_library(jobs
     status.cpp
     worker.cpp
     worker.h
+    brake.cpp
   HEADERS
+    include/firn/jobs/brake.h
     include/firn/jobs/job.h
     include/firn/jobs/passes.h
+    include/firn/jobs/records.h
     include/firn/jobs/runner.h
     include/firn/jobs/status.h
   DEPS base metadata_client volume_client

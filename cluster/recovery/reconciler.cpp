@@ -71,6 +71,8 @@ Reconciliation Reconciler::next_state() const {
 Task<> Reconciler::poll() {
   if (!pending()) co_return Unit{};
   if (!state_) {
+    const metadata::MapRecord map = parts_.keeper.current();
+    CO_TRY(co_await pause_after_recovery(parts_.metadata, map));
     CO_TRY_LET(state_, co_await load_reconciliation(parts_.metadata, parts_.keeper.current()));
     if (!pending()) co_return Unit{};
     log::info("reconciling recovered metadata with the drives; background deletion and rebalancing are paused");

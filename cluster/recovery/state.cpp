@@ -4,6 +4,8 @@
 #include <charconv>
 #include <string>
 
+#include "firn/jobs/brake.h"
+
 namespace firn::server {
 namespace {
 
@@ -39,6 +41,19 @@ Task<Reconciliation> load_reconciliation(metadata::Client& metadata, const metad
 
 Task<> store_reconciliation(metadata::Client& metadata, std::uint64_t map_version, Reconciliation state) {
   return metadata.put_config(std::string(kEntry), std::to_string(map_version) + " " + std::string(to_string(state)));
+}
+
+Task<> pause_after_recovery(metadata::Client& metadata, const metadata::MapRecord& map) {
+  if (!was_recovered(map)) co_return Unit{};
+  const jobs::PauseRecord pause{.since_ms = system_clock_source().now_unix_ms(), .map_version = map.version};
+  // In this order, because the reconciler stores the pause before it finishes.
+  CO_TRY_LET(const Reconciliation state, co_await load_reconciliation(metadata, map));
+  CO_TRY_LET(const jobs::PauseRecord last, co_await jobs::load_pause(metadata, jobs::PauseReason::restore));
+  // Without a record, a finished recovery is one that an earlier release has lived with.
+  const bool is_new =
+      last.map_version == 0 ? state != Reconciliation::done : pause.map_version >= last.map_version + kRecoveryStep;
+  if (is_new) CO_TRY(co_await jobs::store_pause(metadata, jobs::PauseReason::restore, pause));
+  co_return Unit{};
 }
 
 std::vector<DriveIndex> awaited_drives(const metadata::MapRecord& map) {

@@ -8,6 +8,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/iceberg/scheduler.h"
+#include "firn/jobs/brake.h"
 #include "firn/metadata/client.h"
 
 namespace firn::iceberg {
@@ -28,6 +29,13 @@ struct SchedulerContext {
   std::function<void()> wake = [] {};
 
   UnixMs now() const { return clock.now_unix_ms(); }
+  /// Whether a stored time was written under a clock that was ahead.
+  bool is_misdated(UnixMs time) const { return time > now() + Duration(std::chrono::minutes(15)).count(); }
+  /// Whether the jobs that delete must wait. A promotion pauses them by bucket: see TableDuties.
+  bool is_braked(bool manual) const {
+    return manual ? options.brake.is_paused(jobs::PauseReason::promotion)
+                  : options.brake.stops(jobs::PauseReason::promotion);
+  }
   /// Between two looks for work.
   Duration tick() const { return std::clamp(options.delay / 10, Duration(100), Duration(2'000)); }
   /// A claim without a heartbeat for this long is taken over. This is never needed for safety.

@@ -23,7 +23,6 @@ constexpr std::size_t kHeadRows = 16;
 /// Heartbeats carry the progress that `firn table` shows.
 constexpr std::chrono::seconds kRequestHeartbeat{1};
 constexpr int kHeartbeatsPerTimeout = 6;
-constexpr UnixMs kClockErrorMs = 900'000;
 /// New keys carry the present time, give or take this. A listing from the start, once a minute, finds any others.
 constexpr UnixMs kCursorMarginMs = 10'000;
 constexpr std::chrono::minutes kCursorReset{1};
@@ -45,7 +44,7 @@ Dispatcher::Dispatcher(SchedulerContext& context)
 Task<jobs::Outcome> Dispatcher::pass() {
   if (context_.stopping) co_return jobs::Outcome{};
   Result<> healthy = co_await send_heartbeats();
-  if (!context_.options.clock_is_right()) {
+  if (!context_.options.brake.clock_agrees()) {
     co_return jobs::Outcome{.reason = "no job starts while this node's clock differs from those of the others"};
   }
   Work work;
@@ -61,7 +60,9 @@ Task<jobs::Outcome> Dispatcher::pass() {
   table_metrics().requests.set(std::ssize(work.requests));
   std::ranges::stable_sort(work.requests, {}, &Candidate::due_ms);
   CO_TRY(co_await serve_requests(work.requests));
-  if (context_.options.automatic) CO_TRY(co_await serve_automatic(work));
+  // Even a job that deletes nothing would date its commit and its next run by the wrong clock.
+  const bool is_far_ahead = context_.options.brake.clock_gap() >= jobs::kClockJumpMax;
+  if (context_.options.automatic && !is_far_ahead) CO_TRY(co_await serve_automatic(work));
   CO_TRY(std::move(healthy));
   if (started_ == 0) co_return jobs::Outcome{};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("tables claimed: {}", started_)};
@@ -130,7 +131,7 @@ void Dispatcher::note_due(BucketId scope, const std::vector<Entry>& entries, boo
     Candidate candidate{.scope = scope};
     std::tie(candidate.due_ms, candidate.table) = split_timed_key(entry.key);
     // A commit that was dated by a wrong clock must not keep its table waiting.
-    const bool misdated = candidate.due_ms > now + kClockErrorMs;
+    const bool misdated = context_.is_misdated(candidate.due_ms);
     if (!timers) candidate.due_ms = misdated ? now : candidate.due_ms + context_.options.delay.count();
     if (candidate.due_ms > now) continue;
     candidate.consumed.push_back(remove_entry(timers ? kTimerKind : metadata::kTableQueueKind, entry.key));

@@ -75,6 +75,19 @@ void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const P
   }
 }
 
+bool is_misdated(const SchedulerContext& context, const TableSchedule& schedule, UnixMs stored_ms) {
+  const auto ran_ahead = [&](const JobSchedule& job) { return job.last && context.is_misdated(job.last->finished_ms); };
+  return context.is_misdated(stored_ms) || std::ranges::any_of(schedule.jobs, ran_ahead);
+}
+
+void reset_times(const SchedulerContext& context, TableSchedule& schedule) {
+  for (JobSchedule& job : schedule.jobs) {
+    if (job.due_ms) job.due_ms = std::min(*job.due_ms, context.now());
+    if (job.last && context.is_misdated(job.last->finished_ms)) job.last.reset();
+  }
+  schedule.tiering.require_scan();
+}
+
 void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
               std::optional<UnixMs> due_again) {
   JobSchedule& job = schedule.of(record.job);

@@ -14,6 +14,11 @@ namespace firn::iceberg {
 void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
                const std::string& metadata_location, const BucketTiering& bucket);
 
+/// Whether the schedule was computed under a clock that was ahead. `stored_ms` is the time of its entry.
+bool is_misdated(const SchedulerContext& context, const TableSchedule& schedule, UnixMs stored_ms);
+/// Makes all planned jobs due now, so that they compute their times again.
+void reset_times(const SchedulerContext& context, TableSchedule& schedule);
+
 /// Notes a finished run. A failed automatic run is repeated after a back-off.
 void note_run(const SchedulerContext& context, TableSchedule& schedule, const JobRecord& record,
               std::optional<UnixMs> due_again);

@@ -15,9 +15,10 @@ namespace {
 struct Wait {
   std::string_view kind;
   bool metadata::BucketDuties::* until;
+  bool for_brake = false;
 };
 constexpr Wait kWaits[]{{"table-awaits-writer", &metadata::BucketDuties::writes},
-                        {"table-awaits-resume", &metadata::BucketDuties::deletes_table_files}};
+                        {"table-awaits-resume", &metadata::BucketDuties::deletes_table_files, true}};
 constexpr std::size_t kDutyBucketDigits = 16;
 
 /// Queues the tables before it removes their entries. A run that finds the limit again writes a new revision.
@@ -63,14 +64,16 @@ Task<std::size_t> queue_waiting(metadata::Client& client, const jobs::Run& run, 
 
 std::string_view TableDuties::pause_reason(const JobKind& kind) const {
   // Another catalog may name files that this site has not received. Restoring the trash only brings files back.
-  const bool affected = is_remote ? kind.id != JobId::restore_trash : kind.fills_trash || kind.id == JobId::empty_trash;
+  const bool deletes = kind.fills_trash || kind.id == JobId::empty_trash;
+  const bool affected = is_remote ? kind.id != JobId::restore_trash : deletes;
+  if (braked && deletes) return "Deletion is paused. See `firn deletion resume --dry-run`.";
   if (duties.deletes_table_files || !affected) return {};
   return "Paused since a promotion or a site removal. Check the tables, then run `firn site resume`.";
 }
 
 void await_duties(const TableDuties& limited, std::string_view table, Changes& changes) {
   for (const Wait& wait : kWaits) {
-    if (limited.duties.*wait.until) continue;
+    if (limited.duties.*wait.until && !(wait.for_brake && limited.braked)) continue;
     changes.push_back(put_entry(wait.kind, fmt::format("{:016x}{}", limited.bucket.value, table)));
     return;
   }
@@ -79,6 +82,7 @@ void await_duties(const TableDuties& limited, std::string_view table, Changes& c
 Task<jobs::Outcome> queue_waiting_tables(SchedulerContext& context, jobs::Run& run) {
   std::size_t queued = 0;
   for (const Wait& wait : kWaits) {
+    if (wait.for_brake && context.is_braked(false)) continue;
     CO_TRY_LET(const std::size_t count, co_await queue_waiting(context.metadata, run, wait));
     queued += count;
   }

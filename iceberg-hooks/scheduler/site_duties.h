@@ -17,8 +17,9 @@ struct TableDuties {
   BucketId bucket;
   metadata::BucketDuties duties;
   bool is_remote = false;
+  bool braked = false;  ///< Deletion is paused in the whole store.
 
-  /// Why the job must wait since a forced promotion. Empty if it may run.
+  /// Why the job must wait. Empty if it may run.
   std::string_view pause_reason(const JobKind& kind) const;
 };
 

@@ -5,6 +5,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <set>
 
+#include "due_times.h"
 #include "firn/base/log.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/metadata/former_replicas.h"
@@ -73,12 +74,14 @@ class Sweep {
 
   /// Entries are read before tables and catalogs. An entry without its table is therefore not that of a new table.
   Task<> reconcile(BucketId scope) {
-    std::set<std::string> known;
+    std::set<std::string> known, misdated;
     const std::function<void(const Entry&)> note = [&](const Entry& entry) { known.insert(entry.key); };
     const std::function<void(const Entry&)> note_schedule = [&](const Entry& entry) {
       known.insert(entry.key);
+      const auto schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
+      if (is_misdated(context_, schedule, entry.modified_ms)) misdated.insert(entry.key);
       const auto key = TableKey::parse(entry.key);
-      if (key && key->is_remote()) note_uuid(metadata::decode_value<TableSchedule>(entry.value).value_or({}).uuid);
+      if (key && key->is_remote()) note_uuid(schedule.uuid);
     };
     CO_TRY(co_await visit(scope, metadata::kTableQueuedKind, note));
     CO_TRY(co_await visit(scope, TableSchedule::kKind, note_schedule));
@@ -102,8 +105,10 @@ class Sweep {
     for (const std::string& key : known) {
       CO_TRY_LET(Changes changes, co_await forget_table(client_, scope, key));
       CO_TRY(co_await write(scope, std::move(changes)));
+      misdated.erase(key);
       ++forgotten_;
     }
+    unchecked.insert(unchecked.end(), misdated.begin(), misdated.end());
     queued_ += unchecked.size();
     co_return co_await queue_tables(client_, scope, std::move(unchecked));
   }
@@ -170,7 +175,7 @@ class Sweep {
     const TrashBucket trash{context_.store, context_.clock, bucket->id, [this] { return check_running(run_); }};
     CO_TRY_LET(const auto owners, co_await list_trash_owners(trash));
     CO_TRY_LET(const std::set<std::string> dropped, co_await read_dropped(bucket->id, owners));
-    if (!duties.deletes_table_files) co_return Unit{};
+    if (!duties.deletes_table_files || context_.is_braked(false)) co_return Unit{};
     PolicyLevels levels;
     CO_TRY_LET(levels.parent, co_await read_policy(context_, bucket->id, ""));
     const std::chrono::seconds retention(levels.effective().trash_retention.value());
@@ -199,7 +204,7 @@ class Sweep {
 }  // namespace
 
 Task<jobs::Outcome> sweep_tables(SchedulerContext& context, jobs::Run& run) {
-  if (!context.options.clock_is_right()) co_return jobs::Outcome{};
+  if (!context.options.brake.clock_agrees()) co_return jobs::Outcome{};
   Sweep sweep(context, run);
   co_return co_await sweep.run();
 }

@@ -76,8 +76,11 @@ TableRun::TableRun(SchedulerContext& context, CpuBudget& budget, Assignment assi
 
 Task<> TableRun::execute() {
   const BucketId scope = assignment_.fence.scope;
-  CO_TRY_LET(auto stored, co_await read_record<TableSchedule>(context_.metadata, scope, assignment_.table));
-  if (stored) schedule_ = *std::move(stored);
+  CO_TRY_LET(const auto stored, co_await read_entry(context_.metadata, scope, TableSchedule::kKind, assignment_.table));
+  if (stored) {
+    CO_TRY_LET(schedule_, metadata::decode_value<TableSchedule>(stored->value));
+    if (is_misdated(context_, schedule_, stored->modified_ms)) reset_times(context_, schedule_);
+  }
   old_timer_ms_ = schedule_.timer_ms;
   schedule_.obstacle.clear();
 
@@ -136,6 +139,7 @@ Task<> TableRun::run_jobs() {
   plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
   const JobSettings settings = job_settings(policy);
   for (const JobKind& kind : job_kinds()) {
+    duties_.braked |= context_.is_braked(request.has_value());
     const std::optional<UnixMs> due = schedule_.of(kind.id).due_ms;
     const bool is_due = due && *due <= context_.now() && duties_.pause_reason(kind).empty();
     const bool selected = request ? request->job == kind.id : is_due;
@@ -149,7 +153,7 @@ Task<> TableRun::read_duties(BucketId bucket, bool is_remote) {
   const auto duties = co_await metadata::read_duties(context_.metadata, bucket);
   if (duties.code() == Errc::no_such_bucket) co_return Unit{};  // Opening the table reports it.
   if (!duties) co_return duties.error();
-  duties_ = {bucket, *duties, is_remote};
+  duties_ = {bucket, *duties, is_remote, duties_.braked};
   if (!duties->writes) co_return client_error(Errc::unprocessable, std::string(kReplicaObstacle));
   co_return Unit{};
 }

@@ -22,7 +22,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kInterval{5'000};
 /// Commands for one bucket in one pass, so that the other buckets get their turn.
 constexpr int kCommandsPerBucket = 32;
-/// After a long shutdown every backlog is old. Consumers get this long to catch up.
+/// After a long shutdown or pause every backlog is old. Consumers get this long to catch up.
 constexpr milliseconds kStartGrace = std::chrono::minutes(5);
 
 /// The sum of one size over the group's logs, and the log with the most of it.
@@ -183,11 +183,12 @@ class Pass {
 /// The job's state in one metadata group.
 class Trimmer {
  public:
-  Trimmer(milliseconds age_max, MeasureSpace measure) : age_max_(age_max), measure_(std::move(measure)) {}
+  Trimmer(milliseconds age_max, MeasureSpace measure, std::function<bool()> paused)
+      : age_max_(age_max), measure_(std::move(measure)), paused_(std::move(paused)) {}
 
   Task<jobs::Outcome> operator()(jobs::Run& run) {
     const Clock& clock = run.context().clock;
-    if (run.first()) started_ = clock.steady_now();
+    if (run.first() || (paused_ && paused_())) started_ = clock.steady_now();
     const bool in_grace = clock.steady_now() - started_ < std::min(age_max_, kStartGrace);
     Pass pass(run, in_grace ? 0 : clock.now_unix_ms() - age_max_.count());
     co_return co_await pass.run(measure_);
@@ -196,16 +197,17 @@ class Trimmer {
  private:
   milliseconds age_max_;
   MeasureSpace measure_;
+  std::function<bool()> paused_;
   std::chrono::steady_clock::time_point started_;
 };
 
 }  // namespace
 
-jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure) {
+jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure, std::function<bool()> paused) {
   return {.name = "change-log",
           .scope = jobs::Scope::group_leader,
           .interval = std::min(kInterval, milliseconds(age_max) / 2),
-          .step = Trimmer(age_max, std::move(measure)),
+          .step = Trimmer(age_max, std::move(measure), std::move(paused)),
           .retry_max = kInterval,
           .fenced = false};
 }

@@ -1,8 +1,6 @@
 # Enforces lifecycle rules.
 firn_library(lifecycle
   SOURCES
-    clock_watch.cpp
-    clock_watch.h
     engine.cpp
     expiry_job.cpp
     forecast.cpp

@@ -31,6 +31,12 @@ Task<bool> has_unpinned_replayed_tables(metadata::Client& client, BucketId bucke
 Task<bool> may_expire(Services& services, metadata::BucketQueue queue, const Clock& clock) {
   if (queue.queue != metadata::DueQueue::expiry) co_return true;
   CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(services.metadata, queue.bucket));
+  if (duties.writes && !duties.deletes_table_files) {
+    // The brake learns of a promotion only at its next update.
+    const metadata::GetBinding binding{queue.bucket};
+    CO_TRY_LET(const auto bound, co_await services.metadata.read(binding));
+    if (bound && bound->binding.maintenance_paused) co_return Errc::cancelled;
+  }
   bool pinning = false;
   if (duties.writes) {
     CO_TRY_LET(pinning, co_await has_unpinned_replayed_tables(services.metadata, queue.bucket));
@@ -65,6 +71,7 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
     }
   }
   if (!command.versions.empty() || !command.uploads.empty()) {
+    if (services.options.brake.stops()) co_return error(Errc::cancelled, kBrakedReason);
     CO_TRY_LET(const auto failures, co_await services.metadata.execute(std::move(command)));
     auto failure = failures.begin();
     for (KeyPlan& plan : batch.plans()) {
@@ -78,6 +85,7 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
 Task<jobs::Outcome> expire(Services& services, Backoff& backoff, jobs::Run& run) {
   const Clock& clock = run.context().clock;
   CO_TRY_LET(const auto queues, co_await list_due_queues(services, run, false));
+  if (services.options.brake.stops()) co_return jobs::Outcome{.reason = kBrakedReason};
   bool worked = false;
   for (const metadata::BucketQueue queue : queues) {
     if (run.stopping()) break;

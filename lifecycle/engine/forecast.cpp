@@ -190,7 +190,7 @@ Task<boost::json::object> forecast(Services& services, std::string bucket_name) 
   actions.write(result);
   CO_TRY_LET(boost::json::object scan, co_await scan_status(services.metadata, bucket.id));
   result["scan"] = std::move(scan);
-  result["paused"] = services.paused(system_clock_source());
+  result["paused"] = services.paused();
   CO_TRY_LET(const TableFindings findings, co_await services.tables.examine(bucket, stored->rules));
   result["warnings"] = boost::json::array(findings.warnings.begin(), findings.warnings.end());
   result["notes"] = boost::json::array(findings.notes.begin(), findings.notes.end());

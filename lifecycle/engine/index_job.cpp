@@ -199,7 +199,7 @@ Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run&
                                 .only_with_work = true};
   bool worked = false, more = false;
   jobs::Progress progress;
-  for (bool truncated = !services.paused(clock); truncated && !run.stopping();) {
+  for (bool truncated = !services.paused(); truncated && !run.stopping();) {
     CO_TRY_LET(const auto page, co_await services.metadata.read(query));
     truncated = page.truncated;
     for (const metadata::ConsumerStatus& status : page.rows) {

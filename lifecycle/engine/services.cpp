@@ -46,10 +46,10 @@ bool is_concurrent_change(Errc code) {
 
 std::string_view to_string(Action::Kind kind) { return kActionNames[static_cast<std::size_t>(kind)]; }
 
-bool Services::paused(const Clock& clock) {
-  const bool distrusts = !clock_watch.trusts(clock) || !options.clock_is_right();
-  counts().paused.set(distrusts ? 1 : 0);
-  return distrusts;
+bool Services::paused() const {
+  const jobs::Brake& brake = options.brake;
+  counts().paused.set(brake.clock_gap() >= jobs::kClockJump || !brake.clock_agrees() ? 1 : 0);
+  return !brake.trusts_clock();
 }
 
 // The rules' revision fences the commands, so the jobs need no write to start and also run on full drives.
@@ -76,8 +76,7 @@ Task<std::vector<metadata::BucketQueue>> list_due_queues(Services& services, con
   const Clock& clock = run.context().clock;
   const metadata::ListDueQueues query{metadata::group_scope(run.group()), transitions, clock.now_unix_ms()};
   CO_TRY_LET(metadata::DueQueues queues, co_await services.metadata.read(query));
-  if (!services.paused(clock)) services.clock_watch.note_last_run(clock, queues.updated_ms);
-  if (services.paused(clock)) queues.due.clear();
+  if (services.paused()) queues.due.clear();
   co_return std::move(queues.due);
 }
 
@@ -110,7 +109,7 @@ jobs::Outcome Backoff::outcome(bool worked, const Clock& clock) {
   jobs::Outcome outcome{worked ? jobs::Outcome::Kind::worked : jobs::Outcome::Kind::idle};
   const auto failing = std::ranges::find_if(waits_, [](const auto& each) { return !each.second.reason.empty(); });
   if (failing != waits_.end()) outcome.reason = "retrying " + failing->second.reason;
-  if (services_->paused(clock)) outcome.reason = kPausedReason;
+  if (services_->paused()) outcome.reason = kPausedReason;
   return outcome;
 }
 
@@ -122,7 +121,7 @@ Task<bool> Batch::read() {
     co_return false;
   }
   const metadata::ReadDueKeys query{queue_.bucket, queue_.queue, clock_.now_unix_ms()};
-  if (services_.paused(clock_)) co_return error(Errc::cancelled, kPausedReason);
+  if (services_.paused()) co_return error(Errc::cancelled, kPausedReason);
   CO_TRY_LET(const auto page, co_await services_.metadata.read(query));
   const Evaluator evaluator(stored_->rules, services_.options.day);
   counts().keys.add(page.rows.size());

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "clock_watch.h"
+#include "firn/jobs/brake.h"
 #include "firn/jobs/job.h"
 #include "firn/lifecycle/engine.h"
 #include "firn/lifecycle/rules.h"
@@ -26,19 +26,19 @@ struct Services {
   TableAdvisor& tables;
   EngineOptions options;
   Pace pace{options.day};
-  ClockWatch clock_watch{pace};
   jobs::Runner* runner = nullptr;
   std::map<std::string, unsigned, std::less<>> transfers = {};  ///< Running batches by tier.
   /// The buckets whose expiry waits for the pins of their tables.
   std::map<BucketId, std::chrono::steady_clock::time_point> pinning_since = {};
 
-  /// The clock cannot be trusted.
-  bool paused(const Clock& clock);
+  /// The clock cannot be trusted, so all three jobs wait. The brake's other reasons stop only expiry.
+  bool paused() const;
 };
 
 inline constexpr const char* kExpiryJob = "lifecycle-expiry";
 inline constexpr const char* kTransitionJob = "lifecycle-transition";
 inline constexpr const char* kPausedReason = "paused: the clock may be wrong";
+inline constexpr const char* kBrakedReason = "paused: see `firn deletion resume --dry-run`";
 
 /// Follows the change logs and scans buckets whose rules have changed. Writes the index.
 jobs::Job index_job(Services& services);

@@ -10,6 +10,7 @@ from harness import events
 from harness.catalog import SCHEMA, Rest, failure, set_property, table_path
 from harness.catalog_proxy import CatalogProxy
 from harness.events import make_webhook  # noqa: F401
+from harness.deletion import reasons, resume
 from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, keys_of, put_rules, rule
 from harness.site_tables import (
     BUCKET,
@@ -298,11 +299,28 @@ def test_a_new_writer_pins_its_tables_before_it_expires_objects(make_site):  # n
     eventually(lambda: west.server.metrics().get("firn_lifecycle_due_keys_total", 0) >= 2)
     east.server.kill()
     west.firn.json("site", "promote", "--force")
+    assert reasons(west.server) == ["promotion"]
+    resume(west.server)
     await_passes(west, "lifecycle-expiry", 40)
     assert sum(key.startswith("raw/") for key in keys_of(west.s3, BUCKET)) == 2
     west.s3.put_object(**manifest_list, Body=saved)
     eventually(lambda: "raw/loose" not in keys_of(west.s3, BUCKET))
     assert show(west, "t")["fully_pinned"] and ids(west, "t") == list(range(10))
+
+
+def test_lifecycle_waits_for_resume_after_a_promotion(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west", flags=SHORT_DAY)
+    east.add(west)
+    east.s3.create_bucket(Bucket="data")
+    east.s3.put_object(Bucket="data", Key="key", Body=b"x")
+    put_rules(east.s3, "data", rule("expire", Expiration={"Days": 1}))
+    east.settle()
+    east.server.kill()
+    west.firn.json("site", "promote", "--force")
+    await_passes(west, "lifecycle-expiry", 40)
+    assert keys_of(west.s3, "data") == ["key"] and reasons(west.server) == ["promotion"]
+    west.firn.json("site", "resume")
+    await_equal(lambda: keys_of(west.s3, "data"), [])
 
 
 def test_only_the_writer_sends_events(pair, make_webhook):  # noqa: F811

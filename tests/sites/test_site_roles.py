@@ -5,6 +5,7 @@ import shutil
 import pytest
 from s3.test_administration import remove_metadata, restore
 
+from harness.deletion import await_turns, due, resume
 from harness.returned import (
     assert_consistent,
     await_returned,
@@ -103,7 +104,7 @@ def test_a_restored_writer_changes_no_replica_that_is_ahead(make_site, tmp_path)
 
 @pytest.mark.faults_only
 def test_a_replica_stays_diverged_after_the_restored_writer_has_trimmed_its_log(make_site, tmp_path):  # noqa: F811
-    east, west = make_site("east", flags=["--change-log-age", "2s"]), make_site("west")
+    east, west = make_site("east", flags=["--change-log-age", "2s", "--metrics-public"]), make_site("west")
     east.s3.create_bucket(Bucket="lake")
     east.add(west)
     east.settle()
@@ -116,6 +117,10 @@ def test_a_replica_stays_diverged_after_the_restored_writer_has_trimmed_its_log(
     restore_from(east, tmp_path / "backup")
     for i in range(5):
         east.s3.put_object(Bucket="lake", Key=f"restored{i}", Body=b"z")
+    eventually(lambda: due(east.server) == {("change_log", ""): 1})
+    await_turns(east.server, "change-log", 2)
+    assert east.server.log_text().count("is lost because") == losses
+    resume(east.server)
     eventually(lambda: east.server.log_text().count("is lost because") > losses)
     west.server.start()
     eventually(lambda: states(east, west) == {"lake": "diverged"}, explain=east.status)

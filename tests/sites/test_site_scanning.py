@@ -199,6 +199,7 @@ def test_a_writer_on_older_drives_changes_nothing_until_a_resync(make_site, tmp_
     (tmp_path / "copy").rename(east.server.root)
     east.server.flags[1] = "10s"
     east.server.start()
+    east.firn.json("deletion", "resume")
     fill(east, "data", {f"only-east-{i}": b"east" for i in range(3)})
     west.server.start()
     assert await_problem(west, "data", "firn site resync")["state"] == "diverged"

@@ -79,6 +79,7 @@ firn_library(cli
     text.h
     watch.cpp
     watch.h
+    commands/deletion.cpp
   DEPS base tls config gateway node outbound
   LINKS CLI11::CLI11 pugixml::pugixml Zip::zip
   PUBLIC_LINKS Boost::json

@@ -12,7 +12,7 @@ extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTabl
 extern const Command kTableTier, kTablePolicy, kTableGuard;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
-extern const Command kLifecycleCheck;
+extern const Command kLifecycleCheck, kDeletionResume;
 extern const Command kEventTargetAdd, kEventTargetList, kEventTargetCheck, kEventTargetRemove;
 extern const Command kSiteAdd, kSiteSet, kSiteRemove;
 extern const Command kSiteStatus;
@@ -33,6 +33,7 @@ constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and
 constexpr Command kTable{.name = "table", .summary = "Administer Iceberg tables."};
 constexpr Command kTier{.name = "tier", .summary = "Connect the S3 stores that lifecycle rules move data to."};
 constexpr Command kLifecycle{.name = "lifecycle", .summary = "Inspect lifecycle rules."};
+constexpr Command kDeletion{.name = "deletion", .summary = "Resume the deletion that Firn has paused."};
 constexpr Command kEventTarget{.name = "event-target",
                                .summary = "Connect the webhooks and Kafka topics that receive bucket events."};
 constexpr Command kSite{.name = "site", .summary = "Replicate buckets and tables to other Firn sites."};
@@ -82,6 +83,8 @@ constexpr std::array kCommands{
     &kTierRecover,
     &kLifecycle,
     &kLifecycleCheck,
+    &kDeletion,
+    &kDeletionResume,
     &kEventTarget,
     &kEventTargetAdd,
     &kEventTargetList,

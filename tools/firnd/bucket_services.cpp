@@ -1,10 +1,10 @@
 #include "bucket_services.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "firn/changelog/trim_job.h"
 #include "firn/iceberg/table_advisor.h"
+#include "firn/jobs/brake.h"
 #include "firn/jobs/runner.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/controller.h"
@@ -29,9 +29,11 @@ Task<changelog::Space> measure_space(const NodeServices& node) {
   co_return space;
 }
 
-tiers::MoverOptions mover_options(Node& node, const config::Config& config) {
-  tiers::MoverOptions options{
-      .day = config.lifecycle_day, .delete_after = config.tier_delete_after, .sweep_period = config.tier_sweep_period};
+tiers::MoverOptions mover_options(Node& node, const config::Config& config, jobs::Brake& brake) {
+  tiers::MoverOptions options{.day = config.lifecycle_day,
+                              .delete_after = config.tier_delete_after,
+                              .sweep_period = config.tier_sweep_period,
+                              .brake = brake};
   if (const Controller* controller = node.controller()) {
     options.reads_since = [controller](metadata::GroupId group) { return controller->leadership().reads_since(group); };
   }
@@ -40,21 +42,22 @@ tiers::MoverOptions mover_options(Node& node, const config::Config& config) {
 
 }  // namespace
 
-BucketServices::BucketServices(Node& node, const config::Config& config, std::function<bool()> clock_is_right)
+BucketServices::BucketServices(Node& node, const config::Config& config, jobs::Brake& brake)
     : node_(node),
+      brake_(brake),
       change_log_age_max_(config.change_log_age_max),
       tiers_(node.runtime(), node.store().metadata()),
-      mover_(node.runtime(), node.store(), tiers_, mover_options(node, config)),
+      mover_(node.runtime(), node.store(), tiers_, mover_options(node, config, brake)),
       advisor_(iceberg::make_table_advisor(node.store(), config.tables.automatic)),
-      lifecycle_(node.runtime(), node.store(), mover_, *advisor_,
-                 {.day = config.lifecycle_day, .clock_is_right = std::move(clock_is_right)}),
+      lifecycle_(node.runtime(), node.store(), mover_, *advisor_, {.day = config.lifecycle_day, .brake = brake}),
       notifier_(node.runtime(), node.store(), config.region) {
   node.store().set_tier_source(&tiers_);
 }
 
 void BucketServices::add_jobs() {
   jobs::Runner& runner = node_.jobs().runner();
-  runner.add(changelog::trim_job(change_log_age_max_, [this] { return measure_space(node_.services()); }));
+  runner.add(changelog::trim_job(
+      change_log_age_max_, [this] { return measure_space(node_.services()); }, [this] { return brake_.stops(); }));
   mover_.start(runner);
   lifecycle_.start(runner);
   notifier_.start(runner);

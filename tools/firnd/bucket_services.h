@@ -1,7 +1,6 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <memory>
 
 #include "firn/config/config.h"
@@ -18,7 +17,7 @@ class Node;
 /// Tiers, lifecycle and events of an open node. Must outlive the job runner's last step.
 class BucketServices {
  public:
-  BucketServices(Node& node, const config::Config& config, std::function<bool()> clock_is_right);
+  BucketServices(Node& node, const config::Config& config, jobs::Brake& brake);
 
   /// On io thread 0.
   void add_jobs();
@@ -32,6 +31,7 @@ class BucketServices {
 
  private:
   Node& node_;
+  const jobs::Brake& brake_;
   const std::chrono::seconds change_log_age_max_;
   tiers::RemoteTiers tiers_;
   tiers::Mover mover_;

@@ -14,6 +14,7 @@
 #include "console_service.h"
 #include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
+#include "firn/admin/deletion_watch.h"
 #include "firn/admin/minio_metrics.h"
 #include "firn/admin/status_watch.h"
 #include "firn/base/clock.h"
@@ -99,7 +100,8 @@ bool clock_is_right(const Cluster* cluster) {
   return 2 * differing <= std::ssize(others) + 1;
 }
 
-iceberg::SchedulerOptions scheduler_options(const config::Config& config, const Cluster* cluster, tiers::Mover& mover) {
+iceberg::SchedulerOptions scheduler_options(const config::Config& config, const jobs::Brake& brake,
+                                            tiers::Mover& mover) {
   const config::Config::Tables& tables = config.tables;
   return {.node = {config.cluster ? config.cluster->own : 0},
           .automatic = tables.automatic,
@@ -107,7 +109,7 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, const 
           .jobs_max = tables.jobs_max,
           .cpu_percent = tables.cpu_percent,
           .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes},
-          .clock_is_right = [cluster] { return clock_is_right(cluster); },
+          .brake = brake,
           .mover = &mover,
           .lifecycle_day = config.lifecycle_day};
 }
@@ -199,6 +201,7 @@ class Process final : public Server {
   StatusWatch watch_;
   config::Config::Credential root_;
   std::string root_file_;
+  std::optional<DeletionWatch> deletion_;
   std::optional<BucketServices> buckets_;
   std::optional<ReplicationServices> replication_;
   std::optional<iceberg::Pins> pins_;
@@ -246,6 +249,7 @@ Result<> Process::open(const config::Services& services) {
                           replication_->sites(),
                           replication_->pusher(),
                           replication_->importer(),
+*deletion_,
                           &security_.directory(),
                           &security_.keys(),
                           &watch_.traffic(),
@@ -299,8 +303,14 @@ void Process::start_replication() {
 }
 
 void Process::start_bucket_services() {
-  buckets_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
-  boost::asio::post(runtime_.io(0), [this] { buckets_->add_jobs(); });
+  deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
+  // The job repeats this after a failure. A cluster's node must not wait for the leaders of all groups here.
+  if (!config_.cluster) (void)wait_on(runtime_.io(0), deletion_->refresh());
+  buckets_.emplace(node_, config_, deletion_->brake());
+  boost::asio::post(runtime_.io(0), [this] {
+    node_.jobs().runner().add(deletion_->job());
+    buckets_->add_jobs();
+  });
 }
 
 void Process::start_packing(std::chrono::seconds age) {
@@ -319,7 +329,7 @@ void Process::mount_catalog() {
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());
   scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_,
-                     scheduler_options(config_, node_.cluster(), buckets_->mover()));
+                     scheduler_options(config_, deletion_->brake(), buckets_->mover()));
   boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
 }
 

@@ -20,7 +20,21 @@ using Rows = std::map<std::string, json::object>;  // By table key.
 /// A cursor is a table's key, or this and the name of the last catalog that was listed.
 constexpr char kCatalogCursor = 'c';
 
-void add_schedule(json::object& row, const TableSchedule& schedule) {
+/// The automatic jobs that would delete now, each with the `older_than` of an equivalent request.
+json::object due_deletions(TableSchedule& schedule, UnixMs now_ms) {
+  json::object due;
+  for (const JobKind& kind : job_kinds()) {
+    const bool is_enabled = kind.enabled_by == nullptr || is_on(schedule.policy.*kind.enabled_by);
+    if (kind.older_than == nullptr || !is_enabled || schedule.of(kind.id).due_ms.value_or(now_ms + 1) > now_ms)
+      continue;
+    const Policy::Value& seconds = schedule.policy.*kind.older_than;
+    due[kind.name] = seconds ? json::value(*seconds) : json::value();
+  }
+  return due;
+}
+
+void add_schedule(json::object& row, TableSchedule schedule, UnixMs now_ms) {
+  if (json::object due = due_deletions(schedule, now_ms); !due.empty()) row["deletions_due"] = std::move(due);
   const JobRecord* last = nullptr;
   for (const JobSchedule& job : schedule.jobs) {
     if (job.last && (last == nullptr || job.last->finished_ms > last->finished_ms)) last = &*job.last;
@@ -45,7 +59,7 @@ Task<json::object> make_page(SchedulerContext& context, BucketId scope, std::str
       .scope = scope, .kind = std::string(TableSchedule::kKind), .start_after = std::move(start_after)};
   const std::function<bool(const metadata::Entry&)> add = [&](const metadata::Entry& entry) {
     if (const auto row = rows.find(entry.key); row != rows.end()) {
-      add_schedule(row->second, metadata::decode_value<TableSchedule>(entry.value).value_or({}));
+      add_schedule(row->second, metadata::decode_value<TableSchedule>(entry.value).value_or({}), context.now());
     }
     return entry.key < rows.rbegin()->first;
   };

@@ -101,7 +101,7 @@ Task<json::object> TableCommands::show(std::string table) {
   if (open) {
     CO_TRY_LET(outlook.obstacle, co_await find_obstacle(context_, *open, true));
     CO_TRY_LET(const auto duties, co_await metadata::read_duties(context_.metadata, open->bucket.id));
-    outlook.site = {open->bucket.id, duties, found.key.is_remote()};
+    outlook.site = {open->bucket.id, duties, found.key.is_remote(), context_.is_braked(true)};
     if (!duties.writes) outlook.obstacle = kReplicaObstacle;
     CO_TRY(co_await describe_contents(context_, *open, outlook.policy, out));
   } else {

@@ -21,9 +21,14 @@ UnixMs before_now(const Lane& lane, std::chrono::milliseconds age) { return lane
 UnixMs uploads_due(const Lane& lane) { return before_now(lane, lane.services.upload_timeout()); }
 UnixMs deletions_due(const Lane& lane) { return before_now(lane, lane.services.options.delete_after); }
 
+/// After a restore, `firn tier recover` ends the pause of its tier.
+bool may_delete(const Lane& lane) {
+  return !lane.tier.needs_recovery() && !lane.services.options.brake.stops(jobs::PauseReason::restore);
+}
+
 bool has_deletions(const Lane& lane) {
-  return !lane.tier.needs_recovery() && (lane.tier.has_due(TierQueue::uploads, uploads_due(lane)) ||
-                                         lane.tier.has_due(TierQueue::deletions, deletions_due(lane)));
+  return may_delete(lane) && (lane.tier.has_due(TierQueue::uploads, uploads_due(lane)) ||
+                              lane.tier.has_due(TierQueue::deletions, deletions_due(lane)));
 }
 
 Task<> abandon_expired_uploads(const Lane& lane) {
@@ -65,7 +70,7 @@ Task<> delete_due(Lane& lane) {
 }
 
 bool is_sweep_due(const Lane& lane) {
-  if (lane.tier.needs_recovery()) return false;
+  if (!may_delete(lane)) return false;
   // A time in the future stems from a wrong clock.
   const auto is_recent = [&lane](UnixMs time_ms) {
     return time_ms > before_now(lane, lane.services.options.sweep_period) &&

@@ -6,6 +6,7 @@
 
 #include "firn/base/metrics.h"
 #include "firn/base/runtime.h"
+#include "firn/jobs/brake.h"
 #include "firn/metadata/tiers.h"
 #include "firn/objects/store.h"
 #include "firn/tiers/mover.h"

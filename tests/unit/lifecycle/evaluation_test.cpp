@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "clock_watch.h"
-
 namespace firn::lifecycle {
 namespace {
 
@@ -101,46 +99,6 @@ TEST_F(Evaluation, MovesSmallObjectsUnlessAskedNotToAndNeverEmptyOnes) {
   EXPECT_EQ(moves(0), "COLD@2");
   object.size_bytes = 0;
   EXPECT_EQ(moves(0), "");
-}
-
-struct SetClock final : Clock {
-  UnixMs now_unix_ms() const override { return kMidnight + elapsed_ms + error_ms; }
-  std::chrono::steady_clock::time_point steady_now() const override {
-    return std::chrono::steady_clock::time_point(std::chrono::milliseconds(elapsed_ms));
-  }
-  UnixMs elapsed_ms = 0, error_ms = 0;
-};
-
-TEST(ClockJump, PausesForADayOrUntilTheClockIsSetBack) {
-  SetClock clock;
-  ClockWatch watch{Pace(kDay)};
-  EXPECT_TRUE(watch.trusts(clock));
-  clock.elapsed_ms = 3 * kDayMs;
-  clock.error_ms = kDayMs / 2;
-  EXPECT_TRUE(watch.trusts(clock));
-  clock.error_ms += kDayMs;
-  EXPECT_FALSE(watch.trusts(clock));
-  clock.error_ms -= kDayMs;
-  EXPECT_TRUE(watch.trusts(clock));
-  clock.error_ms += 400 * kDayMs;
-  EXPECT_FALSE(watch.trusts(clock));
-  clock.elapsed_ms += kDayMs - 1;
-  EXPECT_FALSE(watch.trusts(clock));
-  ++clock.elapsed_ms;
-  EXPECT_TRUE(watch.trusts(clock));
-}
-
-TEST(ClockJump, AcrossARestartPausesOnceForAnHour) {
-  SetClock clock;
-  ClockWatch watch{Pace(kDay)};
-  watch.note_last_run(clock, 0);
-  watch.note_last_run(clock, kMidnight - kDayMs / 2);
-  EXPECT_TRUE(watch.trusts(clock));
-  watch.note_last_run(clock, midnight(-2));
-  EXPECT_FALSE(watch.trusts(clock));
-  clock.elapsed_ms = kDayMs / 24;
-  watch.note_last_run(clock, midnight(-2));
-  EXPECT_TRUE(watch.trusts(clock));
 }
 
 }  // namespace

@@ -177,7 +177,7 @@ Report render_promotion(const Json& result, const Arguments&) {
   if (count == 0) return {out};
   return {out +
           "When a previous writer returns, it keeps its unreplicated writes in buckets named BUCKET-returned-N.\n"
-          "Jobs that delete table files are paused. Check the tables, then run `firn site resume`.\n"};
+          "Deletion by age is paused. Check the tables, then run `firn site resume`.\n"};
 }
 
 constexpr Option kResumeOptions[]{kFailoverBucket};

@@ -19,6 +19,10 @@ inline constexpr Option kTableArgument{
 /// Adds `--some-flag VALUE` as the parameter some_flag, if it was given.
 void add_parameter(AdminClient::Parameters& parameters, const Arguments& arguments, std::string_view flag);
 
+/// Requests a job, and waits for its result.
+Result<boost::json::object> await_table_job(const AdminClient& server, const std::string& table, const std::string& job,
+                                            AdminClient::Parameters parameters);
+
 /// "in 5 minutes", "2 hours ago".
 std::string format_relative(std::uint64_t unix_ms, std::uint64_t now_ms);
 /// One indented line for each member. Names that end in "bytes" are shown as sizes.

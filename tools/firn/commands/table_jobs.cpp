@@ -40,31 +40,8 @@ Result<Json> run_table_job(const Arguments& arguments, const Environment& enviro
                            AdminClient::Parameters parameters) {
   const auto server = connect(arguments, environment);
   if (!server) return server.error();
-  parameters.emplace_back("table", arguments.text("TABLE"));
   if (arguments.flag("--dry-run")) parameters.emplace_back("dry_run", "true");
-  const auto accepted = server->call("POST", "tables/" + job, std::move(parameters));
-  if (!accepted) return accepted.error();
-  const std::string path = "tables/requests/" + text_at(*accepted, "request");
-
-  Progress progress(server->terminal(), "Starting " + job,
-                    "The job continues on the server. To follow it, run: firn table show " + arguments.text("TABLE"));
-  Outage outage(*server);  // The job outlives a restart of the server or an election.
-  std::string logged;
-  auto next_log = PollClock::now() + 1s;
-  for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 500ms)) {
-    std::this_thread::sleep_for(pause);
-    const auto state = server->call("GET", path, {});
-    if (state && state->contains("result")) return state->at("result").as_object();
-    if (outage.gives_up(state)) {
-      return client_error(Errc::io_error, state.error().message + "; the job may continue: see firn table show");
-    }
-    if (state) progress.update(table_activity(job, *state));
-    const std::string line = state ? describe_state(*state) : "Waiting for the server";
-    if (line == logged || PollClock::now() < next_log) continue;
-    progress.log(line);
-    logged = line;
-    next_log = PollClock::now() + kLogInterval;
-  }
+  return await_table_job(*server, arguments.text("TABLE"), job, std::move(parameters));
 }
 
 Report render_job(const Json& result, const Arguments&) {
@@ -157,6 +134,34 @@ Report render_trash(const Json& result, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Result<Json> await_table_job(const AdminClient& server, const std::string& table, const std::string& job,
+                             AdminClient::Parameters parameters) {
+  parameters.emplace_back("table", table);
+  const auto accepted = server.call("POST", "tables/" + job, std::move(parameters));
+  if (!accepted) return accepted.error();
+  const std::string path = "tables/requests/" + text_at(*accepted, "request");
+
+  Progress progress(server.terminal(), "Starting " + job,
+                    "The job continues on the server. To follow it, run: firn table show " + table);
+  Outage outage(server);  // The job outlives a restart of the server or an election.
+  std::string logged;
+  auto next_log = PollClock::now() + 1s;
+  for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 500ms)) {
+    std::this_thread::sleep_for(pause);
+    const auto state = server.call("GET", path, {});
+    if (state && state->contains("result")) return state->at("result").as_object();
+    if (outage.gives_up(state)) {
+      return client_error(Errc::io_error, state.error().message + "; the job may continue: see firn table show");
+    }
+    if (state) progress.update(table_activity(job, *state));
+    const std::string line = state ? describe_state(*state) : "Waiting for the server";
+    if (line == logged || PollClock::now() < next_log) continue;
+    progress.log(line);
+    logged = line;
+    next_log = PollClock::now() + kLogInterval;
+  }
+}
 
 extern const Command kTableCompact{
     .name = "table compact",

@@ -37,6 +37,7 @@ class RemoteTiers;
 
 namespace firn::server {
 
+class DeletionWatch;
 class TrafficHistory;
 namespace health {
 class Monitor;
@@ -53,6 +54,7 @@ struct MountedServices {
   const replication::Services& sites;
   push::Pusher& pusher;
   importing::Importer& importer;
+  DeletionWatch& deletion;
   identity::Directory* directory = nullptr;
   kms::Keys* keys = nullptr;
   const TrafficHistory* traffic = nullptr;

@@ -31,6 +31,9 @@ std::string_view to_string(Reconciliation state);
 Task<Reconciliation> load_reconciliation(metadata::Client& metadata, const metadata::MapRecord& map);
 Task<> store_reconciliation(metadata::Client& metadata, std::uint64_t map_version, Reconciliation state);
 
+/// Pauses deletion, once for each recovery. `map` must not change during the call.
+Task<> pause_after_recovery(metadata::Client& metadata, const metadata::MapRecord& map);
+
 /// Drives that are out and may return: they have been formatted, and nobody has drained them.
 std::vector<DriveIndex> awaited_drives(const metadata::MapRecord& map);
 

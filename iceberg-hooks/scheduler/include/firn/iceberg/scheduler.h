@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 #include "firn/base/ids.h"
@@ -13,8 +12,9 @@
 namespace firn {
 class Runtime;
 namespace jobs {
+class Brake;
 class Runner;
-}
+}  // namespace jobs
 namespace objects {
 class Store;
 }
@@ -36,8 +36,7 @@ struct SchedulerOptions {
   std::uint32_t jobs_max = 1;
   std::uint32_t cpu_percent = 50;  ///< Of one core, for all jobs of this node.
   WorkerOptions worker;
-  /// While it is false, the node starts no job: with a wrong clock it would expire snapshots that are still young.
-  std::function<bool()> clock_is_right = [] { return true; };
+  const jobs::Brake& brake;
   tiers::Mover* mover = nullptr;
   std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);
 };

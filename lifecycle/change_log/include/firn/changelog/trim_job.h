@@ -20,7 +20,7 @@ struct Space {
 using MeasureSpace = std::function<Task<Space>()>;
 
 /// Trims the change logs behind their slowest consumers. A consumer is marked lost if it is more than `age_max` behind,
-/// or if the logs outgrow a tenth of the capacity or the free space.
-jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure);
+/// or if the logs outgrow a tenth of the capacity or the free space. The age limit does not apply while `paused`.
+jobs::Job trim_job(std::chrono::seconds age_max, MeasureSpace measure, std::function<bool()> paused = {});
 
 }  // namespace firn::changelog

@@ -2,7 +2,6 @@
 
 #include <boost/json/object.hpp>
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <string>
 
@@ -11,8 +10,9 @@
 namespace firn {
 class Runtime;
 namespace jobs {
+class Brake;
 class Runner;
-}
+}  // namespace jobs
 namespace objects {
 class Store;
 }
@@ -27,8 +27,7 @@ class TableAdvisor;
 
 struct EngineOptions {
   std::chrono::milliseconds day = std::chrono::hours(24);
-  /// While it is false, this node expires nothing.
-  std::function<bool()> clock_is_right = [] { return true; };
+  const jobs::Brake& brake;
 };
 
 /// Enforces the lifecycle rules of the buckets whose metadata group this node leads.

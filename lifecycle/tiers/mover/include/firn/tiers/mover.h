@@ -14,8 +14,9 @@
 namespace firn {
 class Runtime;
 namespace jobs {
+class Brake;
 class Runner;
-}
+}  // namespace jobs
 namespace objects {
 class Store;
 }
@@ -29,6 +30,7 @@ struct MoverOptions {
   std::chrono::milliseconds day = std::chrono::hours(24);  ///< For the end of restored copies.
   std::chrono::seconds delete_after{};  ///< From the loss of a tier object's last reference to its deletion.
   std::chrono::seconds sweep_period{};  ///< Between listings of a tier for orphans.
+  jobs::Brake& brake;
   /// Store::reads_since over all nodes. Called on io thread 0 of the cluster's leader. Unset: this node's.
   std::function<std::uint64_t(metadata::GroupId)> reads_since = {};
 };
