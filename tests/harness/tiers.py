@@ -53,6 +53,10 @@ def remote_store(kind, root, **options):
     return FirnServer(root, credentials=CREDENTIALS, **options)
 
 
+def is_mark(key):
+    return "/owner/" in key
+
+
 class Tier:
     """A bucket of the started server `remote`, to be added to another server as the tier `name`."""
 
@@ -97,15 +101,22 @@ class Tier:
         self.remote.process.send_signal(signal.SIGCONT)
 
     def objects(self):
-        """The sizes of the current objects in the bucket, by key. A key ends with the id of its tier object."""
+        """The sizes of the current objects except owner marks, by key. A key ends with the id of its tier object."""
+        return {key: size for key, size in self.listing().items() if not is_mark(key)}
+
+    def marks(self):
+        return [key for key in self.listing() if is_mark(key)]
+
+    def listing(self):
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
         return {entry["Key"]: entry["Size"] for page in pages for entry in page.get("Contents", [])}
 
     def versions(self):
-        """The key and version id of all versions and delete markers in the bucket."""
+        """The key and version id of all versions and delete markers in the bucket, except owner marks."""
         pages = self.s3.get_paginator("list_object_versions").paginate(Bucket=self.bucket)
         return [(entry["Key"], entry["VersionId"])
-                for page in pages for entry in page.get("Versions", []) + page.get("DeleteMarkers", [])]
+                for page in pages for entry in page.get("Versions", []) + page.get("DeleteMarkers", [])
+                if not is_mark(entry["Key"])]
 
     def metric(self, servers, name, **labels):
         """The sum over one server or a list of nodes, since they started. They need --metrics-public."""

@@ -156,7 +156,7 @@ def test_a_failed_upload_is_noticed_and_repeated(local, tier, proxy, rng, fault)
     uploads = []
 
     def fail_once(request):
-        if request.method != "PUT":
+        if request.method != "PUT" or tiers.is_mark(request.path):
             return None
         uploads.append(request.path)
         if len(uploads) > 1:

@@ -34,6 +34,7 @@ tiers::MoverOptions mover_options(Node& node, const config::Config& config, jobs
                               .delete_after = config.tier_delete_after,
                               .sweep_period = config.tier_sweep_period,
                               .brake = brake};
+  if (config.cluster) options.node = {config.cluster->own};
   if (const Controller* controller = node.controller()) {
     options.reads_since = [controller](metadata::GroupId group) { return controller->leadership().reads_since(group); };
   }

@@ -13,6 +13,7 @@ firn_library(tier_mover
     transition.cpp transition.h
     usage.cpp usage.h
     version_bytes.cpp version_bytes.h
+    owners.cpp owners.h
   HEADERS
     include/firn/tiers/mover.h
   DEPS base hash jobs metadata_client objects tier_store

@@ -23,7 +23,15 @@ UnixMs deletions_due(const Lane& lane) { return before_now(lane, lane.services.o
 
 /// After a restore, `firn tier recover` ends the pause of its tier.
 bool may_delete(const Lane& lane) {
-  return !lane.tier.needs_recovery() && !lane.services.options.brake.stops(jobs::PauseReason::restore);
+  // A store that still runs answers the removal of its mark within this time.
+  const bool awaits_answer =
+      std::abs(lane.now_ms() - lane.ownership.sharing.claimed_ms) < 3 * lane.services.owner_period().count();
+  return !lane.in_doubt() && !awaits_answer && !lane.services.options.brake.stops(jobs::PauseReason::restore);
+}
+
+/// Also tells any earlier state of this store, should it come back, that the tier has changed.
+Task<bool> is_shared(const Lane& lane) {
+  return lane.services.owners.visit(lane.services, lane.tier.name, Owners::Action::renew);
 }
 
 bool has_deletions(const Lane& lane) {
@@ -57,6 +65,9 @@ Task<> delete_due(Lane& lane) {
     lane.cursor.reset();
     co_return co_await delete_due(lane);
   }
+  if (page.rows.empty()) co_return Unit{};
+  CO_TRY_LET(const bool shared, co_await is_shared(lane));
+  if (shared) co_return Unit{};
   std::vector<Uuid> removed;
   const std::function<Task<>(std::size_t)> remove = [&](std::size_t i) {
     return remove_object(lane, page.rows[i], removed);
@@ -84,6 +95,8 @@ Task<> queue_orphans(Lane& lane, std::vector<Uuid> listed) {
   metadata::FilterTierObjects filter{.scope = lane.scope(), .objects = std::move(listed)};
   CO_TRY_LET(auto orphans, co_await lane.services.metadata.read(std::move(filter)));
   if (orphans.empty()) co_return Unit{};
+  CO_TRY_LET(const bool shared, co_await is_shared(lane));
+  if (shared) co_return error(Errc::cancelled, "another store uses the tier");
   CO_TRY_LET(const std::uint64_t queued, co_await lane.change(ObjectAction::queue_orphan, std::move(orphans)));
   log::info("tier {}: {} orphaned objects are queued for deletion", lane.tier.name, queued);
   tier_counter("firn_tier_orphans_total", "Objects without a row that a sweep found.", lane.tier.name).add(queued);

@@ -28,19 +28,23 @@ Task<> change_in_all_groups(metadata::Client& client, std::string tier, Action a
 }  // namespace
 
 struct Mover::State {
+  State(Runtime& runtime, objects::Store& store, RemoteTiers& remotes, MoverOptions options)
+      : services{runtime, store, store.metadata(), remotes, std::move(options), owners} {}
+
+  Owners owners;
   Services services;
 };
 
 Mover::Mover(Runtime& runtime, objects::Store& store, RemoteTiers& remotes, MoverOptions options) {
   if (!options.reads_since)
     options.reads_since = [&store](metadata::GroupId group) { return store.reads_since(group); };
-  state_ = std::make_unique<State>(State{{runtime, store, store.metadata(), remotes, std::move(options)}});
+  state_ = std::make_unique<State>(runtime, store, remotes, std::move(options));
 }
 
 Mover::~Mover() = default;
 
 void Mover::start(jobs::Runner& runner) {
-  for (const TierJob& job : {deletion_job(), sweep_job(), restore_job(), repack_job(), recovery_job()}) {
+  for (const TierJob& job : {owner_job(), deletion_job(), sweep_job(), restore_job(), repack_job(), recovery_job()}) {
     runner.add(make_job(state_->services, job));
   }
   runner.add(usage_job(state_->services));
@@ -89,7 +93,11 @@ Task<> Mover::retire(const std::string& tier) {
 
 Task<> Mover::begin_recovery(const std::string& tier) {
   CO_TRY(co_await state_->services.remotes.find(tier));
-  co_return co_await change_in_all_groups(state_->services.metadata, tier, Action::begin_recovery);
+  metadata::Client& client = state_->services.metadata;
+  CO_TRY_LET(auto tiers, co_await summarize_tiers(client));
+  const ClaimRequest claim{.running = true, .scans = !tiers[tier].is_restored};
+  CO_TRY(co_await change_in_all_groups(client, tier, Action::begin_recovery));
+  co_return co_await store_claim(client, tier, claim);
 }
 
 Task<RecoveryStatus> Mover::recovery_status(const std::string& tier) {

@@ -1,11 +1,17 @@
 // The job behind `firn tier recover`: docs/decisions/0050.
 
+#include <limits>
+#include <map>
+#include <set>
+
 #include "concurrency.h"
 #include "contents.h"
 #include "firn/base/log.h"
 #include "firn/metadata/sites.h"
 #include "firn/objects/uncached_read.h"
 #include "tier_job.h"
+#include "transition.h"
+#include "usage.h"
 #include "version_bytes.h"
 
 namespace firn::tiers {
@@ -16,6 +22,7 @@ using metadata::Repointing;
 
 constexpr std::size_t kReadsInFlight = 8;
 constexpr std::size_t kBucketsPerPage = 1000;
+constexpr int kRescanWalksMax = 5;
 
 /// Whether a failed read says nothing about the bytes.
 bool is_inconclusive(const Result<>& read) { return read.code() == Errc::cancelled || read.code() == Errc::slow_down; }
@@ -39,6 +46,23 @@ class Recovery {
     } else {
       log::error("the recovery of tier {} has failed: {}", tier_, report_.failure);
     }
+    co_return Unit{};
+  }
+
+  /// A recovery without a new shard epoch, as after a rollback of the drives. Apply then rejects the commands of `run`,
+  /// so the index is in memory, and found bytes are uploaded again as in a repack. Adds to `report`.
+  Task<> rescan(metadata::RecoveryReport& report) {
+    rescans_ = true;
+    report_ = report;
+    CO_TRY(co_await read_deletion_queue());
+    CO_TRY(co_await index_objects());
+    // A copy or a rename may have put a version behind the walk.
+    walk_again_ = indexed_ || lane_.tier.queue(metadata::TierQueue::restored).length > 0;
+    for (int walks = 0; std::exchange(walk_again_, false); ++walks) {
+      if (walks == kRescanWalksMax) co_return error(Errc::tier_unavailable, "versions keep changing");
+      CO_TRY(co_await walk_buckets());
+    }
+    report = report_;
     co_return Unit{};
   }
 
@@ -94,8 +118,11 @@ class Recovery {
     do {
       CO_TRY_LET(TierListing listing, co_await services_.remotes.list(tier_, lane_.group, next));
       next = std::move(listing.next);
-      metadata::FilterTierObjects filter{lane_.scope(), std::move(listing.objects), true};
-      CO_TRY_LET(const auto unknown, co_await services_.metadata.read(std::move(filter)));
+      const metadata::FilterTierObjects filter{lane_.scope(), std::move(listing.objects), true};
+      CO_TRY_LET(auto unknown, co_await services_.metadata.read(filter));
+      for (const Uuid& object : filter.objects) {
+        if (queued_.contains(object) && std::ranges::count(unknown, object) == 0) unknown.push_back(object);
+      }
       const std::function<Task<>(std::size_t)> index = [&](std::size_t i) { return index_object(unknown[i]); };
       CO_TRY(co_await run_concurrently(services_.runtime, unknown.size(), kReadsInFlight, index));
     } while (next);
@@ -123,7 +150,11 @@ class Recovery {
     }
     ++report_.objects_read;
     indexed_ = true;
-    CO_TRY(co_await advance(AdvanceRecovery::Action::report, std::move(pieces)));
+    if (rescans_) {
+      for (const metadata::FoundPiece& piece : pieces) index_[{piece.content, piece.version_offset}] = piece.slice;
+    } else {
+      CO_TRY(co_await advance(AdvanceRecovery::Action::report, std::move(pieces)));
+    }
     co_return Unit{};
   }
 
@@ -159,7 +190,11 @@ class Recovery {
     for (bool more = true; more;) {
       if (lane_.stopping()) co_return error(Errc::cancelled, "stopping");
       CO_TRY_LET(const auto page, co_await services_.metadata.read(scan));
-      CO_TRY(co_await repoint(bucket, page.rows));
+      if (rescans_) {
+        CO_TRY(co_await move_lost(bucket, page.rows));
+      } else {
+        CO_TRY(co_await repoint(bucket, page.rows));
+      }
       more = page.truncated;
       if (more) scan.after = metadata::ScanPoint{page.rows.back().key, page.rows.back().object.version.sequence};
     }
@@ -190,6 +225,67 @@ class Recovery {
       slices = 0;
     }
     co_return Unit{};
+  }
+
+  /// A sweep may have taken a needed object for an orphan.
+  Task<> read_deletion_queue() {
+    constexpr UnixMs kEver = std::numeric_limits<UnixMs>::max() - 1;
+    for (std::optional<metadata::TierQueuePosition> after;;) {
+      CO_TRY_LET(const auto page,
+                 co_await lane_.list(metadata::TierQueue::deletions, kEver, metadata::kPageRowsMax, after));
+      for (const metadata::TierWork& work : page.rows) queued_.insert(work.object);
+      if (!page.truncated) co_return Unit{};
+      after = page.rows.back().position;
+    }
+  }
+
+  /// Without slices unless the index has all of the version.
+  metadata::Tiered find_in_index(const metadata::Object& object) const {
+    const Uuid content = content_id(object);
+    metadata::Tiered found{.tier = tier_};
+    for (std::uint64_t offset = 0; offset != object.stored_bytes(); offset += found.slices.back().length) {
+      const auto piece = index_.find({content, offset});
+      if (piece == index_.end() || piece->second.length == 0) return {};
+      found.slices.push_back(piece->second);
+    }
+    return found;
+  }
+
+  /// The local bytes of a rolled back store are as old as its metadata, so only versions in a tier can be lost.
+  Task<> move_lost(BucketId bucket, const std::vector<metadata::KeyedVersion>& rows) {
+    TransitionRequest request{.bucket = bucket, .tier = tier_, .for_table = true};
+    request.stopping = [this] { return lane_.stopping(); };
+    std::vector<metadata::Tiered> sources;
+    for (const metadata::KeyedVersion& row : rows) {
+      if (!row.object.tiered) continue;
+      const bool is_here = row.object.tiered->tier == tier_;
+      metadata::Tiered found = find_in_index(row.object);
+      if (found.slices.empty() && (!is_here || row.object.is_remote())) continue;
+      const Result<> remote = co_await probe(*row.object.tiered);
+      if (remote) continue;
+      if (remote.code() != Errc::corrupt && (is_here || is_inconclusive(remote))) co_return remote;
+      if (found.slices.empty()) {
+        const metadata::RecallVersion keep_local{.bucket = bucket, .expected = metadata::expect_unchanged(row)};
+        const auto kept = co_await services_.metadata.execute(keep_local);
+        note_move(row.key, kept ? std::nullopt : std::optional(kept.error().code));
+      } else {
+        request.versions.push_back(metadata::expect_unchanged(row));
+        sources.push_back(std::move(found));
+      }
+    }
+    if (sources.empty()) co_return Unit{};
+    CO_TRY_LET(const auto results, co_await move_to_tier(services_, request, MoveReason::repack, std::move(sources)));
+    for (std::size_t i = 0; i < results.size(); ++i) note_move(request.versions[i].key, results[i]);
+    co_return Unit{};
+  }
+
+  void note_move(const std::string& key, std::optional<Errc> failure) {
+    if (!failure) ++report_.versions_repointed;
+    if (!failure || failure == Errc::precondition_failed) {
+      walk_again_ = true;
+    } else {
+      report_.failure = "cannot recover " + key + ": " + std::string(to_string(*failure));
+    }
   }
 
   /// Sets `wanted.keep`. Returns false if the version stays as it is.
@@ -248,6 +344,10 @@ class Recovery {
   const std::string tier_;
   metadata::RecoveryReport report_;
   bool indexed_ = false;
+  // For `rescan`.
+  bool rescans_ = false, walk_again_ = false;
+  std::set<Uuid> queued_;
+  std::map<std::pair<Uuid, std::uint64_t>, metadata::TierSlice> index_;  ///< By content and offset in the version.
 };
 
 bool has_recovery_work(const Lane& lane) {
@@ -261,7 +361,43 @@ Task<> recovery_pass(Lane& lane) {
   co_return co_await recovery.skip_if_empty();
 }
 
+Task<> rescan_and_claim(const Lane& lane, ClaimRequest& claim) {
+  const Services& services = lane.services;
+  for (metadata::GroupId group; claim.scans && group.value < services.metadata.groups(); ++group.value) {
+    const metadata::ListTiers query{metadata::group_scope(group)};
+    CO_TRY_LET(const auto tiers, co_await services.metadata.read(query));
+    const auto tier = std::ranges::find(tiers, lane.tier.name, &metadata::TierState::name);
+    if (tier == tiers.end()) continue;
+    Lane of_group{.services = services, .group = group, .run = lane.run, .tier = *tier};
+    Recovery recovery(of_group);
+    CO_TRY(co_await recovery.rescan(claim.report));
+  }
+  if (claim.report.failure.empty())
+    CO_TRY(co_await services.owners.visit(services, lane.tier.name, Owners::Action::claim));
+  co_return Unit{};
+}
+
 }  // namespace
+
+Task<> finish_claim(Lane& lane) {
+  metadata::Client& client = lane.services.metadata;
+  const std::string& tier = lane.tier.name;
+  CO_TRY_LET(Ownership ownership, co_await load_ownership(client, tier));
+  CO_TRY_LET(auto tiers, co_await summarize_tiers(client));
+  ClaimRequest& claim = ownership.claim;
+  if (!claim.running || tiers[tier].is_recovering) co_return Unit{};
+  // Otherwise the recovery of a group has failed, and has its own report.
+  if (!tiers[tier].is_restored) {
+    const Result<> done = co_await rescan_and_claim(lane, claim);
+    if (lane.stopping()) co_return error(Errc::cancelled, "stopping");
+    if (!done && done.code() != Errc::tier_unavailable && done.code() != Errc::corrupt) co_return done;
+    if (!done) claim.report.failure = std::string(to_string(done.error().code)) + ": " + done.error().detail;
+    if (!claim.report.failure.empty()) log::error("the recovery of tier {} has failed: {}", tier, claim.report.failure);
+  }
+  claim.running = false;
+  lane.done = claim.report.versions_repointed;
+  co_return co_await store_claim(client, tier, claim);
+}
 
 TierJob recovery_job() {
   return {"tier-recover", jobs::Scope::group_leader, "versions repointed", has_recovery_work, recovery_pass};

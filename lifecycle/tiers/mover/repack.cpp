@@ -19,7 +19,7 @@ constexpr std::uint32_t kPacksPerPass = 16;
 UnixMs repacks_due(const Lane& lane) { return lane.now_ms() - lane.services.options.day.count(); }
 
 bool has_repack_work(const Lane& lane) {
-  return !lane.tier.needs_recovery() && lane.tier.has_due(TierQueue::repacks, repacks_due(lane));
+  return !lane.in_doubt() && lane.tier.has_due(TierQueue::repacks, repacks_due(lane));
 }
 
 Task<> move_again(Lane& lane, BucketId bucket, std::vector<metadata::ExpectedVersion> versions) {

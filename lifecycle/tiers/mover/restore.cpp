@@ -16,7 +16,7 @@ constexpr std::size_t kRestoresInFlight = 4;
 constexpr std::uint32_t kEndsPerCommand = 200;
 
 bool has_ended_copies(const Lane& lane) {
-  return !lane.tier.needs_recovery() && lane.tier.has_due(TierQueue::restored, lane.now_ms());
+  return !lane.in_doubt() && lane.tier.has_due(TierQueue::restored, lane.now_ms());
 }
 
 bool has_restore_work(const Lane& lane) { return has_ended_copies(lane) || lane.tier.has_due(TierQueue::restores, 0); }

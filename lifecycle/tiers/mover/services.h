@@ -11,6 +11,7 @@
 #include "firn/objects/store.h"
 #include "firn/tiers/mover.h"
 #include "firn/tiers/remote_tiers.h"
+#include "owners.h"
 
 namespace firn::tiers {
 
@@ -21,10 +22,17 @@ struct Services {
   metadata::Client& metadata;
   RemoteTiers& remotes;
   MoverOptions options;
+  Owners& owners;
 
   /// An upload that is not renewed for this long is abandoned.
   std::chrono::milliseconds upload_timeout() const {
     return std::clamp(options.delete_after, std::chrono::seconds(10), std::chrono::seconds(600));
+  }
+  /// Between two looks at a tier's owner marks. Several fit into the wait of an unreferenced object.
+  std::chrono::milliseconds owner_period() const {
+    using std::chrono::milliseconds;
+    return std::clamp<milliseconds>(milliseconds(options.delete_after) / 4, milliseconds(250),
+                                    std::chrono::minutes(10));
   }
   /// How often idle jobs poll their queues. Shorter only if a setting is.
   std::chrono::milliseconds poll_interval() const {

@@ -66,16 +66,21 @@ class Lanes {
         result = tiers.error();
         continue;
       }
-      for (metadata::TierState& tier : *tiers) start_if_due(step, group, std::move(tier));
+      for (metadata::TierState& tier : *tiers) {
+        auto ownership = co_await load_ownership(services_.metadata, tier.name);
+        if (!ownership) result = ownership.error();
+        if (ownership) start_if_due(step, group, std::move(tier), *std::move(ownership));
+      }
     }
     co_return result;
   }
 
-  void start_if_due(Step& step, metadata::GroupId group, metadata::TierState tier) {
+  void start_if_due(Step& step, metadata::GroupId group, metadata::TierState tier, Ownership ownership) {
     Slot& slot = slots_.try_emplace({group, tier.name}, Slot{.lane = {services_, group}}).first->second;
     if (slot.running) return;
     slot.lane.run = &step.run;
     slot.lane.tier = std::move(tier);
+    slot.lane.ownership = std::move(ownership);
     if (slot.lane.tier.retired || !job_.has_work(slot.lane)) {
       slot.last = Unit{};
     } else if (Steady::now() >= slot.not_before && step.gate.enter()) {

@@ -17,6 +17,7 @@ struct Lane {
   metadata::GroupId group;
   jobs::Run* run = nullptr;
   metadata::TierState tier = {};  ///< As of the start of the current pass.
+  Ownership ownership = {};       ///< Likewise.
   std::uint64_t done = 0;         ///< Units of work in the current pass.
 
   // Kept between passes, for the job's own use.
@@ -25,6 +26,8 @@ struct Lane {
 
   BucketId scope() const { return metadata::group_scope(group); }
   UnixMs now_ms() const { return run->context().clock.now_unix_ms(); }
+  /// The tier may hold the only copy of a version under a key that the metadata does not know, or the reverse.
+  bool in_doubt() const { return tier.needs_recovery() || ownership.in_doubt(); }
   bool stopping() const { return run->stopping(); }
 
   Task<metadata::Page<metadata::TierWork>> list(metadata::TierQueue queue, UnixMs until_ms, std::uint32_t limit,
@@ -54,5 +57,9 @@ TierJob sweep_job();
 TierJob restore_job();
 TierJob repack_job();
 TierJob recovery_job();
+TierJob owner_job();
+
+/// Ends `firn tier recover`, once the recoveries of the groups have ended.
+Task<> finish_claim(Lane& lane);
 
 }  // namespace firn::tiers

@@ -152,8 +152,13 @@ class PieceReader final : public objects::ObjectReader {
 
 class Transition {
  public:
-  Transition(const Services& services, TransitionRequest request, MoveReason reason)
-      : services_(services), request_(std::move(request)), reason_(reason), results_(request_.versions.size()) {}
+  Transition(const Services& services, TransitionRequest request, MoveReason reason,
+             std::vector<metadata::Tiered> sources)
+      : services_(services),
+        request_(std::move(request)),
+        reason_(reason),
+        sources_(std::move(sources)),
+        results_(request_.versions.size()) {}
 
   Task<std::vector<std::optional<Errc>>> run() {
     if (results_.size() > kContentsItemsMax) co_return error(Errc::invalid_argument, "too many versions");
@@ -169,6 +174,13 @@ class Transition {
   }
 
  private:
+  /// Before the first commit. A copy of this store that does not know the move then does not know the mark either.
+  Task<> mark_tier() {
+    if (!marked_) CO_TRY(co_await services_.owners.visit(services_, request_.tier, Owners::Action::renew));
+    marked_ = true;
+    co_return Unit{};
+  }
+
   /// Saves uploads. Apply decides.
   Task<> reject_claimed() {
     metadata::GetTableClaims query{.bucket = request_.bucket};
@@ -194,6 +206,10 @@ class Transition {
       results_[index] = Errc::invalid_object_state;
     } else if (reason_ == MoveReason::repack || !found->object.tiered || found->object.tiered->tier != request_.tier) {
       movable = std::move(*found);
+      if (!sources_.empty()) {
+        movable->object.slices.clear();
+        movable->object.tiered = sources_[index];
+      }
     }
     co_return movable;
   }
@@ -298,6 +314,7 @@ class Transition {
 
   Task<> commit(const Batch& batch) {
     using Kind = metadata::Cause::Kind;
+    CO_TRY(co_await mark_tier());
     metadata::MoveVersions command{request_.bucket, request_.tier, batch.moves, request_.fence, request_.for_table};
     command.cause.kind = reason_ == MoveReason::repack ? Kind::maintenance : Kind::lifecycle;
     CO_TRY_LET(const auto outcomes, co_await services_.metadata.execute(std::move(command)));
@@ -321,6 +338,8 @@ class Transition {
   const Services& services_;
   const TransitionRequest request_;
   const MoveReason reason_;
+  const std::vector<metadata::Tiered> sources_;
+  bool marked_ = false;
   std::vector<std::optional<Errc>> results_;
   Pack pack_;
   std::vector<std::size_t> large_;
@@ -329,8 +348,8 @@ class Transition {
 }  // namespace
 
 Task<std::vector<std::optional<Errc>>> move_to_tier(const Services& services, TransitionRequest request,
-                                                    MoveReason reason) {
-  Transition transition(services, std::move(request), reason);
+                                                    MoveReason reason, std::vector<metadata::Tiered> sources) {
+  Transition transition(services, std::move(request), reason, std::move(sources));
   co_return co_await transition.run();
 }
 

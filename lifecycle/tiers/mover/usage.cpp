@@ -15,13 +15,23 @@ void add(TierSummary& sum, const metadata::TierState& tier) {
   sum.usage.stored_bytes += tier.stored_bytes;
   sum.usage.referenced_bytes += tier.referenced_bytes;
   sum.usage.pending_deletions += tier.queue(TierQueue::deletions).length;
-  sum.usage.needs_recovery |= tier.needs_recovery();
+  sum.is_restored |= tier.needs_recovery();
   sum.pending_restores += tier.queue(TierQueue::restores).length;
-  sum.recovery.running |= tier.recovering();
+  sum.is_recovering |= tier.recovering();
   sum.recovery.objects_read += tier.recovery.objects_read;
   sum.recovery.versions_repointed += tier.recovery.versions_repointed;
   sum.recovery.objects_unreadable += tier.recovery.objects_unreadable;
   if (sum.recovery.failure.empty()) sum.recovery.failure = tier.recovery.failure;
+}
+
+void add(TierSummary& sum, const Ownership& ownership) {
+  const metadata::RecoveryReport& report = ownership.claim.report;
+  sum.usage.needs_recovery = sum.is_restored || ownership.needs_recovery();
+  if (ownership.claim.scans && !sum.is_restored) {
+    sum.recovery = {false, report.objects_read, report.versions_repointed, report.objects_unreadable, {}};
+  }
+  sum.recovery.running = sum.is_recovering || ownership.claim.running;
+  if (sum.recovery.failure.empty()) sum.recovery.failure = report.failure;
 }
 
 /// Unsets the gauges if `summary` is null.
@@ -37,7 +47,8 @@ void publish(const std::string& tier, const TierSummary* summary) {
   set("firn_tier_referenced_bytes", "The part of that payload that versions refer to.", values.usage.referenced_bytes);
   set("firn_tier_pending_deletions", "Objects in the tier that wait for deletion.", values.usage.pending_deletions);
   set("firn_tier_pending_restores", "Versions that wait for a local copy.", values.pending_restores);
-  set("firn_tier_needs_recovery", "1 from a metadata restore until `firn tier recover` has finished.",
+  set("firn_tier_needs_recovery",
+      "1 from a metadata restore or another store's mark until `firn tier recover` has finished.",
       values.usage.needs_recovery ? 1 : 0);
 }
 
@@ -49,7 +60,10 @@ class UsageStep {
       register_error_counters(name);
       publish(name, &summary);
       if (summary.usage.needs_recovery && !last_[name].usage.needs_recovery) {
-        log::warn("the metadata was restored: tier {0} is read-only until you run `firn tier recover {0}`", name);
+        log::warn(
+            "the metadata was restored, or another store has used tier {0}: nothing is deleted there until you run "
+            "`firn tier recover {0}`",
+            name);
       }
     }
     for (const auto& [name, summary] : last_) {
@@ -73,6 +87,10 @@ Task<std::map<std::string, TierSummary>> summarize_tiers(metadata::Client& clien
     for (const metadata::TierState& tier : tiers) {
       if (!tier.retired) add(summaries[tier.name], tier);
     }
+  }
+  for (auto& [name, summary] : summaries) {
+    CO_TRY_LET(const Ownership ownership, co_await load_ownership(client, name));
+    add(summary, ownership);
   }
   co_return summaries;
 }

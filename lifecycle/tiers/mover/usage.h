@@ -14,6 +14,8 @@ struct TierSummary {
   TierUsage usage;
   std::uint64_t pending_restores = 0;
   RecoveryStatus recovery;
+  bool is_restored = false;    ///< A group needs a recovery because of its shard epoch.
+  bool is_recovering = false;  ///< Such a recovery is running.
 };
 
 /// By name, without retired tiers.

@@ -139,4 +139,10 @@ Task<UploadChecksum> probe(Session& session, metadata::Client& metadata, std::op
   co_return co_await one.run(required);
 }
 
+Task<> put_text(Session& session, std::string key, Uuid object, std::string_view text) {
+  const TierUpload upload{.object = object, .payload_bytes = text.size(), .open = [text] { return open_text(text); }};
+  ObjectUpload stored(session, upload, key);
+  co_return co_await stored.put(session.tier().record.checksum);
+}
+
 }  // namespace firn::tiers

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <boost/asio/post.hpp>
+#include <charconv>
 #include <map>
 #include <utility>
 
@@ -42,6 +43,23 @@ Result<> check_replaceable(const Tier& old, const TierSettings& settings) {
   return client_error(Errc::invalid_request,
                       fmt::format("Tier {} is at {}/{}/{}. --replace cannot change its bucket or prefix.", old.name,
                                   kept.url, kept.bucket, kept.prefix));
+}
+
+/// Outside the groups' prefixes, which a sweep lists.
+std::string marks_prefix(const Session& session) { return session.root() + "owner/"; }
+
+std::string mark_name(const OwnerMark& mark) {
+  return fmt::format("{:04x}-{:016x}-{}", mark.node.value, mark.sequence, to_string(mark.token));
+}
+
+std::optional<OwnerMark> parse_mark(std::string_view name) {
+  constexpr std::size_t kSequenceAt = 5, kTokenAt = 22;
+  OwnerMark mark;
+  if (name.size() <= kTokenAt || !parse(name.substr(kTokenAt), mark.token)) return std::nullopt;
+  std::from_chars(name.data(), name.data() + kSequenceAt, mark.node.value, 16);
+  std::from_chars(name.data() + kSequenceAt, name.data() + kTokenAt, mark.sequence, 16);
+  if (mark.sequence >> 63 != 0 || mark_name(mark) != name) return std::nullopt;
+  return mark;
 }
 
 }  // namespace
@@ -227,6 +245,42 @@ Task<TierListing> RemoteTiers::list(const std::string& tier, metadata::GroupId g
   listing.objects.erase(std::unique(listing.objects.begin(), listing.objects.end()), listing.objects.end());
   if (page->next) listing.next = page->next->token;
   co_return listing;
+}
+
+Task<> RemoteTiers::write_mark(const std::string& tier, const OwnerMark& mark) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string key = marks_prefix(*session) + mark_name(mark);
+  const auto written = co_await put_text(*session, key, mark.token, "Firn owner mark\n");
+  if (!written) co_return session->report(written.error(), key);
+  co_return Unit{};
+}
+
+Task<> RemoteTiers::remove_mark(const std::string& tier, const OwnerMark& mark) {
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string key = marks_prefix(*session) + mark_name(mark);
+  const auto removed = co_await remove_all_versions(session->writes(), key);
+  if (!removed) co_return session->report(removed.error(), key);
+  co_return Unit{};
+}
+
+Task<std::vector<OwnerMark>> RemoteTiers::list_marks(const std::string& tier) {
+  constexpr std::size_t kMarkEntriesMax = 10'000;
+  CO_TRY_LET(const auto session, co_await state_->session(tier));
+  const std::string prefix = marks_prefix(*session);
+  std::vector<OwnerMark> marks;
+  std::size_t entries = 0;
+  for (std::string token; entries < kMarkEntriesMax;) {
+    const auto page = co_await list_remote(session->writes(), prefix, token);
+    if (!page) co_return session->report(page.error(), prefix);
+    for (const outbound::S3Entry& entry : page->entries) {
+      const auto mark = entry.key.starts_with(prefix) ? parse_mark(entry.key.substr(prefix.size())) : std::nullopt;
+      if (mark && (marks.empty() || marks.back() != *mark)) marks.push_back(*mark);
+    }
+    if (!page->next) co_return marks;
+    entries += page->entries.size() + 1;
+    token = page->next->token;
+  }
+  co_return session->report(error(Errc::io_error, "too many keys under " + prefix), prefix);
 }
 
 }  // namespace firn::tiers

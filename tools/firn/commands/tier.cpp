@@ -107,7 +107,9 @@ Report render_tier_list(const object& result, const Arguments&) {
     }
     if (!flag_at(tier, "needs_recovery")) continue;
     warnings += fmt::format(
-        "Warning: the metadata was restored. Nothing is deleted in {0} until you run: firn tier recover {0}\n", name);
+        "Warning: the metadata was restored, or another store has used the tier. Nothing is deleted in {0} until you "
+        "run: firn tier recover {0}\n",
+        name);
   }
   return {table.text() + warnings};
 }
@@ -196,12 +198,13 @@ extern const Command kTierRemove{.name = "tier remove",
 
 extern const Command kTierRecover{
     .name = "tier recover",
-    .summary = "After a metadata restore, find the versions that had moved to a tier.",
+    .summary = "After a restore or a rollback, find the versions that had moved to a tier.",
     .options = kTierNameOptions,
     .request = request_recover,
     .render = render_recover,
     .details =
         "Reads the contents lists of the objects that the metadata does not know, and waits for the end. Until then "
-        "Firn deletes nothing in the tier. Exits with 3 if an object is damaged."};
+        "Firn deletes nothing in the tier. Stop every copy of this store first: the objects that only a copy uses are "
+        "deleted afterwards. Exits with 3 if an object is damaged."};
 
 }  // namespace firn::cli

@@ -93,7 +93,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The tier {{ $labels.tier }} is paused after a metadata restore"
+          summary: "The tier {{ $labels.tier }} is paused after a metadata restore or a copy of the drives"
           description: Run firn tier recover.
       - alert: FirnLifecyclePaused
         expr: firn_lifecycle_paused > 0

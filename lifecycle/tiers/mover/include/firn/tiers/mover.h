@@ -31,6 +31,7 @@ struct MoverOptions {
   std::chrono::seconds delete_after{};  ///< From the loss of a tier object's last reference to its deletion.
   std::chrono::seconds sweep_period{};  ///< Between listings of a tier for orphans.
   jobs::Brake& brake;
+  NodeId node = {};  ///< Zero on a standalone server.
   /// Store::reads_since over all nodes. Called on io thread 0 of the cluster's leader. Unset: this node's.
   std::function<std::uint64_t(metadata::GroupId)> reads_since = {};
 };
@@ -48,7 +49,7 @@ struct TierUsage {
   std::uint64_t objects = 0, stored_bytes = 0;  ///< Tier objects with a reference.
   std::uint64_t referenced_bytes = 0;
   std::uint64_t pending_deletions = 0;
-  bool needs_recovery = false;  ///< The metadata was restored: nothing is deleted before `recover`.
+  bool needs_recovery = false;  ///< Restored, or shared with another store: nothing is deleted before a recovery.
 };
 
 struct RecoveryStatus {
@@ -85,7 +86,8 @@ class Mover {
   /// Before a tier is removed: forbids transitions to it. Errc::invalid_request while it has objects.
   Task<> retire(const std::string& tier);
 
-  /// After a metadata restore: points records at the tier objects that hold their bytes. Continues in the background.
+  /// Points records at the tier objects that hold their bytes, and makes this store the tier's only owner. Continues
+  /// in the background.
   Task<> begin_recovery(const std::string& tier);
   Task<RecoveryStatus> recovery_status(const std::string& tier);
 

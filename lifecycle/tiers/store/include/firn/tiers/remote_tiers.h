@@ -42,6 +42,14 @@ struct TierListing {
   std::optional<std::string> next;  ///< Continues the listing.
 };
 
+/// An object in a tier whose key says that a node of this installation uses it. Stored by position: append only.
+struct OwnerMark {
+  NodeId node;
+  std::uint64_t sequence = 0;
+  Uuid token;
+  bool operator==(const OwnerMark&) const = default;
+};
+
 /// The configured tiers, and the objects that this installation keeps in their remote stores.
 ///
 /// Errors: Errc::not_found only for an unknown tier; tier_unavailable; corrupt for a missing or damaged object.
@@ -76,6 +84,10 @@ class RemoteTiers final : public objects::TierSource {
   Task<> remove(const std::string& tier, const Uuid& object);
   /// This installation's objects of one metadata group, including those with only noncurrent remote versions.
   Task<TierListing> list(const std::string& tier, metadata::GroupId group, std::optional<std::string> next);
+
+  Task<> write_mark(const std::string& tier, const OwnerMark& mark);
+  Task<> remove_mark(const std::string& tier, const OwnerMark& mark);
+  Task<std::vector<OwnerMark>> list_marks(const std::string& tier);
 
   /// Aborts the transfers under way, and later ones. From the main thread.
   void stop();
