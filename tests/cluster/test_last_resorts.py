@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness.deletion import reasons
 from harness.server import find_binary
 
 # Two data shards of six: any two of four nodes have enough, so that two may be destroyed with their drives.
@@ -103,6 +104,7 @@ def test_the_last_voter_goes_on_with_all_that_it_had(make_cluster, rng, groups):
 
     survivor.start(60)
     assert names(survivor) == sorted(bodies), "it has all of the metadata"
+    assert reasons(survivor) == ["restore"]
     forget_metadata(follower)
     follower.start(120)
     # A read needs both: before the survivor has reached the other one's drives it breaks off.

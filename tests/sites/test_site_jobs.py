@@ -9,8 +9,8 @@ from pyiceberg.exceptions import ForbiddenError
 from harness import events
 from harness.catalog import SCHEMA, Rest, failure, set_property, table_path
 from harness.catalog_proxy import CatalogProxy
-from harness.events import make_webhook  # noqa: F401
 from harness.deletion import reasons, resume
+from harness.events import make_webhook  # noqa: F401
 from harness.lifecycle_rules import PAST, SHORT_DAY, await_equal, keys_of, put_rules, rule
 from harness.site_tables import (
     BUCKET,

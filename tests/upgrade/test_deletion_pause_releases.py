@@ -1,0 +1,53 @@
+"""The deletion pause and the owner marks beside release 0.2.0."""
+
+import subprocess
+
+from s3.test_administration import remove_metadata
+from s3.test_restore_again import restore_and_start
+
+from harness import tiers
+from harness.deletion import await_turns, reasons
+from harness.packing import reconciliation
+from harness.releases import MatchingFirn
+from harness.server import find_binary
+from harness.tier_trial import FAST, SIZES, TieredBucket, expect_exact, wait_until
+from upgrade.test_feature_level import machine, restart_with  # noqa: F401
+
+make_tier = tiers.make_tier
+
+
+def test_only_a_restore_after_the_upgrade_pauses(machine, earlier, tmp_path):  # noqa: F811
+    restart_with(machine, earlier)
+    MatchingFirn(machine).text("metadata", "backup", tmp_path / "backup")
+    assert machine.stop() == 0
+    remove_metadata(machine)
+    command = [earlier.with_name("firn"), "metadata", "restore", tmp_path / "backup", "--drives", *machine.drives]
+    subprocess.run(command, check=True, capture_output=True)
+    machine.start()
+    wait_until(lambda: reconciliation(machine) == "done", machine.log_tail)
+    restart_with(machine, find_binary())
+    assert reasons(machine) == []
+    restore_and_start(machine, tmp_path / "backup")
+    assert reasons(machine) == ["restore"]
+
+
+def test_the_earlier_release_leaves_the_marks_alone(machine, earlier, make_tier, rng):  # noqa: F811
+    machine.flags += FAST
+    tier = make_tier().add(machine.start())
+    bucket = TieredBucket(machine, tier, rng)
+    first = bucket.put("first", SIZES[-1])
+    bucket.move()
+    bucket.await_tiered()
+    assert machine.stop() == 0
+    marks = tier.marks()
+    restart_with(machine, earlier)
+    bucket.use(machine)
+    bucket.put("second", SIZES[-1])
+    bucket.await_tiered()
+    await_turns(machine, "tier-sweep", 12)
+    assert marks and tier.marks() == marks
+    restart_with(machine, find_binary())
+    bucket.use(machine)
+    bucket.delete(first)
+    expect_exact(bucket)
+    assert reasons(machine) == []
