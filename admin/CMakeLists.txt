@@ -87,6 +87,7 @@ firn_library(admin
     include/firn/admin/traffic_history.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
        iceberg_scheduler events identity import kms lifecycle minio_admin policy push replication tier_mover tier_store
+       backup backup_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(routes/diagnostics.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

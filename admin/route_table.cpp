@@ -12,7 +12,7 @@ namespace firn::server {
 
 // The handlers, each defined in a file under routes/. A handler takes any of the parts that `call` lists, in any order.
 using JsonTask = Task<boost::json::object>;
-JsonTask get_status(Node&, health::Monitor&);
+JsonTask get_status(Node&, health::Monitor&, backup::Service&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
@@ -22,6 +22,10 @@ JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, ob
 JsonTask start_verify(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_fsck(OnDemandJobs&, const NodeServices&, objects::Repair&);
 JsonTask start_backup(const RouteRequest&, OnDemandJobs&, metadata::Node&);
+JsonTask list_backups(backup::Service&);
+JsonTask export_backup(const RouteRequest&, OnDemandJobs&, backup::Service&);
+JsonTask prepare_backup_download(OnDemandJobs&, backup::Service&);
+JsonTask download_backup(const RouteRequest&, backup::Service&);
 JsonTask list_tables(const RouteRequest&, iceberg::TableCommands&);
 JsonTask show_table(const RouteRequest&, iceberg::TableCommands&);
 JsonTask get_table_history(const RouteRequest&, iceberg::TableCommands&);
@@ -99,12 +103,12 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    Cluster*, iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
-                   const config::Config&, health::Monitor&>
-      parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node, node.store(),
-            node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(), node.cluster(),
-            mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle, mounted.notifier,
-            mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys, node.runtime(),
-            *mounted.traffic, *mounted.config, *mounted.health);
+                   const config::Config&, health::Monitor&, backup::Service&>
+      parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node,
+            node.store(), node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(),
+            node.cluster(), mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle,
+            mounted.notifier, mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys,
+            node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -144,6 +148,10 @@ constexpr Route kRoutes[]{
     {"POST", "jobs/verify", "firn:Verify", respond<start_verify>, kAccepted},
     {"POST", "jobs/fsck", "firn:Fsck", respond<start_fsck>, kAccepted},
     {"POST", "jobs/backup", "firn:BackupMetadata", respond<start_backup>, kAccepted},
+    {"GET", "backups", "firn:ListBackups", respond<list_backups>},
+    {"POST", "backups", "firn:ExportBackup", respond<export_backup>, kAccepted},
+    {"POST", "backups/downloads", "firn:PrepareBackupDownload", respond<prepare_backup_download>, kAccepted},
+    {"GET", "backups/downloads/{name}", "firn:DownloadBackup", respond<download_backup>},
     {"POST", "drives", "firn:AddDrive", then_status<add_drive>},
     {"POST", "drives/{name}/take", "firn:ReplaceDrive", then_status<replace_drive>},  // 400 for an invalid number.
     {"POST", "drives/{id}/drain", "firn:DrainDrive", then_status<drain_drive>},

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "firn/admin/traffic_history.h"
+#include "firn/backup/service.h"
 #include "firn/cluster/recovery/status.h"
 #include "firn/node/cluster.h"
 #include "firn/node/node.h"
@@ -31,9 +32,13 @@ boost::json::object sample_json(const TrafficHistory::Sample& sample) {
 
 }  // namespace
 
-Task<boost::json::object> get_status(Node& node, health::Monitor& health) {
+Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup::Service& backups) {
   CO_TRY_LET(auto status, co_await node_status(node, health));
   co_await add_reconciliation(status, node.services().metadata, node.services().keeper.current());
+  // Without a leader, another read would only double the wait.
+  if (status.contains("why_unknown")) co_return status;
+  const auto schedule = co_await backups.status();
+  if (const auto known = schedule.value_or(std::nullopt)) status["backup"] = backups.describe(*known);
   co_return status;
 }
 

@@ -33,11 +33,13 @@ firn_library(config
     src/values.h
     src/yaml_file.cpp
   HEADERS
+    include/firn/config/backup.h
     include/firn/config/config.h
     include/firn/config/console.h
     include/firn/config/ellipses.h
     include/firn/config/quantities.h
     include/firn/config/services.h
+    include/firn/config/setting_keys.h
     include/firn/config/settings.h
   DEPS base erasure
   LINKS CLI11::CLI11 yaml-cpp::yaml-cpp)

@@ -46,6 +46,17 @@ def test_values_are_rendered_as_they_were_written(tmp_path):
     assert "e+" not in done.stdout.split("kind: StatefulSet")[1]
 
 
+def test_backup_keys_come_from_the_secret(tmp_path):
+    values = "backup: {target: 's3://b/p', url: 'http://store', accessKey: a, secretKey: s}"
+    done = render_values(tmp_path, values, *GIVEN)
+    assert done.returncode == 0, done.stderr
+    documents = {document["kind"]: document for document in documents_of(done.stdout)}
+    (container,) = documents["StatefulSet"]["spec"]["template"]["spec"]["containers"]
+    variables = {each["name"].removeprefix("FIRN_BACKUP_"): each for each in container["env"]}
+    assert [variables[name]["value"] for name in ("TARGET", "INTERVAL", "KEEP")] == ["s3://b/p", "6h", "28"]
+    assert documents["Secret"]["data"][variables["SECRET_KEY"]["valueFrom"]["secretKeyRef"]["key"]] == "cw=="
+
+
 @pytest.mark.parametrize("text, name", [
     ("rootUser: root\nrootPassword: 0123456789\nclusterKey: '0123456789abcdef'\n", "rootPassword"),
     ("existingSecret: firn\nenvironment: {FIRN_METRICS_TOKEN: 0123456789}\n", "FIRN_METRICS_TOKEN"),

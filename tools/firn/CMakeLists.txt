@@ -80,7 +80,9 @@ firn_library(cli
     watch.cpp
     watch.h
     commands/deletion.cpp
-  DEPS base tls config gateway node outbound
+    backup_source.cpp
+    backup_source.h
+  DEPS base hash tls backup_store config gateway node outbound
   LINKS CLI11::CLI11 pugixml::pugixml Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "firn/base/try.h"
+#include "firn/config/services.h"
 #include "firn/node/offline/access.h"
 
 namespace firn::cli {
@@ -14,16 +16,8 @@ std::string value_of(const Environment& environment, std::string_view name) {
   return value == nullptr ? std::string() : std::string(value);
 }
 
-}  // namespace
-
-AccessFlags access_flags(const Arguments& arguments) {
-  return {.endpoint = arguments.text("--endpoint"),
-          .data = arguments.text("--data"),
-          .drives = arguments.list("--drives"),
-          .config = arguments.text("--config")};
-}
-
-Result<config::Config> server_config(const AccessFlags& flags, const Environment& environment) {
+Result<config::Config> load_settings(const AccessFlags& flags, const Environment& environment,
+                                     config::Services& services) {
   // Only the server decides whether a well-known credential is acceptable.
   std::vector<std::string> words{"firnd", "--allow-default-credentials"};
   const auto add = [&words](const char* flag, const std::string& value) {
@@ -43,13 +37,33 @@ Result<config::Config> server_config(const AccessFlags& flags, const Environment
   if (flags.metadata_groups != 0) add("--metadata-groups", std::to_string(flags.metadata_groups));
   std::vector<const char*> arguments;
   for (const auto& word : words) arguments.push_back(word.c_str());
-  auto loaded = config::load(static_cast<int>(arguments.size()), arguments.data(), environment);
+  auto loaded = config::load(static_cast<int>(arguments.size()), arguments.data(), environment, {}, services);
   if (!loaded) return std::move(loaded).error();
-  auto server = std::get<config::Config>(*std::move(loaded));
+  return std::get<config::Config>(*std::move(loaded));
+}
+
+}  // namespace
+
+AccessFlags access_flags(const Arguments& arguments) {
+  return {.endpoint = arguments.text("--endpoint"),
+          .data = arguments.text("--data"),
+          .drives = arguments.list("--drives"),
+          .config = arguments.text("--config")};
+}
+
+Result<config::Config> server_config(const AccessFlags& flags, const Environment& environment) {
+  config::Services unused;
+  TRY_LET(config::Config server, load_settings(flags, environment, unused));
   // It looks names up. Where it can't be told, the server may still be the one that listens by default.
   const bool asked = !flags.endpoint.empty() || !value_of(environment, "FIRN_ENDPOINT").empty();
   if (!asked) (void)server::settle_own_node(server);
   return server;
+}
+
+Result<config::Backup> backup_settings(const AccessFlags& flags, const Environment& environment) {
+  config::Services services;
+  TRY(load_settings(flags, environment, services));
+  return services.backup;
 }
 
 Result<Endpoint> find_endpoint(const AccessFlags& flags, const config::Config& server, const Environment& environment) {

@@ -8,6 +8,7 @@
 #include "admin_client.h"
 #include "command.h"
 #include "firn/base/result.h"
+#include "firn/config/backup.h"
 #include "firn/config/config.h"
 #include "http_client.h"
 
@@ -30,6 +31,9 @@ AccessFlags access_flags(const Arguments& arguments);
 
 /// firnd's own settings for these flags, environment and file: which drives, which credential, where it listens.
 Result<config::Config> server_config(const AccessFlags& flags, const Environment& environment);
+
+/// From the same sources.
+Result<config::Backup> backup_settings(const AccessFlags& flags, const Environment& environment);
 
 /// --endpoint, else FIRN_ENDPOINT, else where a firnd with these settings listens.
 Result<Endpoint> find_endpoint(const AccessFlags& flags, const config::Config& server, const Environment& environment);

@@ -7,7 +7,7 @@ namespace firn::cli {
 // Each is defined in a file under commands/.
 extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
-extern const Command kBackup, kRestore, kForceMembership, kBecomeCluster;
+extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
@@ -57,6 +57,7 @@ constexpr std::array kCommands{
     &kRaiseLevel,
     &kMetadata,
     &kBackup,
+    &kListBackups,
     &kRestore,
     &kForceMembership,
     &kBecomeCluster,

@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds kPollMax{500};
 std::string attach_hint(const std::string& name) { return fmt::format("To follow it, run: firn {} --attach", name); }
 
 Result<object> start(const AdminClient& server, const JobRequest& job) {
-  auto state = server.call("POST", "jobs/" + job.name, job.parameters);
+  auto state = server.call("POST", job.path.empty() ? "jobs/" + job.name : job.path, job.parameters, job.body);
   if (state.code() != Errc::conditional_request_conflict || job.name == "backup") return state;
   return followed_by(state.error(), attach_hint(job.name));
 }

@@ -20,6 +20,8 @@ struct JobRequest {
   std::string name;
   AdminClient::Parameters parameters = {};
   bool attach = false;
+  std::string path = {};  ///< Of the POST that starts the job. Empty: "jobs/NAME".
+  std::string body = {};
 };
 
 /// Starts the job or attaches to it, and returns its result, however long that takes. `observe` receives each poll's

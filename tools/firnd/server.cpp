@@ -17,6 +17,7 @@
 #include "firn/admin/deletion_watch.h"
 #include "firn/admin/minio_metrics.h"
 #include "firn/admin/status_watch.h"
+#include "firn/backup/service.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
@@ -172,7 +173,7 @@ class Process final : public Server {
         watch_(node_, metrics()) {}
   ~Process() override { stop(); }
 
-  Result<> open(const config::Services& services);
+  Result<> open(const config::Services& services, backup::Settings backups);
   std::uint16_t port() const override { return gateway_->port(); }
   void reopen_access_log() override {
     gateway_->reopen_access_log();
@@ -187,6 +188,7 @@ class Process final : public Server {
   void start_replication();
   void start_bucket_services();
   void start_packing(std::chrono::seconds age);
+  void start_backups(backup::Settings settings);
   void mount_catalog();
   void mount_minio_metrics();
   void say_started();
@@ -204,6 +206,7 @@ class Process final : public Server {
   std::optional<DeletionWatch> deletion_;
   std::optional<BucketServices> buckets_;
   std::optional<ReplicationServices> replication_;
+  std::optional<backup::Service> backups_;
   std::optional<iceberg::Pins> pins_;
   std::optional<iceberg::Catalog> catalog_;
   std::optional<iceberg::RestService> catalog_service_;
@@ -216,7 +219,7 @@ class Process final : public Server {
   bool stopped_ = false;
 };
 
-Result<> Process::open(const config::Services& services) {
+Result<> Process::open(const config::Services& services, backup::Settings backups) {
   runtime_.start();
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
@@ -238,6 +241,7 @@ Result<> Process::open(const config::Services& services) {
   start_replication();
   start_bucket_services();
   start_packing(services.pack_after);
+  start_backups(std::move(backups));
   mount_catalog();
   mount_minio_metrics();
   MountedServices mounted{*remotes_,
@@ -249,11 +253,12 @@ Result<> Process::open(const config::Services& services) {
                           replication_->sites(),
                           replication_->pusher(),
                           replication_->importer(),
-*deletion_,
+                          *deletion_,
                           &security_.directory(),
                           &security_.keys(),
                           &watch_.traffic(),
-                          &config_};
+                          &config_,
+                          &*backups_};
   mounted.health = &watch_.monitor(mounted);
   admin_.mount(mounted);
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
@@ -321,6 +326,11 @@ void Process::start_packing(std::chrono::seconds age) {
   });
 }
 
+void Process::start_backups(backup::Settings settings) {
+  backups_.emplace(node_.services(), std::move(settings));
+  boost::asio::post(runtime_.io(0), [this] { backups_->start(node_.jobs().runner()); });
+}
+
 void Process::mount_catalog() {
   pins_.emplace(runtime_, node_.store());
   boost::asio::post(runtime_.io(0), [this] { node_.jobs().runner().add(pins_->job()); });
@@ -364,6 +374,7 @@ void Process::stop() {
   if (scheduler_) scheduler_->begin_stop();
   if (node_open_) node_.leave();
   node_.state().begin_close();
+  if (backups_) boost::asio::post(runtime_.io(0), [this] { backups_->stop(); });
   if (remotes_) remotes_->stop();
   if (replication_) replication_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
@@ -393,6 +404,8 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, const confi
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
   }
+  auto backups = backup::check_settings(services.backup, config.drives);
+  if (!backups) return std::move(backups).error();
   if (auto prepared = prepare_start(config); !prepared) return std::move(prepared).error();
   const auto resources = plan_resources(config);
   if (!resources) return resources.error();
@@ -404,7 +417,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, const confi
               config.connections_max, limit);
   }
   auto process = std::make_unique<Process>(std::move(config), *files, *resources, std::move(stopping));
-  if (auto opened = process->open(services); !opened) return std::move(opened).error();
+  if (auto opened = process->open(services, *std::move(backups)); !opened) return std::move(opened).error();
   return std::unique_ptr<Server>(std::move(process));
 }
 

@@ -44,6 +44,25 @@ Result<std::string> read_config_file(const std::string& path, const Environment&
   return bytes;
 }
 
+Result<Backup> understand_backup(const Values& values) {
+  constexpr std::uint64_t kIntervalSecondsMax = 366ULL * 24 * 3600;
+  TRY_LET(const std::uint64_t interval, number_of(values, Key::backup_interval));
+  if (interval == 0 || interval > kIntervalSecondsMax) {
+    return bad_value(values, Key::backup_interval, "write a duration from 1s to 366d");
+  }
+  TRY_LET(const std::uint64_t keep, number_of(values, Key::backup_keep));
+  if (keep == 0 || keep > kBackupsKeptMax) return bad_value(values, Key::backup_keep, "write a number from 1 to 1000");
+  return Backup{.target = text_of(values, Key::backup_target),
+                .interval = std::chrono::seconds(interval),
+                .keep = keep,
+                .url = text_of(values, Key::backup_url),
+                .region = text_of(values, Key::backup_region),
+                .access_key = text_of(values, Key::backup_access_key),
+                .secret_key = text_of(values, Key::backup_secret_key),
+                .ca_path = text_of(values, Key::backup_ca),
+                .staging = text_of(values, Key::backup_staging)};
+}
+
 Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal, Services& services) {
   if (!settings) return std::move(settings).error();
   if (settings->server && !given(settings->values, Key::data) && !given(settings->values, Key::drives)) {
@@ -57,6 +76,7 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   TRY_LET(const std::uint64_t pack_after, number_of(settings->values, Key::pack_after));
   if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");
   services.pack_after = std::chrono::seconds(pack_after);
+  TRY_LET(services.backup, understand_backup(settings->values));
   append_new(config->warnings, settings->warnings);
   append_new(config->unsupported, settings->unsupported);
   if (settings->server && !config->cluster && !given(settings->values, Key::listen)) {

@@ -154,4 +154,15 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   return restored;
 }
 
+Result<std::optional<Uuid>> cluster_of_drives(const std::vector<std::filesystem::path>& drives) {
+  Runtime runtime(1);
+  const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});
+  if (!disk) return disk.error();
+  const Running running(runtime);
+  for (const auto& directory : wait_on(runtime.io(0), look_at_drives(runtime, **disk, drives))) {
+    if (const auto& identity = directory.inspection.identity) return std::optional(identity->cluster);
+  }
+  return std::optional<Uuid>();
+}
+
 }  // namespace firn::server

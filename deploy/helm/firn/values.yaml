@@ -38,6 +38,17 @@ clusterKey: ""
 masterKey: ""
 existingSecret: ""
 
+# Scheduled metadata backups: docs/operations/backups.md. Allow an S3 store in networkPolicy.extraEgress.
+backup:
+  target: ""  # s3://BUCKET/PREFIX, or the path of a shared volume in extraVolumeMounts. Empty: no backups.
+  interval: 6h
+  keep: 28
+  url: ""
+  region: ""
+  # With existingSecret, put these into that secret's keys backupAccessKey and backupSecretKey instead.
+  accessKey: ""
+  secretKey: ""
+
 persistence:
   # false: emptyDir, for trying it out. A pod that moves loses its drives; ephemeral-storage is left out of resources.
   enabled: true

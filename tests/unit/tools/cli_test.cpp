@@ -199,7 +199,7 @@ TEST(TheCommandLine, PrintsTheHelpOfTheInnermostCommand) {
   EXPECT_THAT(help_of({"--help"}), HasSubstr("\n  replace-drive       Replace a failed drive"));
   EXPECT_THAT(help_of({"metadata", "-h"}), HasSubstr("\n  force-membership  Offline"));
   EXPECT_THAT(help_of({"metadata", "restore", "--help"}),
-              HasSubstr("Usage: firn metadata restore FILE [--node NUMBER] [--metadata-groups COUNT]\n"));
+              HasSubstr("Usage: firn metadata restore FILE [--node NUMBER] [--metadata-groups COUNT] [--url URL]"));
 }
 
 TEST(TheCommandTable, HasCompleteRowsWithGroupsBeforeTheirMembers) {

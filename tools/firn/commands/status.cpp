@@ -230,6 +230,14 @@ std::string node_state(const boost::json::object& node) {
   return state == "lost" ? "unreachable" : state;
 }
 
+std::string backup_line(const boost::json::object& status) {
+  const auto schedule = object_at(status, "backup"), last = object_at(schedule, "last");
+  if (schedule.empty()) return {};
+  const std::string age = last.empty() ? "none yet" : format_duration(number_at(last, "age_seconds")) + " ago";
+  return fmt::format("backup    {}; every {} to {}\n", age, format_duration(number_at(schedule, "interval_seconds")),
+                     text_at(schedule, "target"));
+}
+
 std::string nodes_table(const boost::json::array& nodes) {
   Table table({"NODE", "ZONE", "STATE", "DRIVES IN", "METADATA", "ADDRESS"}, {0});
   for (const auto& each : nodes) {
@@ -278,6 +286,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
   text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);
+  text += backup_line(status);
   text += reconciliation_lines(status);
   text += io_backend_line(status);
   if (status.contains("growth")) text += room_line(object_at(status, "growth"));

@@ -1,6 +1,9 @@
 #pragma once
 
 namespace firn {
+namespace backup {
+class Service;
+}
 namespace config {
 struct Config;
 }
@@ -59,6 +62,7 @@ struct MountedServices {
   kms::Keys* keys = nullptr;
   const TrafficHistory* traffic = nullptr;
   const config::Config* config = nullptr;
+  backup::Service* backups = nullptr;
   health::Monitor* health = nullptr;
 };
 

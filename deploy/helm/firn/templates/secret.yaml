@@ -13,6 +13,11 @@ data:
   {{- with .Values.metrics.token }}
   metricsToken: {{ include "firn.secretText" (list "metrics.token" .) | b64enc | quote }}
   {{- end }}
+  {{- $backup := .Values.backup | default dict }}
+  {{- if hasPrefix "s3://" ($backup.target | default "") }}
+  backupAccessKey: {{ required "backup.accessKey is needed, or existingSecret" (include "firn.secretText" (list "backup.accessKey" $backup.accessKey)) | b64enc | quote }}
+  backupSecretKey: {{ required "backup.secretKey is needed, or existingSecret" (include "firn.secretText" (list "backup.secretKey" $backup.secretKey)) | b64enc | quote }}
+  {{- end }}
   {{- with .Values.masterKey }}
   masterKey: {{ . | b64enc | quote }}
   {{- end }}

@@ -160,6 +160,21 @@ spec:
             - name: FIRN_MASTER_KEY
               valueFrom:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: masterKey, optional: true}
+            {{- $backup := .Values.backup | default dict }}
+            {{- if $backup.target }}
+            {{- range $key := list "target" "interval" "keep" "url" "region" }}
+            - name: FIRN_BACKUP_{{ upper $key }}
+              value: {{ include "firn.text" (list (print "backup." $key) (get $backup $key)) | quote }}
+            {{- end }}
+            {{- if hasPrefix "s3://" $backup.target }}
+            - name: FIRN_BACKUP_ACCESS_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ include "firn.secret" . }}, key: backupAccessKey}
+            - name: FIRN_BACKUP_SECRET_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ include "firn.secret" . }}, key: backupSecretKey}
+            {{- end }}
+            {{- end }}
             {{- range $variable, $value := .Values.environment }}
             - name: {{ $variable }}
               {{- $secret := regexMatch "_(USER|PASSWORD|TOKEN|KEY)$" $variable }}

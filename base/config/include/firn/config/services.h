@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "firn/config/backup.h"
 #include "firn/config/config.h"
 #include "firn/config/console.h"
 
@@ -15,6 +16,7 @@ namespace firn::config {
 struct Services {
   std::optional<Console> console;      ///< Set if the settings ask for one.
   std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
+  Backup backup;
 };
 
 /// As `load` in config.h.

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "firn/config/setting_keys.h"
+
 namespace firn::config {
 
 /// What a setting's text must look like.
@@ -20,91 +22,6 @@ enum class Kind : std::uint8_t {
   boolean,  ///< A flag without a value; true or false elsewhere.
   seconds,  ///< 600, 30s, 1h30m, 90d.
 };
-
-enum class Key : std::uint8_t {  // In the order of `kSettings`.
-  data,
-  drives,
-  erasure,
-  listen,
-  root_user,
-  root_password,
-  region,
-  domains,
-  tls_cert,
-  tls_key,
-  access_log,
-  log_level,
-  metrics_public,
-  metrics_token,
-  write_memory,
-  metadata_cache,
-  body_cache,
-  connections_max,
-  io_threads,
-  io_backend,
-  stop_grace,
-  reclaim_grace,
-  scrub_period,
-  rebuild_after,
-  repair_rate,
-  move_rate,
-  nodes,
-  node_id,
-  zone,
-  cluster_key,
-  metadata_port_offset,
-  shard_port_offset,
-  metadata_groups,
-  peer_tls_ca,
-  peer_tls_cert,
-  peer_tls_key,
-  // Firn 0.1.0 ends here (src/literal.cpp).
-  parity,
-  certs_dir,
-  server_url,
-  default_buckets,
-  allow_default_credentials,
-  quiet,
-  log_json,
-  anonymous,
-  table_maintenance,
-  table_delay,
-  table_jobs,
-  table_cpu,
-  table_worker,
-  table_worker_memory,
-  lifecycle_day,
-  tier_delete_after,
-  tier_sweep_period,
-  change_log_age,
-  pack_after,
-  master_key,
-  previous_cluster_key,
-  vault_url,
-  vault_token,
-  vault_token_path,
-  vault_mount,
-  vault_key,
-  vault_namespace,
-  vault_ca,
-  sse_c_over_http,
-  opa_url,
-  opa_token,
-  opa_ca,
-  trusted_proxies,
-  audit_log,
-  audit_target,
-  console_address,
-  console,
-  console_url,
-  console_oidc_provider,
-  console_oidc_client_id,
-  console_oidc_client_secret,
-  console_oidc_scopes,
-  console_oidc_role,
-  kCount,
-};
-inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
 
 /// One setting, wherever it may be given. This table is the parser of the command line, of the environment and of the
 /// YAML file, the text of `firnd --help`, and docs/operations/configuration.md.
@@ -284,6 +201,24 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "console_oidc_scopes", "SCOPE...", "", "Scopes that the console requests besides openid."},
     {Key::console_oidc_role, Kind::text, "console-oidc-role", "FIRN_CONSOLE_OIDC_ROLE", "", "console_oidc_role", "ARN",
      "", "OIDC users of the console assume this role. By default the provider's policy claim gives their rights."},
+    {Key::backup_target, Kind::text, "backup-target", "FIRN_BACKUP_TARGET", "", "backup_target", "LOCATION", "",
+     "Back up the metadata on a schedule, to an existing directory or to s3://BUCKET/PREFIX. Same on every node."},
+    {Key::backup_interval, Kind::seconds, "backup-interval", "FIRN_BACKUP_INTERVAL", "", "backup_interval", "DURATION",
+     "6h", "Time between scheduled backups."},
+    {Key::backup_keep, Kind::number, "backup-keep", "FIRN_BACKUP_KEEP", "", "backup_keep", "COUNT", "28",
+     "Number of scheduled backups to keep, from 1 to 1000."},
+    {Key::backup_url, Kind::text, "backup-url", "FIRN_BACKUP_URL", "", "backup_url", "URL", "",
+     "S3 endpoint of the store that has the backup bucket."},
+    {Key::backup_region, Kind::text, "backup-region", "FIRN_BACKUP_REGION", "", "backup_region", "NAME", "us-east-1",
+     "Region of the backup bucket."},
+    {Key::backup_access_key, Kind::secret, "", "FIRN_BACKUP_ACCESS_KEY", "", "backup_access_key", "NAME", "",
+     "Access key for the backup bucket."},
+    {Key::backup_secret_key, Kind::secret, "", "FIRN_BACKUP_SECRET_KEY", "", "backup_secret_key", "SECRET", "",
+     "Secret key for the backup bucket."},
+    {Key::backup_ca, Kind::path, "backup-ca", "FIRN_BACKUP_CA", "", "backup_ca", "FILE", "",
+     "Trust these PEM certificates for backup-url instead of the system's CAs."},
+    {Key::backup_staging, Kind::path, "backup-staging", "FIRN_BACKUP_STAGING", "", "backup_staging", "DIR", "",
+     "Directory for the temporary copy of a backup. The default is the drive with the most free space."},
 }};
 
 inline constexpr const Setting& setting(Key key) { return kSettings[static_cast<std::size_t>(key)]; }

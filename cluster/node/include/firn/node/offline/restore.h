@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <filesystem>
+#include <optional>
 #include <vector>
 
 #include "firn/base/ids.h"
@@ -35,5 +36,8 @@ struct RestoredNode {
 /// was cut short is begun again.
 Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& drives, const std::filesystem::path& backup,
                                   RestoredNode said = {});
+
+/// The cluster of the first directory that is a drive. Nothing if none is. Changes nothing.
+Result<std::optional<Uuid>> cluster_of_drives(const std::vector<std::filesystem::path>& drives);
 
 }  // namespace firn::server
