@@ -74,6 +74,12 @@ firn_library(admin
     health/storage.h
     deletion_watch.cpp
     routes/deletion.cpp
+    health/drives.cpp
+    health/drives.h
+    health/peer_reports.cpp
+    health/peer_reports.h
+    health/services.cpp
+    health/sites.cpp
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h

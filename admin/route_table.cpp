@@ -12,7 +12,7 @@ namespace firn::server {
 
 // The handlers, each defined in a file under routes/. A handler takes any of the parts that `call` lists, in any order.
 using JsonTask = Task<boost::json::object>;
-JsonTask get_status(Node&, health::Monitor&, backup::Service&);
+JsonTask get_status(Node&, health::Monitor&, backup::Service&, const replication::Services&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
@@ -39,7 +39,7 @@ JsonTask set_table_guard(const RouteRequest&, iceberg::TableCommands&);
 JsonTask list_catalogs(iceberg::RemoteCatalogs&, metadata::Client&);
 JsonTask add_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
 JsonTask remove_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
-JsonTask list_tiers(tiers::RemoteTiers&, tiers::Mover&);
+JsonTask list_tiers(tiers::RemoteTiers&, tiers::Mover&, health::Monitor&);
 JsonTask add_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&);
 JsonTask remove_tier(const RouteRequest&, tiers::RemoteTiers&, tiers::Mover&, metadata::Client&);
 JsonTask check_tier(const RouteRequest&, tiers::RemoteTiers&);
@@ -77,6 +77,7 @@ JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&);
 JsonTask get_quota(const RouteRequest&, objects::Store&);
 JsonTask change_quota(const RouteRequest&, objects::Store&);
 JsonTask get_kms_status(kms::Keys*);
+JsonTask dismiss_kms_keys(kms::Keys*);
 JsonTask rotate_kms_keys(const RouteRequest&, kms::Keys*);
 IdentityRead list_accounts, show_account, list_providers, show_provider, list_entities, show_entity;
 IdentityRead list_policies, show_policy, list_keys, show_key;
@@ -250,6 +251,7 @@ constexpr Route kRoutes[]{
     {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>},
     {"GET", "kms", "firn:GetKmsStatus", respond<get_kms_status>},
     {"POST", "kms/rotate", "firn:RotateKmsKeys", respond<rotate_kms_keys>},
+    {"POST", "kms/dismiss", "firn:RotateKmsKeys", respond<dismiss_kms_keys>},
 };
 
 }  // namespace

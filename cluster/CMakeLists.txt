@@ -38,6 +38,7 @@ firn_library(cluster
     include/firn/cluster/membership/hello.h
     include/firn/cluster/membership/leadership.h
     include/firn/cluster/membership/liveness.h
+    include/firn/cluster/membership/node_report.h
     include/firn/cluster/membership/release_gate.h
     include/firn/cluster/membership/roster.h
     include/firn/cluster/rebalance/absences.h

@@ -7,16 +7,26 @@
 namespace firn::server::health {
 
 using CheckFunction = Task<>(const Context&, Findings&);
-CheckFunction check_node, check_space, check_reconciliation;
+CheckFunction check_node, check_space, check_reconciliation, check_keys, check_sites, check_tiers, check_tier_recovery,
+    check_targets, check_tables, check_jobs, check_backups, check_deletion;
 
 namespace {
 
-constexpr std::chrono::seconds kEveryPoll{0};
+constexpr std::chrono::seconds kEveryPoll{0}, kBriefly{2};
 
 constexpr Check kChecks[]{
     {.name = "node", .scope = Scope::node, .run = check_node, .period = kEveryPoll, .reads_metadata = false},
     {.name = "space", .scope = Scope::node, .run = check_space, .reads_metadata = false},
     {.name = "reconciliation", .scope = Scope::cluster, .run = check_reconciliation},
+    {.name = "keys", .scope = Scope::node, .run = check_keys, .reuse = kBriefly},
+    {.name = "sites", .scope = Scope::node, .run = check_sites, .reuse = kBriefly},
+    {.name = "tiers", .scope = Scope::node, .run = check_tiers, .reuse = kBriefly},
+    {.name = "tier recovery", .scope = Scope::cluster, .run = check_tier_recovery},
+    {.name = "targets", .scope = Scope::cluster, .run = check_targets, .reuse = kBriefly},
+    {.name = "tables", .scope = Scope::cluster, .run = check_tables, .reuse = kBriefly},
+    {.name = "jobs", .scope = Scope::node, .run = check_jobs, .period = kEveryPoll},
+    {.name = "backups", .scope = Scope::cluster, .run = check_backups},
+    {.name = "deletion pause", .scope = Scope::cluster, .run = check_deletion},
 };
 
 }  // namespace

@@ -24,19 +24,22 @@ struct Context {
   std::string on_node() const;
 };
 
-/// Where a check runs. The list joins the findings of all nodes.
+/// A replica or a target that is further behind is a problem.
+inline constexpr std::uint64_t kLagSecondsMax = 900;
+
+/// Every node runs every check.
 enum class Scope : std::uint8_t {
-  node,     ///< On each node: the result depends on its drives, settings or network.
-  cluster,  ///< On the leader only: every node would find the same.
+  node,     ///< The result depends on the node's drives, settings or network, so all nodes list it.
+  cluster,  ///< Every node finds the same.
 };
 
-/// Runs on io thread 0, and changes nothing. An error or a slow run is listed as `check_failed`.
+/// Runs on io thread 0. An error or a slow run is listed as `check_failed`.
 struct Check {
   std::string_view name;
   Scope scope;
   Task<> (*run)(const Context&, Findings&);
   std::chrono::seconds period{60};  ///< Between two runs while nobody asks for the status.
-  std::chrono::seconds reuse{0};    ///< A status request runs the check again unless its result is younger.
+  std::chrono::seconds reuse{0};    ///< For status requests. Unless it is zero, it grows with the check's duration.
   bool reads_metadata = true;       ///< It is not started without a leader.
 };
 

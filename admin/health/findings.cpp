@@ -45,8 +45,7 @@ std::vector<Problem> Findings::take(const std::vector<Problem>& earlier) {
                                      system_clock_source().now_unix_ms()));
   }
   for (Problem& problem : problems_) {
-    const auto same = std::ranges::find_if(
-        earlier, [&](const Problem& each) { return each.code == problem.code && each.subject == problem.subject; });
+    const auto same = std::ranges::find_if(earlier, [&](const Problem& each) { return is_same(each, problem); });
     if (same != earlier.end()) problem.since_ms = std::min(problem.since_ms, same->since_ms);
   }
   return std::exchange(problems_, {});

@@ -10,15 +10,16 @@
 #include <vector>
 
 #include "firn/base/clock.h"
+#include "firn/cluster/membership/node_report.h"
 #include "health/codes.h"
 
 namespace firn::server::health {
 
-/// An entry of the health list. Code and subject identify it.
-struct Problem {
-  std::string code, severity, subject, message, remedy;
-  UnixMs since_ms = 0;
-};
+using Problem = HealthProblem;
+
+inline bool is_same(const Problem& left, const Problem& right) {
+  return left.code == right.code && left.subject == right.subject;
+}
 
 boost::json::object to_json(const Problem& problem);
 

@@ -10,8 +10,11 @@
 #include <tuple>
 #include <utility>
 
+#include "firn/base/time_formats.h"
 #include "firn/base/wait_on.h"
+#include "firn/node/cluster.h"
 #include "firn/node/node.h"
+#include "health/drives.h"
 #include "health/storage.h"
 #include "route.h"
 
@@ -26,9 +29,17 @@ constexpr std::chrono::seconds kCheckTimeout{10};
 constexpr std::chrono::seconds kResultAgeMax{30};
 /// The period of a check that has found something, so that the metric follows a remedy soon.
 constexpr std::chrono::seconds kRecheckPeriod{15};
+/// Frequent status requests keep an expensive check busy for one part in so many.
+constexpr int kReusePerDuration = 50;
 
 std::size_t position_of(const Problem& problem) {
   return static_cast<std::size_t>(std::ranges::find(kCodes, problem.code, &CodeRow::name) - std::begin(kCodes));
+}
+
+const Problem* find_problem(const std::vector<Problem>& problems, Code code, std::string_view subject) {
+  const auto found = std::ranges::find_if(
+      problems, [&](const Problem& each) { return each.code == code.row().name && each.subject == subject; });
+  return found == problems.end() ? nullptr : &*found;
 }
 
 /// Shorter subjects come first, which puts numbers in order.
@@ -56,6 +67,16 @@ Monitor::Monitor(Node& node, const MountedServices& mounted, MetricRegistry& reg
 void Monitor::poll() {
   start_checks(false);
   list(false);
+  if (context_.node.cluster() == nullptr || !ask_peers_at_ || Clock::now() < *ask_peers_at_ || !gate_.enter()) return;
+  ask_peers_at_.reset();
+  spawn_quiet(context_.node.runtime().io(0), ask_peers());  // close() waits at the gate.
+}
+
+boost::asio::awaitable<void> Monitor::ask_peers() {
+  const Gate::Pass pass(gate_);
+  const auto heartbeats = co_await context_.node.cluster()->ask_all(true);
+  peers_.update(heartbeats);
+  ask_peers_at_ = Clock::now() + kRecheckPeriod;
 }
 
 void Monitor::set_counts(Result<StatusMetrics::Counts> counts) {
@@ -83,7 +104,11 @@ void Monitor::start_checks(bool requested) {
     }
     const bool clean = slot.problems.empty() && slot.failure.empty();
     const auto period = clean ? check.period : std::min(check.period, kRecheckPeriod);
-    if (slot.finished && Clock::now() < *slot.finished + (requested ? check.reuse : period)) continue;
+    Clock::duration rest = requested ? check.reuse : period;
+    if (requested && rest > Clock::duration::zero()) {
+      rest = std::clamp<Clock::duration>(kReusePerDuration * slot.duration, rest, kRecheckPeriod);
+    }
+    if (slot.finished && Clock::now() < *slot.finished + rest) continue;
     if (!gate_.enter()) return;
     slot.running_since = Clock::now();
     spawn_quiet(node.runtime().io(0), run(slot));  // close() waits at the gate.
@@ -94,6 +119,7 @@ boost::asio::awaitable<void> Monitor::run(Slot& slot) {
   const Gate::Pass pass(gate_);
   Findings findings;
   Result<> result;
+  const auto started = Clock::now();
   try {
     result = co_await slot.check->run(context_, findings);
   } catch (const std::exception& thrown) {
@@ -101,6 +127,8 @@ boost::asio::awaitable<void> Monitor::run(Slot& slot) {
   }
   const bool was_clean = slot.finished && slot.problems.empty() && slot.failure.empty();
   slot.problems = findings.take(slot.problems);
+  for (Problem& problem : slot.problems) problem.local = slot.check->scope == Scope::node;
+  slot.duration = Clock::now() - started;
   slot.failure = result ? "" : describe_failure(result.error());
   slot.running_since.reset();
   slot.finished = Clock::now();
@@ -131,6 +159,7 @@ std::vector<Problem> Monitor::list(bool requested) {
   const auto now = Clock::now();
   Findings findings;
   check_redundancy(context_, counts_, findings);
+  check_drives(context_, peers_, findings);
   std::vector<Problem> problems;
   for (const Slot& slot : slots_) {
     problems.insert(problems.end(), slot.problems.begin(), slot.problems.end());
@@ -145,6 +174,11 @@ std::vector<Problem> Monitor::list(bool requested) {
   derived_ = findings.take(derived_);
   problems.insert(problems.end(), derived_.begin(), derived_.end());
   std::ranges::stable_sort(problems, is_listed_before);
+  if (Cluster* const cluster = context_.node.cluster()) {
+    cluster->set_report({report_drives(context_.node), problems});
+    peers_.merge_into(problems, cluster->own());
+    std::ranges::stable_sort(problems, is_listed_before);
+  }
   for (std::size_t row = 0; row < gauges_.size(); ++row) {
     gauges_[row]->set(std::ranges::count(problems, kCodes[row].name, &Problem::code));
   }
@@ -153,8 +187,28 @@ std::vector<Problem> Monitor::list(bool requested) {
 
 void Monitor::describe(boost::json::object& status) {
   boost::json::array rows;
-  for (const Problem& problem : list(true)) rows.push_back(to_json(problem));
+  const std::vector<Problem> problems = list(true);
+  for (const Problem& problem : problems) rows.push_back(to_json(problem));
   status["problems"] = std::move(rows);
+  const auto map = context_.node.services().volumes.map();
+  for (auto& each : status.at("drives").as_array()) {
+    auto& row = each.as_object();
+    const auto number = row.at("drive").to_number<std::uint64_t>();
+    const auto entry = map->drives.find(drive_index(number));
+    if (entry == map->drives.end()) continue;
+    const NodeReport::Drive drive = describe_drive(context_, peers_, entry->second);
+    if (row.at("path").as_string().empty()) row["path"] = drive.path;
+    if (!drive.why.empty()) row["why"] = drive.why;
+    if (const Problem* const out = find_problem(problems, "drive_out", std::to_string(number))) {
+      row["out_since"] = rfc3339(out->since_ms);
+    }
+  }
+}
+
+std::string Monitor::message_of(Code code, std::string_view subject) {
+  const std::vector<Problem> problems = list(true);
+  const Problem* const problem = find_problem(problems, code, subject);
+  return problem == nullptr ? "" : problem->message;
 }
 
 }  // namespace firn::server::health

@@ -10,6 +10,7 @@
 #include "firn/admin/status_metrics.h"
 #include "firn/base/gate.h"
 #include "health/checks.h"
+#include "health/peer_reports.h"
 
 namespace firn::server::health {
 
@@ -26,12 +27,15 @@ class Monitor {
   /// Starts the checks whose period has passed, and updates the metric.
   void poll();
   void set_counts(Result<StatusMetrics::Counts> counts);
+  void set_reports(const std::map<NodeId, Result<Hello>>& heartbeats) { peers_.update(heartbeats); }
 
   /// Starts the checks for a status request. Returns the deadline for `await_checks`.
   Clock::time_point refresh();
   boost::asio::awaitable<void> await_checks(Clock::time_point deadline);
-  /// Adds the field `problems`.
+  /// Adds the field `problems`, and what the list knows about each entry of `drives`.
   void describe(boost::json::object& status);
+  /// The current message of a problem. Empty if it is not listed.
+  std::string message_of(Code code, std::string_view subject);
 
   /// After the node has closed, which ends the checks' requests.
   boost::asio::awaitable<void> close() { return gate_.close(); }
@@ -42,12 +46,14 @@ class Monitor {
     std::vector<Problem> problems = {};
     std::optional<Clock::time_point> running_since = {}, finished = {};
     std::string failure = {};  ///< Of the last run.
+    Clock::duration duration = {};
   };
 
   void start_checks(bool requested);
   boost::asio::awaitable<void> run(Slot& slot);
+  boost::asio::awaitable<void> ask_peers();
   void wake_waiters();
-  /// Also updates the metric.
+  /// Also updates the metric and this node's report.
   std::vector<Problem> list(bool requested);
 
   const Context context_;
@@ -56,7 +62,9 @@ class Monitor {
   std::vector<Gauge*> gauges_;  // One for each row of kCodes.
   std::set<boost::asio::steady_timer*> waiters_;
   Result<StatusMetrics::Counts> counts_;
-  std::vector<Problem> derived_;  // Found by the last `list` itself.
+  PeerReports peers_;
+  std::optional<Clock::time_point> ask_peers_at_ = Clock::time_point();  // Unset during a call.
+  std::vector<Problem> derived_;                                         // Found by the last `list` itself.
 };
 
 }  // namespace firn::server::health

@@ -1,4 +1,4 @@
-// The checks of drives, nodes, metadata and redundancy.
+// The checks of space, nodes, metadata and redundancy.
 #include "health/storage.h"
 
 #include <fmt/format.h>
@@ -16,14 +16,6 @@
 
 namespace firn::server::health {
 namespace {
-
-void check_drives(const Context& context, const volume::ClusterMap& map, Findings& findings) {
-  for (const auto& [index, entry] : map.drives) {
-    const auto own = context.node.services().drives.find(index);
-    if (map.is_in(index) && !(own && own->fenced())) continue;
-    findings.add("drive_out", std::to_string(drive_number(index)), fmt::format("Drive {} is out", drive_number(index)));
-  }
-}
 
 /// Counts the sets that lose more shards than their parity when the `failures` fullest values of `place` fail.
 template <class Place>
@@ -150,7 +142,6 @@ void check_redundancy(const Context& context, const Result<StatusMetrics::Counts
   if (!context.node.write_quorum() && !context.node.services().events.metadata_failed()) {
     findings.add("writes_rejected", "", "Writes are rejected because too many drives are out");
   }
-  check_drives(context, *map, findings);
   check_placement(context, *map, findings);
   if (counts) {
     check_objects(*counts, findings);

@@ -1,4 +1,5 @@
 // `firn deletion resume`.
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -75,7 +76,10 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
   const Result<> refreshed = co_await watch.refresh();
   result["resumed"] = pauses_json(watch);
   const bool is_paused = !refreshed || watch.brake().is_paused();
-  CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
+  const auto pauses = watch.brake().pauses();
+  if (!refreshed || std::ranges::count(pauses, jobs::PauseReason::promotion, &jobs::Pause::reason) > 0) {
+    CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
+  }
   if (is_paused) CO_TRY(co_await watch.resume());
   co_return result;
 }

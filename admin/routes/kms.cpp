@@ -20,9 +20,16 @@ Task<json::object> get_kms_status(kms::Keys* keys) {
                                 {"source", key.source},
                                 {"bucket_keys", key.bucket_keys},
                                 {"sealing_keys", key.sealing_keys},
-                                {"problem", key.problem}});
+                                {"problem", key.problem},
+                                {"dismissed", key.dismissed}});
   }
   co_return json::object{{"default_key", status.default_key}, {"master_keys", std::move(rows)}};
+}
+
+Task<json::object> dismiss_kms_keys(kms::Keys* keys) {
+  if (keys == nullptr) co_return Errc::kms_not_configured;
+  CO_TRY_LET(const auto names, co_await keys->dismiss());
+  co_return json::object{{"dismissed", json::array(names.begin(), names.end())}};
 }
 
 Task<json::object> rotate_kms_keys(const RouteRequest& request, kms::Keys* keys) {

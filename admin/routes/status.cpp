@@ -8,6 +8,7 @@
 #include "firn/cluster/recovery/status.h"
 #include "firn/node/cluster.h"
 #include "firn/node/node.h"
+#include "firn/replication/site_admin.h"
 #include "route.h"
 
 namespace firn::server {
@@ -32,13 +33,16 @@ boost::json::object sample_json(const TrafficHistory::Sample& sample) {
 
 }  // namespace
 
-Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup::Service& backups) {
+Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup::Service& backups,
+                                     const replication::Services& sites) {
   CO_TRY_LET(auto status, co_await node_status(node, health));
   co_await add_reconciliation(status, node.services().metadata, node.services().keeper.current());
   // Without a leader, another read would only double the wait.
   if (status.contains("why_unknown")) co_return status;
   const auto schedule = co_await backups.status();
   if (const auto known = schedule.value_or(std::nullopt)) status["backup"] = backups.describe(*known);
+  auto site = co_await replication::site_role_json(sites);
+  if (site && !site->empty()) status["site"] = *std::move(site);
   co_return status;
 }
 

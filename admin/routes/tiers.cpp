@@ -16,6 +16,7 @@
 #include "firn/tiers/mover.h"
 #include "firn/tiers/remote_tiers.h"
 #include "firn/tiers/tier_settings.h"
+#include "health/monitor.h"
 #include "route.h"
 
 namespace firn::server {
@@ -107,8 +108,9 @@ Task<> check_no_rule_names(metadata::Client& metadata, const std::string& tier) 
 
 }  // namespace
 
-Task<json::object> list_tiers(tiers::RemoteTiers& remotes, tiers::Mover& mover) {
+Task<json::object> list_tiers(tiers::RemoteTiers& remotes, tiers::Mover& mover, health::Monitor& health) {
   CO_TRY_LET(const auto all, co_await remotes.tiers());
+  if (!all.empty()) co_await health.await_checks(health.refresh());
   json::array rows;
   for (const tiers::Tier& tier : all) {
     CO_TRY_LET(const tiers::TierUsage usage, co_await mover.usage(tier.name));
@@ -118,6 +120,8 @@ Task<json::object> list_tiers(tiers::RemoteTiers& remotes, tiers::Mover& mover) 
     row["referenced_bytes"] = usage.referenced_bytes;
     row["pending_deletions"] = usage.pending_deletions;
     row["needs_recovery"] = usage.needs_recovery;
+    const std::string outage = health.message_of("tier_unavailable", tier.name);
+    row["problem"] = outage.empty() ? health.message_of("tier_damaged", tier.name) : outage;
     rows.push_back(std::move(row));
   }
   co_return json::object{{"tiers", std::move(rows)}};

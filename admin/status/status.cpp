@@ -45,7 +45,8 @@ Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
   std::optional<boost::json::object> growth;
   std::map<NodeId, Result<Hello>> heartbeats;
   if (node.cluster() != nullptr) {
-    heartbeats = co_await node.cluster()->ask_all();
+    heartbeats = co_await node.cluster()->ask_all(true);
+    health.set_reports(heartbeats);
     growth = rebalance_status(node, heartbeats, drives);
   }
   if (counted) add_missing_shards(drives, counted->owed);

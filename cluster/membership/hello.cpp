@@ -1,5 +1,6 @@
 #include "firn/cluster/membership/hello.h"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
@@ -149,6 +150,64 @@ void read_recovery(Fields& fields, Hello& hello) {
   if (fields.has("conflicts")) read_ids(fields, "conflicts", hello.conflicts);
 }
 
+/// Calls `read` with the fields of each object in an array.
+template <class Read>
+void read_objects(Fields& fields, const char* name, std::size_t count_max, Read read) {
+  const json::array& rows = fields.array(name);
+  if (rows.size() > count_max) return fields.fail(name);
+  for (const auto& each : rows) {
+    if (!each.is_object()) return fields.fail(name);
+    Fields row(each.as_object());
+    read(row);
+    if (row.failure()) return fields.fail(name);
+  }
+}
+
+void read_report(Fields& fields, Hello& hello) {
+  if (fields.has("wants_report")) hello.wants_report = fields.flag("wants_report");
+  if (!fields.has("problems")) return;
+  NodeReport& report = hello.report.emplace();
+  read_objects(fields, "directories", UINT16_MAX, [&report](Fields& row) {
+    const DriveIndex index{static_cast<std::uint16_t>(row.number("index", UINT16_MAX))};
+    report.drives.push_back({index, row.text("path"), row.text("why")});
+  });
+  read_objects(fields, "problems", NodeReport::kProblemsMax, [&report](Fields& row) {
+    report.problems.push_back({row.text("code"), row.text("severity"), row.text("subject"), row.text("message"),
+                               row.text("remedy"), static_cast<std::int64_t>(row.number("since_ms", INT64_MAX)),
+                               row.flag("local")});
+  });
+}
+
+/// Paths and messages may hold any bytes, but the parser accepts only UTF-8.
+std::string as_utf8(std::string text) {
+  boost::system::error_code failure;
+  json::parse(json::serialize(json::string_view(text)), failure);
+  if (failure) std::ranges::replace_if(text, [](unsigned char byte) { return byte >= 0x80; }, '?');
+  return text;
+}
+
+void encode_report(const Hello& hello, json::object& object) {
+  if (hello.wants_report) object["wants_report"] = true;
+  if (!hello.report) return;
+  json::array directories, problems;
+  for (const NodeReport::Drive& drive : hello.report->drives) {
+    directories.push_back(
+        json::object{{"index", drive.index.value}, {"path", as_utf8(drive.path)}, {"why", as_utf8(drive.why)}});
+  }
+  for (const HealthProblem& problem : hello.report->problems) {
+    if (problems.size() == NodeReport::kProblemsMax) break;
+    problems.push_back(json::object{{"code", problem.code},
+                                    {"severity", problem.severity},
+                                    {"subject", as_utf8(problem.subject)},
+                                    {"message", as_utf8(problem.message)},
+                                    {"remedy", as_utf8(problem.remedy)},
+                                    {"since_ms", std::max<std::int64_t>(problem.since_ms, 0)},
+                                    {"local", problem.local}});
+  }
+  object["directories"] = std::move(directories);
+  object["problems"] = std::move(problems);
+}
+
 json::array encode_drives(const std::vector<Hello::Drive>& list) {
   json::array drives;
   for (const auto& drive : list) {
@@ -215,6 +274,7 @@ std::string encode(const Hello& hello) {
     object[kOtherLeases] = std::move(leases);
   }
   encode_recovery(hello, object);
+  encode_report(hello, object);
   return json::serialize(object);
 }
 
@@ -242,6 +302,7 @@ Result<Hello> decode_hello(std::string_view text) {
   hello.serving = fields.flag("serving");
   read_later(fields, hello);
   read_recovery(fields, hello);
+  read_report(fields, hello);
   if (fields.failure()) return *fields.failure();
   return hello;
 }

@@ -115,6 +115,10 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
     clocks_.heard(from, asker->unix_ms);
   }
   Hello reply = hello(from);
+  if (asker && asker->wants_report) {
+    const std::lock_guard lock(mutex_);
+    reply.report = report_;
+  }
   if (asker && asker->node == from && !asker->begun) {
     const std::lock_guard lock(mutex_);
     if (!map_ || roster_.retired(from)) co_return encode(reply);
@@ -126,6 +130,11 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
     }
   }
   co_return encode(reply);
+}
+
+void Cluster::set_report(NodeReport report) {
+  const std::lock_guard lock(mutex_);
+  report_ = std::move(report);
 }
 
 std::vector<Hello> Cluster::newcomers() const {
@@ -141,8 +150,10 @@ std::vector<Hello> Cluster::newcomers() const {
   return all;
 }
 
-Task<Hello> Cluster::ask(NodeId node) {
-  CO_TRY_LET(const std::string text, co_await transport_->hello(node, encode(hello(node)), kHelloDeadline));
+Task<Hello> Cluster::ask(NodeId node, bool with_report) {
+  Hello request = hello(node);
+  request.wants_report = with_report;
+  CO_TRY_LET(const std::string text, co_await transport_->hello(node, encode(request), kHelloDeadline));
   CO_TRY_LET(auto hello, decode_hello(text));
   if (hello.node != node) {
     co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " responds at its address");
@@ -153,12 +164,12 @@ Task<Hello> Cluster::ask(NodeId node) {
   co_return hello;
 }
 
-boost::asio::awaitable<Answers> Cluster::ask_all() {
+boost::asio::awaitable<Answers> Cluster::ask_all(bool with_reports) {
   std::vector<Task<Hello>> tasks;
   std::vector<NodeId> asked;
   for (const NodeId id : others()) {
     asked.push_back(id);
-    tasks.push_back(ask(id));
+    tasks.push_back(ask(id, with_reports));
   }
   auto results = co_await gather(runtime_, std::move(tasks));
   Answers answers;

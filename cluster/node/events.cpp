@@ -32,8 +32,20 @@ metadata::Node::Events NodeEvents::metadata_events() {
 
 void NodeEvents::drive_failed(DriveIndex drive, const Error& why) {
   // A remote drive is reported by its own node, and the leader detects a node that is down.
-  if (cluster_ && !drives_.find(drive)) return;
+  const auto local = drives_.find(drive);
+  if (cluster_ && !local) return;
+  if (local && !failure_of(*local)) {
+    const std::lock_guard lock(mutex_);
+    failures_[drive] = {local, why.detail.empty() ? std::string(to_string(why.code)) : why.detail};
+  }
   if (auto* keeper = keeper_.load()) keeper->put_out(drive, why);
+}
+
+std::optional<std::string> NodeEvents::failure_of(const volume::Drive& drive) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = failures_.find(drive.identity().index);
+  if (found == failures_.end() || found->second.first.lock().get() != &drive) return std::nullopt;
+  return found->second.second;
 }
 
 bool NodeEvents::record_damaged(const volume::DamagedRecord& record) {

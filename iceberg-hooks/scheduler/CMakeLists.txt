@@ -39,6 +39,7 @@ firn_library(iceberg_scheduler
     table_run.h
     tables.cpp
     tables.h
+    commands/failing.cpp
   HEADERS
     include/firn/iceberg/scheduler.h
     include/firn/iceberg/table_commands.h

@@ -23,10 +23,15 @@ struct Rotation {
   std::string problem = {};  ///< Why the last key was skipped.
 };
 
+std::string dismissal_entry(const MasterKeyStatus& key) {
+  return fmt::format("kms/dismissed/{}/{}", key.source, key.name);
+}
+
 class SiteKeys final : public Keys {
  public:
   SiteKeys(metadata::Client& metadata, Options options, std::unique_ptr<Vault> vault)
-      : has_previous_cluster_key_(!options.previous_cluster_key.empty()),
+      : metadata_(metadata),
+        has_previous_cluster_key_(!options.previous_cluster_key.empty()),
         masters_(std::move(options), std::move(vault)),
         ring_(metadata, masters_),
         bucket_keys_(metadata, masters_, ring_),
@@ -35,6 +40,7 @@ class SiteKeys final : public Keys {
   objects::KeySource& bucket_keys() override { return bucket_keys_; }
   metadata::Sealer& sealer() override { return sealer_; }
   Task<Status> status() override;
+  Task<std::vector<std::string>> dismiss() override;
   Task<std::uint64_t> rotate(std::string from, std::string to) override;
   jobs::Job job() override {
     return {.name = "sealing-keys",
@@ -55,6 +61,7 @@ class SiteKeys final : public Keys {
   Task<> check_master_keys();
   Task<jobs::Outcome> protect_sealing_keys();
 
+  metadata::Client& metadata_;
   const bool has_previous_cluster_key_;
   MasterKeys masters_;
   KeyRing ring_;
@@ -92,8 +99,32 @@ Task<Status> SiteKeys::status() {
     row.source = to_string(each.first.source);
     for (const StoredKey* const key : each.second) ++(key->bucket.empty() ? row.sealing_keys : row.bucket_keys);
     row.problem = co_await probe(each.first, each.second);
+    const std::string entry = dismissal_entry(row);
+    const Result<std::string> dismissal = co_await metadata_.find_config(entry);
+    if (dismissal.value_or("").empty()) continue;
+    if (row.problem.empty()) CO_TRY(co_await metadata_.put_config(entry, std::string()));
+    row.dismissed = !row.problem.empty();
   }
   co_return status;
+}
+
+Task<std::vector<std::string>> SiteKeys::dismiss() {
+  CO_TRY_LET(const Status current, co_await status());
+  std::vector<std::string> names;
+  for (const MasterKeyStatus& key : current.master_keys) {
+    if (key.problem.empty()) continue;
+    if (!key.name.empty() && key.name == current.default_key) {
+      co_return client_error(Errc::invalid_request, fmt::format("Master key {} is the default key. Restart every node "
+                                                                "with a new key under another name first.",
+                                                                key.name));
+    }
+  }
+  for (const MasterKeyStatus& key : current.master_keys) {
+    if (key.problem.empty()) continue;
+    CO_TRY(co_await metadata_.put_config(dismissal_entry(key), std::string("1")));
+    names.push_back(key.name.empty() ? key.source : key.name);
+  }
+  co_return names;
 }
 
 Task<> SiteKeys::ensure_sealing_key(Wrapper owner, Wrapper wrapper) {

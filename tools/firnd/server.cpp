@@ -327,6 +327,7 @@ void Process::start_packing(std::chrono::seconds age) {
 }
 
 void Process::start_backups(backup::Settings settings) {
+  settings.deletion_stops = [this] { return deletion_ && deletion_->brake().stops(); };
   backups_.emplace(node_.services(), std::move(settings));
   boost::asio::post(runtime_.io(0), [this] { backups_->start(node_.jobs().runner()); });
 }

@@ -20,6 +20,7 @@ firn_library(tier_store
     session.h
     relocation.cpp
     relocation.h
+    damage_log.h
   HEADERS
     include/firn/tiers/error_counters.h
     include/firn/tiers/remote_tiers.h

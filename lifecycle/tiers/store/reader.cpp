@@ -36,8 +36,12 @@ std::optional<std::vector<TierSlice>> clip(const std::vector<TierSlice>& slices,
 
 class TierReader final : public objects::ObjectReader {
  public:
-  TierReader(std::function<Task<std::shared_ptr<Session>>()> connect, const metadata::Tiered& location, ByteRange range)
-      : connect_(std::move(connect)), slices_(clip(location.slices, range)), length_bytes_(range.length) {}
+  TierReader(std::function<Task<std::shared_ptr<Session>>()> connect, const metadata::Tiered& location, ByteRange range,
+             DamageLog& damage)
+      : connect_(std::move(connect)),
+        damage_(damage),
+        slices_(clip(location.slices, range)),
+        length_bytes_(range.length) {}
   ~TierReader() override {
     if (session_) --session_->readers;
   }
@@ -57,7 +61,11 @@ class TierReader final : public objects::ObjectReader {
     TierSlice& slice = (*slices_)[at_];
     const auto bytes = co_await fetch(slice);
     if (!bytes || slice.length == 0) stream_.reset();
-    if (!bytes) co_return session_->report(bytes.error(), session_->key_of(slice.object));
+    if (!bytes) {
+      Error failure = session_->report(bytes.error(), session_->key_of(slice.object));
+      if (failure.code == Errc::corrupt) damage_.add(session_->tier().name, slice);
+      co_return failure;
+    }
     if (slice.length == 0) ++at_;
     co_return bytes;
   }
@@ -93,6 +101,7 @@ class TierReader final : public objects::ObjectReader {
   }
 
   const std::function<Task<std::shared_ptr<Session>>()> connect_;
+  DamageLog& damage_;
   std::optional<std::vector<TierSlice>> slices_;
   const std::uint64_t length_bytes_;
   std::size_t at_ = 0;
@@ -106,8 +115,9 @@ class TierReader final : public objects::ObjectReader {
 }  // namespace
 
 std::unique_ptr<objects::ObjectReader> make_reader(std::function<Task<std::shared_ptr<Session>>()> connect,
-                                                   const metadata::Tiered& location, ByteRange range) {
-  return std::make_unique<TierReader>(std::move(connect), location, range);
+                                                   const metadata::Tiered& location, ByteRange range,
+                                                   DamageLog& damage) {
+  return std::make_unique<TierReader>(std::move(connect), location, range, damage);
 }
 
 Task<TierContents> fetch_contents(outbound::S3Client& client, const std::string& key, const Uuid& object) {

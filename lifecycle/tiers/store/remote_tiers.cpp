@@ -103,6 +103,7 @@ struct RemoteTiers::State {
   Runtime& runtime;
   metadata::Client& metadata;
   std::vector<PerThread> threads;
+  DamageLog damage;
   std::atomic<bool> stopped = false;
 };
 
@@ -210,7 +211,25 @@ Task<> RemoteTiers::upload(const TierUpload& upload) {
 }
 
 std::unique_ptr<objects::ObjectReader> RemoteTiers::read(const metadata::Tiered& location, ByteRange range) {
-  return make_reader([state = state_.get(), tier = location.tier] { return state->session(tier); }, location, range);
+  return make_reader([state = state_.get(), tier = location.tier] { return state->session(tier); }, location, range,
+                     state_->damage);
+}
+
+Task<std::string> RemoteTiers::recheck_damage(const std::string& tier) {
+  constexpr std::uint64_t kRereadBytes = 1 << 20;  // More than the buffer of the read that failed.
+  for (const metadata::TierSlice& slice : state_->damage.list(tier)) {
+    const metadata::ListTierReferences query{metadata::group_scope(metadata::group_of_tier_object(slice.object)),
+                                             slice.object};
+    CO_TRY_LET(const auto references, co_await state_->metadata.read(query));
+    const metadata::Tiered location{.tier = tier, .slices = {slice}};
+    const auto reader = read(location, {0, references.empty() ? 0 : std::min(slice.length, kRereadBytes)});
+    Result<ByteView> bytes = co_await reader->next();
+    while (bytes && !bytes->empty()) bytes = co_await reader->next();
+    if (bytes.code() == Errc::corrupt) co_return bytes.error().detail;
+    if (!bytes) co_return bytes.error();
+    state_->damage.remove(tier, slice.object);
+  }
+  co_return std::string();
 }
 
 Task<TierContents> RemoteTiers::read_contents(const std::string& tier, const Uuid& object) {

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "control/local_buckets.h"
 #include "control/status.h"
 #include "firn/replication/identities.h"
 #include "firn/replication/site_admin.h"
@@ -81,6 +83,24 @@ json::object to_json(const BucketStatus& bucket) {
 }
 
 }  // namespace
+
+Task<json::object> site_role_json(const Services& services) {
+  using Role = metadata::Binding::Role;
+  CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
+  if (!membership) co_return json::object();
+  CO_TRY_LET(const auto buckets, co_await list_bindings(services.metadata));
+  const auto role_of = [](const metadata::BoundBucket& bucket) { return bucket.binding.role; };
+  const auto written = std::ranges::count(buckets, Role::writer, role_of);
+  const auto replicas = std::ranges::count(buckets, Role::replica, role_of);
+  const Member* const home = membership->set.find(membership->set.home.site);
+  const bool writes = written > 0 || (replicas == 0 && membership->set.home.site == membership->self);
+  const char* const writing_role = replicas > 0 ? "mixed" : "writer";
+  co_return json::object{{"name", membership->own().name},
+                         {"role", writes ? writing_role : "replica"},
+                         {"home", home == nullptr ? std::string() : home->name},
+                         {"written_buckets", written},
+                         {"replica_buckets", replicas}};
+}
 
 Task<json::object> site_status_json(const Services& services) {
   CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));

@@ -46,6 +46,18 @@ Report render_rotate(const object& result, const Arguments&) {
   return {"Rewrapped " + format_count(number_at(result, "rewrapped_keys"), "key") + ".\n"};
 }
 
+Result<object> request_dismiss(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "kms/dismiss");
+}
+
+Report render_dismiss(const object& result, const Arguments&) {
+  std::string text;
+  for (const auto& name : array_at(result, "dismissed")) {
+    text += "Key " + std::string(name.as_string()) + " is no longer in the health list.\n";
+  }
+  return {text.empty() ? "All keys are usable.\n" : text};
+}
+
 constexpr Command kKmsCommands[]{
     {"kms", "Check and rotate the master keys of encryption."},
     {"kms status",
@@ -56,6 +68,12 @@ constexpr Command kKmsCommands[]{
      "Exits with 3 if a master key is unusable."},
     {"kms rotate", "Wrap the stored keys again, without rewriting objects.", kRotateOptions, request_rotate,
      render_rotate, "Without options, each key moves to the newest version of its master key. It can be repeated."},
+    {"kms dismiss",
+     "Remove lost master keys from the health list.",
+     {},
+     request_dismiss,
+     render_dismiss,
+     "Nothing is deleted. If a key turns up, configure it again."},
 };
 
 }  // namespace

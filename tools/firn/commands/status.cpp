@@ -181,6 +181,13 @@ std::string groups_lines(const boost::json::array& groups) {
   return text;
 }
 
+std::string drive_location(const boost::json::object& drive) {
+  std::string text = text_at(drive, "path");
+  if (drive.contains("node")) text += fmt::format("{}on node {}", text.empty() ? "" : " ", number_at(drive, "node"));
+  const std::string why = text_at(drive, "why");
+  return why.empty() ? text : text + " (" + why + ")";
+}
+
 std::string drives_table(const boost::json::array& drives) {
   Table table({"DRIVE", "STATE", "CAPACITY", "USED", "USE%", "LIVE", "MISSING", "DAMAGED", "DIRECTORY"},
               {0, 2, 3, 4, 5, 6, 7});
@@ -191,11 +198,10 @@ std::string drives_table(const boost::json::array& drives) {
     const auto count = [&](const char* name) {
       return drive.contains(name) ? std::to_string(number_at(drive, name)) : std::string("-");
     };
-    const std::string why = text_at(drive, "why");
     table.add({std::to_string(number_at(drive, "drive")),
                text_at(drive, "state") + (flag_at(drive, "leaving") ? ", draining" : ""), size("capacity_bytes"),
                size("allocated_bytes"), full(drive), size("live_bytes"), count("missing_shards"),
-               count("damaged_records"), text_at(drive, "path") + (why.empty() ? "" : " (" + why + ")")});
+               count("damaged_records"), drive_location(drive)});
   }
   return table.text();
 }
@@ -203,7 +209,16 @@ std::string drives_table(const boost::json::array& drives) {
 std::string writes_line(const boost::json::object& status) {
   if (!flag_at(status, "write_quorum")) return "writes are REJECTED";
   const bool full = status.contains("room") && !flag_at(status, "room");  // Older servers don't say.
-  return full ? "FULL: uploads larger than 16 KiB are rejected" : "accepting writes";
+  if (full) return "FULL: uploads larger than 16 KiB are rejected";
+  return text_at(object_at(status, "site"), "role") == "replica" ? "read-only replica" : "accepting writes";
+}
+
+std::string site_line(const boost::json::object& status) {
+  const auto site = object_at(status, "site");
+  if (site.empty()) return {};
+  return fmt::format("site      {}, {}: writer of {}, replica of {}; the home site is {}\n", text_at(site, "name"),
+                     text_at(site, "role"), format_count(number_at(site, "written_buckets"), "bucket"),
+                     number_at(site, "replica_buckets"), text_at(site, "home"));
 }
 
 /// Nothing for io_uring, the default.
@@ -282,7 +297,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   const auto drives = array_at(status, "drives");
   std::string text =
       fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
-  text += health_line(status);
+  text += site_line(status) + health_line(status);
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
   text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);

@@ -104,6 +104,8 @@ Report render_tier_list(const object& result, const Arguments&) {
           "\nThe settings of tier {0} are sealed under a missing master key. Restore that key, or run: firn tier add "
           "{0} --replace\n",
           name);
+    } else if (const std::string problem = text_at(tier, "problem"); !problem.empty()) {
+      warnings += "Warning: " + problem + "\n";
     }
     if (!flag_at(tier, "needs_recovery")) continue;
     warnings += fmt::format(

@@ -8,6 +8,7 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
+#include "firn/cluster/membership/node_report.h"
 #include "firn/erasure/codec.h"
 
 namespace firn::server {
@@ -64,6 +65,9 @@ struct Hello {
   Uuid formatted_for;                 ///< The cluster written on those drives.
   bool recovered = false;             ///< The sender's map was restored or forced, and may lack drives.
   std::vector<DriveIndex> conflicts;  ///< The asker's `formatted` numbers that this map assigns to other nodes.
+
+  bool wants_report = false;
+  std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };
 
 /// JSON with all fields, but for those of several metadata groups where there is one; unknown ones are passed over, so

@@ -81,7 +81,9 @@ class Cluster {
   void metadata_failed(std::string why);
 
   /// Every other node's answer.
-  boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all();
+  boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all(bool with_reports = false);
+  /// Replaces what this node sends to those that ask for reports.
+  void set_report(NodeReport report);
   /// What this node answers to `asker`.
   Hello hello(NodeId asker) const;
   /// The map as it is; where there is none yet, the node that leads records the first when all nodes are there.
@@ -112,7 +114,7 @@ class Cluster {
   std::uint32_t listed() const { return static_cast<std::uint32_t>(options_.cluster.nodes.size()); }
   std::vector<NodeId> others() const;
   Task<std::string> answer(NodeId from, std::string request);
-  Task<Hello> ask(NodeId node);
+  Task<Hello> ask(NodeId node, bool with_report);
   boost::asio::awaitable<Result<FormingStep>> settle(Newcomer self, std::function<bool()> closing);
   bool voters_are_there(metadata::Node& node) const;
   /// The first map, once every node has said all its drives.
@@ -137,11 +139,12 @@ class Cluster {
   erasure::Shape shape_;
   std::uint16_t drives_total_ = 0;
   mutable std::mutex mutex_;
-  Hello facts_;                              // Guarded by mutex_, as are the next five.
+  Hello facts_;                              // Guarded by mutex_, as are the next six.
   std::map<NodeId, Hello> asked_;            ///< What nodes that are in no map said when they asked.
   std::vector<std::uint16_t> drive_counts_;  ///< Of all nodes, while there is no map.
   std::optional<metadata::MapRecord> map_;
   Complete complete_;
+  std::optional<NodeReport> report_;
   std::string waits_for_;  ///< While it knows no cluster, and once its metadata has failed.
 };
 

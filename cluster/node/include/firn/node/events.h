@@ -1,6 +1,11 @@
 #pragma once
 
 #include <atomic>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
 
 #include "firn/base/runtime.h"
 #include "firn/maintenance/maintenance.h"
@@ -37,6 +42,8 @@ class NodeEvents {
   /// The callbacks for the metadata tier.
   metadata::Node::Events metadata_events();
   void drive_failed(DriveIndex drive, const Error& why);
+  /// The first failure of a local drive since it was opened.
+  std::optional<std::string> failure_of(const volume::Drive& drive) const;
   /// Returns whether repair has received the report.
   bool record_damaged(const volume::DamagedRecord& record);
   /// The leader, or the reachability of a peer, has changed.
@@ -57,6 +64,8 @@ class NodeEvents {
   Leadership* leadership_ = nullptr;
   std::atomic<bool> metadata_failed_{false};
   std::atomic<bool> retired_{false};
+  mutable std::mutex mutex_;  // Guards `failures_`.
+  std::map<DriveIndex, std::pair<std::weak_ptr<volume::Drive>, std::string>> failures_;
 };
 
 }  // namespace firn::server

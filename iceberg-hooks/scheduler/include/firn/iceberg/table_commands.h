@@ -31,6 +31,11 @@ class TableCommands {
 
   /// One page of the tables of a warehouse or catalog, or of all if `scope` is empty. `after` is a page's `next`.
   Task<Json> list(std::string scope, std::string after);
+  struct Failing {
+    std::string table, reason;
+  };
+  /// Up to about 100 tables whose automatic maintenance has failed repeatedly. Reads only Firn's metadata.
+  Task<std::vector<Failing>> list_failing();
   Task<Json> show(std::string table);
   Task<Json> trash(std::string table);
   Task<Json> history(std::string table);

@@ -32,7 +32,8 @@ struct MasterKeyStatus {
   std::string source;  ///< "setting", "vault", "cluster-key" or "none".
   std::uint64_t bucket_keys = 0;
   std::uint64_t sealing_keys = 0;
-  std::string problem;  ///< Empty if it has just unwrapped a key, or wrapped one if it has none.
+  std::string problem;     ///< Empty if it has just unwrapped a key, or wrapped one if it has none.
+  bool dismissed = false;  ///< It has a problem, and an operator has declared it lost.
 };
 
 struct Status {
@@ -54,6 +55,9 @@ class Keys {
 
   /// The default key, and each master key that wraps a stored key.
   virtual Task<Status> status() = 0;
+  /// Declares each unusable master key lost, except the default one, and returns their names. It deletes nothing, and
+  /// ends for a key when `status` finds it usable.
+  virtual Task<std::vector<std::string>> dismiss() = 0;
   /// Wraps the stored keys again, and returns their number. No object is rewritten, and it can be repeated.
   /// Without arguments each key keeps its master key, in that key's newest version. Otherwise the keys under `from`,
   /// or all, move to `to`, or to the default key.

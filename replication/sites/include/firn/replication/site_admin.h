@@ -51,5 +51,7 @@ Task<std::uint64_t> detach_site(const Services& services, const Membership& memb
 
 /// Asks all sites now. docs/sites.md lists the fields.
 Task<boost::json::object> site_status_json(const Services& services);
+/// The field `site` of the server's status, from local state alone. Empty if this site is in no set.
+Task<boost::json::object> site_role_json(const Services& services);
 
 }  // namespace firn::replication

@@ -79,6 +79,9 @@ class RemoteTiers final : public objects::TierSource {
   /// exist, or may still appear. An error of the payload is returned as it is, but not_found as source_changed.
   Task<> upload(const TierUpload& upload);
   std::unique_ptr<objects::ObjectReader> read(const metadata::Tiered& location, ByteRange range) override;
+  /// Repeats this node's reads that found an object missing or damaged, unless no version needs that object any more.
+  /// Returns the first failure, or an empty string.
+  Task<std::string> recheck_damage(const std::string& tier);
   Task<TierContents> read_contents(const std::string& tier, const Uuid& object);
   /// Removes all remote versions and delete markers of the object. Succeeds if there are none.
   Task<> remove(const std::string& tier, const Uuid& object);

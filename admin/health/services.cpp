@@ -1,0 +1,163 @@
+// The checks of keys, tiers, targets, tables, jobs, backups and the deletion pause.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string>
+
+#include "firn/admin/deletion_watch.h"
+#include "firn/backup/service.h"
+#include "firn/base/gather.h"
+#include "firn/base/try.h"
+#include "firn/events/notifier.h"
+#include "firn/events/targets.h"
+#include "firn/iceberg/table_commands.h"
+#include "firn/kms/keys.h"
+#include "firn/node/background_jobs.h"
+#include "firn/node/node.h"
+#include "firn/push/pusher.h"
+#include "firn/push/targets.h"
+#include "firn/tiers/mover.h"
+#include "firn/tiers/remote_tiers.h"
+#include "health/checks.h"
+#include "route.h"
+
+namespace firn::server::health {
+namespace {
+
+/// A job is listed when it has failed and has had no success for this long. An election or a restart takes less.
+constexpr std::chrono::milliseconds kJobFailureTolerated = std::chrono::seconds(30);
+const auto kStarted = std::chrono::steady_clock::now();
+
+std::string describe_key(const Context& context, const kms::MasterKeyStatus& key) {
+  const std::string name = key.name.empty() ? "The cluster key" : "Master key " + key.name;
+  std::string message = fmt::format("{} is unusable{}: {}", name, context.on_node(), key.problem);
+  if (key.name.empty())
+    message += "; after a change of that key or of the root password, set FIRN_PREVIOUS_CLUSTER_KEY";
+  return message;
+}
+
+/// Fails if the tier's store does not respond. Otherwise returns its damage, if any.
+Task<std::string> probe_tier(tiers::RemoteTiers& remotes, const std::string& tier) {
+  CO_TRY(co_await remotes.list_marks(tier));
+  co_return co_await remotes.recheck_damage(tier);
+}
+
+std::string delivery_problem(const push::BucketStatus& bucket) {
+  if (!bucket.error.empty()) return bucket.error;
+  if (!bucket.failures.empty()) return bucket.failures.front().key + ": " + bucket.failures.front().error;
+  return bucket.lag_seconds > kLagSecondsMax ? fmt::format("it is {} minutes behind", bucket.lag_seconds / 60) : "";
+}
+
+std::string delivery_problem(const events::BucketStatus& bucket) { return bucket.error; }
+
+/// Lists the first bucket of each target that has a problem.
+template <class TargetStatus>
+void check_deliveries(Code code, const std::vector<TargetStatus>& targets, Findings& findings) {
+  for (const TargetStatus& target : targets) {
+    for (const auto& bucket : target.buckets) {
+      const std::string problem = delivery_problem(bucket);
+      if (problem.empty()) continue;
+      findings.add(code, target.name,
+                   fmt::format("Target {} does not keep up with bucket {}: {}", target.name, bucket.bucket, problem));
+      break;
+    }
+  }
+}
+
+bool is_failing(const jobs::Status& job) {
+  const bool is_own = job.state != jobs::State::standby && job.state != jobs::State::stopped;
+  if (!is_own || !job.last || job.last->result != jobs::StepResult::failed) return false;
+  if (!job.last_success_ms) return std::chrono::steady_clock::now() - kStarted > kJobFailureTolerated;
+  return system_clock_source().now_unix_ms() - *job.last_success_ms > kJobFailureTolerated.count();
+}
+
+}  // namespace
+
+Task<> check_keys(const Context& context, Findings& findings) {
+  if (context.mounted.keys == nullptr) co_return Unit{};
+  CO_TRY_LET(const kms::Status status, co_await context.mounted.keys->status());
+  for (const kms::MasterKeyStatus& key : status.master_keys) {
+    if (!key.problem.empty() && !key.dismissed) findings.add("key_unusable", key.name, describe_key(context, key));
+  }
+  co_return Unit{};
+}
+
+Task<> check_tiers(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto names, co_await context.mounted.tiers.names());
+  std::vector<Task<std::string>> probes;
+  probes.reserve(names.size());
+  for (const std::string& tier : names) probes.push_back(probe_tier(context.mounted.tiers, tier));
+  const auto results = co_await gather(context.node.runtime(), std::move(probes));
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const Result<std::string>& damage = results[i];
+    if (damage && !damage->empty()) findings.add("tier_damaged", names[i], "A read failed in " + *damage);
+    if (damage || damage.code() == Errc::not_found) continue;
+    findings.add("tier_unavailable", names[i],
+                 fmt::format("A request to tier {}{} failed: {}", names[i], context.on_node(),
+                             describe_failure(damage.error())));
+  }
+  co_return Unit{};
+}
+
+Task<> check_tier_recovery(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto names, co_await context.mounted.tiers.names());
+  for (const std::string& tier : names) {
+    CO_TRY_LET(const tiers::TierUsage usage, co_await context.mounted.mover.usage(tier));
+    if (!usage.needs_recovery) continue;
+    findings.add("tier_needs_recovery", tier, fmt::format("Tier {} has objects that this store may not know", tier));
+  }
+  co_return Unit{};
+}
+
+Task<> check_targets(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto replication, co_await context.mounted.pusher.targets().list());
+  check_deliveries("replication_target_failing", replication, findings);
+  CO_TRY_LET(const auto notification, co_await context.mounted.notifier.targets().list());
+  check_deliveries("event_target_failing", notification, findings);
+  co_return Unit{};
+}
+
+Task<> check_tables(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto failing, co_await context.mounted.tables.list_failing());
+  for (const auto& [table, reason] : failing) {
+    findings.add("table_maintenance_failing", table, fmt::format("Maintenance of table {} fails: {}", table, reason));
+  }
+  co_return Unit{};
+}
+
+Task<> check_jobs(const Context& context, Findings& findings) {
+  std::set<std::string> listed{"metadata-backup"};  // It has codes of its own.
+  for (const jobs::Status& job : context.node.jobs().runner().snapshot()) {
+    if (!job.last || !is_failing(job) || !listed.insert(job.name).second) continue;
+    findings.add("job_failing", job.name,
+                 fmt::format("Job {} fails{}: {}", job.name, context.on_node(), job.last->reason));
+  }
+  co_return Unit{};
+}
+
+Task<> check_backups(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto status, co_await context.mounted.backups->status());
+  if (!status) co_return Unit{};
+  if (!status->failure.empty()) {
+    findings.add("backup_failed", "", "The last metadata backup failed: " + status->failure, status->failing_since_ms);
+  }
+  if (status->overdue_since_ms) {
+    const auto minutes = static_cast<std::uint64_t>(status->age / std::chrono::minutes(1));
+    findings.add("backup_overdue", "", "No metadata backup has succeeded for " + count_of(minutes, "minute"),
+                 status->overdue_since_ms);
+  }
+  co_return Unit{};
+}
+
+Task<> check_deletion(const Context& context, Findings& findings) {
+  DeletionWatch& watch = context.mounted.deletion;
+  const Result<> refreshed = co_await watch.refresh();
+  for (const jobs::Pause& pause : watch.brake().pauses()) {
+    findings.add("deletion_paused", std::string(to_string(pause.reason)), watch.describe(pause), pause.since_ms);
+  }
+  co_return refreshed;
+}
+
+}  // namespace firn::server::health

@@ -1,0 +1,65 @@
+// The tables whose automatic maintenance keeps failing, for the health list.
+#include <algorithm>
+#include <functional>
+#include <optional>
+
+#include "firn/iceberg/table_commands.h"
+#include "job_kinds.h"
+#include "tables.h"
+
+namespace firn::iceberg {
+namespace {
+
+/// A single failure is retried soon, and usually has a cause that has passed.
+constexpr std::uint32_t kFailuresListedMin = 2;
+/// Each table of the result costs a read.
+constexpr std::size_t kFailingTablesMax = 100;
+
+std::optional<std::string> repeated_failure(const TableSchedule& schedule) {
+  if (schedule.failures >= kFailuresListedMin) return schedule.obstacle;
+  // A table that is skipped is not retried, so its old failures would stay.
+  if (!schedule.obstacle.empty()) return std::nullopt;
+  for (const JobSchedule& job : schedule.jobs) {
+    if (job.failures < kFailuresListedMin || !job.due_ms || !job.last) continue;
+    return std::string(kind_of(job.last->job).name) + ": " + job.last->reason;
+  }
+  return std::nullopt;
+}
+
+/// Empty if the table or its catalog is gone.
+Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key) {
+  if (key.is_remote()) {
+    CO_TRY_LET(const auto catalogs, co_await context.remotes.list());
+    const auto catalog = std::ranges::find(catalogs, key.catalog_id, &RemoteCatalog::id);
+    co_return catalog == catalogs.end() ? std::string() : qualified_name(catalog->name, key.name);
+  }
+  const metadata::GetTableById query{key.bucket, key.id};
+  const auto row = co_await context.metadata.read(query);
+  if (!row && row.code() != Errc::no_such_table && row.code() != Errc::no_such_bucket) co_return row.error();
+  if (!row || row->state != metadata::TableState::live) co_return std::string();
+  co_return qualified_name(warehouse_of(*row), row->name);
+}
+
+}  // namespace
+
+Task<std::vector<TableCommands::Failing>> TableCommands::list_failing() {
+  std::vector<std::pair<TableKey, std::string>> found;
+  const std::function<bool(const metadata::Entry&)> visit = [&found](const metadata::Entry& entry) {
+    const auto reason = repeated_failure(metadata::decode_value<TableSchedule>(entry.value).value_or({}));
+    const auto key = TableKey::parse(entry.key);
+    if (reason && key) found.emplace_back(*key, *reason);
+    return found.size() < kFailingTablesMax;
+  };
+  for (metadata::GroupId group; group.value < context_.metadata.groups(); ++group.value) {
+    const metadata::ListEntries query{.scope = metadata::group_scope(group), .kind = std::string(TableSchedule::kKind)};
+    CO_TRY(co_await for_each_entry(context_.metadata, query, visit));
+  }
+  std::vector<Failing> failing;
+  for (const auto& [key, reason] : found) {
+    CO_TRY_LET(std::string name, co_await name_of_table(context_, key));
+    if (!name.empty()) failing.push_back({std::move(name), reason});
+  }
+  co_return failing;
+}
+
+}  // namespace firn::iceberg
