@@ -1,6 +1,10 @@
 """The health list of a cluster."""
 
-from harness.health import cleared, healthy, raised
+from harness.encrypted_versions import master_keys
+from harness.firn import Firn
+from harness.health import cleared, healthy, problems, raised
+from harness.identities import allow, make_user
+from harness.sites import eventually
 
 
 def test_lost_nodes_and_a_wrong_clock_are_listed_until_they_are_mended(make_cluster):
@@ -30,3 +34,29 @@ def test_lost_nodes_and_a_wrong_clock_are_listed_until_they_are_mended(make_clus
     cleared(first, "metadata_degraded")
     cleared(first, "check_failed")
     healthy(first)
+
+
+def test_every_node_lists_the_failed_drive_and_the_missing_key_of_another(make_cluster):
+    cluster, key = make_cluster(nodes=4), master_keys("right")
+    for node in cluster.nodes:
+        node.environment = node.environment | key
+    first, _, third, fourth = cluster.start().nodes
+    make_user(first, allow("s3:GetObject"))
+    healthy(first)
+    right = third.environment
+    third.environment = right | master_keys("right")
+    third.restart()
+    assert "on node 3" in raised(first, "key_unusable", "right")["message"]
+    third.environment = right
+    third.restart()
+    healthy(first)
+
+    fourth.kill()
+    fourth.drives[1].rename(fourth.root / "away")
+    fourth.start()
+    eventually(lambda: [each["subject"] for each in problems(first, "drive_out")] == ["8"])
+    eventually(lambda: all(problems(node, "drive_out") == problems(first, "drive_out") for node in cluster.nodes))
+    here, there = (node.status()["drives"][7] for node in (fourth, first))
+    assert there["node"] == 4 and there["why"] and there["out_since"]
+    assert all(here[field] == there[field] for field in ("path", "why", "out_since"))
+    assert f"{there['path']} on node 4 ({there['why']})" in Firn(first).text("status")

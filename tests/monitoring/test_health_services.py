@@ -1,0 +1,205 @@
+"""The health list on one machine: the codes for keys, sites, tiers, targets, tables, jobs, backups and pauses."""
+
+import time
+
+import pytest
+from s3.test_restore_again import restore_and_start
+
+from harness import deletion, events, site_proxy, sites, tiers
+from harness.backups import Directory, await_backup
+from harness.bucket_replication import Link
+from harness.catalog import Rest
+from harness.cluster import clock_of
+from harness.encrypted_versions import master_keys
+from harness.firn import Firn
+from harness.health import cleared, healthy, problems, raised
+from harness.identities import allow, make_user
+from harness.lifecycle_rules import put_rules
+from harness.table_admin import AUTOMATIC
+from harness.table_jobs import small_files
+from harness.tier_trial import FAST
+from harness.worker_gate import WorkerGate
+
+make_site, make_tier = sites.make_site, tiers.make_tier
+make_webhook, proxy_for = events.make_webhook, site_proxy.proxy_for
+
+
+def restart(server, environment):
+    server.environment = environment
+    return server.restart()
+
+
+@pytest.fixture
+def clock(tmp_path):
+    """The file that holds the offset of the servers that get `clock_of(clock)`."""
+    (tmp_path / "clock").write_text("+0s")
+    return tmp_path / "clock"
+
+
+def test_a_missing_master_key_is_listed_until_it_returns_or_is_dismissed(make_server):
+    old, new = master_keys("old"), master_keys("new")
+    server = make_server(environment=old).start()
+    make_user(server, allow("s3:GetObject"))
+    healthy(server)
+    assert raised(restart(server, new), "key_unusable", "old")["severity"] == "critical"
+    assert Firn(server).json("kms", "dismiss") == {"dismissed": ["old"]}
+    cleared(server, "key_unusable")
+    assert Firn(server).run("kms", "status").returncode == 3
+    healthy(restart(server, {"FIRN_MASTER_KEY": new["FIRN_MASTER_KEY"] + "," + old["FIRN_MASTER_KEY"]}))
+    raised(restart(server, new), "key_unusable", "old")  # The dismissal has ended with the key's return.
+
+
+def test_a_wrong_value_of_the_default_key_cannot_be_dismissed(make_server):
+    server = make_server(environment={"FIRN_MASTER_KEY": "key:" + "A" * 43 + "="}).start()
+    make_user(server, allow("s3:GetObject"))
+    restart(server, {"FIRN_MASTER_KEY": "key:" + "B" * 42 + "A="})
+    assert "under another name" in Firn(server).refused("kms", "dismiss")
+    raised(server, "key_unusable", "key")
+
+
+def test_a_stalled_replica_and_a_dead_writer_are_listed_with_the_role_of_the_site(make_site):
+    east, west = make_site("east", environment=master_keys("east")), make_site("west")
+    assert "site" not in east.server.status()
+    east.add(west)
+    east.s3.create_bucket(Bucket="lake")
+    east.settle()
+    healthy(east.server)
+    assert west.server.status()["site"] == {
+        "name": "west", "role": "replica", "home": "east", "written_buckets": 0, "replica_buckets": 1}
+    assert "east, writer" in east.firn.text("status")
+    text = west.firn.text("status")
+    assert "west, replica" in text and "accepting writes" not in text
+
+    east.s3.put_object(Bucket="lake", Key="key", Body=b"rows", ServerSideEncryption="AES256")
+    for site in east, west:
+        assert "no master key" in raised(site.server, "replica_stopped", "west/lake")["message"]
+    restart(west.server, master_keys("west"))
+    east.settle()
+    cleared(east.server, "replica_stopped")
+
+    east.server.kill()
+    raised(west.server, "site_unreachable", "east")
+    east.server.start()
+    cleared(west.server, "site_unreachable")
+
+
+def test_a_replica_that_receives_no_changes_is_listed(make_site, proxy_for, clock):
+    east, west = (make_site(name, environment=clock_of(clock)) for name in ("east", "west"))
+    proxy = proxy_for(east)
+    east.s3.create_bucket(Bucket="lake")
+    east.add(west)
+    east.settle()
+    proxy.hook = lambda call, _: site_proxy.DROP if call == "log" else None
+    proxy.heal()  # Ends the long poll that has passed the hook.
+    # Both offsets are within the 15 minutes that a signature tolerates.
+    clock.write_text("-10m")
+    time.sleep(1.5)  # libfaketime reads the file once a second.
+    east.s3.put_object(Bucket="lake", Key="key", Body=b"rows")
+    clock.write_text("+10m")
+    raised(east.server, "replica_lagging", "west/lake")
+    proxy.hook = lambda *_: None
+    cleared(east.server, "replica_lagging")
+
+
+@pytest.fixture
+def tiered(make_server, make_tier, rng):
+    """A server whose object lake/key is in a tier, and that tier."""
+    server = make_server(flags=FAST).start()
+    tier = make_tier().add(server, "--timeout", "1")
+    server.client().create_bucket(Bucket="lake")
+    put_rules(server.client(), "lake", tiers.transition_rule(tier.name))
+    server.client().put_object(Bucket="lake", Key="key", Body=rng.randbytes(120_000))
+    tiers.await_tiered(server, "lake", 1)
+    healthy(server)
+    return server, tier
+
+
+def test_a_tier_that_is_down_is_listed_without_a_read(tiered):
+    server, tier = tiered
+    tier.stop()
+    raised(server, "tier_unavailable", tier.name)
+    assert "is unavailable" in Firn(server).text("tier", "list")
+    tier.start()
+    cleared(server, "tier_unavailable")
+
+
+@pytest.mark.parametrize("remedy", ["put back", "delete"])
+def test_an_object_that_a_tier_has_lost_is_listed_while_a_version_needs_it(tiered, remedy):
+    server, tier = tiered
+    [key] = tier.objects()
+    body = tier.s3.get_object(Bucket=tier.bucket, Key=key)["Body"].read()
+    tier.s3.delete_object(Bucket=tier.bucket, Key=key)
+    assert server.wire().get("/lake/key").status == 500
+    assert key in raised(server, "tier_damaged", tier.name)["message"]
+    if remedy == "delete":
+        server.client().delete_object(Bucket="lake", Key="key")
+    else:
+        tier.s3.put_object(Bucket=tier.bucket, Key=key, Body=body)
+    cleared(server, "tier_damaged")
+
+
+def test_a_restore_is_listed_until_the_tier_is_recovered_and_deletion_resumes(tiered, tmp_path):
+    server, tier = tiered
+    Firn(server).text("metadata", "backup", tmp_path / "backup")
+    restore_and_start(server, tmp_path / "backup")
+    raised(server, "tier_needs_recovery", tier.name)
+    raised(server, "deletion_paused", "restore")
+    Firn(server).text("tier", "recover", tier.name)
+    cleared(server, "tier_needs_recovery")
+    deletion.resume(server)
+    cleared(server, "deletion_paused", seconds=1)
+
+
+def test_targets_that_are_down_are_listed(make_server, make_webhook):
+    link, webhook = Link(make_server().start(), make_server("remote").start()).configure(), make_webhook()
+    server = link.source
+    server.client().create_bucket(Bucket="lake")
+    events.configure(server.client(), "lake", events.rule(events.add_target(server, "hook", "--url", webhook.url)["arn"]))
+    healthy(server)
+    webhook.stop()
+    link.remote.kill()
+    server.client().put_object(Bucket="lake", Key="key", Body=b"rows")
+    link.put("key")
+    raised(server, "event_target_failing", "hook")
+    raised(server, "replication_target_failing")
+    webhook.start()
+    link.remote.start()
+    cleared(server, "event_target_failing")
+    cleared(server, "replication_target_failing")
+
+
+def test_a_table_whose_compaction_keeps_failing_is_listed(make_server):
+    server = make_server(environment=AUTOMATIC)
+    gate = WorkerGate.of(server)
+    server.start()
+    server.client().create_bucket(Bucket="lake")
+    Rest(server, "lake").create_namespace("db")
+    (gate.folder / "worker").chmod(0o644)
+    small_files(server, "lake", "events")
+    assert "compact" in raised(server, "table_maintenance_failing", "lake/db.events")["message"]
+    (gate.folder / "worker").chmod(0o755)
+    cleared(server, "table_maintenance_failing")
+
+
+def test_a_job_that_keeps_failing_is_listed(tiered):
+    server, tier = tiered
+    tier.stop()
+    server.client().delete_object(Bucket="lake", Key="key")
+    assert "unavailable" in raised(server, "job_failing")["message"]
+    tier.start()
+    cleared(server, "job_failing")
+
+
+def test_backups_that_fail_are_listed_and_become_overdue(make_server, tmp_path):
+    target = Directory(tmp_path / "backups")
+    server = target.schedule(make_server()).start()
+    await_backup(server)
+    target.path.rename(tmp_path / "away")
+    target.path.write_text("not a directory")
+    raised(server, "backup_failed")
+    raised(server, "backup_overdue")
+    target.path.unlink()
+    (tmp_path / "away").rename(target.path)
+    cleared(server, "backup_failed")
+    cleared(server, "backup_overdue")
+    assert not problems(server)
