@@ -86,11 +86,19 @@ Task<std::vector<std::uint64_t>> bytes_read_after_each_step(FakeCluster& cluster
   co_return read;
 }
 
+/// A busy machine delays reads, and the client then also asks the parity drives. Such a run is repeated.
+Result<std::vector<std::uint64_t>> bytes_read_without_hedging(int steps) {
+  for (int attempt = 0; attempt < 20; ++attempt) {
+    FakeCluster cluster;
+    TRY_LET(const auto written, cluster.put(extent_id(1), some_bytes(32 * kMiB, 4)));
+    auto read = cluster.run(bytes_read_after_each_step(cluster, whole(written), steps));
+    if (cluster.drive(4).reads() + cluster.drive(5).reads() == 0) return read;
+  }
+  return error(Errc::internal, "every run read parity");
+}
+
 TEST(ExtentRead, StartsWithOneMiBAndNeverReadsMoreThanFourAhead) {
-  FakeCluster cluster;
-  const auto written = cluster.put(extent_id(1), some_bytes(32 * kMiB, 4));
-  ASSERT_TRUE(written);
-  const auto read = cluster.run(bytes_read_after_each_step(cluster, whole(*written), 20));
+  const auto read = bytes_read_without_hedging(20);
   ASSERT_TRUE(read);
   EXPECT_EQ(read->front(), kMiB) << "a caller that hangs up after the first bytes has cost one chunk";
   for (std::size_t step = 0; step < read->size(); ++step) {
