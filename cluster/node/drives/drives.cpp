@@ -132,6 +132,10 @@ Task<Drives> open_drives(Runtime& runtime, volume::Disk& disk, DrivePlan& plan, 
   std::optional<Error> refusal;
   for (std::size_t i = 0; i < results.size(); ++i) {
     auto& place = *opened[i];
+    // An index needs extra space while it opens. A shared volume may have that for only one at a time.
+    if (results[i].code() == Errc::drive_full) {
+      results[i] = co_await volume::Drive::open(runtime, disk, place.path.string(), options);
+    }
     if (results[i]) {
       drives.emplace(place.index, *std::move(results[i]));
       continue;
