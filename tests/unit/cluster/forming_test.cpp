@@ -231,6 +231,20 @@ TEST(Hello, ReadsBackWhatItSays) {
   EXPECT_EQ(read->unix_ms, hello.unix_ms);
 }
 
+TEST(Hello, CarriesABoundedReportWhateverBytesItsTextsHave) {
+  Hello hello = member(2);
+  EXPECT_EQ(encode(hello).find("problems"), std::string::npos);
+  const HealthProblem problem{"drive_out", "warning", "8", "caf\xC3\xA9", "remedy", 5, true};
+  hello.report = NodeReport{{{DriveIndex{7}, "/mnt/\xFF", "gone"}}, std::vector(NodeReport::kProblemsMax + 1, problem)};
+  const auto read = decode_hello(encode(hello));
+  ASSERT_TRUE(read) << read.error().detail;
+  const NodeReport report = read->report.value_or(NodeReport());
+  ASSERT_EQ(report.problems.size(), NodeReport::kProblemsMax);
+  EXPECT_EQ(report.problems.back().message, problem.message);
+  ASSERT_EQ(report.drives.size(), 1U);
+  EXPECT_EQ(report.drives.front().path, "/mnt/?");
+}
+
 TEST(Hello, SaysOfMetadataGroupsOnlyWhereThereAreSeveral) {
   Hello hello = member(2);
   EXPECT_EQ(encode(hello).find("metadata_groups"), std::string::npos);
