@@ -34,6 +34,7 @@ inline constexpr CodeRow kCodes[]{
     {"clock_skew", kWarning, "Synchronise the clock of node {0}."},
     {"site_unreachable", kWarning, "Bring the site back, or run 'firn site remove {0}'."},
     {"replica_stopped", kWarning, "Remove the cause that 'firn site status' shows."},
+    {"versions_missing", kWarning, "'firn site verify' names them. Write them again, or delete them."},
     {"replica_lagging", kWarning, "Check the network and the bandwidth limit of the site."},
     {"deletion_paused", kWarning, "Review 'firn deletion resume --dry-run', then run 'firn deletion resume'."},
     {"tier_needs_recovery", kWarning, "Stop every copy of this store, then run 'firn tier recover {0}'."},

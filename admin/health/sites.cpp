@@ -21,9 +21,12 @@ void check_replica(const std::string& bucket, const boost::json::value& replica,
   const std::string subject = site + "/" + bucket;
   const std::string name = fmt::format("The replica of bucket {} at site {}", bucket, site);
   const auto* const lag_seconds = replica.at("lag_seconds").if_uint64();
+  const auto* const holes = replica.at("holes").if_uint64();
   if (state == "stalled" || state == "diverged" || state == "conflict") {
     findings.add("replica_stopped", subject,
                  fmt::format("{} has stopped ({}): {}", name, state, text_field(replica, "problem")));
+  } else if (state == "syncing" && holes != nullptr && *holes > 0) {
+    findings.add("replica_lagging", subject, name + " lacks versions that it skipped, and is fetching them");
   } else if (state == "behind" && lag_seconds != nullptr && *lag_seconds > kLagSecondsMax) {
     findings.add("replica_lagging", subject, fmt::format("{} is {} minutes behind", name, *lag_seconds / 60));
   }
@@ -39,6 +42,11 @@ Task<> check_sites(const Context& context, Findings& findings) {
     findings.add("site_unreachable", name, fmt::format("Cannot reach site {}{}: {}", name, context.on_node(), problem));
   }
   for (const auto& bucket : status.at("buckets").as_array()) {
+    if (const auto holes = bucket.at("holes").to_number<std::uint64_t>(); holes > 0) {
+      findings.add("versions_missing", text_field(bucket, "name"),
+                   fmt::format("Site {} was promoted without {} of bucket {}", text_field(bucket, "writer"),
+                               count_of(holes, "version"), text_field(bucket, "name")));
+    }
     for (const auto& replica : bucket.at("replicas").as_array()) {
       check_replica(text_field(bucket, "name"), replica, findings);
     }

@@ -1,12 +1,14 @@
 """A replica that has run full catches up once the writer has deleted enough."""
 
 import os
+import time
 
 import pytest
 from botocore.exceptions import ClientError
 
+from harness.health import cleared, raised
 from harness.lifecycle_rules import keys_of
-from harness.returned import bucket_names
+from harness.returned import await_returned, bucket_names
 from harness.sites import Site, contents, eventually, make_site  # noqa: F401
 from harness.space import MIB, delete_keys, on_small_volume, put_keys  # noqa: F401
 
@@ -90,3 +92,41 @@ def test_an_incomplete_replica_keeps_its_objects_when_the_writer_is_lost(sites, 
     assert listing(west) is None
     west.firn.json("site", *command)
     assert set(keys[:2]) <= set(listing(west))
+
+
+@pytest.mark.faults_only
+@pytest.mark.parametrize("forks", [False, True])
+def test_the_former_writer_keeps_what_an_incomplete_replica_was_promoted_without(sites, forks):
+    east, west = sites
+    keys = overfill(east, 27, 4 * MIB)
+    skipped = east.s3.get_object(Bucket="lake", Key="waiting")["Body"].read()
+    delete_keys(east.s3, "lake", keys[2:])
+    eventually(lambda: west.replicas()[0]["holes"] == 1 and listing(west) is None)
+    west.server.kill()
+    if forks:
+        east.s3.put_object(Bucket="lake", Key="late", Body=b"rows")
+    east.server.kill()
+    west.server.start()
+    west.firn.json("site", "promote", "--force")
+    raised(west.server, "versions_missing", "lake")
+    east.server.start()
+    kept, _ = await_returned(east, "lake-returned-1")
+    assert {row["Key"] for row in kept} == ({"waiting", "late"} if forks else {"waiting"})
+    assert east.s3.get_object(Bucket="lake-returned-1", Key="waiting")["Body"].read() == skipped
+    eventually(lambda: west.server.wire().put("/lake/waiting", body=b"rows").status == 200)
+    cleared(west.server, "versions_missing")
+
+
+@pytest.mark.faults_only
+def test_a_bucket_that_is_only_slightly_smaller_keeps_serving_its_last_state(sites):
+    east, west = sites
+    east.s3.create_bucket(Bucket="other")
+    body = os.urandom(4 * MIB)
+    east.s3.put_object(Bucket="other", Key="key", Body=body)
+    east.settle()
+    put_keys(east.server, "lake", [f"old{number}" for number in range(27)], body)
+    raised(east.server, "replica_stopped", "west/lake")
+    east.s3.put_object(Bucket="other", Key="key", Body=body[1:])
+    raised(east.server, "replica_stopped", "west/other")
+    time.sleep(130)  # A catch-up would begin once no deleted data can give space back.
+    assert west.s3.get_object(Bucket="other", Key="key")["Body"].read() == body

@@ -145,7 +145,8 @@ class Survey {
     BucketStatus bucket{.name = binding.name,
                         .writer = member != nullptr ? member->name : term.writer.name,
                         .term = term.number,
-                        .maintenance_paused = written != nullptr && written->binding.maintenance_paused};
+                        .maintenance_paused = written != nullptr && written->binding.maintenance_paused,
+                        .holes = written != nullptr ? written->binding.holes : 0};
     for (const Member& site : membership_.set.members) {
       if (site.id == term.writer.id || !takes(site, binding.name)) continue;
       const SiteView* view = find_view(views_, site.id);

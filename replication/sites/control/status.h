@@ -36,6 +36,7 @@ struct BucketStatus {
   std::string name, writer;
   std::uint64_t term = 0;  ///< 0: not bound yet.
   bool maintenance_paused = false;
+  std::uint64_t holes = 0;  ///< At the writer, if it is reachable.
   std::vector<ReplicaStatus> replicas = {};
 };
 

@@ -75,11 +75,9 @@ json::array to_array(const std::vector<Row>& rows) {
 }
 
 json::object to_json(const BucketStatus& bucket) {
-  return {{"name", bucket.name},
-          {"writer", bucket.writer},
-          {"term", bucket.term},
-          {"maintenance_paused", bucket.maintenance_paused},
-          {"replicas", to_array(bucket.replicas)}};
+  return {{"name", bucket.name},   {"writer", bucket.writer},
+          {"term", bucket.term},   {"maintenance_paused", bucket.maintenance_paused},
+          {"holes", bucket.holes}, {"replicas", to_array(bucket.replicas)}};
 }
 
 }  // namespace

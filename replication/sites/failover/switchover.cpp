@@ -66,6 +66,26 @@ Result<> check_follows(const BoundBucket& own, const BoundBucket& theirs, const 
   return cannot_take_over(own, target, why);
 }
 
+/// A site that returns keeps aside what the holes of a promoted writer lack. The next writer would not tell it of them.
+Task<> check_holes_are_known(const Services& services, const Membership& membership, const BoundBucket& own) {
+  const metadata::Term& term = own.binding.terms.back();
+  if (own.binding.holes == 0 || term.kind != metadata::Term::Kind::promotion) co_return Unit{};
+  CO_TRY_LET(const auto summaries, co_await read_summaries(services, membership));
+  for (const PeerSummary& each : summaries) {
+    if (!each.peer.takes(own.binding.name)) continue;
+    if (each.summary) {
+      const auto index = index_by_uuid(*each.summary);
+      const auto theirs = index.find(own.binding.uuid);
+      if (theirs == index.end() || !metadata::outranks(term, theirs->second->binding.terms.back())) continue;
+    }
+    co_return client_error(Errc::site_conflict,
+                           fmt::format("The site {} may have versions of {} that this site skipped. Wait until it has "
+                                       "returned, or remove it.",
+                                       each.peer.name, own.binding.name));
+  }
+  co_return Unit{};
+}
+
 /// One step at the site that gives up its buckets.
 class Handover {
  public:
@@ -83,6 +103,7 @@ class Handover {
     CO_TRY(co_await compare());
     if (!request_.now) CO_TRY(co_await await_backlog());
     if (progress_.state < State::handed_over) co_return progress_;
+    for (const BoundBucket& bound : written_) CO_TRY(co_await check_holes_are_known(services_, membership_, bound));
     CO_TRY(co_await check_target_reads(services_, membership_, target_, written_));
     if (moves_home()) {
       CO_TRY(co_await move_home(services_.metadata, target_.id));

@@ -41,6 +41,14 @@ constexpr milliseconds kFullGrace{15'000}, kFullGraceMax{600'000};
 /// From the removal of a shard until its segment is reused.
 constexpr milliseconds kSpaceReturnTime{90'000};
 
+/// A replica that was promoted with holes lacks versions from before its term, although its log has them.
+bool may_have_what_writer_lacks(const BoundBucket& own, const BoundBucket& source) {
+  const auto is_new_promotion = [&own](const metadata::Term& term) {
+    return term.kind == metadata::Term::Kind::promotion && metadata::outranks(term, own.binding.terms.back());
+  };
+  return source.binding.holes > 0 && std::ranges::any_of(source.binding.terms, is_new_promotion);
+}
+
 bool is_lack_of_space(Errc code) { return code == Errc::insufficient_storage || code == Errc::drive_full; }
 
 /// Problem::Kind::none if a retry will probably succeed.
@@ -171,7 +179,8 @@ Task<BucketFollower::Next> BucketFollower::advance() {
   const Relation::Kind relation = metadata::relate(target, source.bucket).kind;
   if (relation == Relation::Kind::ahead) co_return Next::end;
   if (relation == Relation::Kind::diverged) co_return Errc::site_diverged;
-  if (relation == Relation::Kind::forked) {
+  const bool lacks_versions = may_have_what_writer_lacks(target, source.bucket);
+  if (relation == Relation::Kind::forked || (lacks_versions && source.writes())) {
     const Resync forked{.reason = Resync::Reason::forked};
     co_return co_await resync(*copies, source, forked);
   }
@@ -206,6 +215,7 @@ Task<BucketFollower::Next> BucketFollower::swap(const Copies& copies) {
 }
 
 Task<BucketFollower::Next> BucketFollower::resync(const Copies& copies, const Source& source, Resync resync) {
+  resync.keeps_all = may_have_what_writer_lacks(copies.replica, source.bucket);
   CO_TRY(co_await begin_resync(resources_.services, copies, source.member, resync));
   co_return Next::again;
 }

@@ -1,9 +1,11 @@
 #include "follower/full_replica.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "control/inspection.h"
+#include "control/local_buckets.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
@@ -14,6 +16,8 @@ namespace {
 
 /// Each skipped version takes a row, which on a full metadata drive comes out of the reserve.
 constexpr std::uint64_t kSkippedOnFullMetadataMax = 10'000;
+/// Space returns by whole segments, so a catch-up must free this much, and this share of the bucket.
+constexpr std::uint64_t kFreedBytesMin = 32 << 20, kFreedShareMin = 20;
 
 Task<metadata::Revision> write_catch_up(metadata::Client& client, BucketId replica,
                                         const std::optional<metadata::CatchUp>& catch_up) {
@@ -27,12 +31,32 @@ Task<metadata::Revision> write_catch_up(metadata::Client& client, BucketId repli
 /// The replica gives up a consistent state, so the writer's present one must fit into the space that this frees.
 bool will_fit(const BucketFacts& writer, const metadata::BucketUsage& own, std::uint64_t lag, bool metadata_full) {
   const std::uint64_t bytes = own.bytes + own.noncurrent_bytes;
-  if (!metadata_full) return writer.bytes < bytes;
+  if (!metadata_full) return writer.bytes + std::max(kFreedBytesMin, bytes / kFreedShareMin) < bytes;
   // The resync stores the rows and the small bodies a second time.
   const std::uint64_t versions = own.objects + own.noncurrent_versions + own.delete_markers;
   if (2 * writer.bytes >= bytes || 2 * writer.versions >= versions) return false;
   // The changes that are not additions are removals.
   return lag + writer.versions <= versions + 2 * kSkippedOnFullMetadataMax;
+}
+
+/// The bytes by which the other stalled replicas would grow. They compete for the space that a catch-up frees.
+Task<std::uint64_t> competing_bytes(const Services& services, BucketId replica, const Member& writer) {
+  CO_TRY_LET(const auto buckets, co_await list_bindings(services.metadata));
+  std::uint64_t bytes = 0;
+  for (const metadata::BoundBucket& other : buckets) {
+    const metadata::Binding& binding = other.binding;
+    const bool is_stalled =
+        binding.role == metadata::Binding::Role::replica && binding.problem.kind == metadata::Problem::Kind::failing;
+    if (!is_stalled || binding.bucket == replica) continue;
+    InspectBuckets request;
+    request.buckets.push_back({.name = binding.name, .uuid = binding.uuid});
+    CO_TRY_LET(const Inspection inspection, co_await services.peers.call(writer, request));
+    CO_TRY_LET(const metadata::BucketUsage usage, co_await services.metadata.usage(binding.bucket));
+    for (const BucketFacts& facts : inspection.buckets) {
+      bytes += facts.bytes - std::min(facts.bytes, usage.bytes + usage.noncurrent_bytes);
+    }
+  }
+  co_return bytes;
 }
 
 }  // namespace
@@ -55,10 +79,13 @@ Task<bool> begin_catch_up(const Services& services, const Copies& copies, const 
   request.buckets.push_back({.name = own.name, .uuid = own.uuid});
   CO_TRY_LET(const Inspection inspection, co_await services.peers.call(writer, request));
   if (inspection.buckets.size() != 1) co_return false;
-  const BucketFacts& facts = inspection.buckets.front();
+  BucketFacts facts = inspection.buckets.front();
   if (!facts.copy || facts.copy->head.sequence < target.head.sequence) co_return false;
   const std::uint64_t through = facts.copy->head.sequence;
   CO_TRY_LET(const metadata::BucketUsage usage, co_await services.metadata.usage(own.bucket));
+  if (!will_fit(facts, usage, through - target.head.sequence, metadata_full)) co_return false;
+  CO_TRY_LET(const std::uint64_t competing, co_await competing_bytes(services, own.bucket, writer));
+  facts.bytes += competing;
   if (!will_fit(facts, usage, through - target.head.sequence, metadata_full)) co_return false;
 
   const std::optional catch_up = metadata::CatchUp{.first = continues ? earlier->first : target.binding.bucket,

@@ -147,7 +147,8 @@ Task<BoundBucket> begin_resync(const Services& services, const Copies& copies, c
   // The summary that led here may be stale, so the state that will be scanned decides.
   const BoundBucket theirs{.binding = {.name = own.name, .uuid = own.uuid, .self = source.id, .terms = start.terms},
                            .head = start.position};
-  CO_TRY_LET(const auto fork, fork_of(copies, theirs, resync));
+  CO_TRY_LET(auto fork, fork_of(copies, theirs, resync));
+  if (resync.keeps_all && !own.sync) fork = 0;
   CO_TRY_LET(BoundBucket shadow,
              co_await metadata::create_shadow(services.metadata, own.bucket, std::move(start), fork));
   constexpr std::string_view kReasons[]{"its change log was trimmed", "it has a newer term", "an operator requested it",

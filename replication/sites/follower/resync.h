@@ -43,6 +43,7 @@ struct Resync {
   enum class Reason : std::uint8_t { log_trimmed, forked, requested, recovered, incomplete };
   Reason reason = Reason::log_trimmed;
   bool hash_differs = false;  ///< The source has rejected a position, so the terms do not show where the logs part.
+  bool keeps_all = false;     ///< Every version that the source lacks is kept aside, however old it is.
 };
 /// Creates a new shadow, and returns it. Errc::site_conflict if the source's present state must not replace the
 /// replica.

@@ -129,7 +129,8 @@ std::string replica_lines(const object& replica) {
   }
   if (count > kDifferenceLinesMax) text += fmt::format("  and {} more (see --json)\n", count - kDifferenceLinesMax);
   for (const auto& hole : array_at(replica, "holes")) {
-    text += fmt::format("  {}: a hole, skipped by an operator\n", subject_of(hole.as_object()));
+    text +=
+        fmt::format("  {}: a hole, skipped by an operator or while the site was full\n", subject_of(hole.as_object()));
   }
   if (const auto unhashed = number_at(replica, "unhashed_versions"); unhashed > 0) {
     text += fmt::format("  not hashed: {} written or removed during the check\n", format_count(unhashed, "version"));
