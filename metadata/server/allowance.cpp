@@ -6,7 +6,11 @@
 
 #include "firn/base/try.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/checked_change.h"
 #include "firn/metadata/due_keys.h"
+#include "firn/metadata/replay.h"
+#include "firn/metadata/versions.h"
+#include "firn/metadata/wire.h"
 #include "rows/scoped.h"
 
 namespace firn::metadata {
@@ -52,6 +56,12 @@ Result<Cost> cost_in_cluster(const Reader& state, const ChangeEntries& command) 
   return cost;
 }
 
+/// The version's row and its change. Tags leave half of the pool to the markers, which free space or hide data.
+template <class Command>
+Cost cost_of_attributes(const Command& command) {
+  return {.pool = Pool::markers, .bytes = kReceiptCostBytes + 2 * wire::encode(command).size(), .leaves_half = true};
+}
+
 }  // namespace
 
 bool Allowance::take(const Cost& cost) {
@@ -87,6 +97,15 @@ Result<std::optional<Cost>> cost_of_command(const Reader& state, const std::any&
   } else if (const auto* due = std::any_cast<AddDueKeys>(&command)) {
     cost = Cost{.pool = Pool::due_keys};
     for (const DueHint& hint : due->hints) cost->bytes += kRowOverheadBytes + 2 * hint.key.size();
+  } else if (const auto* change = std::any_cast<ChangeVersion>(&command)) {
+    cost = cost_of_attributes(*change);
+  } else if (const auto* checked = std::any_cast<ChangeCheckedVersion>(&command)) {
+    cost = cost_of_attributes(*checked);
+  } else if (const auto* replay = std::any_cast<ReplayChanges>(&command)) {
+    const auto adds_version = [](const Change& each) {
+      return each.kind == Change::Kind::put || each.kind == Change::Kind::upload_completed;
+    };
+    if (std::ranges::none_of(replay->changes, adds_version)) cost = cost_of_attributes(*replay);
   }
   return cost;
 }

@@ -1,6 +1,7 @@
 """On a volume that small objects have filled, rights can be revoked and space can be freed."""
 
 import pytest
+from botocore.exceptions import ClientError
 
 from harness.catalog import Rest, table_path
 from harness.identities import allow, deny, document, error_code, iam, make_user
@@ -93,3 +94,13 @@ def test_a_new_lifecycle_rule_frees_a_full_volume(store, rng):
     await_equal(lambda: len(keys_of(s3, "small")), 0)
     body = rng.randbytes(8 << 20)
     eventually(lambda: not error_code(s3.put_object, Bucket="small", Key="key", Body=body), 60)
+
+
+def test_tags_do_not_use_up_the_space_that_deletions_need(store):
+    s3, keys = store.client(), fill_with_small_objects(store, "small")
+    tagging = {"TagSet": [{"Key": f"tag{number}", "Value": "v" * 240} for number in range(10)]}
+    with pytest.raises(ClientError, match=FULL):
+        for key in keys[:1000]:
+            s3.put_object_tagging(Bucket="small", Key=key, Tagging=tagging)
+    assert len(s3.get_object_tagging(Bucket="small", Key=keys[0])["TagSet"]) == 10
+    s3.delete_object_tagging(Bucket="small", Key=keys[0])

@@ -227,7 +227,7 @@ Result<ImportedPage> scan_imported(const Reader& state, const ScanImported& quer
 
 constexpr CommandType kImportVersion = command_type<import_version>(2, always_grows);
 constexpr CommandType kRemoveImported = command_type<remove_imported>(2, never_grows);
-constexpr CommandType kUpdateImported = command_type<update_imported>(2, never_grows);
+constexpr CommandType kUpdateImported = command_type<update_imported>(2, always_grows);
 constexpr CommandType kDropImportReceipts = command_type<drop_import_receipts>(2, never_grows);
 constexpr QueryType kScanImported = query_type<scan_imported>(2, Snapshot::yes);
 

@@ -91,7 +91,7 @@ Result<Position> replay_changes(Context& context, const ReplayChanges& command) 
 bool adds_objects(const std::any& request) {
   const auto& command = std::any_cast<const ReplayChanges&>(request);
   return !command.body.hole && std::ranges::any_of(command.changes, [](const Change& change) {
-    return change.kind == Kind::put || change.kind == Kind::upload_completed;
+    return change.kind == Kind::put || change.kind == Kind::upload_completed || change.kind == Kind::tags_changed;
   });
 }
 
