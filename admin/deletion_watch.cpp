@@ -48,6 +48,17 @@ std::optional<std::int64_t> birth_ns(const std::filesystem::path& file) {
   return status.stx_btime.tv_sec * 1'000'000'000 + status.stx_btime.tv_nsec;
 }
 
+/// For drives of release 0.2.0, which stored no creation times. A copy keeps the older modification time. A copy that
+/// is a month old is taken for a move.
+bool is_recent_copy(const std::filesystem::path& file, UnixMs now_ms) {
+  constexpr std::int64_t kRecentSeconds = std::int64_t{30} * 86'400;
+  struct statx status{};
+  if (statx(AT_FDCWD, file.c_str(), 0, STATX_BTIME | STATX_MTIME, &status) != 0) return false;
+  const auto born = std::pair(status.stx_btime.tv_sec, status.stx_btime.tv_nsec);
+  const auto modified = std::pair(status.stx_mtime.tv_sec, status.stx_mtime.tv_nsec);
+  return (status.stx_mask & STATX_BTIME) != 0 && born > modified && now_ms / 1000 - born.first < kRecentSeconds;
+}
+
 /// A minority is a drive that was moved to another disk.
 bool are_mostly_copies(const DriveBirths& stored, const DriveBirths& found) {
   int balance = 0;
@@ -97,10 +108,13 @@ DeletionWatch::DeletionWatch(Node& node, const config::Config& config, std::func
       config_(config),
       clock_(system_clock_source()),
       brake_(clock_, std::move(clock_agrees)) {
+  std::size_t copies = 0;
   for (const auto& [index, drive] : node.services().drives.local()) {
-    const auto birth = birth_ns(std::filesystem::path(drive->directory()) / "firn.drive");
-    if (birth) births_.emplace_back(index, *birth);
+    const auto file = std::filesystem::path(drive->directory()) / "firn.drive";
+    if (const auto birth = birth_ns(file)) births_.emplace_back(index, *birth);
+    if (is_recent_copy(file, clock_.now_unix_ms())) ++copies;
   }
+  looks_copied_ = 2 * copies > births_.size();
 }
 
 jobs::Job DeletionWatch::job() {
@@ -167,7 +181,7 @@ Task<> DeletionWatch::check_drives(const metadata::MapRecord& map) {
   // A node that has just joined is not in the map yet.
   if (found.drives.empty()) co_return Unit{};
   CO_TRY_LET(const DriveBirths stored, co_await jobs::load_record<DriveBirths>(metadata_, row));
-  if (are_mostly_copies(stored, found)) {
+  if (stored.drives.empty() ? looks_copied_ : are_mostly_copies(stored, found)) {
     // If the whole cluster was copied, so was its leader. A follower alone catches up and loses nothing.
     if (cluster == nullptr || node_.services().metadata_node.leader() == own) {
       const jobs::PauseRecord pause{.since_ms = clock_.now_unix_ms()};

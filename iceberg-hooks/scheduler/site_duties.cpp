@@ -66,7 +66,8 @@ std::string_view TableDuties::pause_reason(const JobKind& kind) const {
   // Another catalog may name files that this site has not received. Restoring the trash only brings files back.
   const bool deletes = kind.fills_trash || kind.id == JobId::empty_trash;
   const bool affected = is_remote ? kind.id != JobId::restore_trash : deletes;
-  if (braked && deletes) return "Deletion is paused. See `firn deletion resume --dry-run`.";
+  // A copy of this store would commit files that only the copy has.
+  if (braked && affected) return "Deletion is paused. See `firn deletion resume --dry-run`.";
   if (duties.deletes_table_files || !affected) return {};
   return "Paused since a promotion or a site removal. Check the tables, then run `firn site resume`.";
 }

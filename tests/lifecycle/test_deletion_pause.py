@@ -1,5 +1,6 @@
 """Deletion by age pauses after a restore, a copy of the drives or a clock jump, and not in ordinary operation."""
 
+import contextlib
 import datetime
 import time
 
@@ -7,10 +8,12 @@ import pytest
 from s3.test_restore_again import restore_and_start
 
 from harness.catalog import Rest
+from harness.catalog_proxy import CatalogProxy
 from harness.cluster import clock_of
 from harness.deletion import await_turns, due, move_by_copy, preview, reasons, resume
 from harness.firn import Firn
 from harness.lifecycle_rules import PAST, SHORT_DAY, await_days, await_equal, keys_of, put_rules, rule
+from harness.small_catalog import SmallCatalog
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
 from harness.table_jobs import await_checked, rows_of, small_files
 
@@ -155,3 +158,22 @@ def test_a_cluster_pauses_on_every_node_when_all_its_drives_are_copies(make_clus
     await_equal(lambda: [reasons(node) for node in cluster.nodes], [["copy"]] * len(cluster.nodes))
     resume(cluster.nodes[1])
     assert [reasons(node) for node in cluster.nodes] == [[]] * len(cluster.nodes)
+
+
+def test_a_copy_commits_nothing_to_another_catalog(make_server):
+    server = start_with_object(make_server)
+    with contextlib.closing(CatalogProxy(SmallCatalog(server))) as proxy:
+        table = proxy.backend.create("t", "s3://lake/t")
+        for number in range(12):
+            table.append([{"id": number, "region": "eu", "value": "v"}])
+        Firn(server).text("catalog", "add", "other", "--url", proxy.url)
+        assert server.stop() == 0
+        move_by_copy(server.drives)
+        assert reasons(server.start()) == ["copy"]
+        before = table.refresh().metadata["current-snapshot-id"]
+        refused = Firn(server).run("table", "compact", "other/db.t")
+        assert "Deletion is paused" in refused.stdout + refused.stderr
+        assert table.refresh().metadata["current-snapshot-id"] == before
+        resume(server)
+        Firn(server).text("table", "compact", "other/db.t")
+        assert table.refresh().metadata["current-snapshot-id"] != before

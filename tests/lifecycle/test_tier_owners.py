@@ -121,3 +121,17 @@ def test_a_crash_and_the_return_of_an_old_mark_cause_no_pause(make_server, make_
         tier.s3.put_object(Bucket=tier.bucket, Key=key, Body=b"x")
     wait_until(lambda: old not in tier.marks() and len(tier.marks()) == 3, "the removal of the old mark")
     assert reasons(server) == [] and not usage(server, tier)["needs_recovery"]
+
+
+def test_a_tier_that_accepts_no_writes_is_freed(make_server, make_tier, rng):
+    server = make_server(flags=FAST).start()
+    tier = make_tier().add(server)
+    bucket = TieredBucket(server, tier, rng)
+    version = bucket.put("key", SIZES[-1])
+    bucket.move()
+    bucket.await_tiered()
+    Firn(tier.remote).text("quota", "set", tier.bucket, "1KiB")
+    wait_until(lambda: tier.remote.wire().put(f"/{tier.bucket}/full", body=b"rows").status != 200, server.log_tail)
+    tier.s3.delete_object(Bucket=tier.bucket, Key="full")
+    bucket.delete(version)
+    wait_until(lambda: not tier.objects(), server.log_tail)

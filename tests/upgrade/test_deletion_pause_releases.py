@@ -6,7 +6,7 @@ from s3.test_administration import remove_metadata
 from s3.test_restore_again import restore_and_start
 
 from harness import tiers
-from harness.deletion import await_turns, reasons
+from harness.deletion import await_turns, copy_drives, move_by_copy, reasons
 from harness.packing import reconciliation
 from harness.releases import MatchingFirn
 from harness.server import find_binary
@@ -51,3 +51,32 @@ def test_the_earlier_release_leaves_the_marks_alone(machine, earlier, make_tier,
     bucket.delete(first)
     expect_exact(bucket)
     assert reasons(machine) == []
+
+
+def test_a_file_copy_of_the_earlier_release_pauses(machine, earlier):  # noqa: F811
+    restart_with(machine, earlier)
+    assert machine.stop() == 0
+    move_by_copy(machine.drives)
+    restart_with(machine, find_binary())
+    assert reasons(machine) == ["copy"]
+
+
+def test_a_rehearsal_on_a_snapshot_spares_the_tier_of_the_earlier_release(
+        machine, earlier, make_server, make_tier, rng):  # noqa: F811
+    machine.flags += FAST
+    restart_with(machine, earlier)
+    tier = make_tier()
+    bucket = TieredBucket(machine, tier.add(machine), rng)
+    assert machine.stop() == 0
+    copy = make_server("copy", flags=FAST)
+    copy_drives(machine.drives, copy.drives)
+    for drive in copy.drives:  # As in a block-level snapshot, the files are not newer than their contents.
+        (drive / "firn.drive").touch()
+    bucket.use(machine.start())
+    bucket.put("later", SIZES[-1])
+    bucket.move()
+    bucket.await_tiered()
+    moved = tier.objects()
+    wait_until(lambda started=copy.start(): reasons(started) == ["tier"], copy.log_tail)
+    await_turns(copy, "tier-delete", 24)
+    assert tier.objects() == moved

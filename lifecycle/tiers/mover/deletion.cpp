@@ -30,8 +30,8 @@ bool may_delete(const Lane& lane) {
 }
 
 /// Also tells any earlier state of this store, should it come back, that the tier has changed.
-Task<bool> is_shared(const Lane& lane) {
-  return lane.services.owners.visit(lane.services, lane.tier.name, Owners::Action::renew);
+Task<bool> is_shared(const Lane& lane, Owners::Action action) {
+  return lane.services.owners.visit(lane.services, lane.tier.name, action);
 }
 
 bool has_deletions(const Lane& lane) {
@@ -66,7 +66,7 @@ Task<> delete_due(Lane& lane) {
     co_return co_await delete_due(lane);
   }
   if (page.rows.empty()) co_return Unit{};
-  CO_TRY_LET(const bool shared, co_await is_shared(lane));
+  CO_TRY_LET(const bool shared, co_await is_shared(lane, Owners::Action::remove));
   if (shared) co_return Unit{};
   std::vector<Uuid> removed;
   const std::function<Task<>(std::size_t)> remove = [&](std::size_t i) {
@@ -95,7 +95,7 @@ Task<> queue_orphans(Lane& lane, std::vector<Uuid> listed) {
   metadata::FilterTierObjects filter{.scope = lane.scope(), .objects = std::move(listed)};
   CO_TRY_LET(auto orphans, co_await lane.services.metadata.read(std::move(filter)));
   if (orphans.empty()) co_return Unit{};
-  CO_TRY_LET(const bool shared, co_await is_shared(lane));
+  CO_TRY_LET(const bool shared, co_await is_shared(lane, Owners::Action::sweep));
   if (shared) co_return error(Errc::cancelled, "another store uses the tier");
   CO_TRY_LET(const std::uint64_t queued, co_await lane.change(ObjectAction::queue_orphan, std::move(orphans)));
   log::info("tier {}: {} orphaned objects are queued for deletion", lane.tier.name, queued);

@@ -79,7 +79,10 @@ Task<TierUsage> Mover::usage(const std::string& tier) {
 }
 
 Task<> Mover::admit(const std::string& tier) {
-  return change_in_all_groups(state_->services.metadata, tier, Action::admit);
+  metadata::Client& client = state_->services.metadata;
+  CO_TRY_LET(const auto tiers, co_await summarize_tiers(client));
+  if (!tiers.contains(tier)) CO_TRY(co_await begin_ownership(client, tier));
+  co_return co_await change_in_all_groups(client, tier, Action::admit);
 }
 
 Task<> Mover::retire(const std::string& tier) {

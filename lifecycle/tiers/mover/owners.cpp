@@ -58,22 +58,27 @@ class Owners::Visit {
 
   Task<bool> run(Action action) {
     CO_TRY_LET(own_, co_await load_chain(node_));
-    if (action != Action::check) CO_TRY(co_await renew(0));
+    Result<> renewed;
+    if (action != Action::check) renewed = co_await renew(0);
+    if (!renewed && (action != Action::remove || renewed.code() != Errc::tier_unavailable)) co_return renewed.error();
     CO_TRY(co_await survey());
     CO_TRY_LET(const Ownership ownership, co_await load_ownership(services_.metadata, tier_));
     const bool was_shared = ownership.sharing.noticed_ms != 0;
+    const bool is_inherited = ownership.sharing.claimed_ms == 0;
+    const bool is_shared = !foreign_.empty() || (action == Action::sweep && is_inherited);
     if (action == Action::claim) {
-      if (was_shared || !foreign_.empty()) CO_TRY(co_await claim());
+      if (was_shared || is_shared || is_inherited) CO_TRY(co_await claim());
       co_return false;
     }
-    if (!foreign_.empty() && !was_shared) CO_TRY(co_await notice(ownership));
+    if (is_shared && !was_shared) CO_TRY(co_await notice(ownership));
+    if (!renewed) co_return was_shared || is_shared;
     std::uint64_t highest = 0;
     for (const OwnerMark& mark : foreign_) highest = std::max(highest, mark.sequence);
     const bool needs_answer =
         own_.marks.empty() ? !foreign_.empty() : !is_listed_ || highest >= own_.marks.back().sequence;
     if (needs_answer) CO_TRY(co_await renew(foreign_.empty() ? 0 : highest + kAnswerLead));
     for (const OwnerMark& mark : replaced_) CO_TRY(co_await services_.remotes.remove_mark(tier_, mark));
-    co_return was_shared || !foreign_.empty();
+    co_return was_shared || is_shared;
   }
 
  private:
@@ -167,6 +172,10 @@ Task<Ownership> load_ownership(metadata::Client& client, std::string tier) {
   CO_TRY_LET(ownership.claim, co_await jobs::load_record<ClaimRequest>(client, owner_row(tier, "claim")));
   CO_TRY_LET(ownership.sharing, co_await jobs::load_record<Sharing>(client, owner_row(tier, "shared")));
   co_return ownership;
+}
+
+Task<> begin_ownership(metadata::Client& client, const std::string& tier) {
+  return jobs::store_record(client, owner_row(tier, "shared"), Sharing{.claimed_ms = 1});
 }
 
 Task<> store_claim(metadata::Client& client, const std::string& tier, const ClaimRequest& claim) {

@@ -17,7 +17,7 @@ struct Services;
 
 struct Sharing {
   UnixMs noticed_ms = 0;  ///< When another store's mark was found. 0 again after a recovery.
-  UnixMs claimed_ms = 0;  ///< When a recovery last removed such marks.
+  UnixMs claimed_ms = 0;  ///< Of the last recovery. 1: the tier has had marks from the start. 0: neither.
 };
 
 /// The part of `firn tier recover` that needs no new shard epoch.
@@ -37,6 +37,8 @@ struct Ownership {
 };
 
 Task<Ownership> load_ownership(metadata::Client& client, std::string tier);
+/// For a tier that has no objects yet.
+Task<> begin_ownership(metadata::Client& client, const std::string& tier);
 Task<> store_claim(metadata::Client& client, const std::string& tier, const ClaimRequest& claim);
 
 /// This node's marks in all tiers.
@@ -45,9 +47,11 @@ Task<> store_claim(metadata::Client& client, const std::string& tier, const Clai
 class Owners {
  public:
   enum class Action : std::uint8_t {
-    check,  ///< Looks for the marks of other stores.
-    renew,  ///< First replaces this node's mark, which no earlier state of the metadata then knows.
-    claim,  ///< Renews, and removes the marks of other stores.
+    check,   ///< Looks for the marks of other stores.
+    renew,   ///< First replaces this node's mark, which no earlier state of the metadata then knows.
+    remove,  ///< Renews before a deletion, unless the store rejects the mark: a full tier must be able to shrink.
+    sweep,   ///< Renews after orphans were found. Release 0.2.0 writes no marks, so in its tiers they count as one.
+    claim,   ///< Renews, and removes the marks of other stores.
   };
 
   /// Returns whether another store has marked the tier since the last claim. From any io thread.
