@@ -9,6 +9,7 @@
 
 #include "firn/lifecycle/table_advisor.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/tiers.h"
 
 namespace firn::lifecycle {
 namespace {
@@ -32,13 +33,37 @@ std::vector<std::string> covering_prefixes(const Rules& rules) {
   return prefixes;
 }
 
+using TierNames = std::set<std::string, std::less<>>;
+
+/// The tiers that enabled rules name and this site lacks. Rules are replicated, and tiers are not.
+Task<TierNames> find_missing_tiers(metadata::Client& metadata, const Rules& rules) {
+  TierNames named, missing;
+  for (const Rule& rule : rules.rules) {
+    if (!rule.enabled) continue;
+    for (const Transition& transition : rule.transitions) named.insert(transition.tier);
+    for (const Transition& transition : rule.noncurrent_transitions) named.insert(transition.tier);
+  }
+  for (const std::string& tier : named) {
+    const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), tier};
+    CO_TRY_LET(const auto entry, co_await metadata.read(query));
+    if (!entry) missing.insert(tier);
+  }
+  co_return missing;
+}
+
+std::string missing_tier_warning(const std::string& tier) {
+  return "This site has no tier " + tier + ", so the rules move nothing to it here. To add it, run `firn tier add " +
+         tier + " --url URL --bucket BUCKET`.";
+}
+
 /// Adds up the next expiry and the next transition of each version under the rules' prefixes.
 class Forecast {
  public:
-  Forecast(Services& services, BucketId bucket, const Rules& rules, UnixMs now_ms)
+  Forecast(Services& services, BucketId bucket, const Rules& rules, const TierNames& missing_tiers, UnixMs now_ms)
       : metadata_(services.metadata),
         bucket_(bucket),
         rules_(rules),
+        missing_tiers_(missing_tiers),
         evaluator_(rules, services.options.day),
         now_ms_(now_ms) {}
 
@@ -87,7 +112,7 @@ class Forecast {
   }
 
   void add(const std::optional<Action>& action, std::uint64_t size_bytes) {
-    if (!action) return;
+    if (!action || missing_tiers_.contains(action->tier)) return;
     Total& total = totals_[{action->rule, action->kind, action->tier}];
     ++total.count;
     total.bytes += size_bytes;
@@ -151,6 +176,7 @@ class Forecast {
   metadata::Client& metadata_;
   const BucketId bucket_;
   const Rules& rules_;
+  const TierNames& missing_tiers_;
   const Evaluator evaluator_;
   const UnixMs now_ms_;
   std::map<std::tuple<const Rule*, Action::Kind, std::string_view>, Total> totals_;
@@ -185,14 +211,17 @@ Task<boost::json::object> forecast(Services& services, std::string bucket_name) 
   result["rules"].emplace_array();
   if (!stored) co_return result;
 
-  Forecast actions(services, bucket.id, stored->rules, now_ms);
+  CO_TRY_LET(const TierNames missing_tiers, co_await find_missing_tiers(services.metadata, stored->rules));
+  Forecast actions(services, bucket.id, stored->rules, missing_tiers, now_ms);
   CO_TRY(co_await actions.read());
   actions.write(result);
   CO_TRY_LET(boost::json::object scan, co_await scan_status(services.metadata, bucket.id));
   result["scan"] = std::move(scan);
   result["paused"] = services.paused();
   CO_TRY_LET(const TableFindings findings, co_await services.tables.examine(bucket, stored->rules));
-  result["warnings"] = boost::json::array(findings.warnings.begin(), findings.warnings.end());
+  boost::json::array warnings(findings.warnings.begin(), findings.warnings.end());
+  for (const std::string& tier : missing_tiers) warnings.emplace_back(missing_tier_warning(tier));
+  result["warnings"] = std::move(warnings);
   result["notes"] = boost::json::array(findings.notes.begin(), findings.notes.end());
   co_return result;
 }

@@ -280,6 +280,26 @@ def test_lifecycle_expires_only_at_the_writer_and_transitions_where_the_tier_exi
     west.firn.json("verify")
 
 
+def test_lifecycle_check_warns_of_a_tier_that_this_site_lacks(pair, make_tier):  # noqa: F811
+    east, west = pair
+    cold = make_tier().add(east.server)
+    east.s3.create_bucket(Bucket="data")
+    east.s3.put_object(Bucket="data", Key="cold/a", Body=b"x" * 200_000)
+    put_rules(east.s3, "data", transition_rule("COLD", "cold/", 30), rule("expire", "cold/", Expiration={"Days": 90}))
+    east.settle(bucket="data")
+
+    def check(site):
+        result = site.firn.json("lifecycle", "check", "data")
+        return [each["action"] for row in result["rules"] for each in row["actions"]], result["warnings"]
+
+    assert check(east) == (["transition", "expire_current"], [])
+    actions, [warning] = check(west)
+    assert actions == ["expire_current"] and "firn tier add COLD" in warning
+    assert "WARNING: This site has no tier COLD" in west.firn.text("lifecycle", "check", "data")
+    cold.add(west.server)
+    assert check(west) == check(east)
+
+
 @pytest.mark.faults_only
 def test_a_new_writer_pins_its_tables_before_it_expires_objects(make_site):  # noqa: F811
     east, west = make_site("east"), make_site("west", flags=SHORT_DAY)

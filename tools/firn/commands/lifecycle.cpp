@@ -86,6 +86,6 @@ extern const Command kLifecycleCheck{
     .options = kLifecycleOptions,
     .request = request_lifecycle,
     .render = render_lifecycle,
-    .details = "Also warns of tables that an expiry rule could break. It examines at most 100,000 versions."};
+    .details = "Also warns of missing tiers, and of tables that expiry could break. Reads at most 100,000 versions."};
 
 }  // namespace firn::cli
