@@ -25,7 +25,7 @@ set(ALLOW_identity           metadata_client policy)
 set(ALLOW_federation         identity outbound policy)
 set(ALLOW_iam_api            gateway identity policy)
 set(ALLOW_minio_admin        gateway identity lifecycle_rules metadata_client objects policy push_rules)
-set(ALLOW_console            federation gateway iam_api identity)
+set(ALLOW_console            federation gateway iam_api identity metadata_client)
 set(ALLOW_kms                jobs metadata_client objects outbound)
 set(ALLOW_audit              event_rules events gateway)
 

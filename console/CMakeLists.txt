@@ -21,11 +21,13 @@ firn_library(console
     server/handler.cpp
     server/oidc_sign_in.cpp
     server/oidc_sign_in.h
+    server/writers.cpp
+    server/writers.h
   HEADERS
     server/include/firn/console/handler.h
   INCLUDE_DIR server/include
   PRIVATE_DIRS server
-  DEPS base federation gateway iam_api identity
+  DEPS base federation gateway iam_api identity metadata_client
   LINKS Boost::json
   PCH_FROM services)
 

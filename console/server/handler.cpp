@@ -10,6 +10,7 @@
 
 #include "files.h"
 #include "oidc_sign_in.h"
+#include "writers.h"
 
 namespace firn::console {
 namespace {
@@ -25,6 +26,8 @@ constexpr unsigned kNoContent = 204;
 
 /// The state that the routes share.
 struct Console {
+  metadata::Client& metadata;
+  identity::Directory& directory;
   std::string version, region;
   OidcSignIn oidc;
 };
@@ -129,6 +132,14 @@ Task<ServiceResponse> share(Console& /*console*/, ConsoleRequest& request) {
   co_return json_response(shared);
 }
 
+/// Needs no right: it holds only the names of sites, which a rejected change would name too.
+Task<ServiceResponse> show_writers(Console& console, ConsoleRequest& request) {
+  CO_TRY(co_await request.authenticate());
+  const std::string bucket(request.parameter("bucket"));
+  CO_TRY_LET(const json::object writers, co_await find_writers(console.metadata, console.directory, bucket));
+  co_return json_response(writers);
+}
+
 struct Route {
   std::string_view method, path, operation;
   Task<ServiceResponse> (*handle)(Console&, ConsoleRequest&);
@@ -141,12 +152,13 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"GET", "/console/v1/session", "ConsoleGetSession", show_session},
     {"DELETE", "/console/v1/session", "ConsoleSignOut", sign_out},
     {"POST", "/console/v1/share", "ConsoleShare", share},
+    {"GET", "/console/v1/writers", "ConsoleGetWriters", show_writers},
 });
 
 class Handler final : public gateway::ConsoleHandler {
  public:
-  Handler(identity::Directory& directory, identity::WebTokens& tokens, Options options)
-      : console_{std::move(options.version), std::move(options.region),
+  Handler(metadata::Client& metadata, identity::Directory& directory, identity::WebTokens& tokens, Options options)
+      : console_{metadata, directory, std::move(options.version), std::move(options.region),
                  OidcSignIn(directory, tokens, std::move(options.oidc))} {}
 
   Task<ServiceResponse> handle(ConsoleRequest& request) override {
@@ -171,9 +183,9 @@ class Handler final : public gateway::ConsoleHandler {
 
 }  // namespace
 
-std::unique_ptr<gateway::ConsoleHandler> make_handler(identity::Directory& directory, identity::WebTokens& tokens,
-                                                      Options options) {
-  return std::make_unique<Handler>(directory, tokens, std::move(options));
+std::unique_ptr<gateway::ConsoleHandler> make_handler(metadata::Client& metadata, identity::Directory& directory,
+                                                      identity::WebTokens& tokens, Options options) {
+  return std::make_unique<Handler>(metadata, directory, tokens, std::move(options));
 }
 
 }  // namespace firn::console

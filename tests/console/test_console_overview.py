@@ -5,13 +5,18 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from harness import tiers
 from harness.console import check_accessibility, check_page, press, screenshots
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_user, unique
 from harness.server import lose
 
 MIB = 1 << 20
+HEALTHY = "No problems found."
+TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 UNITS = {"B": 1, "KiB": 1 << 10, "MiB": MIB, "GiB": 1 << 30, "TiB": 1 << 40}
+
+make_tier = tiers.make_tier
 
 
 def region(page, name):
@@ -24,6 +29,10 @@ def stat(page, name):
 
 def rows(page, table):
     return page.get_by_role("table", name=table, exact=True).locator("tbody tr")
+
+
+def sidebar(page):
+    return page.get_by_role("banner")
 
 
 def sizes_in(text):
@@ -48,7 +57,9 @@ def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server,
     s3, firn = fill(server, rng, "abcde"), Firn(server)
     page = open_console(server)
     health, repair = region(page, "Health"), region(page, "Repair")
-    expect(health).to_have_text("All 6 drives are online and every object has full redundancy.")
+    expect(health).to_have_text(HEALTHY)
+    expect(sidebar(page)).to_contain_text("No problems")
+    expect(stat(page, "This site")).to_have_count(0)
     expect(stat(page, "Objects")).to_have_text("Objects5in 1 bucket")
     expect(stat(page, "Object data")).to_contain_text("5 MiB")
     expect(rows(page, "Drives")).to_contain_text([str(drive) for drive in server.drives])
@@ -67,22 +78,29 @@ def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server,
     s3.put_object(Bucket="data", Key="f", Body=rng.randbytes(MIB))
     firn.status_when(lambda status: status["repair"]["extents_owed"])
     poll_now(page)
-    expect(health).to_contain_text(
-        "Drive 2 is out and 6 objects are below full redundancy, but reads and writes continue.")
-    expect(rows(page, "Drives").first).to_contain_text("2Out")
+    expect(health).to_contain_text("6 objects are below full redundancy.")
+    status = firn.json("status")
+    expect(health.get_by_role("status")).to_have_text([
+        f"{each['message']}{each['remedy']}Warning, since {each['since'][:19].replace('T', ' ')} · {each['code']}"
+        for each in status["problems"]])
+    expect(sidebar(page)).to_contain_text(f"{len(status['problems'])} problems{status['problems'][0]['message']}")
+    drive = status["drives"][1]
+    expect(rows(page, "Drives").first).to_contain_text(
+        f"2Outsince {drive['out_since'][:19].replace('T', ' ')}{drive['why']}{drive['path']}")
     expect(repair).to_contain_text("Waiting for a drive")
     expect(repair.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "0")
-    screenshots(page, "overview-drive-out")
+    check_page(page, "overview-drive-out")
 
     server.drives[1].mkdir()
     firn.text("replace-drive", "2")
     expect(repair).to_contain_text("6 extents (6 MiB) repaired")
-    expect(health).to_have_text("All 6 drives are online and every object has full redundancy.")
+    expect(health).to_have_text(HEALTHY)
 
     server.kill()
     poll_now(page)
     expect(page.get_by_role("alert").first).to_contain_text("The server did not respond")
     expect(health).to_have_count(0)
+    expect(sidebar(page)).to_contain_text("Health unknown")
 
 
 def test_unreadable_objects_come_first(make_server, open_console, rng):
@@ -94,11 +112,52 @@ def test_unreadable_objects_come_first(make_server, open_console, rng):
     # This write finds the failures. It is rejected unless the drives are marked out in time.
     error_code(s3.put_object, Bucket="data", Key="c", Body=rng.randbytes(MIB))
     page = open_console(server)
-    health = region(page, "Health").get_by_role("alert")
-    expect(health).to_have_text(re.compile(r"^2 objects are unreadable\."))
-    expect(health).to_contain_text("Drives {}, {} and {} are out".format(*without_metadata))
-    expect(health).not_to_contain_text("continue")
+    health = region(page, "Health")
+    expect(health).to_have_text(re.compile(r"^2 objects cannot be read"))
+    expect(health.get_by_role("alert").first).to_contain_text("Critical, since")
+    for drive in without_metadata:
+        expect(health).to_contain_text(f"Drive {drive} ")
+    expect(sidebar(page)).to_contain_text(re.compile(r"\d problems, \d critical2 objects cannot be read"))
     screenshots(page, "overview-unreadable")
+
+
+def test_a_long_health_list_is_folded_and_stays_text(console_server, open_console):
+    markup = "<img src=x onerror=alert(1)>"
+    problems = [{"code": "job_failing", "severity": "warning", "since": "2026-03-02T09:30:12Z", "subject": "",
+                 "message": f"{markup} {number} {'x' * 200}", "remedy": markup} for number in range(8)]
+    status = Firn(console_server).json("status") | {"problems": problems}
+    page = open_console(console_server, path=None)
+    page.route("**/admin/v1/status", lambda route: route.fulfill(json=status))
+    page.goto("/")
+    health = region(page, "Health")
+    expect(health.get_by_role("status")).to_contain_text([f"{markup} {number}" for number in range(5)])
+    expect(health.get_by_role("status")).to_have_count(5)
+    press(page, health.get_by_text("3 more problems"))
+    expect(health.get_by_role("status")).to_have_count(8)
+    expect(sidebar(page)).to_contain_text(f"8 problems{markup} 0")
+    expect(page.locator("img[src=x]")).to_have_count(0)
+    check_page(page, "overview-many-problems")
+
+    del status["problems"]
+    poll_now(page)
+    expect(health).to_contain_text("too old to report its health")
+    expect(sidebar(page)).to_contain_text("Health unknown")
+
+
+def test_a_tier_that_is_down_is_marked_on_its_page_and_in_the_sidebar(make_server, make_tier, open_console):
+    server = make_server().with_console().start()
+    cold, firn = make_tier().add(server, "--timeout", "1"), Firn(server)
+    make_tier(name="WARM").add(server)
+    cold.stop()
+    firn.status_when(lambda status: "tier_unavailable" in [each["code"] for each in status["problems"]])
+    page = open_console(server, "/tiers")
+    expect(region(page, "COLD").get_by_role("alert")).to_contain_text("firn tier check COLD")
+    expect(region(page, "WARM").get_by_role("alert")).to_have_count(0)
+    check_page(page, "tiers-down")
+    press(page, sidebar(page).get_by_role("link", name="tier COLD"))
+    expect(region(page, "Health")).to_contain_text("tier_unavailable")
+    cold.start()
+    expect(region(page, "Health")).to_have_text(HEALTHY)
 
 
 @pytest.mark.faults
@@ -110,14 +169,17 @@ def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_cons
     fill(here, rng, "abcdefgh")
     page = open_console(here)
     health, rebalance = region(page, "Health"), region(page, "Rebalance")
-    expect(health).to_have_text("All 4 nodes are up, all 8 drives are online and every object has full redundancy.")
+    expect(health).to_have_text(HEALTHY)
     expect(rows(page, "Nodes").filter(has_text="this node")).to_contain_text(f"{here.host}:{here.port}")
     expect(rebalance).to_contain_text("The drives are balanced.")
     expect(region(page, "Traffic")).to_contain_text(f"to node {here.number} only")
 
     stopped.kill()
-    expect(health).to_contain_text(re.compile(
-        rf"Node {stopped.number} is unreachable and \d+ objects? (is|are) below full redundancy, but reads and writes"))
+    expect(health).to_contain_text(f"Node {stopped.number} is unreachable")
+    expect(health).to_contain_text(re.compile(r"\d+ objects? (is|are) below full redundancy"))
+    for row, drive in enumerate(stopped.drives):
+        expect(rows(page, "Drives").nth(row)).to_contain_text(
+            re.compile(rf"{stopped.number}Outsince {TIME}.+{re.escape(str(drive))}"))
     expect(rows(page, "Nodes").first).to_contain_text(f"{stopped.number}Unreachable0 of 2")
     expect(rebalance).to_contain_text("Waiting for a drive")
 
@@ -135,7 +197,7 @@ def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_cons
             node.kill()
         page = open_console(here)
         expect(region(page, "Health")).to_contain_text("Requests fail because the metadata has no leader.")
-        expect(rows(page, "Drives").filter(has_text="unreachable")).to_have_count(4)
+        expect(rows(page, "Drives").filter(has=page.get_by_text("Unreachable", exact=True))).to_have_count(4)
         screenshots(page, "overview-no-leader")
         here.freeze()
         expect(region(page, "Health")).to_have_count(0, timeout=120_000)

@@ -70,13 +70,13 @@ def submit(page, label):
     expect(dialog(page)).to_have_count(0)
 
 
-def drop(page, paths):
+def drop(page, paths, hint="Drop to upload to"):
     """Drops files and folders on the page, as the operating system does."""
     session = page.context.new_cdp_session(page)
     data = {"items": [], "files": [str(path) for path in paths], "dragOperationsMask": 1}
     for kind in ("dragEnter", "dragOver", "drop"):
         if kind == "drop":
-            expect(page.get_by_text("Drop to upload to")).to_be_visible()
+            expect(page.get_by_text(hint)).to_be_visible()
         session.send("Input.dispatchDragEvent", {"type": kind, "x": 700, "y": 500, "data": data})
     session.detach()
 

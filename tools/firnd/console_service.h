@@ -6,6 +6,7 @@
 #include "firn/config/config.h"
 #include "firn/config/console.h"
 #include "firn/gateway/server.h"
+#include "firn/metadata/client.h"
 
 namespace firn::server {
 
@@ -15,8 +16,8 @@ namespace firn::server {
 class ConsoleService {
  public:
   /// Once the gateway serves. If the port cannot be opened, that is logged and S3 goes on.
-  ConsoleService(gateway::Server& gateway, identity::Directory& directory, identity::WebTokens& tokens,
-                 const config::Config& config, const config::Console& settings);
+  ConsoleService(gateway::Server& gateway, metadata::Client& metadata, identity::Directory& directory,
+                 identity::WebTokens& tokens, const config::Config& config, const config::Console& settings);
   ~ConsoleService();
 
   /// For the banner. Empty if the port could not be opened.

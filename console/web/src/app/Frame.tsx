@@ -7,6 +7,7 @@ import { Toasts } from "../shared/ui/toasts";
 import { Account } from "./Account";
 import classes from "./app.module.css";
 import { Mark } from "./Mark";
+import { StoreStatus } from "./StoreStatus";
 
 const sections = [
   { label: "Overview", path: "/", Icon: Gauge },
@@ -60,6 +61,7 @@ export function Frame({ children }: { children: ReactNode }) {
         </div>
         <div id="menu" className={classes.menu} data-open={menuOpen || undefined}>
           <Navigation onNavigate={() => setMenuOpen(false)} />
+          <StoreStatus onNavigate={() => setMenuOpen(false)} />
           <Account />
         </div>
       </header>

@@ -18,6 +18,7 @@ import {
   QueryState,
   TextLink,
   Time,
+  WriteButton,
 } from "../shared";
 import { type BucketEntry, listBuckets } from "./api/listing";
 import classes from "./buckets.module.css";
@@ -124,9 +125,9 @@ export function BucketList() {
   const buckets = useQuery({ queryKey: ["buckets"], queryFn: ({ signal }) => listBuckets(signal) });
   const [isCreating, setIsCreating] = useState(false);
   const create = (
-    <Button leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
+    <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
       Create bucket
-    </Button>
+    </WriteButton>
   );
   return (
     <>

@@ -1,6 +1,6 @@
 import { Route, Switch } from "wouter";
 
-import { useQueryParams } from "../shared";
+import { useQueryParams, WriteScope } from "../shared";
 import { BucketList } from "./BucketList";
 import { LifecyclePage } from "./lifecycle/LifecyclePage";
 import { Browser } from "./objects/Browser";
@@ -21,10 +21,16 @@ export default function BucketsApp() {
   return (
     <Switch>
       <Route path="/buckets/:bucket/:tab?">
-        {({ bucket, tab }) => <BucketPage key={bucket} bucket={bucket} tab={tab} />}
+        {({ bucket, tab }) => (
+          <WriteScope key={bucket} changes="bucket" bucket={bucket}>
+            <BucketPage bucket={bucket} tab={tab} />
+          </WriteScope>
+        )}
       </Route>
       <Route>
-        <BucketList />
+        <WriteScope changes="new_buckets">
+          <BucketList />
+        </WriteScope>
       </Route>
     </Switch>
   );

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { Redirect, useLocation } from "wouter";
 
-import { EmptyState, isDenied, Loading, PageHeader, PageTabs, useAdmin, useQueryParams } from "../shared";
+import { EmptyState, isDenied, Loading, PageHeader, PageTabs, useAdmin, useQueryParams, WriteScope } from "../shared";
 import { isAddressable, type Kind } from "./api";
 import { EntityList } from "./EntityList";
 import { EntityPage } from "./EntityPage";
@@ -53,7 +53,7 @@ function Unaddressable({ name }: { name: string }) {
   );
 }
 
-export default function IdentityApp() {
+function Page() {
   const current = useLocation()[0].split("/")[2] ?? "";
   const name = useQueryParams().get("name");
   const section = sections.get(current);
@@ -69,5 +69,13 @@ export default function IdentityApp() {
       <PageTabs label="Identity" tabs={tabs} />
       {section?.content ?? (current === "" ? <Start /> : <EmptyState title="There is no such page." />)}
     </>
+  );
+}
+
+export default function IdentityApp() {
+  return (
+    <WriteScope changes="identities">
+      <Page />
+    </WriteScope>
   );
 }

@@ -51,6 +51,7 @@ function Actions({ row: { access_key: id, enabled, has_policy } }: { row: Access
       {has_policy && (
         <DialogButton
           {...inRow}
+          onlyShows
           label="Policy"
           subject={id}
           dialog={(close) => <PolicyDialog id={id} onClose={close} />}

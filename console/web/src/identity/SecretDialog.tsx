@@ -1,7 +1,7 @@
 import { Button, Group, Stack, Text } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
-import { CodeBlock, Dialog, Notice, useSession } from "../shared";
+import { CodeBlock, Dialog, Notice, useSession, WriteButton } from "../shared";
 import type { NewKey } from "./api";
 
 function SecretDialog({ created, onClose }: { created: NewKey; onClose: () => void }) {
@@ -50,7 +50,7 @@ export function CreateButton({ label, dialog }: CreateButtonProps) {
   const closeForm = () => setStage((current) => (current === "form" ? "closed" : current));
   return (
     <>
-      <Button onClick={() => setStage("form")}>{label}</Button>
+      <WriteButton onClick={() => setStage("form")}>{label}</WriteButton>
       {stage === "form" && dialog({ onClose: closeForm, onCreated: setStage })}
       {typeof stage === "object" && <SecretDialog created={stage} onClose={() => setStage("closed")} />}
     </>

@@ -1,7 +1,7 @@
 import { Button, type ButtonProps } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
-import { ConfirmDialog, StatusBadge, UserText, visibleText } from "../shared";
+import { ConfirmDialog, StatusBadge, UserText, visibleText, WriteButton } from "../shared";
 
 /** The look of a button in a table's row. */
 export const inRow = { variant: "subtle", size: "compact-sm" } as const;
@@ -12,20 +12,23 @@ interface DialogButtonProps extends ButtonProps {
   subject?: string;
   /** Called when the dialog opens, so a reload of the page's data does not change an open dialog. */
   dialog: (close: () => void) => ReactNode;
+  /** The dialog changes nothing, so it also opens at a replica. */
+  onlyShows?: boolean;
 }
 
-export function DialogButton({ label, subject, dialog, ...look }: DialogButtonProps) {
+export function DialogButton({ label, subject, dialog, onlyShows, ...look }: DialogButtonProps) {
+  const Opener = onlyShows ? Button : WriteButton;
   const [opened, setOpened] = useState<ReactNode>();
   return (
     <>
-      <Button
+      <Opener
         variant="default"
         {...look}
         aria-label={subject && `${label} ${visibleText(subject)}`}
         onClick={() => setOpened(dialog(() => setOpened(undefined)))}
       >
         {label}
-      </Button>
+      </Opener>
       {opened}
     </>
   );

@@ -1,4 +1,4 @@
-import { Group, Text } from "@mantine/core";
+import { Box, Group, Text } from "@mantine/core";
 
 import {
   capitalize,
@@ -10,6 +10,7 @@ import {
   Panel,
   ProgressBar,
   StatusBadge,
+  Time,
   UserText,
 } from "../shared";
 import type { ClusterNode, Drive, Status } from "./status";
@@ -71,10 +72,31 @@ function driveRows({ drives, nodes = [] }: Status): DriveRow[] {
 
 function DriveState({ drive }: { drive: DriveRow }) {
   return (
-    <Group gap={4} wrap="nowrap">
-      <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{capitalize(drive.state)}</StatusBadge>
-      {drive.leaving && <StatusBadge tone="info">Draining</StatusBadge>}
-    </Group>
+    <>
+      <Group gap={4} wrap="nowrap">
+        <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{capitalize(drive.state)}</StatusBadge>
+        {drive.leaving && <StatusBadge tone="info">Draining</StatusBadge>}
+      </Group>
+      <Outage drive={drive} />
+    </>
+  );
+}
+
+/** Below the state, so that a narrow screen shows it too. */
+function Outage({ drive: { state, why, out_since: since, path } }: { drive: DriveRow }) {
+  if (state === "in") return null;
+  return (
+    <Text component="div" size="xs" c="dimmed" maw={280} miw={120}>
+      {since && (
+        <div>
+          since <Time ms={Date.parse(since)} />
+        </div>
+      )}
+      {why && <UserText text={why} />}
+      <Box hiddenFrom="sm">
+        <UserText text={path} mono />
+      </Box>
+    </Text>
   );
 }
 
@@ -112,7 +134,7 @@ function driveColumns(inCluster: boolean): Column<DriveRow>[] {
     { header: "Capacity", align: "right", wide: true, cell: (drive) => size(drive.capacity_bytes) },
     { header: "Missing shards", align: "right", wide: true, cell: (drive) => count(drive.missing_shards) },
     { header: "Damaged", align: "right", wide: true, cell: (drive) => count(drive.damaged_records) },
-    { header: "Directory", wide: true, cell: (drive) => <Located place={drive.path} why={drive.why} /> },
+    { header: "Directory", wide: true, cell: (drive) => <Located place={drive.path} /> },
   ];
 }
 
@@ -125,7 +147,7 @@ export function Drives({ status }: { status: Status }) {
   const notes = [
     `${working.length} of ${drives.length} in`,
     ...(new Set(fileSystems).size < fileSystems.length ? ["Drives on one file system share its free space"] : []),
-    ...(inCluster ? ["Only a drive's own node knows its directory and its damaged records"] : []),
+    ...(inCluster ? ["Only a drive's own node knows its damaged records"] : []),
   ];
   return (
     <Panel title="Drives" description={notes.length > 1 ? `${notes.join(". ")}.` : notes[0]}>

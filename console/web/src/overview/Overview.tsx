@@ -2,11 +2,12 @@ import { Text } from "@mantine/core";
 
 import { isDenied, PageHeader, QueryState } from "../shared";
 import { Drives, Nodes } from "./Hardware";
+import { Health } from "./Health";
 import { Jobs, useJobs } from "./Jobs";
 import { Recovery } from "./Recovery";
 import { Start } from "./Start";
 import { useStatus } from "./status";
-import { HealthNotice, Totals, useUsage } from "./Summary";
+import { Totals, useUsage } from "./Summary";
 import { Traffic, useTraffic } from "./Traffic";
 
 function Sections() {
@@ -29,7 +30,7 @@ function Sections() {
       {(status) => (
         <>
           {/* An old "all is well" must not stay on the screen while the server is down. */}
-          {!statusQuery.error && <HealthNotice status={status} />}
+          {!statusQuery.error && <Health problems={status.problems} />}
           <Totals status={status} usage={usage} />
           <Traffic query={traffic} />
           <Recovery status={status} />

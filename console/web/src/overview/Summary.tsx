@@ -1,11 +1,10 @@
-import { List, Stack } from "@mantine/core";
+import { Stack } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
 
 import {
   formatBytes,
   formatCount,
   isDenied,
-  Notice,
   plural,
   ProgressBar,
   Stat,
@@ -14,7 +13,6 @@ import {
   useAdmin,
 } from "../shared";
 import { capacityOf } from "./capacity";
-import { healthOf } from "./health";
 import type { Status } from "./status";
 
 interface Usage {
@@ -29,23 +27,6 @@ export function useUsage() {
 
 export function fillTone(fraction: number): Tone {
   return fraction >= 0.95 ? "bad" : fraction >= 0.85 ? "warning" : "info";
-}
-
-export function HealthNotice({ status }: { status: Status }) {
-  const { tone, sentence, others } = healthOf(status);
-  return (
-    <section aria-label="Health">
-      <Notice tone={tone} title={sentence}>
-        {others.length > 0 && (
-          <List size="sm">
-            {others.map((other) => (
-              <List.Item key={other}>{other}</List.Item>
-            ))}
-          </List>
-        )}
-      </Notice>
-    </section>
-  );
 }
 
 function CapacityStats({ status }: { status: Status }) {

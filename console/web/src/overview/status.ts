@@ -2,13 +2,14 @@ import { useQuery } from "@tanstack/react-query";
 
 import { admin, isDenied } from "../shared";
 
-/** The sizes are missing for a drive that does not respond. Only its own node knows its path and damage. */
+/** The sizes are missing for a drive that does not respond. Only its own node knows its damage. */
 export interface Drive {
   drive: number;
   node?: number;
   path: string;
   state: "in" | "out" | "absent";
   why?: string;
+  out_since?: string;
   leaving?: boolean;
   /** The number of shard slots on the drive, in a cluster. */
   places?: number;
@@ -29,15 +30,23 @@ export interface ClusterNode {
   leads: boolean;
   drives: number;
   drives_in: number;
-  clock_ahead_seconds?: number;
 }
 
-export interface Metadata {
-  full_size: boolean;
-  short_of_space: boolean;
-  failed: boolean;
-  /** Only for the groups of a cluster, and 0 without a leader. */
-  leader?: number;
+/** An entry of the health list. */
+export interface Problem {
+  code: string;
+  severity: "critical" | "warning";
+  since: string;
+  subject: string;
+  message: string;
+  remedy: string;
+}
+
+export interface OwnSite {
+  name: string;
+  role: "writer" | "replica" | "mixed";
+  written_buckets: number;
+  replica_buckets: number;
 }
 
 /** The counts are null without a metadata leader. */
@@ -64,28 +73,21 @@ export interface Growth {
   seconds_left?: number;
   repair_bytes_per_second: number;
   sets_on_a_node: number;
-  sets_in_a_zone: number;
-  zones_suffice: boolean;
   gives_up_after_seconds: number;
   rebuild_blocked_by: string;
 }
 
-/** The response of `GET status`. A standalone server has no `nodes`, `growth` or `metadata_groups`. */
+/** The response of `GET status`. A standalone server has no `nodes` or `growth`. */
 export interface Status {
+  /** Critical entries first. Behind a load balancer, a node of release 0.2.0 may respond without the list. */
+  problems?: Problem[];
+  /** Only if the store is paired with other sites. */
+  site?: OwnSite;
   erasure: string;
-  write_quorum: boolean;
-  room: boolean;
-  objects_below_full_redundancy: number | null;
-  objects_unreadable: number | null;
-  more_are_unreadable: boolean | null;
-  why_unknown?: string;
   repair: Repair;
   drives: Drive[];
-  metadata: Metadata;
-  reconciliation?: { pending: boolean } | null;
   nodes?: ClusterNode[];
   growth?: Growth;
-  metadata_groups?: Metadata[];
 }
 
 /** The server walks the repair queue for each status, so a long queue is polled less often. */
@@ -93,11 +95,14 @@ const longQueue = 10_000;
 /** A frozen server must not keep its last health. Without a metadata leader, a response takes 10 seconds. */
 const timeoutMs = 20_000;
 
-export function useStatus() {
+/** Outside the Overview, only the health list and the site are shown. */
+export const slowPollMs = 30_000;
+
+export function useStatus(pollMs = 5_000) {
   return useQuery({
     queryKey: ["admin", "status"],
     queryFn: () => admin.get<Status>("status", undefined, AbortSignal.timeout(timeoutMs)),
     refetchInterval: ({ state }) =>
-      !isDenied(state.error) && ((state.data?.repair.extents_owed ?? 0) > longQueue ? 30_000 : 5_000),
+      !isDenied(state.error) && ((state.data?.repair.extents_owed ?? 0) > longQueue ? slowPollMs : pollMs),
   });
 }

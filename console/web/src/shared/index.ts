@@ -20,6 +20,7 @@ export * from "./ui/PageHeader";
 export * from "./ui/Panel";
 export * from "./ui/ProgressBar";
 export * from "./ui/QueryState";
+export * from "./ui/readOnly";
 export * from "./ui/ScrollBox";
 export * from "./ui/StatusBadge";
 export * from "./ui/TextLink";

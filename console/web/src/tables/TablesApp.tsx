@@ -1,6 +1,6 @@
 import { useMemo } from "react";
 
-import { useQueryParams } from "../shared";
+import { useQueryParams, WriteScope } from "../shared";
 import { parseTableName } from "./data/names";
 import { TableList } from "./list/TableList";
 import { TablePage } from "./table/TablePage";
@@ -9,5 +9,10 @@ export default function TablesApp() {
   const params = useQueryParams();
   const name = params.get("table") ?? "";
   const table = useMemo(() => parseTableName(name), [name]);
-  return table ? <TablePage key={name} table={table} tab={params.get("tab") ?? ""} /> : <TableList />;
+  if (!table) return <TableList />;
+  return (
+    <WriteScope key={name} changes="bucket" bucket={table.warehouse}>
+      <TablePage table={table} tab={params.get("tab") ?? ""} />
+    </WriteScope>
+  );
 }

@@ -2,6 +2,8 @@ import { Button, SimpleGrid } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 
+import { ProblemList } from "../overview/Health";
+import type { Problem } from "../overview/status";
 import {
   admin,
   ConfirmDialog,
@@ -57,7 +59,14 @@ function TierFacts({ tier }: { tier: Tier }) {
   );
 }
 
-export function TierPanel({ tier, onRemoved }: { tier: Tier; onRemoved: () => unknown }) {
+interface TierPanelProps {
+  tier: Tier;
+  /** Its entries of the health list. */
+  problems: Problem[];
+  onRemoved: () => unknown;
+}
+
+export function TierPanel({ tier, problems, onRemoved }: TierPanelProps) {
   const { name } = tier;
   const path = `tiers/${segment(name)}`;
   const check = useMutation({ mutationFn: () => admin.post(`${path}/check`) });
@@ -79,7 +88,8 @@ export function TierPanel({ tier, onRemoved }: { tier: Tier; onRemoved: () => un
   );
   return (
     <Panel title={name} actions={actions}>
-      {tier.needs_recovery && (
+      <ProblemList problems={problems} />
+      {tier.needs_recovery && !problems.some(({ code }) => code === "tier_needs_recovery") && (
         <Notice tone="warning" title="This tier needs recovery">
           Some moved versions may be unreadable after a metadata restore. Run <code>firn tier recover {name}</code>.
         </Notice>

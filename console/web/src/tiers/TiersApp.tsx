@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import { Plus } from "lucide-react";
 import { useState } from "react";
 
+import { slowPollMs, useStatus } from "../overview/status";
 import { EmptyState, PageHeader, Panel, QueryState, useAdmin } from "../shared";
 import { AddTier } from "./AddTier";
 import { type Tier, TierPanel } from "./TierPanel";
@@ -10,6 +11,9 @@ const POLL_MS = 15_000;
 
 export default function TiersApp() {
   const query = useAdmin<{ tiers: Tier[] }>("tiers", undefined, { refetchInterval: POLL_MS });
+  const status = useStatus(slowPollMs);
+  const problemsOf = ({ name }: Tier) =>
+    status.data?.problems?.filter(({ code, subject }) => code.startsWith("tier_") && subject === name) ?? [];
   const [isAdding, setIsAdding] = useState(false);
   const refresh = () => query.refetch();
   const add = (
@@ -33,7 +37,9 @@ export default function TiersApp() {
         {({ tiers }) =>
           tiers.length === 0
             ? empty
-            : tiers.map((tier) => <TierPanel key={tier.name} tier={tier} onRemoved={refresh} />)
+            : tiers.map((tier) => (
+                <TierPanel key={tier.name} tier={tier} problems={problemsOf(tier)} onRemoved={refresh} />
+              ))
         }
       </QueryState>
       {isAdding && <AddTier onAdded={refresh} onClose={() => setIsAdding(false)} />}

@@ -7,6 +7,7 @@
 #include "firn/gateway/console.h"
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
+#include "firn/metadata/client.h"
 
 namespace firn::console {
 
@@ -24,7 +25,7 @@ struct Options {
 };
 
 /// The console's files and its routes below /console/v1/. The references must outlive the handler.
-std::unique_ptr<gateway::ConsoleHandler> make_handler(identity::Directory& directory, identity::WebTokens& tokens,
-                                                      Options options);
+std::unique_ptr<gateway::ConsoleHandler> make_handler(metadata::Client& metadata, identity::Directory& directory,
+                                                      identity::WebTokens& tokens, Options options);
 
 }  // namespace firn::console

@@ -1,4 +1,4 @@
-import { Box, Button, Group } from "@mantine/core";
+import { Box, Group } from "@mantine/core";
 import { Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
 
@@ -12,6 +12,7 @@ import {
   StatusBadge,
   UserText,
   visibleText,
+  WriteButton,
 } from "../../shared";
 import { useBucketQuery, useRefresh } from "../api/queries";
 import { BucketHeader } from "../BucketHeader";
@@ -43,8 +44,8 @@ function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Co
   );
   const buttons = (row: Row) => (
     <Group gap={2} justify="flex-end" wrap="nowrap">
-      <IconButton icon={Pencil} label={`Edit ${visibleText(row.id)}`} onClick={() => onEdit(row)} />
-      <IconButton icon={Trash2} label={`Remove ${visibleText(row.id)}`} onClick={() => onRemove(row)} />
+      <IconButton writes icon={Pencil} label={`Edit ${visibleText(row.id)}`} onClick={() => onEdit(row)} />
+      <IconButton writes icon={Trash2} label={`Remove ${visibleText(row.id)}`} onClick={() => onRemove(row)} />
     </Group>
   );
   return [
@@ -96,9 +97,9 @@ export function LifecyclePage({ bucket }: { bucket: string }) {
     (await readConfiguration(bucket, signal)).rules.map((stored): Row => ({ ...ruleOf(stored), stored })),
   );
   const add = (
-    <Button leftSection={<Plus size={16} />} onClick={() => setIsAdding(true)}>
+    <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsAdding(true)}>
       Add rule
-    </Button>
+    </WriteButton>
   );
   return (
     <>

@@ -1,10 +1,20 @@
-import { ActionIcon, Button, Checkbox, Group, TextInput } from "@mantine/core";
+import { ActionIcon, Checkbox, Group, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { FolderPlus, RefreshCw, Search, Trash2 } from "lucide-react";
 import { type ReactNode, useEffect, useRef, useState } from "react";
 
-import { EmptyState, Loading, navigate, Panel, plural, QueryState, useQueryParams } from "../../shared";
+import {
+  EmptyState,
+  Loading,
+  navigate,
+  Panel,
+  plural,
+  QueryState,
+  useQueryParams,
+  useReadOnlyReason,
+  WriteButton,
+} from "../../shared";
 import { type Entry, entryId, type Listing, listPage } from "../api/listing";
 import { useRefresh } from "../api/queries";
 import { BucketHeader } from "../BucketHeader";
@@ -19,7 +29,10 @@ import { ObjectTable } from "./ObjectTable";
 import { pagerHandlers } from "./paging";
 
 const PAGE_ROWS = 100;
-const DROP_HINT = "Drop files or folders here to upload them.";
+
+function useDropHint(): string {
+  return useReadOnlyReason() ? "" : "Drop files or folders here to upload them.";
+}
 
 interface At {
   bucket: string;
@@ -81,11 +94,12 @@ function Toolbar({ bucket, place, children }: At & { children: ReactNode }) {
 }
 
 function Nothing({ place, listing }: { place: Place; listing: Listing }) {
+  const dropHint = useDropHint();
   if (place.page || listing.next) return <EmptyState title="Nothing on this page" />;
   if (place.search) {
     return <EmptyState title="No name begins with this text">The search is case-sensitive.</EmptyState>;
   }
-  return <EmptyState title={place.prefix ? "This folder is empty" : "This bucket is empty"}>{DROP_HINT}</EmptyState>;
+  return <EmptyState title={place.prefix ? "This folder is empty" : "This bucket is empty"}>{dropHint}</EmptyState>;
 }
 
 /** The empty object that only marks the folder is not part of its contents. */
@@ -106,6 +120,7 @@ function Folder({ bucket, place }: At) {
   // The browser's Back button can change `place.versions` under an open dialog.
   const [deleting, setDeleting] = useState<{ targets: Entry[]; versions: boolean }>();
   const askToDelete = (targets: Entry[]) => setDeleting({ targets, versions: place.versions });
+  const dropHint = useDropHint();
   const top = useRef<HTMLDivElement>(null);
   const isStale = listing.isPlaceholderData;
   const rows = listing.data ? rowsOf(listing.data, place) : [];
@@ -122,9 +137,14 @@ function Folder({ bucket, place }: At) {
       <div ref={top} tabIndex={-1} style={{ outline: "none" }}>
         <Toolbar bucket={bucket} place={place}>
           {chosen.length > 0 && (
-            <Button color="red" variant="light" leftSection={<Trash2 size={16} />} onClick={() => askToDelete(chosen)}>
+            <WriteButton
+              color="red"
+              variant="light"
+              leftSection={<Trash2 size={16} />}
+              onClick={() => askToDelete(chosen)}
+            >
               Delete {chosen.length} selected
-            </Button>
+            </WriteButton>
           )}
           <PageButtons {...handlers} />
         </Toolbar>
@@ -139,21 +159,14 @@ function Folder({ bucket, place }: At) {
             )}
             {(rows.length > 0 || place.page || data.next) && (
               <Pager
-                summary={`${plural(rows.length, "item")}${place.page || data.next ? " on this page" : ""}. ${DROP_HINT}`}
+                summary={`${plural(rows.length, "item")}${place.page || data.next ? " on this page" : ""}. ${dropHint}`}
                 {...handlers}
               />
             )}
           </>
         )}
       </QueryState>
-      {deleting && (
-        <DeleteDialog
-          bucket={bucket}
-          targets={deleting.targets}
-          versions={deleting.versions}
-          onClose={() => setDeleting(undefined)}
-        />
-      )}
+      {deleting && <DeleteDialog bucket={bucket} {...deleting} onClose={() => setDeleting(undefined)} />}
     </>
   );
 }
@@ -163,9 +176,9 @@ export function Browser({ bucket }: { bucket: string }) {
   const [isNaming, setIsNaming] = useState(false);
   const actions = (
     <>
-      <Button variant="default" leftSection={<FolderPlus size={16} />} onClick={() => setIsNaming(true)}>
+      <WriteButton variant="default" leftSection={<FolderPlus size={16} />} onClick={() => setIsNaming(true)}>
         New folder
-      </Button>
+      </WriteButton>
       <UploadButtons bucket={bucket} prefix={place.prefix} />
     </>
   );

@@ -34,7 +34,7 @@ export function EntryActions({ bucket, entry, label, onDelete, children }: Entry
           <Download size={16} />
         </ActionIcon>
       )}
-      <IconButton icon={Trash2} label={`Delete ${label}`} onClick={onDelete} />
+      <IconButton writes icon={Trash2} label={`Delete ${label}`} onClick={onDelete} />
     </Group>
   );
 }

@@ -12,6 +12,7 @@ import {
   Panel,
   Time,
   UserText,
+  WriteButton,
 } from "../../shared";
 import { type ObjectInfo, type ObjectRef, restoreFromTier, writeLegalHold } from "../api/objects";
 import { useRefresh } from "../api/queries";
@@ -120,9 +121,9 @@ function LegalHold({ object, info }: DetailsProps) {
   const label = isOn ? "Lift legal hold" : "Place legal hold";
   return (
     <>
-      <Button variant="default" size="xs" onClick={() => setIsOpen(true)}>
+      <WriteButton variant="default" size="xs" onClick={() => setIsOpen(true)}>
         {label}
-      </Button>
+      </WriteButton>
       <ConfirmDialog
         opened={isOpen}
         onClose={() => setIsOpen(false)}

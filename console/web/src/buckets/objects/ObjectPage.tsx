@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Download, Share2, Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { EmptyState, navigate, PageHeader, Panel, QueryState, TextLink } from "../../shared";
+import { EmptyState, navigate, PageHeader, Panel, QueryState, TextLink, WriteButton } from "../../shared";
 import { hasStatus } from "../api/failures";
 import { headObject, type ObjectRef, objectUrl, readTags, writeTags } from "../api/objects";
 import { useBucketQuery } from "../api/queries";
@@ -25,9 +25,9 @@ function Actions({ object, isReadable }: { object: ObjectRef; isReadable: boolea
   const close = () => setDialog(undefined);
   return (
     <>
-      <Button variant="light" color="red" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
+      <WriteButton variant="light" color="red" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
         Delete
-      </Button>
+      </WriteButton>
       {isReadable && (
         <>
           <Button variant="default" leftSection={<Share2 size={16} />} onClick={() => setDialog("share")}>

@@ -1,4 +1,3 @@
-import { Button } from "@mantine/core";
 import { useState } from "react";
 
 import {
@@ -12,6 +11,7 @@ import {
   plural,
   QueryState,
   Time,
+  WriteButton,
 } from "../../shared";
 import { type Cursor, type Entry, entryId, type Listing, listPage } from "../api/listing";
 import { makeCurrent, type ObjectRef } from "../api/objects";
@@ -67,14 +67,14 @@ function VersionTable({ object, rows }: { object: ObjectRef; rows: Entry[] }) {
   const actions = (entry: Entry) => (
     <EntryActions bucket={bucket} entry={entry} label={label(entry)} onDelete={() => setDeleting(entry)}>
       {entry.kind === "object" && !entry.isLatest && (
-        <Button
+        <WriteButton
           variant="subtle"
           size="compact-sm"
           aria-label={`Make current: ${label(entry)}`}
           onClick={() => setPromoting(entry)}
         >
           Make current
-        </Button>
+        </WriteButton>
       )}
     </EntryActions>
   );

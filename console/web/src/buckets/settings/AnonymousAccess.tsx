@@ -1,9 +1,9 @@
-import { Button, NativeSelect, TextInput } from "@mantine/core";
+import { NativeSelect, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { CodeBlock, ConfirmDialog, DataTable, Notice, Panel, QueryState, UserText } from "../../shared";
+import { CodeBlock, ConfirmDialog, DataTable, Notice, Panel, QueryState, UserText, WriteButton } from "../../shared";
 import { useRefresh } from "../api/queries";
 import { IconButton } from "../IconButton";
 import {
@@ -72,6 +72,7 @@ function Statements({ bucket, statements }: { bucket: string; statements: Statem
             align: "right",
             cell: (statement, index) => (
               <IconButton
+                writes
                 icon={Trash2}
                 label={`Remove statement ${index + 1}`}
                 onClick={() => setRemoving(statement)}
@@ -101,9 +102,9 @@ export function AnonymousAccessPanel({ bucket }: { bucket: string }) {
   const isRestricted = usePublicAccessBlock(bucket).data?.includes("RestrictPublicBuckets");
   const [isAdding, setIsAdding] = useState(false);
   const add = (
-    <Button variant="default" size="xs" aria-label="Add anonymous access" onClick={() => setIsAdding(true)}>
+    <WriteButton variant="default" size="xs" aria-label="Add anonymous access" onClick={() => setIsAdding(true)}>
       Add
-    </Button>
+    </WriteButton>
   );
   return (
     <Panel

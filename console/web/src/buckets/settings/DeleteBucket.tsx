@@ -1,8 +1,8 @@
-import { Button, Group } from "@mantine/core";
+import { Group } from "@mantine/core";
 import { useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 
-import { ConfirmDialog, navigate, notify, Panel, s3 } from "../../shared";
+import { ConfirmDialog, navigate, notify, Panel, s3, WriteButton } from "../../shared";
 import { DeleteDialog } from "../objects/DeleteDialog";
 
 export function DeleteBucketPanel({ bucket }: { bucket: string }) {
@@ -18,12 +18,12 @@ export function DeleteBucketPanel({ bucket }: { bucket: string }) {
   return (
     <Panel title="Delete" description="Only a bucket without objects, versions and namespaces can be deleted.">
       <Group gap="xs">
-        <Button variant="light" color="red" onClick={() => setDialog("empty")}>
+        <WriteButton variant="light" color="red" onClick={() => setDialog("empty")}>
           Empty bucket
-        </Button>
-        <Button variant="light" color="red" onClick={() => setDialog("delete")}>
+        </WriteButton>
+        <WriteButton variant="light" color="red" onClick={() => setDialog("delete")}>
           Delete bucket
-        </Button>
+        </WriteButton>
       </Group>
       {dialog === "empty" && (
         <DeleteDialog bucket={bucket} targets={[{ kind: "folder", key: "" }]} versions onClose={close} />

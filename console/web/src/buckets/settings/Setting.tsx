@@ -1,8 +1,7 @@
-import { Button } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 
-import { FormDialog, notify, Panel, QueryState } from "../../shared";
+import { FormDialog, notify, Panel, QueryState, WriteButton } from "../../shared";
 import { useRefresh } from "../api/queries";
 
 export interface EditorProps<T> {
@@ -29,9 +28,9 @@ export function SettingPanel<T>({ title, description, query, right, editor, chil
     if (fresh.isSuccess) setEdited({ value: fresh.data });
   };
   const button = (
-    <Button variant="default" size="xs" aria-label={`Edit ${title.toLowerCase()}`} onClick={() => void edit()}>
+    <WriteButton variant="default" size="xs" aria-label={`Edit ${title.toLowerCase()}`} onClick={() => void edit()}>
       Edit
-    </Button>
+    </WriteButton>
   );
   return (
     <Panel title={title} description={description} actions={query.isSuccess && button}>

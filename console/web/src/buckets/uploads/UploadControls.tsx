@@ -1,9 +1,8 @@
-import { Button } from "@mantine/core";
 import { useWindowEvent } from "@mantine/hooks";
 import { FolderUp, Upload } from "lucide-react";
 import { type ChangeEvent, useRef, useState } from "react";
 
-import { errorMessage, notify, UserText } from "../../shared";
+import { errorMessage, notify, useReadOnlyReason, UserText, WriteButton } from "../../shared";
 import classes from "../buckets.module.css";
 import { droppedFiles, type LocalFile, pickedFiles } from "./dropped";
 import { useUploadQueue } from "./queue";
@@ -33,12 +32,12 @@ export function UploadButtons(destination: Destination) {
   };
   return (
     <>
-      <Button variant="default" leftSection={<FolderUp size={16} />} onClick={() => folder.current?.click()}>
+      <WriteButton variant="default" leftSection={<FolderUp size={16} />} onClick={() => folder.current?.click()}>
         Upload folder
-      </Button>
-      <Button leftSection={<Upload size={16} />} onClick={() => files.current?.click()}>
+      </WriteButton>
+      <WriteButton leftSection={<Upload size={16} />} onClick={() => files.current?.click()}>
         Upload files
-      </Button>
+      </WriteButton>
       <input ref={files} type="file" multiple hidden onChange={onChange} />
       <input ref={folder} type="file" hidden onChange={onChange} {...{ webkitdirectory: "" }} />
     </>
@@ -48,12 +47,14 @@ export function UploadButtons(destination: Destination) {
 /** Makes the whole window accept dropped files and folders. */
 export function DropTarget(destination: Destination) {
   const addFiles = useAddFiles(destination);
+  const readOnlyReason = useReadOnlyReason();
   const [isOver, setIsOver] = useState(false);
   const accept = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
     setIsOver(event.type !== "drop");
     if (event.type !== "drop") return;
+    if (readOnlyReason) return notify(`Nothing was uploaded. ${readOnlyReason}`, "bad");
     droppedFiles(event.dataTransfer).then(addFiles, (error: unknown) =>
       notify(`Nothing was uploaded, because a file could not be read: ${errorMessage(error)}`, "bad"),
     );
@@ -66,10 +67,16 @@ export function DropTarget(destination: Destination) {
   return (
     <div className={classes.dropTarget}>
       <div>
-        <Upload size={28} />
-        <span>
-          Drop to upload to <UserText text={`${destination.bucket}/${destination.prefix}`} />
-        </span>
+        {readOnlyReason ? (
+          <UserText text={`Cannot upload. ${readOnlyReason}`} />
+        ) : (
+          <>
+            <Upload size={28} />
+            <span>
+              Drop to upload to <UserText text={`${destination.bucket}/${destination.prefix}`} />
+            </span>
+          </>
+        )}
       </div>
     </div>
   );

@@ -4,6 +4,7 @@ import { Link } from "wouter";
 
 import { UserText, visibleText } from "../text/UserText";
 import classes from "./page.module.css";
+import { ReadOnlyNotice } from "./readOnly";
 import { TextLink } from "./TextLink";
 
 interface PageLink {
@@ -34,32 +35,35 @@ function useHeadingFocus(title: string) {
 export function PageHeader({ title, crumbs = [], description, actions }: PageHeaderProps) {
   const heading = useHeadingFocus(title);
   return (
-    <div className={classes.header}>
-      <div className={classes.titles}>
-        {crumbs.length > 0 && (
-          <nav aria-label="Breadcrumbs">
-            <ol className={classes.crumbs}>
-              {crumbs.map((crumb, index) => (
-                <li key={index}>
-                  <TextLink href={crumb.href}>
-                    <UserText text={crumb.label} />
-                  </TextLink>
-                </li>
-              ))}
-            </ol>
-          </nav>
-        )}
-        <h1 ref={heading} tabIndex={-1} className={classes.title}>
-          <UserText text={title} />
-        </h1>
-        {description && (
-          <Text component="div" size="sm" c="dimmed" mt={2}>
-            {description}
-          </Text>
-        )}
+    <>
+      <div className={classes.header}>
+        <div className={classes.titles}>
+          {crumbs.length > 0 && (
+            <nav aria-label="Breadcrumbs">
+              <ol className={classes.crumbs}>
+                {crumbs.map((crumb, index) => (
+                  <li key={index}>
+                    <TextLink href={crumb.href}>
+                      <UserText text={crumb.label} />
+                    </TextLink>
+                  </li>
+                ))}
+              </ol>
+            </nav>
+          )}
+          <h1 ref={heading} tabIndex={-1} className={classes.title}>
+            <UserText text={title} />
+          </h1>
+          {description && (
+            <Text component="div" size="sm" c="dimmed" mt={2}>
+              {description}
+            </Text>
+          )}
+        </div>
+        {actions && <Group gap="xs">{actions}</Group>}
       </div>
-      {actions && <Group gap="xs">{actions}</Group>}
-    </div>
+      <ReadOnlyNotice />
+    </>
   );
 }
 

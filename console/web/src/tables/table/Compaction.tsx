@@ -1,9 +1,18 @@
 // "Compact now", and the progress of the table's jobs.
-import { Button } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Combine } from "lucide-react";
 
-import { admin, ErrorNotice, formatCount, isDenied, isNotFound, Notice, Panel, ProgressBar } from "../../shared";
+import {
+  admin,
+  ErrorNotice,
+  formatCount,
+  isDenied,
+  isNotFound,
+  Notice,
+  Panel,
+  ProgressBar,
+  WriteButton,
+} from "../../shared";
 import { jobName } from "../data/jobs";
 import { qualifiedName, type TableName } from "../data/names";
 import { useReload } from "../data/queries";
@@ -53,9 +62,14 @@ export function CompactButton({ compaction }: { compaction: Compaction }) {
   // A disabled button would lose the focus.
   const busy = compaction.isBusy || undefined;
   return (
-    <Button leftSection={<Combine size={16} />} aria-disabled={busy} data-disabled={busy} onClick={compaction.start}>
+    <WriteButton
+      leftSection={<Combine size={16} />}
+      aria-disabled={busy}
+      data-disabled={busy}
+      onClick={compaction.start}
+    >
       Compact now
-    </Button>
+    </WriteButton>
   );
 }
 

@@ -1,4 +1,4 @@
-import { Button, NativeSelect, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { NativeSelect, SimpleGrid, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 
 import {
@@ -12,6 +12,7 @@ import {
   Panel,
   QueryState,
   UserText,
+  WriteButton,
 } from "../../shared";
 import { qualifiedName, type TableName } from "../data/names";
 import { STATUS_RIGHT, useReload } from "../data/queries";
@@ -215,9 +216,9 @@ export function PolicyPanel({ table, status }: Omit<TabProps, "loaded">) {
   const [isEditing, setEditing] = useState(false);
   const policy = status.data?.policy;
   const edit = policy && (
-    <Button variant="default" size="xs" onClick={() => setEditing(true)}>
+    <WriteButton variant="default" size="xs" onClick={() => setEditing(true)}>
       Edit policy
-    </Button>
+    </WriteButton>
   );
   return (
     <Panel title="Policy" actions={edit}>
