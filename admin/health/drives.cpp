@@ -59,10 +59,10 @@ void check_drives(const Context& context, const PeerReports& peers, Findings& fi
   for (const auto& [index, entry] : map->drives) {
     const NodeReport::Drive drive = describe_drive(context, peers, entry);
     if (drive.why.empty()) continue;
-    std::string name = fmt::format("Drive {}", drive_number(index));
-    if (!drive.path.empty()) name += " (" + drive.path + ")";
-    if (context.node.cluster() != nullptr) name += fmt::format(" on node {}", node_of(entry.domain).value);
-    findings.add("drive_out", std::to_string(drive_number(index)), name + " is out: " + drive.why);
+    std::string text = fmt::format("Drive {} is out", drive_number(index));
+    if (context.node.cluster() != nullptr) text += fmt::format(" on node {}", node_of(entry.domain).value);
+    if (!drive.path.empty() && drive.why.find(drive.path) == std::string::npos) text += " (" + drive.path + ")";
+    findings.add("drive_out", std::to_string(drive_number(index)), text + ": " + drive.why);
   }
 }
 

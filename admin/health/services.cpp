@@ -95,8 +95,7 @@ Task<> check_tiers(const Context& context, Findings& findings) {
     if (damage && !damage->empty()) findings.add("tier_damaged", names[i], "A read failed in " + *damage);
     if (damage || damage.code() == Errc::not_found) continue;
     findings.add("tier_unavailable", names[i],
-                 fmt::format("A request to tier {}{} failed: {}", names[i], context.on_node(),
-                             describe_failure(damage.error())));
+                 fmt::format("A check{} failed: {}", context.on_node(), describe_failure(damage.error())));
   }
   co_return Unit{};
 }
