@@ -19,15 +19,21 @@
 namespace firn::metadata {
 namespace {
 
-/// Returns 0 or an errno. Checks the free space first: an attempt that must fail would fill the drive for a moment.
-int extend_with_zeros(int fd, std::uint64_t bytes) {
+/// Returns 0 or an errno. A copy of a file may have its length without its blocks.
+int allocate_blocks(int fd, std::uint64_t bytes) {
   struct stat status{};
+  if (::fstat(fd, &status) != 0) return errno;
+  const auto size = static_cast<std::uint64_t>(status.st_size);
+  const std::uint64_t allocated = std::min(size, static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE);
+  if (allocated >= bytes) return 0;
+  if (const int code = fallocate_range(fd, {.offset = 0, .length = bytes}); code != EOPNOTSUPP) return code;
+
+  // An attempt that must fail would fill the drive for a moment.
   struct statvfs space{};
-  if (::fstat(fd, &status) != 0 || ::fstatvfs(fd, &space) != 0) return errno;
-  const std::uint64_t from = static_cast<std::uint64_t>(status.st_size) / kPageBytes * kPageBytes;
-  if (from >= bytes) return 0;
+  if (::fstatvfs(fd, &space) != 0) return errno;
   const std::uint64_t free_blocks = ::geteuid() == 0 ? space.f_bfree : space.f_bavail;
-  if (space.f_blocks != 0 && free_blocks * space.f_frsize < bytes - from) return ENOSPC;
+  if (space.f_blocks != 0 && free_blocks * space.f_frsize < bytes - allocated) return ENOSPC;
+  const std::uint64_t from = allocated < size ? 0 : size / kPageBytes * kPageBytes;
   return fill_holes(fd, {.offset = from, .length = round_up_to_page(bytes) - from});
 }
 
@@ -183,8 +189,7 @@ Result<> PosixFile::truncate(std::uint64_t bytes) {
 
 Result<> PosixFile::allocate(std::uint64_t bytes) {
   return on_drive(file_->path, [file = file_, bytes]() -> Result<> {
-    int code = fallocate_range(file->fd, {.offset = 0, .length = bytes});
-    if (code == EOPNOTSUPP) code = extend_with_zeros(file->fd, bytes);
+    const int code = allocate_blocks(file->fd, bytes);
     return code == 0 ? Result<>() : system_error(code, "allocate " + file->path);
   });
 }

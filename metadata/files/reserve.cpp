@@ -49,7 +49,7 @@ void Reserve::take(Drive& drive) const {
   if (!file) return;
   const Result<std::uint64_t> size = file->size();
   if (!size) return;
-  const Result<> allocated = *size >= bytes_ ? Result<>() : file->allocate(bytes_);
+  const Result<> allocated = file->allocate(bytes_);
   if (!allocated && allocated.code() != Errc::insufficient_storage) return;
   // A partial allocation would keep space from those who need it now.
   if (!allocated) (void)file->truncate(*size);

@@ -97,6 +97,8 @@ class PosixLogDirectory final : public LogDirectory {
       if (found != files_.end()) return &found->second;
     }
     TRY_LET(PosixFile file, PosixFile::open(path(slot), O_RDWR | O_DIRECT));
+    // A copy of the drive may have holes, and a write into one fails on a full drive. Reads need no space.
+    (void)file.allocate(file.size().value_or(0) / kPageBytes * kPageBytes);
     const std::lock_guard lock(mutex_);
     return &files_.emplace(slot, std::move(file)).first->second;
   }
