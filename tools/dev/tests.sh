@@ -8,7 +8,7 @@ source tools/dev/test_results.sh
 # Fault and cluster tests run several servers against real timeouts, and get a core each.
 side_by_side=(-n auto --dist worksteal)
 two_per_core=("${side_by_side[@]}" --workers-per-core 2)
-feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade)
+feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade procedures)
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
   local preset=$1 report=$root/build/ctest.xml cases=$root/build/$1/tests/reports
@@ -163,7 +163,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) test_full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
-    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity console monitoring s3/test_limits.py ;;
+    faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity console monitoring procedures s3/test_limits.py ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
     *)
       prepare_tests
@@ -187,6 +187,8 @@ cmd_nightly() {
   phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
   phase "sites, replication, import" run_python_tests --full --engines sites
   phase "identity and encryption" run_python_tests --full --engines identity
+  FIRN_PROCEDURE_SEEDS=${day}00-${day}99 FIRN_PROCEDURE_CLUSTER_SEEDS=${day}00-${day}19 \
+    phase "operator procedures" run_python_tests "${two_per_core[@]}" --full procedures
   phase "console and monitoring" run_python_tests --full --engines console monitoring
   phase "build the previous release" check "$root/dev" earlier
   phase "build release 0.1.0" check "$root/dev" earlier 0.1.0

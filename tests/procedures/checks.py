@@ -1,0 +1,108 @@
+"""Compares what a site serves with the model."""
+
+import itertools
+import json
+import time
+
+from harness.sites import eventually
+from harness.table_reader import TableReader
+from procedures.clients import NO_RESPONSE, expect, list_versions
+from procedures.model import MARKER, WAREHOUSE, Version, body_of
+
+
+def patiently(call):
+    """For requests that a cluster rejects during an election."""
+    results, failures = [], []
+
+    def succeeds():
+        try:
+            results.append(call())
+        except NO_RESPONSE as failure:
+            failures.append(failure)
+            time.sleep(0.2)
+        return results
+
+    return eventually(succeeds, explain=lambda: repr(failures[-1]))[0]
+
+
+def observe(wire, client, where):
+    """Compares the listing and the tags with the client's timeline. Returns the listing."""
+    def listed():
+        rows, state = list_versions(wire, client.bucket, client.prefix), {}
+        for row in rows:
+            version = MARKER
+            if row.size:
+                tags = expect(wire.get(client.path(row.key), query={"tagging": None, "versionId": row.version_id}))
+                version = Version(row.size, tags.text(".//Value") or "")
+            state[row.key] = (*state.get(row.key, ()), version)
+        return rows, state
+
+    rows, state = patiently(listed)
+    client.timeline.observe(state, where)
+    return rows
+
+
+def read_failure(wire, bucket, row):
+    """None if the version has its bytes. Wrong bytes are never allowed."""
+    try:
+        response = expect(wire.get(f"/{bucket}/{row.key}", query={"versionId": row.version_id}))
+    except NO_RESPONSE as failure:
+        return f"{bucket} {row}: {failure!r}"
+    is_right = response.body == body_of(row.size)
+    assert is_right, f"{bucket} {row} has wrong bytes"
+    return None
+
+
+def check_table(server, timeline, where):
+    table = TableReader(server, WAREHOUSE)
+    ids = sorted(row["id"] for row in table.rows())
+    assert ids == list(range(len(ids))), f"the table at {where} has the rows {ids}"
+    timeline.observe(len(ids), where)
+    appends = [each for each in table.metadata.get("snapshots", []) if each["summary"]["operation"] == "append"]
+    assert len(appends) == len(ids), f"the table at {where} has lost snapshots"
+
+
+def check_contents(trial, store, why):
+    """Reads every version and every row, once. While the tier is down, it only lists the versions."""
+    server, where = trial.rng_of_checks.choice(store.running()), f"{store.name} ({why})"
+    wire, failures = server.wire(), []
+    for client in trial.object_clients:
+        rows = observe(wire, client, where)
+        if trial.tier.remote.is_running():
+            failures += filter(None, (read_failure(wire, client.bucket, row) for row in rows if row.size))
+    assert not failures, f"unreadable at {where}:\n" + "\n".join(failures)
+    check_table(server, trial.table_client.timeline, where)
+
+
+def check_without_two_drives(trial, store):
+    """Takes away the pair that holds the most shards of one set, or any pair if they are all alike."""
+    pairs = list(itertools.combinations(range(len(store.drives)), 2))
+    trial.rng_of_checks.shuffle(pairs)
+    sets = [each["drives"] for each in status_of(store.server)["sets"]]
+    pair = max(pairs, key=lambda pair: max(sum(number - 1 in pair for number in each) for each in sets))
+    drives = [store.drives[index] for index in pair]
+    trial.note(f"  check {store.name} without {[drive.name for drive in drives]}")
+    store.change_drives(drives, store.take_out)
+    check_contents(trial, store, "the health list was empty, and two drives are out")
+    store.change_drives(drives, store.put_back)
+
+
+def status_of(server):
+    return patiently(lambda: json.loads(expect(server.wire().get("/firn/admin/v1/status")).body))
+
+
+def returned_buckets(wire):
+    return [name for name in expect(wire.get("/")).texts(".//Name") if "-returned-" in name]
+
+
+def check_returned(store, lost):
+    """The former writer must keep each of `lost`, which are triples of bucket, key and size."""
+    wire = store.server.wire()
+
+    def missing():
+        time.sleep(0.3)
+        rows = [(name, row) for name in returned_buckets(wire) for row in list_versions(wire, name, "c")]
+        return lost - {kept for name, row in rows if (kept := (name.split("-")[0], row.key, row.size)) in lost
+                       and not read_failure(wire, name, row)}
+
+    eventually(lambda: not patiently(missing), explain=lambda: f"{store.name} has not kept {missing()}")

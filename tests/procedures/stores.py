@@ -1,0 +1,143 @@
+"""A site of one machine or of a cluster, with the handles that an operator has on it."""
+
+import base64
+import contextlib
+import hashlib
+import json
+import shutil
+import subprocess
+import time
+
+from harness.cluster import clock_of
+from harness.deletion import copy_drives
+from harness.firn import Firn
+from harness.sites import Site, eventually
+from harness.tier_trial import FAST
+
+FLAGS = [*FAST, "--pack-after", "1s", "--io-threads", "1"]
+VOLUME_SIZE = "1g"
+
+
+def overwrite_in_place(source, drive):
+    """As a block-level snapshot does, keeps the creation time by which Firn recognises a file copy."""
+    identity, aside = drive / "firn.drive", drive.with_suffix(".identity")
+    identity.rename(aside)
+    copy_drives([source], [drive])
+    aside.write_bytes(identity.read_bytes())
+    aside.rename(identity)
+
+
+@contextlib.contextmanager
+def volume_at(path):
+    """Yields whether a tmpfs could be mounted there."""
+    path.mkdir(parents=True)
+    mount = ["mount", "-t", "tmpfs", "-o", f"size={VOLUME_SIZE}", "firn-test", path]
+    mounted = bool(shutil.which("mount")) and subprocess.run(mount, capture_output=True).returncode == 0
+    try:
+        yield mounted
+    finally:
+        if mounted:
+            subprocess.run(["umount", "--lazy", path], check=True)
+
+
+class Store(Site):
+    """`volume` is the tmpfs that holds all drives, or None."""
+
+    def __init__(self, name, nodes, volume):
+        super().__init__(name, nodes[0])
+        self.nodes, self.volume = nodes, volume
+        self.drives = [drive for node in nodes for drive in node.drives]
+        self.keys, self.rotations = ["key-0"], 0
+        self.backup = self.snapshot = None
+        self.out = []
+        # For each client, the oldest of its states that this site can have.
+        self.oldest = {}
+        # The backup or snapshot that this site went back to, until the sites are in sync again.
+        self.went_back_to = None
+
+    @property
+    def is_cluster(self):
+        return len(self.nodes) > 1
+
+    def configure(self, node, wrong_key=False, clock=None):
+        def value(name):
+            return base64.b64encode(hashlib.sha256(f"{self.name} {name} {wrong_key}".encode()).digest()).decode()
+
+        kept = {name: each for name, each in node.environment.items() if name == "FIRN_CLUSTER_KEY"}
+        node.environment = kept | {"FIRN_MASTER_KEY": ",".join(f"{name}:{value(name)}" for name in self.keys),
+                                   "FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1"}
+        if clock:
+            (node.root / "wrong-clock").write_text(clock)
+            node.environment |= clock_of(node.root / "wrong-clock")
+
+    def launch(self, nodes=None, **faults):
+        """A cluster node without any drive stays down."""
+        for node in nodes or self.nodes:
+            if not node.is_running() and not set(node.drives) <= set(self.out):
+                self.configure(node, **faults)
+                node.launch()
+
+    def start(self, nodes=None, **faults):
+        self.launch(nodes, **faults)
+        for node in self.running():
+            node.await_ready()
+
+    def running(self):
+        return [node for node in self.nodes if node.is_running()]
+
+    def kill(self, nodes=None):
+        for node in nodes or self.nodes:
+            node.kill()
+
+    def restart(self, nodes=None, **faults):
+        self.kill(nodes)
+        self.start(nodes, **faults)
+
+    def insist(self, *words):
+        """Repeats a command until it succeeds, as the manual says to do after an interruption."""
+        runs = []
+
+        def succeeds():
+            time.sleep(0.5 * bool(runs))
+            runs.append(self.firn.run(*words, seconds=120))
+            return runs[-1].returncode == 0
+
+        eventually(succeeds, explain=lambda: runs[-1])
+
+    def each_firn(self):
+        return [Firn(node) for node in self.running()]
+
+    def unreadable_objects(self):
+        """The names that `firn verify` lists, as BUCKET/KEY."""
+        done = eventually(lambda: (run := self.firn.run("verify", "--json")).returncode in (0, 3) and run)
+        return json.loads(done.stdout)["unreadable_objects"]["names"]
+
+    def resize(self, size):
+        subprocess.run(["mount", "-o", f"remount,size={size}", self.volume], check=True)
+
+    def location(self, drive):
+        return drive.with_suffix(".out") if drive in self.out else drive
+
+    def change_drives(self, drives, change):
+        """Restarts one node at a time."""
+        for node in self.nodes:
+            if own := [drive for drive in drives if drive in node.drives]:
+                node.kill()
+                for drive in own:
+                    change(drive)
+                self.start([node])
+                if self.is_cluster and node.is_running():
+                    eventually(lambda node=node: node.wire().get("/").status == 200)
+
+    def take_out(self, drive):
+        self.out.append(drive)
+        drive.rename(self.location(drive))
+
+    def put_back(self, drive):
+        self.location(drive).rename(drive)
+        self.out.remove(drive)
+
+    def replace(self, drive):
+        shutil.rmtree(self.location(drive))
+        self.out.remove(drive)
+        drive.mkdir()

@@ -1,0 +1,161 @@
+"""Two sites with a tier, their clients, and the loop of steps and checks. The seed fixes choices, but not timing."""
+
+import itertools
+import random
+import time
+
+from harness.catalog import Rest
+from harness.encryption import set_default
+from harness.lifecycle_rules import put_rules, rule
+from harness.sites import eventually
+from harness.table_admin import TableAdmin
+from harness.table_writer import TableWriter
+from harness.tiers import transition_rule
+from procedures import checks, steps
+from procedures.clients import ObjectClient, TableClient, Writing, expect, list_versions
+from procedures.model import BUCKETS, WAREHOUSE
+
+# With days of one second, only a clock that is months ahead reaches this age.
+EXPIRY_DAYS = 500_000
+
+
+class Trial:
+    def __init__(self, seed, east, west, tier):
+        self.rng, self.rng_of_checks = random.Random(seed), random.Random(f"checks {seed}")
+        self.stores, self.writer, self.replica, self.tier = (east, west), east, west, tier
+        self.buckets, self.log, self.began = [*BUCKETS, WAREHOUSE], [], time.monotonic()
+        # A term ends when the writer changes or goes back in time.
+        self.term, self.synced_term = 0, None
+        serials = itertools.count()
+        self.object_clients = [ObjectClient(bucket, number, random.Random(self.rng.random()), serials)
+                               for number, bucket in enumerate([*BUCKETS, "plain"])]
+        self.table_client = TableClient(random.Random(self.rng.random()))
+        self.clients = [*self.object_clients, self.table_client]
+
+    def note(self, text):
+        self.log.append(f"{time.monotonic() - self.began:6.1f} s  {text}")
+
+    def set_up(self):
+        for store in self.stores:
+            store.start()
+            eventually(lambda store=store: self.tier.try_add(store.server))
+        s3, server = self.writer.server.client(retries=8), self.writer.server
+        for bucket in self.buckets:
+            s3.create_bucket(Bucket=bucket)
+        s3.put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
+        if self.rng.random() < 0.5:
+            set_default(s3, WAREHOUSE, self.writer.keys[0])
+        for bucket in BUCKETS:
+            moves = [transition_rule(self.tier.name, f"{client.prefix}cold/", 1) for client in self.object_clients]
+            put_rules(s3, bucket, rule("expiry", Expiration={"Days": EXPIRY_DAYS}), *moves)
+        Rest(server, WAREHOUSE).create_namespace("db")
+        table = TableWriter(server, WAREHOUSE).create()
+        TableAdmin(server).policy(table.full_name, expire="on", expire_older_than="30d")
+        self.writer.add(self.replica)
+
+    def writing(self, must_succeed=False):
+        return Writing(self.clients, self.writer.running(), must_succeed)
+
+    def write(self, must_succeed=False):
+        with self.writing(must_succeed) as writing:
+            writing.finish()
+
+    def observe(self):
+        """Resolves the requests without a response, so that their clients write again."""
+        if not all(client.timeline.is_certain for client in self.clients):
+            checks.check_contents(self, self.writer, "after a step")
+
+    def age(self):
+        """Writes, and leaves time for packing, transitions and deletions."""
+        self.write()
+        time.sleep(self.rng.choice((0, 2, 4)))
+
+    def swap_roles(self):
+        self.writer, self.replica, self.term = self.replica, self.writer, self.term + 1
+
+    def start_tier(self):
+        if not self.tier.remote.is_running():
+            self.tier.start()
+
+    def reconnect(self):
+        self.start_tier()
+        self.replica.start()
+
+    def apply_remedy(self, store, problem):
+        """The remedies that no procedure includes. All other problems must end by themselves."""
+        if problem["code"] == "objects_unreadable":
+            wire, names = store.server.wire(), store.unreadable_objects()
+            for bucket in checks.patiently(lambda: checks.returned_buckets(wire)):
+                for row in checks.patiently(lambda bucket=bucket: list_versions(wire, bucket)):
+                    if f"{bucket}/{row.key}" in names:
+                        expect(wire.delete(f"/{bucket}/{row.key}", query={"versionId": row.version_id}))
+
+    def await_health(self, store):
+        """Ends the outages that the site can see, and returns as soon as one node's health list is empty."""
+        self.reconnect()
+        if store.out:
+            steps.end_drive_outage(self, store)
+        server, problems = self.rng_of_checks.choice(store.nodes), []
+
+        def is_healthy():
+            problems[:] = checks.status_of(server)["problems"]
+            for problem in problems:
+                self.apply_remedy(store, problem)
+            time.sleep(0.3 * bool(problems))
+            return not problems
+
+        eventually(is_healthy, explain=lambda: f"{store.name} stays unhealthy: {problems}")
+
+    def await_replica(self):
+        def is_in_sync():
+            in_sync = [row["state"] for row in self.writer.replicas()] == ["in_sync"] * len(self.buckets)
+            time.sleep(0.3 * (not in_sync))
+            return in_sync
+
+        eventually(is_in_sync, explain=self.writer.status)
+
+    def check(self, without_drives_of=()):
+        """Ends all outages, and reads each site as soon as it claims to be healthy or in sync."""
+        for store in (self.writer, self.replica):
+            self.await_health(store)
+            if store is self.replica:
+                self.await_replica()
+            if store in without_drives_of:
+                checks.check_without_two_drives(self, store)
+                self.await_health(store)
+            else:
+                checks.check_contents(self, store, "healthy" if store is self.writer else "in sync")
+        self.synced_term = self.term
+        for store in self.stores:
+            store.oldest, store.went_back_to = {client: client.timeline.floor for client in self.clients}, None
+
+    def run_step(self, step, store):
+        self.note(f"{step.__name__}:{store.name} (the writer is {self.writer.name})")
+        store.start()
+        step(self, store)
+        self.observe()
+        is_checked = self.rng.random() < (0.2 if step in steps.OUTAGES else 0.6)
+        if step in steps.OUTAGES or not is_checked:
+            self.write()
+            self.observe()
+        if is_checked:
+            self.note("  check")
+            self.check([each for each in self.stores if each.out or (each is store and self.rng.random() < 0.3)])
+            # A cluster may elect a leader at any time.
+            self.write(must_succeed=not self.writer.is_cluster)
+            self.observe()
+
+    def run(self, count, names=()):
+        """`names` replaces the random steps, each as STEP:SITE."""
+        self.set_up()
+        self.write()
+        self.check()
+        for name in names or [None] * count:
+            step, store = self.rng.choice(steps.STEPS), self.rng.choice((self.writer, self.writer, self.replica))
+            if name:
+                step, store = getattr(steps, name.split(":")[0]), self.stores[name.endswith(":west")]
+            self.run_step(step, store)
+        self.note("the end")
+        self.check(self.stores)
+        self.writer.insist("site", "verify", "--deep")
+        assert all(client.acknowledged for client in self.object_clients)
