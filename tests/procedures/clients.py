@@ -1,11 +1,11 @@
 """Clients that write until they are stopped, or until the outcome of a request is unknown."""
 
-import collections
 import dataclasses
 import hashlib
 import http.client
 import re
 import threading
+import typing
 
 import requests
 
@@ -20,7 +20,16 @@ KEYS = ("a", "b", "c", "d", "cold/a", "cold/b", "cold/c")
 ENCRYPTIONS = ({}, {}, {"x-amz-server-side-encryption": "AES256"}, {"x-amz-server-side-encryption": "aws:kms"})
 KINDS = ("put",) * 5 + ("multipart", "conditional", "copy", "rename", "delete", "delete_version", "tag")
 
-Row = collections.namedtuple("Row", "key version_id size is_tiered")
+
+class Row(typing.NamedTuple):
+    key: str
+    version_id: str
+    size: int | None
+    is_tiered: bool
+
+    def is_among(self, bucket, names):
+        """`names` are as `firn verify` prints them."""
+        return f"{bucket}/{self.key}" in names or f"{bucket}/{self.key} (noncurrent version {self.version_id})" in names
 
 
 def expect(response, *statuses):

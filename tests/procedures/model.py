@@ -71,6 +71,6 @@ class Timeline:
 
     def removed_since(self, index):
         """The key and size of the versions whose bytes the store may have freed since that state."""
-        writes = [{(key, each.size, each.write) for key, versions in state.items() for each in versions}
+        writes = [{(key, each.size, each.write) for key, versions in state.items() for each in versions if each.size}
                   for state in self.states[index:]]
         return {(key, size) for before, after in itertools.pairwise(writes) for key, size, _ in before - after}

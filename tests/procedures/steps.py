@@ -4,12 +4,11 @@ import contextlib
 import dataclasses
 import pathlib
 import shutil
-import subprocess
 import time
 
 from harness.deletion import copy_drives
 from harness.network import Unavailable
-from harness.server import FirnServer, find_binary
+from harness.server import FirnServer
 from harness.sites import eventually
 from procedures import checks
 from procedures.clients import NO_RESPONSE, expect
@@ -121,10 +120,26 @@ def restore(trial, store):
         trial.rng.choice((store.put_back, store.replace))(drive)
     for drive in store.drives:
         shutil.rmtree(drive / "meta", ignore_errors=True)
-    command = [find_binary("firn"), "metadata", "restore", store.backup.path, "--drives", *store.server.drives]
-    done = subprocess.run(command, capture_output=True, text=True, env=store.server.full_environment())
-    assert done.returncode == 0, done.stderr
+    store.run_offline("metadata", "restore", store.backup.path)
     recover(trial, store, store.backup)
+
+
+def lose_quorum(trial, store):
+    """Only the first node keeps its metadata. It may have missed the last writes."""
+    if not store.is_cluster:
+        return restore(trial, store)
+    trial.check()
+    with saving(trial, store, "survivor") as survivor:
+        store.kill([store.server])
+    if trial.rng.random() < 0.5 and store is trial.writer:
+        trial.observe()
+        trial.age()
+    store.kill()
+    for node in store.nodes[1:]:
+        for drive in node.drives:
+            shutil.rmtree(drive / "meta", ignore_errors=True)
+    store.run_offline("metadata", "force-membership", "--accept-loss")
+    recover(trial, store, survivor)
 
 
 def roll_back(trial, store):
@@ -182,7 +197,7 @@ def delete_again(store, removed):
         rows = checks.observe(wire, client, f"{store.name} (gone back)")
         for position, row in reversed(list(enumerate(rows))):
             if (row.key, row.size) in allowed and checks.read_failure(wire, client.bucket, row):
-                assert row.is_tiered or f"{client.bucket}/{row.key}" in named, f"verify has not named {row}: {named}"
+                assert row.is_tiered or row.is_among(client.bucket, named), f"verify has not named {row}: {named}"
                 index = sum(each.key == row.key for each in rows[:position])
                 client.remove(wire, client.timeline.state, row.key, index, row.version_id)
                 client.timeline.acknowledge()
@@ -288,7 +303,7 @@ def full_volume(trial, store):
     restarts, wire, ballast = trial.rng.random() < 0.5, trial.writer.server.wire(), []
     if not store.volume:
         return
-    store.resize(shutil.disk_usage(store.volume).used + (128 << 10))
+    eventually(lambda: store.resize(shutil.disk_usage(store.volume).used + (128 << 10)))
     with trial.writing():
         with contextlib.suppress(*NO_RESPONSE):
             while len(ballast) < 6:
@@ -305,5 +320,5 @@ def full_volume(trial, store):
 
 
 OUTAGES = (drive_outage, tier_outage, replica_outage)
-STEPS = (*OUTAGES, drive_outage, kill_during_requests, stale_drive, backup, snapshot, restore, restore, roll_back,
-         run_a_copy, switchover, failover, rotate, wrong_key, wrong_clock, full_volume)
+STEPS = (*OUTAGES, drive_outage, kill_during_requests, stale_drive, backup, snapshot, restore, lose_quorum,
+         roll_back, run_a_copy, switchover, failover, rotate, wrong_key, wrong_clock, full_volume)

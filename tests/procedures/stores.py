@@ -11,6 +11,7 @@ import time
 from harness.cluster import clock_of
 from harness.deletion import copy_drives
 from harness.firn import Firn
+from harness.server import find_binary
 from harness.sites import Site, eventually
 from harness.tier_trial import FAST
 
@@ -46,6 +47,10 @@ class Store(Site):
     def __init__(self, name, nodes, volume):
         super().__init__(name, nodes[0])
         self.nodes, self.volume = nodes, volume
+        backups = self.server.root / "scheduled-backups"
+        backups.mkdir()
+        for node in nodes:
+            node.flags += ["--backup-target", str(backups)]
         self.drives = [drive for node in nodes for drive in node.drives]
         self.keys, self.rotations = ["key-0"], 0
         self.backup = self.snapshot = None
@@ -104,6 +109,11 @@ class Store(Site):
 
         eventually(succeeds, explain=lambda: runs[-1])
 
+    def run_offline(self, *words):
+        command = [find_binary("firn"), *words, "--drives", *self.server.drives]
+        done = subprocess.run(command, capture_output=True, text=True, env=self.server.full_environment())
+        assert done.returncode == 0, done.stderr
+
     def each_firn(self):
         return [Firn(node) for node in self.running()]
 
@@ -113,7 +123,8 @@ class Store(Site):
         return json.loads(done.stdout)["unreadable_objects"]["names"]
 
     def resize(self, size):
-        subprocess.run(["mount", "-o", f"remount,size={size}", self.volume], check=True)
+        """Fails if the volume holds more than that."""
+        return subprocess.run(["mount", "-o", f"remount,size={size}", self.volume], capture_output=True).returncode == 0
 
     def location(self, drive):
         return drive.with_suffix(".out") if drive in self.out else drive

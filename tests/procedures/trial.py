@@ -87,7 +87,7 @@ class Trial:
             wire, names = store.server.wire(), store.unreadable_objects()
             for bucket in checks.patiently(lambda: checks.returned_buckets(wire)):
                 for row in checks.patiently(lambda bucket=bucket: list_versions(wire, bucket)):
-                    if f"{bucket}/{row.key}" in names:
+                    if row.is_among(bucket, names):
                         expect(wire.delete(f"/{bucket}/{row.key}", query={"versionId": row.version_id}))
 
     def await_health(self, store):
