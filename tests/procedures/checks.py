@@ -74,6 +74,19 @@ def check_contents(trial, store, why):
     check_table(server, trial.table_client.timeline, where)
 
 
+def check_if_healthy(trial, store, removed=None):
+    """In the middle of a fault or a procedure, an empty health list still promises every version but those removed."""
+    server = trial.rng_of_checks.choice(store.running())
+    if store is not trial.writer or status_of(server)["problems"]:
+        return
+    wire = server.wire()
+    for client in trial.object_clients:
+        for row in patiently(lambda client=client: list_versions(wire, client.bucket, client.prefix)):
+            if row.size and not (removed and (row.key, row.size) in removed[client]):
+                failure = read_failure(wire, client.bucket, row)
+                assert not failure, f"the health list of {store.name} was empty: {failure}"
+
+
 def check_without_two_drives(trial, store):
     """Takes away the pair that holds the most shards of one set, or any pair if they are all alike."""
     pairs = list(itertools.combinations(range(len(store.drives)), 2))

@@ -49,6 +49,8 @@ def drive_outage(trial, store):
 
 def tier_outage(trial, _):
     trial.tier.stop()
+    time.sleep(2.2)  # The health list reuses a check for two seconds.
+    checks.check_if_healthy(trial, trial.writer)
 
 
 def replica_outage(trial, _):
@@ -159,7 +161,10 @@ def roll_back(trial, store):
 def recover(trial, store, saved):
     store.keys = list(dict.fromkeys(trial.rng.choice((saved.keys + store.keys, store.keys + saved.keys))))
     store.oldest, store.went_back_to = dict(saved.first), saved
+    removed = {client: client.timeline.removed_since(saved.first[client]) for client in trial.object_clients}
     store.start()
+    if saved.term == trial.term:
+        checks.check_if_healthy(trial, store, removed)
     trial.reconnect()
     eventually(lambda: not checks.status_of(store.server)["reconciliation"]["pending"])
     eventually(lambda: any("no packs are kept" in firn.run("jobs").stdout for firn in store.each_firn()),
@@ -173,7 +178,6 @@ def recover(trial, store, saved):
         promote(trial)
         return
     trial.note("  keep the restored state")
-    removed = {client: client.timeline.removed_since(saved.first[client]) for client in trial.object_clients}
     for client in trial.clients:
         client.timeline.go_back(saved.first[client], saved.end[client])
     for action in trial.rng.sample((lambda: delete_again(store, removed), lambda: resync(trial)), 2):
@@ -283,6 +287,7 @@ def rotate(trial, store):
 def wrong_key(trial, store):
     nodes = some_nodes(trial, store)
     store.restart(nodes, wrong_key=True)
+    checks.check_if_healthy(trial, store)
     trial.write()
     store.restart(nodes)
 

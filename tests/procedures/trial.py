@@ -83,6 +83,9 @@ class Trial:
 
     def apply_remedy(self, store, problem):
         """The remedies that no procedure includes. All other problems must end by themselves."""
+        if problem["code"] == "deletion_paused" and problem["subject"] == "clock":
+            self.note(f"  resume deletion at {store.name}")
+            store.firn.run("deletion", "resume")
         if problem["code"] == "objects_unreadable":
             wire, names = store.server.wire(), store.unreadable_objects()
             for bucket in checks.patiently(lambda: checks.returned_buckets(wire)):
