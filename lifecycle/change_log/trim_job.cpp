@@ -133,7 +133,7 @@ class Pass {
 
   /// Above a limit, marks the slowest consumer of the largest log lost. The next pass shows whether that was enough.
   Task<> enforce_sizes(const MeasureSpace& measure) {
-    if (std::max(row_bytes_.bytes, held_bytes_.bytes) <= kBacklogBytesMin) co_return Unit{};
+    if (row_bytes_.bytes <= kBacklogBytesMin && held_bytes_.bytes <= kHeldOnFullMetadataBytes) co_return Unit{};
     CO_TRY_LET(const Space space, co_await measure());
     const TrimLimits limits = trim_limits(space, client_.groups());
     TrimChanges command;

@@ -14,7 +14,7 @@ TrimLimits trim_limits(const Space& space, std::uint16_t groups) {
     limits.row_bytes = std::min({limits.row_bytes, drive.capacity_bytes / kCapacityShares, drive.free_bytes});
   }
   if (!space.drives.empty()) limits.held_bytes = std::min(capacity_bytes / kCapacityShares, free_bytes);
-  if (space.metadata_full) limits = {0, 0};
+  if (space.metadata_full) return {.row_bytes = kBacklogBytesMin, .held_bytes = kHeldOnFullMetadataBytes};
   return {.row_bytes = std::max(limits.row_bytes / groups, kBacklogBytesMin),
           .held_bytes = std::max(limits.held_bytes / groups, kBacklogBytesMin)};
 }

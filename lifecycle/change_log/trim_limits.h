@@ -8,6 +8,8 @@ namespace firn::changelog {
 
 /// No consumer is lost for less than this: it would free too little.
 inline constexpr std::uint64_t kBacklogBytesMin = 64 << 20;
+/// On a full metadata drive, held bytes may be the bodies of deleted small objects, and all that can be freed.
+inline constexpr std::uint64_t kHeldOnFullMetadataBytes = 4 << 20;
 
 /// The most that the change logs of one metadata group may take.
 struct TrimLimits {

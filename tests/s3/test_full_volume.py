@@ -104,3 +104,12 @@ def test_tags_do_not_use_up_the_space_that_deletions_need(store):
             s3.put_object_tagging(Bucket="small", Key=key, Tagging=tagging)
     assert len(s3.get_object_tagging(Bucket="small", Key=keys[0])["TagSet"]) == 10
     s3.delete_object_tagging(Bucket="small", Key=keys[0])
+
+
+def test_a_full_writer_whose_replica_is_down_gets_its_space_back(store, make_site):  # noqa: F811
+    site, other = Site("east", store), make_site("west")
+    site.add(other)
+    site.settle()
+    other.server.kill()
+    delete_keys(store.client(), "small", fill_with_small_objects(store, "small"))
+    eventually(lambda: store.wire().put("/small/key", body=b"1").status == 200, 180)

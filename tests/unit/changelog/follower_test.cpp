@@ -238,6 +238,7 @@ TEST(TrimLimits, RowsGoByTheSmallestDriveAndHeldBytesByAll) {
   EXPECT_EQ(limits.row_bytes, 5 * kGiB);
   EXPECT_EQ(limits.held_bytes, 20 * kGiB);
   EXPECT_EQ(changelog::trim_limits({.drives = {{100 * kGiB, 0}}}, 1).held_bytes, 64 * kMiB);
+  EXPECT_EQ(changelog::trim_limits({.metadata_full = true}, 1).held_bytes, 4 * kMiB);
   EXPECT_EQ(changelog::trim_limits({}, 1).held_bytes, UINT64_MAX);
 }
 
