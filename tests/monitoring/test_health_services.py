@@ -203,3 +203,11 @@ def test_backups_that_fail_are_listed_and_become_overdue(make_server, tmp_path):
     cleared(server, "backup_failed")
     cleared(server, "backup_overdue")
     assert not problems(server)
+
+
+def test_a_backup_that_is_gone_is_made_again(make_server, tmp_path):
+    target = Directory(tmp_path / "backups")
+    server = target.schedule(make_server(), "6h").start()
+    first = await_backup(server)
+    (target.path / first).unlink()
+    assert [await_backup(server.restart(), after=first)] == target.backups()

@@ -18,6 +18,7 @@ constexpr milliseconds kPollMax{60'000};
 constexpr milliseconds kRetryMax{300'000};
 /// Lets a short interval outlast an election.
 constexpr milliseconds kOverdueMin{10'000};
+constexpr std::chrono::hours kLookPeriod{1};
 
 UnixMs wall_now() { return system_clock_source().now_unix_ms(); }
 
@@ -26,6 +27,8 @@ bool has_id(const std::vector<std::string>& ids, const std::string& id) { return
 bool is_own(const Ledger& ledger, const Name& name) {
   return has_id(ledger.verified, name.id) || has_id(ledger.abandoned, name.id) || name.text() == ledger.pending;
 }
+
+jobs::Outcome nothing_due() { return {jobs::Outcome::Kind::idle, "no backup is due"}; }
 
 }  // namespace
 
@@ -84,6 +87,10 @@ bool Schedule::is_due(const Ledger& ledger) const {
   return !last || age_of(*last) >= interval_;
 }
 
+bool Schedule::has_work(const Ledger& ledger) const {
+  return is_due(ledger) || !ledger.pending.empty() || !ledger.failure.empty();
+}
+
 Task<Status> Schedule::status() {
   CO_TRY_LET(const std::string stored, co_await read_entry());
   const Ledger ledger = current_ledger(stored);
@@ -116,9 +123,9 @@ Task<jobs::Outcome> Schedule::step(jobs::Run& run) {
   Pass pass{run, nullptr, stored, current_ledger(stored)};
   Ledger& ledger = pass.ledger;
   CO_TRY(co_await save(pass));
-  if (!is_due(ledger) && ledger.pending.empty() && ledger.failure.empty()) {
-    co_return jobs::Outcome{jobs::Outcome::Kind::idle, "no backup is due"};
-  }
+  const auto now = system_clock_source().steady_now();
+  if (!has_work(ledger) && now < look_at_) co_return nothing_due();
+  look_at_ = now + kLookPeriod;
   pass.store = workspace_.open(target_, [&run] { return run.stopping(); });
   const Result<jobs::Outcome> outcome = co_await work(pass);
   if (outcome.code() == Errc::cancelled || workspace_.stopped()) co_return Errc::cancelled;
@@ -134,11 +141,15 @@ Task<jobs::Outcome> Schedule::work(Pass& pass) {
   Ledger& ledger = pass.ledger;
   CO_TRY(co_await workspace_.check_outside(*pass.store, target_));
   CO_TRY_LET(const std::vector<StoredBackup> backups, co_await survey(pass));
-  if (!ledger.pending.empty()) {
-    const bool is_uploaded = std::ranges::any_of(
-        backups, [&ledger](const StoredBackup& each) { return each.name.text() == ledger.pending; });
-    CO_TRY(co_await finish_pending(pass, is_uploaded));
+  const auto exists = [&backups](const std::string& name) {
+    return std::ranges::any_of(backups, [&name](const StoredBackup& each) { return each.name.text() == name; });
+  };
+  if (!ledger.last.empty() && !exists(ledger.last)) {
+    log::warn("the backup {}{} is gone", target_.text(), ledger.last);
+    ledger.last.clear();
   }
+  if (!has_work(ledger)) co_return nothing_due();
+  if (!ledger.pending.empty()) CO_TRY(co_await finish_pending(pass, exists(ledger.pending)));
   if (is_due(ledger)) {
     CO_TRY(co_await upload(pass, std::max(next_number(backups), ledger.number + 1)));
     CO_TRY(co_await finish_pending(pass, true));

@@ -38,6 +38,7 @@ class Schedule {
   Ledger current_ledger(const std::string& stored) const;
   std::chrono::milliseconds age_of(const Name& backup) const;
   bool is_due(const Ledger& ledger) const;
+  bool has_work(const Ledger& ledger) const;
 
   Task<jobs::Outcome> step(jobs::Run& run);
   Task<> save(Pass& pass);
@@ -57,6 +58,7 @@ class Schedule {
   // The latest backup that this process began. Its age does not depend on the wall clock.
   std::string own_id_;
   std::chrono::steady_clock::time_point own_began_;
+  std::chrono::steady_clock::time_point look_at_;  ///< When to check that the last backup still exists.
 };
 
 }  // namespace firn::backup
