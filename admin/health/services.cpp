@@ -110,9 +110,13 @@ Task<> check_tier_recovery(const Context& context, Findings& findings) {
   co_return Unit{};
 }
 
-Task<> check_targets(const Context& context, Findings& findings) {
+Task<> check_replication_targets(const Context& context, Findings& findings) {
   CO_TRY_LET(const auto replication, co_await context.mounted.pusher.targets().list());
   check_deliveries("replication_target_failing", replication, findings);
+  co_return Unit{};
+}
+
+Task<> check_event_targets(const Context& context, Findings& findings) {
   CO_TRY_LET(const auto notification, co_await context.mounted.notifier.targets().list());
   check_deliveries("event_target_failing", notification, findings);
   co_return Unit{};
@@ -143,7 +147,7 @@ Task<> check_backups(const Context& context, Findings& findings) {
     findings.add("backup_failed", "", "The last metadata backup failed: " + status->failure, status->failing_since_ms);
   }
   if (status->overdue_since_ms) {
-    const auto minutes = static_cast<std::uint64_t>(status->age / std::chrono::minutes(1));
+    const auto minutes = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::minutes>(status->age).count());
     findings.add("backup_overdue", "", "No metadata backup has succeeded for " + count_of(minutes, "minute"),
                  status->overdue_since_ms);
   }

@@ -39,7 +39,8 @@ Task<> check_sites(const Context& context, Findings& findings) {
   for (const auto& site : status.at("sites").as_array()) {
     const std::string name = text_field(site, "name"), problem = text_field(site, "problem");
     if (site.at("reachable").as_bool()) continue;
-    findings.add("site_unreachable", name, fmt::format("Cannot reach site {}{}: {}", name, context.on_node(), problem));
+    findings.add("site_unreachable", name,
+                 fmt::format("A call to site {}{} failed: {}", name, context.on_node(), problem));
   }
   for (const auto& bucket : status.at("buckets").as_array()) {
     if (const auto holes = bucket.at("holes").to_number<std::uint64_t>(); holes > 0) {

@@ -59,4 +59,4 @@ def test_every_node_lists_the_failed_drive_and_the_missing_key_of_another(make_c
     here, there = (node.status()["drives"][7] for node in (fourth, first))
     assert there["node"] == 4 and there["why"] and there["out_since"]
     assert all(here[field] == there[field] for field in ("path", "why", "out_since"))
-    assert f"{there['path']} on node 4 ({there['why']})" in Firn(first).text("status")
+    assert f"  4     {there['path']} ({there['why']})" in Firn(first).text("status")

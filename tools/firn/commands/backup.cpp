@@ -188,6 +188,7 @@ Report render_restore(const boost::json::object& restored, const Arguments&) {
         fmt::format("Start node {} now. The other nodes must have no metadata, and copy it from this node.\n", node);
   }
   lines += "All temporary credentials have ended. Repeat any revocation of users or keys made after the backup.\n";
+  lines += "Deletion by age is paused until 'firn deletion resume'. Each tier needs 'firn tier recover'.\n";
   return {lines + "After firnd has started, run 'firn verify' to list the objects whose data is missing.\n"};
 }
 

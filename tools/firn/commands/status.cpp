@@ -181,16 +181,12 @@ std::string groups_lines(const boost::json::array& groups) {
   return text;
 }
 
-std::string drive_location(const boost::json::object& drive) {
-  std::string text = text_at(drive, "path");
-  if (drive.contains("node")) text += fmt::format("{}on node {}", text.empty() ? "" : " ", number_at(drive, "node"));
-  const std::string why = text_at(drive, "why");
-  return why.empty() ? text : text + " (" + why + ")";
-}
-
 std::string drives_table(const boost::json::array& drives) {
-  Table table({"DRIVE", "STATE", "CAPACITY", "USED", "USE%", "LIVE", "MISSING", "DAMAGED", "DIRECTORY"},
-              {0, 2, 3, 4, 5, 6, 7});
+  const bool has_nodes = !drives.empty() && drives.front().as_object().contains("node");
+  std::vector<std::string> head{"DRIVE", "STATE",   "CAPACITY", "USED",     "USE%",
+                                "LIVE",  "MISSING", "DAMAGED",  "DIRECTORY"};
+  if (has_nodes) head.insert(head.end() - 1, "NODE");
+  Table table(std::move(head), {0, 2, 3, 4, 5, 6, 7});
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
     const bool known = drive.contains("capacity_bytes");
@@ -198,10 +194,18 @@ std::string drives_table(const boost::json::array& drives) {
     const auto count = [&](const char* name) {
       return drive.contains(name) ? std::to_string(number_at(drive, name)) : std::string("-");
     };
-    table.add({std::to_string(number_at(drive, "drive")),
-               text_at(drive, "state") + (flag_at(drive, "leaving") ? ", draining" : ""), size("capacity_bytes"),
-               size("allocated_bytes"), full(drive), size("live_bytes"), count("missing_shards"),
-               count("damaged_records"), drive_location(drive)});
+    const std::string why = text_at(drive, "why");
+    std::vector<std::string> row{std::to_string(number_at(drive, "drive")),
+                                 text_at(drive, "state") + (flag_at(drive, "leaving") ? ", draining" : ""),
+                                 size("capacity_bytes"),
+                                 size("allocated_bytes"),
+                                 full(drive),
+                                 size("live_bytes"),
+                                 count("missing_shards"),
+                                 count("damaged_records"),
+                                 text_at(drive, "path") + (why.empty() ? "" : " (" + why + ")")};
+    if (has_nodes) row.insert(row.end() - 1, count("node"));
+    table.add(std::move(row));
   }
   return table.text();
 }
