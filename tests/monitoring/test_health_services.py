@@ -154,7 +154,8 @@ def test_targets_that_are_down_are_listed(make_server, make_webhook):
     link, webhook = Link(make_server().start(), make_server("remote").start()).configure(), make_webhook()
     server = link.source
     server.client().create_bucket(Bucket="lake")
-    events.configure(server.client(), "lake", events.rule(events.add_target(server, "hook", "--url", webhook.url)["arn"]))
+    arn = events.add_target(server, "hook", "--url", webhook.url)["arn"]
+    events.configure(server.client(), "lake", events.rule(arn))
     healthy(server)
     webhook.stop()
     link.remote.kill()

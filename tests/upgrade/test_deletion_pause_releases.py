@@ -77,6 +77,7 @@ def test_a_rehearsal_on_a_snapshot_spares_the_tier_of_the_earlier_release(
     bucket.move()
     bucket.await_tiered()
     moved = tier.objects()
-    wait_until(lambda started=copy.start(): reasons(started) == ["tier"], copy.log_tail)
+    copy.start()
+    wait_until(lambda: reasons(copy) == ["tier"], copy.log_tail)
     await_turns(copy, "tier-delete", 24)
     assert tier.objects() == moved
