@@ -35,7 +35,7 @@ inline constexpr CodeRow kCodes[]{
     {"clock_skew", kWarning, "Synchronise the clock of node {0}."},
     {"site_unreachable", kWarning, "Bring the site back. If it is lost, fail over if it is a writer, or remove it."},
     {"replica_stopped", kWarning, "Remove the cause that 'firn site status' shows."},
-    {"versions_missing", kWarning, "'firn site verify' names them. Write them again, or delete them."},
+    {"versions_missing", kWarning, "'firn site verify' names them. Write them again, then run 'firn site resume'."},
     {"replica_lagging", kWarning, "Check the network and the bandwidth limit of the site."},
     {"deletion_paused", kWarning, "Review 'firn deletion resume --dry-run', then run 'firn deletion resume'."},
     {"tier_needs_recovery", kWarning, "Stop every copy of this store, then run 'firn tier recover {0}'."},

@@ -43,7 +43,9 @@ Task<> check_sites(const Context& context, Findings& findings) {
                  fmt::format("A call to site {}{} failed: {}", name, context.on_node(), problem));
   }
   for (const auto& bucket : status.at("buckets").as_array()) {
-    if (const auto holes = bucket.at("holes").to_number<std::uint64_t>(); holes > 0) {
+    // A writer's holes never end. The operator accepts them by ending the pause of the promotion.
+    const auto holes = bucket.at("holes").to_number<std::uint64_t>();
+    if (holes > 0 && bucket.at("maintenance_paused").as_bool()) {
       findings.add("versions_missing", text_field(bucket, "name"),
                    fmt::format("Site {} was promoted without {} of bucket {}", text_field(bucket, "writer"),
                                count_of(holes, "version"), text_field(bucket, "name")));

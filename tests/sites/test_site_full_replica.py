@@ -113,7 +113,7 @@ def test_the_former_writer_keeps_what_an_incomplete_replica_was_promoted_without
     kept, _ = await_returned(east, "lake-returned-1")
     assert {row["Key"] for row in kept} == ({"waiting", "late"} if forks else {"waiting"})
     assert east.s3.get_object(Bucket="lake-returned-1", Key="waiting")["Body"].read() == skipped
-    eventually(lambda: west.server.wire().put("/lake/waiting", body=b"rows").status == 200)
+    west.firn.json("site", "resume")
     cleared(west.server, "versions_missing")
 
 
