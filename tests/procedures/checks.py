@@ -2,12 +2,11 @@
 
 import itertools
 import json
-import time
 
-from harness.sites import eventually
 from harness.table_reader import TableReader
 from procedures.clients import NO_RESPONSE, expect, list_versions
 from procedures.model import MARKER, WAREHOUSE, Version, body_of
+from procedures.stores import slowly
 
 
 def patiently(call):
@@ -19,10 +18,9 @@ def patiently(call):
             results.append(call())
         except NO_RESPONSE as failure:
             failures.append(failure)
-            time.sleep(0.2)
         return results
 
-    return eventually(succeeds, explain=lambda: repr(failures[-1]))[0]
+    return slowly(succeeds, lambda: repr(failures[-1]))[0]
 
 
 def observe(wire, client, where):
@@ -113,9 +111,8 @@ def check_returned(store, lost):
     wire = store.server.wire()
 
     def missing():
-        time.sleep(0.3)
         rows = [(name, row) for name in returned_buckets(wire) for row in list_versions(wire, name, "c")]
         return lost - {kept for name, row in rows if (kept := (name.split("-")[0], row.key, row.size)) in lost
                        and not read_failure(wire, name, row)}
 
-    eventually(lambda: not patiently(missing), explain=lambda: f"{store.name} has not kept {missing()}")
+    slowly(lambda: not patiently(missing), lambda: f"{store.name} has not kept {missing()}")

@@ -9,11 +9,10 @@ import time
 from harness.deletion import copy_drives
 from harness.network import Unavailable
 from harness.server import FirnServer
-from harness.sites import eventually
 from procedures import checks
 from procedures.clients import NO_RESPONSE, expect
 from procedures.model import body_of, stored
-from procedures.stores import FLAGS, VOLUME_SIZE, overwrite_in_place
+from procedures.stores import FLAGS, VOLUME_SIZE, overwrite_in_place, slowly
 
 
 @dataclasses.dataclass
@@ -77,8 +76,8 @@ def stale_drive(trial, store):
     store.change_drives(drives, lambda _: copy_drives(drives, old))
     trial.write()
     store.change_drives(drives, lambda _: copy_drives(old, drives))
-    eventually(lambda: all(drive["state"] == "in" for drive in checks.status_of(store.server)["drives"]))
-    eventually(lambda: store.firn.run("fsck").returncode in (0, 3))
+    slowly(lambda: all(drive["state"] == "in" for drive in checks.status_of(store.server)["drives"]))
+    slowly(lambda: store.firn.run("fsck").returncode in (0, 3))
 
 
 @contextlib.contextmanager
@@ -166,9 +165,9 @@ def recover(trial, store, saved):
     if saved.term == trial.term:
         checks.check_if_healthy(trial, store, removed)
     trial.reconnect()
-    eventually(lambda: not checks.status_of(store.server)["reconciliation"]["pending"])
-    eventually(lambda: any("no packs are kept" in firn.run("jobs").stdout for firn in store.each_firn()),
-               explain=lambda: store.firn.run("jobs").stdout)
+    slowly(lambda: not checks.status_of(store.server)["reconciliation"]["pending"])
+    slowly(lambda: any("no packs are kept" in firn.run("jobs").stdout for firn in store.each_firn()),
+           lambda: store.firn.run("jobs").stdout)
     store.insist("tier", "recover", trial.tier.name)
     store.insist("deletion", "resume")
     if store is not trial.writer:
@@ -194,7 +193,7 @@ def resync(trial):
 def delete_again(store, removed):
     """Only the versions that were deleted in the lost time may be unreadable, and `firn verify` must name them.
 
-    It does not read the tier, which keeps deleted data for only a second here.
+    It does not read the tier, which keeps deleted data for only two seconds here.
     """
     wire, named = store.server.wire(), store.unreadable_objects()
     for client, allowed in removed.items():
@@ -221,7 +220,7 @@ def run_a_copy(trial, store):
         if trial.rng.random() < 0.5:
             copy.wire().post("/firn/admin/v1/deletion/resume")
         trial.write()
-        time.sleep(4)
+        time.sleep(7)
     finally:
         copy.kill()
     store.insist("tier", "recover", trial.tier.name)
@@ -308,7 +307,7 @@ def full_volume(trial, store):
     restarts, wire, ballast = trial.rng.random() < 0.5, trial.writer.server.wire(), []
     if not store.volume:
         return
-    eventually(lambda: store.resize(shutil.disk_usage(store.volume).used + (128 << 10)))
+    slowly(lambda: store.resize(shutil.disk_usage(store.volume).used + (128 << 10)))
     with trial.writing():
         with contextlib.suppress(*NO_RESPONSE):
             while len(ballast) < 6:

@@ -13,10 +13,16 @@ from harness.deletion import copy_drives
 from harness.firn import Firn
 from harness.server import find_binary
 from harness.sites import Site, eventually
-from harness.tier_trial import FAST
+from harness.tier_trial import flags
 
-FLAGS = [*FAST, "--pack-after", "1s", "--io-threads", "1"]
+# The jobs poll four times in each of these periods, so shorter ones cost CPU time.
+FLAGS = [*flags(lifecycle_day=2, tier_delete_after=2, tier_sweep_period=2), "--pack-after", "1s", "--io-threads", "1"]
 VOLUME_SIZE = "1g"
+
+
+def slowly(condition, explain=lambda: ""):
+    """`eventually` for conditions that cost CPU time, on a machine that may be overloaded."""
+    return eventually(lambda: condition() or time.sleep(0.6), 180, explain)
 
 
 def overwrite_in_place(source, drive):
@@ -103,11 +109,10 @@ class Store(Site):
         runs = []
 
         def succeeds():
-            time.sleep(0.5 * bool(runs))
             runs.append(self.firn.run(*words, seconds=120))
             return runs[-1].returncode == 0
 
-        eventually(succeeds, explain=lambda: runs[-1])
+        slowly(succeeds, lambda: runs[-1])
 
     def run_offline(self, *words):
         command = [find_binary("firn"), *words, "--drives", *self.server.drives]
@@ -119,7 +124,7 @@ class Store(Site):
 
     def unreadable_objects(self):
         """The names that `firn verify` lists, as BUCKET/KEY."""
-        done = eventually(lambda: (run := self.firn.run("verify", "--json")).returncode in (0, 3) and run)
+        done = slowly(lambda: (run := self.firn.run("verify", "--json")).returncode in (0, 3) and run)
         return json.loads(done.stdout)["unreadable_objects"]["names"]
 
     def resize(self, size):

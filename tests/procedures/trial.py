@@ -7,15 +7,15 @@ import time
 from harness.catalog import Rest
 from harness.encryption import set_default
 from harness.lifecycle_rules import put_rules, rule
-from harness.sites import eventually
 from harness.table_admin import TableAdmin
 from harness.table_writer import TableWriter
 from harness.tiers import transition_rule
 from procedures import checks, steps
 from procedures.clients import ObjectClient, TableClient, Writing, expect, list_versions
 from procedures.model import BUCKETS, WAREHOUSE
+from procedures.stores import slowly
 
-# With days of one second, only a clock that is months ahead reaches this age.
+# With days of two seconds, only a clock that is months ahead reaches this age.
 EXPIRY_DAYS = 500_000
 
 
@@ -38,7 +38,7 @@ class Trial:
     def set_up(self):
         for store in self.stores:
             store.start()
-            eventually(lambda store=store: self.tier.try_add(store.server))
+            slowly(lambda store=store: self.tier.try_add(store.server))
         s3, server = self.writer.server.client(retries=8), self.writer.server
         for bucket in self.buckets:
             s3.create_bucket(Bucket=bucket)
@@ -68,7 +68,7 @@ class Trial:
     def age(self):
         """Writes, and leaves time for packing, transitions and deletions."""
         self.write()
-        time.sleep(self.rng.choice((0, 2, 4)))
+        time.sleep(self.rng.choice((0, 3, 6)))
 
     def swap_roles(self):
         self.writer, self.replica, self.term = self.replica, self.writer, self.term + 1
@@ -104,18 +104,13 @@ class Trial:
             problems[:] = checks.status_of(server)["problems"]
             for problem in problems:
                 self.apply_remedy(store, problem)
-            time.sleep(0.3 * bool(problems))
             return not problems
 
-        eventually(is_healthy, explain=lambda: f"{store.name} stays unhealthy: {problems}")
+        slowly(is_healthy, lambda: f"{store.name} stays unhealthy: {problems}")
 
     def await_replica(self):
-        def is_in_sync():
-            in_sync = [row["state"] for row in self.writer.replicas()] == ["in_sync"] * len(self.buckets)
-            time.sleep(0.3 * (not in_sync))
-            return in_sync
-
-        eventually(is_in_sync, explain=self.writer.status)
+        in_sync = ["in_sync"] * len(self.buckets)
+        slowly(lambda: [row["state"] for row in self.writer.replicas()] == in_sync, self.writer.status)
 
     def check(self, without_drives_of=()):
         """Ends all outages, and reads each site as soon as it claims to be healthy or in sync."""
