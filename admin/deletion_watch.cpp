@@ -181,7 +181,9 @@ Task<> DeletionWatch::check_drives(const metadata::MapRecord& map) {
   // A node that has just joined is not in the map yet.
   if (found.drives.empty()) co_return Unit{};
   CO_TRY_LET(const DriveBirths stored, co_await jobs::load_record<DriveBirths>(metadata_, row));
-  if (stored.drives.empty() ? looks_copied_ : are_mostly_copies(stored, found)) {
+  // Once another node has paused for the copy, this one must not pause again after the operator has resumed.
+  CO_TRY_LET(const jobs::PauseRecord known, co_await jobs::load_pause(metadata_, PauseReason::copy));
+  if (known.since_ms == 0 && (stored.drives.empty() ? looks_copied_ : are_mostly_copies(stored, found))) {
     // If the whole cluster was copied, so was its leader. A follower alone catches up and loses nothing.
     if (cluster == nullptr || node_.services().metadata_node.leader() == own) {
       const jobs::PauseRecord pause{.since_ms = clock_.now_unix_ms()};
