@@ -25,10 +25,10 @@ console::Options handler_options(const config::Config& config, const config::Con
 
 }  // namespace
 
-ConsoleService::ConsoleService(gateway::Server& gateway, metadata::Client& metadata, identity::Directory& directory,
-                               identity::WebTokens& tokens, const config::Config& config,
+ConsoleService::ConsoleService(gateway::Server& gateway, Parts parts, const config::Config& config,
                                const config::Console& settings)
-    : handler_(console::make_handler(metadata, directory, tokens, handler_options(config, settings))) {
+    : handler_(
+          console::make_handler(parts.metadata, parts.directory, parts.tokens, handler_options(config, settings))) {
   const gateway::ConsoleOptions options{
       .host = listen_host(config, settings), .port = settings.port, .url = settings.url, .s3_url = config.server_url};
   const auto port = gateway.serve_console(options, *handler_);

@@ -16,8 +16,12 @@ namespace firn::server {
 class ConsoleService {
  public:
   /// Once the gateway serves. If the port cannot be opened, that is logged and S3 goes on.
-  ConsoleService(gateway::Server& gateway, metadata::Client& metadata, identity::Directory& directory,
-                 identity::WebTokens& tokens, const config::Config& config, const config::Console& settings);
+  struct Parts {
+    metadata::Client& metadata;
+    identity::Directory& directory;
+    identity::WebTokens& tokens;
+  };
+  ConsoleService(gateway::Server& gateway, Parts parts, const config::Config& config, const config::Console& settings);
   ~ConsoleService();
 
   /// For the banner. Empty if the port could not be opened.

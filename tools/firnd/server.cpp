@@ -263,8 +263,8 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
   admin_.mount(mounted);
   gateway_->serve(node_.store(), {root_.user, root_.password}, &admin_);
   if (services.console) {
-    console_.emplace(*gateway_, node_.store().metadata(), security_.directory(), security_.web_tokens(), config_,
-                     *services.console);
+    const ConsoleService::Parts used{node_.store().metadata(), security_.directory(), security_.web_tokens()};
+    console_.emplace(*gateway_, used, config_, *services.console);
   }
   node_.set_serving();
   watch_.start();

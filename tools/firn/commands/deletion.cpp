@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "commands/table.h"
+#include "firn/base/try.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
