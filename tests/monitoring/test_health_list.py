@@ -136,7 +136,12 @@ def test_a_volume_that_objects_have_nearly_filled_is_listed(on_small_volume, rng
     server.start().client().create_bucket(Bucket="lake")
     server.client().put_object(Bucket="lake", Key="key", Body=rng.randbytes(70 << 20))
     healthy(server)
-    (volume / "other-data").write_bytes(bytes(shutil.disk_usage(volume).free - (1 << 20)))
+    with (volume / "other-data").open("wb", buffering=0) as other:
+        def is_listed_after_more_data():
+            other.write(bytes(2 << 20))
+            return problems(server, "drive_nearly_full")
+
+        eventually(is_listed_after_more_data)
     raised(server, "drive_nearly_full")
     (volume / "other-data").unlink()
     cleared(server, "drive_nearly_full")

@@ -8,6 +8,7 @@ import time
 
 from harness.deletion import copy_drives
 from harness.network import Unavailable
+from harness.health import raised
 from harness.server import FirnServer
 from procedures import checks
 from procedures.clients import NO_RESPONSE, expect
@@ -48,8 +49,7 @@ def drive_outage(trial, store):
 
 def tier_outage(trial, _):
     trial.tier.stop()
-    time.sleep(2.2)  # The health list reuses a check for two seconds.
-    checks.check_if_healthy(trial, trial.writer)
+    raised(trial.writer.server, "tier_unavailable", seconds=180)
 
 
 def replica_outage(trial, _):

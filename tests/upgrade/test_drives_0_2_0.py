@@ -226,6 +226,8 @@ def check_everything(sites, ids):
 
 def test_both_sites_serve_all_that_0_2_0_wrote_and_continue(site_set, ids):
     site_set.start(find_binary())
+    for site in site_set.east, site_set.west:  # The drives were unpacked, which makes them a copy.
+        site.firn.json("deletion", "resume")
     check_everything(site_set, ids)
     site_set.stop()
 

@@ -90,8 +90,9 @@ Task<std::vector<std::uint64_t>> bytes_read_after_each_step(FakeCluster& cluster
 Result<std::vector<std::uint64_t>> bytes_read_without_hedging(int steps) {
   for (int attempt = 0; attempt < 20; ++attempt) {
     FakeCluster cluster;
-    TRY_LET(const auto written, cluster.put(extent_id(1), some_bytes(32 * kMiB, 4)));
-    auto read = cluster.run(bytes_read_after_each_step(cluster, whole(written), steps));
+    const auto written = cluster.put(extent_id(1), some_bytes(32 * kMiB, 4));
+    if (!written) return written.error();
+    auto read = cluster.run(bytes_read_after_each_step(cluster, whole(*written), steps));
     if (cluster.drive(4).reads() + cluster.drive(5).reads() == 0) return read;
   }
   return error(Errc::internal, "every run read parity");
