@@ -174,7 +174,10 @@ def recover(trial, store, saved):
         return
     if saved.term != trial.term or trial.rng.random() < 0.4:
         trial.note("  keep the replica's state")
+        is_from_another_term = saved.term != trial.term
         promote(trial)
+        if is_from_another_term:
+            slowly(lambda: follows_after_resync(trial), trial.writer.status)
         return
     trial.note("  keep the restored state")
     for client in trial.clients:
@@ -183,6 +186,14 @@ def recover(trial, store, saved):
         action()
     # The other backups and snapshots may have a history that is now abandoned.
     saved.term = trial.term = trial.term + 1
+
+
+def follows_after_resync(trial):
+    states = {bucket: row["state"] for bucket in trial.buckets for row in trial.writer.replicas(bucket=bucket)}
+    for bucket, state in states.items():
+        if state == "diverged":
+            trial.replica.firn.run("site", "resync", "--bucket", bucket)
+    return set(states.values()) == {"in_sync"}
 
 
 def resync(trial):
