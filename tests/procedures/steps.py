@@ -7,8 +7,8 @@ import shutil
 import time
 
 from harness.deletion import copy_drives
-from harness.network import Unavailable
 from harness.health import raised
+from harness.network import Unavailable
 from harness.server import FirnServer
 from procedures import checks
 from procedures.clients import NO_RESPONSE, expect
