@@ -251,7 +251,7 @@ constexpr Route kRoutes[]{
     {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>},
     {"GET", "kms", "firn:GetKmsStatus", respond<get_kms_status>},
     {"POST", "kms/rotate", "firn:RotateKmsKeys", respond<rotate_kms_keys>},
-    {"POST", "kms/dismiss", "firn:RotateKmsKeys", respond<dismiss_kms_keys>},
+    {"POST", "kms/dismiss", "firn:DismissKmsKeys", respond<dismiss_kms_keys>},
 };
 
 }  // namespace

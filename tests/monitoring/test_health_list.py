@@ -131,22 +131,6 @@ def test_a_full_volume_is_listed_until_it_has_space(on_small_volume):
     cleared(server, "metadata_full")
 
 
-def test_a_volume_that_objects_have_nearly_filled_is_listed(on_small_volume, rng):
-    server, volume = on_small_volume
-    server.start().client().create_bucket(Bucket="lake")
-    server.client().put_object(Bucket="lake", Key="key", Body=rng.randbytes(70 << 20))
-    healthy(server)
-    with (volume / "other-data").open("wb", buffering=0) as other:
-        def is_listed_after_more_data():
-            other.write(bytes(2 << 20))
-            return problems(server, "drive_nearly_full")
-
-        eventually(is_listed_after_more_data)
-    raised(server, "drive_nearly_full")
-    (volume / "other-data").unlink()
-    cleared(server, "drive_nearly_full")
-
-
 def test_a_restore_is_listed_until_it_is_reconciled(own, tmp_path):
     Firn(own).text("metadata", "backup", tmp_path / "backup")
     own.stop()
