@@ -36,6 +36,7 @@ firn_library(admin
     routes/imports.cpp
     routes/job_runs.cpp
     routes/kms.cpp
+    routes/ldap.cpp
     routes/lifecycle.cpp
     routes/policies.cpp
     routes/quotas.cpp
@@ -95,7 +96,7 @@ firn_library(admin
     include/firn/admin/status_watch.h
     include/firn/admin/traffic_history.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
-       iceberg_scheduler events federation identity import kms lifecycle minio_admin policy push replication tier_mover tier_store
+       iceberg_scheduler events federation identity import kms ldap lifecycle minio_admin policy push replication tier_mover tier_store
        backup backup_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -73,7 +73,10 @@ JsonTask start_import(const RouteRequest&, importing::Importer&);
 JsonTask cancel_import(const RouteRequest&, importing::Importer&);
 JsonTask remove_account(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask explain_policy(const RouteRequest&, identity::Directory&, objects::Store&);
-JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&);
+JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&, ldap::Server*);
+JsonTask check_ldap_user(const RouteRequest&, ldap::Server*);
+JsonTask add_ldap_user(const RouteRequest&, identity::Directory&, ldap::Server*);
+JsonTask add_ldap_group(const RouteRequest&, identity::Directory&, ldap::Server*);
 JsonTask get_quota(const RouteRequest&, objects::Store&);
 JsonTask change_quota(const RouteRequest&, objects::Store&);
 JsonTask get_kms_status(kms::Keys*);
@@ -94,7 +97,7 @@ Task<> raise_level(metadata::Node&, Cluster*);
 
 namespace {
 
-/// Passes each parameter the part of its type. The pointers are null on a standalone server.
+/// Passes each parameter the part of its type. Those of the cluster are null on a standalone server.
 template <class Returned, class... Parameters>
 Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;
@@ -105,12 +108,12 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    Cluster*, iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
-                   const config::Config&, health::Monitor&, backup::Service&>
+                   const config::Config&, health::Monitor&, backup::Service&, ldap::Server*>
       parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node,
             node.store(), node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(),
             node.cluster(), mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle,
             mounted.notifier, mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys,
-            node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups);
+            node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups, mounted.ldap);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -248,6 +251,9 @@ constexpr Route kRoutes[]{
     {"GET", "oidc/show", "firn:GetOidcProvider", reads<show_provider>},
     {"PUT", "oidc", "firn:AddOidcProvider", edits<add_provider>},
     {"DELETE", "oidc", "firn:RemoveOidcProvider", edits<remove_provider>},
+    {"GET", "ldap/user", "firn:GetUser", respond<check_ldap_user>},
+    {"PUT", "ldap/user", "firn:AddUser", respond<add_ldap_user>},
+    {"PUT", "ldap/group", "firn:AddGroup", respond<add_ldap_group>},
     {"POST", "iam/import", "firn:ImportIam", respond<import_identities>},
     {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>},
     {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>},

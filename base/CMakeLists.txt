@@ -49,6 +49,7 @@ firn_library(base
     include/firn/base/file_versions.h
     include/firn/base/gate.h
     include/firn/base/gather.h
+    include/firn/base/guess_limit.h
     include/firn/base/held_memory.h
     include/firn/base/ids.h
     include/firn/base/log.h

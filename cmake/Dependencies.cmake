@@ -3,7 +3,7 @@
 #   Boost::headers Boost::json  Uring::uring  Isal::isal  RocksDB::rocksdb  OpenSSL::SSL OpenSSL::Crypto
 #   xxHash::xxhash xxHash::headers  protobuf::libprotobuf  pugixml::pugixml  CLI11::CLI11  spdlog::spdlog  prometheus-cpp::core
 #   grpc::grpc++  yaml-cpp::yaml-cpp  GTest::gtest GTest::gtest_main GTest::gmock  Threads::Threads  CURL::libcurl
-#   RdKafka::rdkafka  Cjose::cjose  Argon2::argon2  Zip::zip
+#   RdKafka::rdkafka  Cjose::cjose  Argon2::argon2  Zip::zip  Ldap::ldap Ldap::lber
 
 set(CMAKE_FIND_PACKAGE_PREFER_CONFIG ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
@@ -43,6 +43,8 @@ firn_find_library(CURL::libcurl curl/curl.h LIBRARY curl)
 firn_find_library(RdKafka::rdkafka librdkafka/rdkafka.h LIBRARY rdkafka)
 firn_find_library(Cjose::cjose cjose/cjose.h LIBRARY cjose)
 firn_find_library(Argon2::argon2 argon2.h LIBRARY argon2)
+firn_find_library(Ldap::ldap ldap.h LIBRARY ldap)
+firn_find_library(Ldap::lber lber.h LIBRARY lber)
 firn_find_library(Zip::zip zip.h LIBRARY zip)
 firn_find_library(xxHash::xxhash xxhash.h LIBRARY xxhash)
 firn_find_library(Roaring::roaring roaring/roaring.h LIBRARY roaring)

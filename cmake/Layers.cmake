@@ -24,9 +24,10 @@ set(ALLOW_gateway            event_rules identity lifecycle_rules objects metada
 set(ALLOW_policy             "")
 set(ALLOW_identity           metadata_client policy)
 set(ALLOW_federation         identity outbound policy)
-set(ALLOW_iam_api            gateway identity policy)
-set(ALLOW_minio_admin        gateway identity lifecycle_rules metadata_client objects policy push_rules)
-set(ALLOW_console            federation gateway iam_api identity metadata_client)
+set(ALLOW_ldap               identity jobs outbound)
+set(ALLOW_iam_api            gateway identity ldap policy)
+set(ALLOW_minio_admin        gateway identity ldap lifecycle_rules metadata_client objects policy push_rules)
+set(ALLOW_console            federation gateway iam_api identity ldap metadata_client)
 set(ALLOW_kms                jobs metadata_client objects outbound)
 set(ALLOW_audit              event_rules events gateway)
 
@@ -40,7 +41,7 @@ set(ALLOW_backup_store       outbound)
 set(ALLOW_backup             ${ALLOW_node} node backup_store)
 set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
                              event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
-                             tier_mover tier_store federation identity kms minio_admin policy backup backup_store)
+                             tier_mover tier_store federation identity kms ldap minio_admin policy backup backup_store)
 
 # Lifecycle, tiers and events.
 set(ALLOW_changelog          jobs metadata_client)

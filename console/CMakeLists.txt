@@ -29,7 +29,7 @@ firn_library(console
     server/include/firn/console/handler.h
   INCLUDE_DIR server/include
   PRIVATE_DIRS server
-  DEPS base federation gateway iam_api identity metadata_client
+  DEPS base federation gateway iam_api identity ldap metadata_client
   LINKS Boost::json
   PCH_FROM services)
 

@@ -15,7 +15,6 @@ firn_library(gateway
     auth/credentials.cpp
     auth/credentials.h
     auth/failed_sign_ins.h
-    auth/guess_limit.h
     auth/hoisted_headers.cpp
     auth/hoisted_headers.h
     auth/remote_signing.cpp

@@ -1,5 +1,6 @@
 add_subdirectory(policy)
 add_subdirectory(directory)
 add_subdirectory(federation)
+add_subdirectory(ldap)
 add_subdirectory(iam_api)
 add_subdirectory(minio_admin)

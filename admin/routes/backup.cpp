@@ -5,6 +5,7 @@
 #include "firn/metadata/node.h"
 #include "on_demand_jobs.h"
 #include "route.h"
+#include "s3_options.h"
 
 namespace firn::server {
 namespace {
@@ -28,8 +29,9 @@ Result<backup::Location> export_location(const std::string& body) {
   if (!backup::is_s3_url(text("location"))) {
     return client_error(Errc::invalid_argument, "the body must be a JSON object whose location is s3://BUCKET/PREFIX");
   }
-  return backup::parse_location(text("location"),
-                                {text("url"), text("region"), text("access_key"), text("secret_key"), text("ca_pem")});
+  TRY_LET(outbound::S3Options options, s3_options_of(parsed.get_object()));
+  return backup::parse_location(text("location"), {text("url"), text("region"), text("access_key"), text("secret_key"),
+                                                   text("ca_pem"), std::move(options)});
 }
 
 }  // namespace

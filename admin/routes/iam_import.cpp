@@ -8,12 +8,14 @@ namespace firn::server {
 
 namespace json = boost::json;
 
-Task<json::object> import_identities(const RouteRequest& request, identity::Directory& directory, Runtime& runtime) {
+Task<json::object> import_identities(const RouteRequest& request, identity::Directory& directory, Runtime& runtime,
+                                     ldap::Server* ldap) {
   if (!request.http.parameter("account").empty()) co_return iceberg::invalid("An import goes to the default account.");
   const minio_admin::ImportRequest asked{.caller = request.http.identity,
                                          .zip = request.http.body,
                                          .root_user = request.http.parameter("root_user"),
-                                         .dry_run = request.http.parameter("dry_run") == "true"};
+                                         .dry_run = request.http.parameter("dry_run") == "true",
+                                         .ldap = ldap};
   CO_TRY_LET(const auto report, co_await minio_admin::import_iam(directory, runtime, asked));
   json::array skipped;
   for (const auto& each : report.skipped) {

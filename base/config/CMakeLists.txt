@@ -9,6 +9,8 @@ firn_library(config
     src/env_file.cpp
     src/env_file.h
     src/help_text.cpp
+    src/ldap_settings.cpp
+    src/ldap_settings.h
     src/literal.cpp
     src/literal.h
     src/load.cpp
@@ -48,6 +50,7 @@ firn_library(config
     include/firn/config/ellipses.h
     include/firn/config/event_targets.h
     include/firn/config/help_text.h
+    include/firn/config/ldap.h
     include/firn/config/openid.h
     include/firn/config/quantities.h
     include/firn/config/services.h

@@ -37,7 +37,8 @@ constexpr Feature kFeatures[]{
      "VOLUMES OPTS CONFIG_ENV_FILE ADDRESS CONSOLE_ADDRESS BROWSER BROWSER_REDIRECT_URL SERVER_URL DOMAIN REGION "
      "REGION_NAME SITE_REGION ROOT_USER* ROOT_PASSWORD* ACCESS_KEY* SECRET_KEY* DEFAULT_BUCKETS STORAGE_CLASS_STANDARD "
      "PROMETHEUS_AUTH_TYPE API_CORS_ALLOW_ORIGIN KMS_SECRET_KEY* KMS_AUTO_ENCRYPTION POLICY_PLUGIN_URL "
-     "POLICY_PLUGIN_AUTH_TOKEN IDENTITY_OPENID_* NOTIFY_WEBHOOK_* NOTIFY_KAFKA_* AUDIT_WEBHOOK_* AUDIT_KAFKA_*",
+     "POLICY_PLUGIN_AUTH_TOKEN IDENTITY_LDAP_* IDENTITY_OPENID_* NOTIFY_WEBHOOK_* NOTIFY_KAFKA_* AUDIT_WEBHOOK_* "
+     "AUDIT_KAFKA_*",
      "See [From MinIO](from-minio.md#variables). A member of a group that is not listed there gets a warning."},
     {variable, refused, "KMS_* SSE_*", "encryption by MinIO's key service"},
     {variable, refused, "WORM", "write-once storage"},
@@ -51,7 +52,8 @@ constexpr Feature kFeatures[]{
      "Firn has no self-update and no telemetry, and its console needs no other service."},
     {variable, missing, "NOTIFY_* LAMBDA_* LOGGER_* LOG_*",
      "Events go to webhooks and Kafka, and the log to standard error."},
-    {variable, missing, "IDENTITY_* POLICY_* IAM_* STS_DURATION", "Use [OpenID Connect or users](../identity.md)."},
+    {variable, missing, "IDENTITY_* POLICY_* IAM_* STS_DURATION",
+     "Use [LDAP](../ldap.md), [OpenID Connect or users](../identity.md)."},
     {variable, missing, "COMPRESS*", "Objects are stored as they are sent."},
     {variable, missing, "API_STALE_UPLOADS_*", "Use a [lifecycle rule](administration.md#abandoned-uploads)."},
     {variable, missing, "ETCD_* PUBLIC_IPS DNS_WEBHOOK_ENDPOINT SITE_NAME", "Use [sites](../sites.md)."},

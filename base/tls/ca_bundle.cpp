@@ -76,6 +76,11 @@ bool trust_system_authorities(ssl_ctx_st* context, const char* directory) {
   return SSL_CTX_set1_verify_cert_store(context, store) == 1;
 }
 
+const char* system_ca_bundle() {
+  const char* const named = secure_getenv(X509_get_default_cert_file_env());
+  return named != nullptr && access(named, R_OK) == 0 ? named : host_bundle();
+}
+
 const char* openssl_fallback_ca_bundle() {
   static const char* const kBundle = []() -> const char* {
     const bool configured = secure_getenv(X509_get_default_cert_file_env()) != nullptr ||

@@ -1,6 +1,7 @@
 #include "files.h"
 
 #include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <string>
 #include <string_view>
 
@@ -39,8 +40,10 @@ Result<gateway::ServiceResponse> file_response(const gateway::ConsoleRequest& re
   if (file == nullptr && !is_asset) file = find_file("/index.html");
   if (file == nullptr) return client_error(Errc::no_such_key, "This version of the console has no such file.");
 
-  const bool gzip = accepts_gzip(request.header("Accept-Encoding"));
-  const std::string tag = '"' + std::string(file->digest) + (gzip ? "-gzip\"" : "\"");
+  const bool is_rebased = file->path == "/index.html" && !request.base_path().empty();
+  const bool gzip = !is_rebased && accepts_gzip(request.header("Accept-Encoding"));
+  const std::string tag =
+      '"' + std::string(file->digest) + (is_rebased ? request.base_path() : "") + (gzip ? "-gzip\"" : "\"");
   // The name of an asset has the hash of its content.
   gateway::ServiceResponse response{
       .headers = {{"Content-Type", std::string(file->content_type)},
@@ -55,6 +58,7 @@ Result<gateway::ServiceResponse> file_response(const gateway::ConsoleRequest& re
   }
   if (gzip) response.headers.emplace_back("Content-Encoding", "gzip");
   response.body = gzip ? file->gzipped : file->content;
+  if (is_rebased) boost::replace_all(response.body, "\"/assets/", '"' + request.base_path() + "/assets/");
   return response;
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "files.h"
+#include "firn/iam_api/web_sign_in.h"
 #include "oidc_sign_in.h"
 #include "reach.h"
 #include "writers.h"
@@ -31,6 +32,7 @@ struct Console {
   identity::Directory& directory;
   std::string version, region;
   OidcSignIn oidc;
+  ldap::Server* ldap;
 };
 
 Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
@@ -58,9 +60,9 @@ Result<std::string> text_member(const json::object& body, const std::string& nam
   return std::string(value->get_string());
 }
 
-/// The subject of an OIDC token is often a random id.
+/// The subject of an OIDC token is often a random id, and an LDAP user's name is its DN.
 std::string_view display_name(const identity::Principal& principal) {
-  for (const std::string_view claim : {"jwt:preferred_username", "jwt:email", "jwt:sub"}) {
+  for (const std::string_view claim : {"ldap:username", "jwt:preferred_username", "jwt:email", "jwt:sub"}) {
     const auto found = std::ranges::find(principal.context, claim, &identity::NameValues::value_type::first);
     if (found != principal.context.end()) return found->second;
   }
@@ -90,14 +92,30 @@ Task<ServiceResponse> list_providers(Console& console, ConsoleRequest& /*request
   }
   json::object body;
   body["providers"] = std::move(listed);
+  body["ldap"] = console.ldap != nullptr;
   co_return json_response(body);
 }
 
 Task<ServiceResponse> start_oidc(Console& console, ConsoleRequest& request) { return console.oidc.start(request); }
 Task<ServiceResponse> finish_oidc(Console& console, ConsoleRequest& request) { return console.oidc.finish(request); }
 
+Task<ServiceResponse> sign_in_by_ldap(Console& console, ConsoleRequest& request, const json::object& body) {
+  CO_TRY(request.check_origin());
+  ldap::Password password{.source_address = std::string(request.source_address())};
+  CO_TRY_LET(password.login, text_member(body, "user_name"));
+  CO_TRY_LET(password.password, text_member(body, "password"));
+  CO_TRY_LET(identity::Session user,
+             co_await iam_api::sign_in_with_password(console.ldap, console.directory, request.access(), password));
+  user.issued_ms = request.received_ms();
+  user.expires_ms = user.issued_ms + gateway::kConsoleSessionLifetime.count();
+  CO_TRY_LET(const identity::TemporaryCredentials issued, co_await console.directory.issue(std::move(user)));
+  CO_TRY_LET(const ConsoleSession session, co_await request.begin_session(issued));
+  co_return session_response(console, request, session);
+}
+
 Task<ServiceResponse> sign_in(Console& console, ConsoleRequest& request) {
   CO_TRY_LET(const json::object body, co_await read_object(request));
+  if (body.contains("user_name")) co_return co_await sign_in_by_ldap(console, request, body);
   CO_TRY_LET(const std::string access_key, text_member(body, "access_key"));
   CO_TRY_LET(const std::string secret_key, text_member(body, "secret_key"));
   CO_TRY_LET(const ConsoleSession session, co_await request.sign_in(access_key, secret_key));
@@ -178,8 +196,12 @@ constexpr auto kRoutes = std::to_array<Route>({
 class Handler final : public gateway::ConsoleHandler {
  public:
   Handler(metadata::Client& metadata, identity::Directory& directory, identity::WebTokens& tokens, Options options)
-      : console_{metadata, directory, std::move(options.version), std::move(options.region),
-                 OidcSignIn(directory, tokens, std::move(options.oidc))} {}
+      : console_{metadata,
+                 directory,
+                 std::move(options.version),
+                 std::move(options.region),
+                 OidcSignIn(directory, tokens, std::move(options.oidc)),
+                 options.ldap} {}
 
   Task<ServiceResponse> handle(ConsoleRequest& request) override {
     if (!request.raw_path().starts_with("/console/")) {

@@ -167,25 +167,25 @@ Task<> OidcSignIn::complete_flow(ConsoleRequest& request) {
   co_return Unit{};
 }
 
-ServiceResponse OidcSignIn::failure_response(const Error& failure) {
+ServiceResponse OidcSignIn::failure_response(const ConsoleRequest& request, const Error& failure) {
   const auto* const row = std::ranges::find(kFailures, failure.code, &FailureRow::code);
   const std::string_view name = row != kFailures.end() ? row->name : "unavailable";
   if (failures_.due(std::string(name), steady_clock::now())) {
     log::warn("console: an OIDC sign-in failed with {}: {}", name, failure.detail);
   }
-  ServiceResponse response = redirect("/?sign_in_error=" + std::string(name));
+  ServiceResponse response = redirect(request.base_path() + "/?sign_in_error=" + std::string(name));
   response.error_code = name;
   return response;
 }
 
 Task<ServiceResponse> OidcSignIn::start(ConsoleRequest& request) {
   const Result<std::string> location = co_await begin_flow(request);
-  co_return location ? redirect(*location) : failure_response(location.error());
+  co_return location ? redirect(*location) : failure_response(request, location.error());
 }
 
 Task<ServiceResponse> OidcSignIn::finish(ConsoleRequest& request) {
   const Result<> completed = co_await complete_flow(request);
-  co_return completed ? redirect("/") : failure_response(completed.error());
+  co_return completed ? redirect(request.base_path() + "/") : failure_response(request, completed.error());
 }
 
 }  // namespace firn::console

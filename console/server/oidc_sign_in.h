@@ -42,7 +42,7 @@ class OidcSignIn {
                                std::string_view secret) const;
   Task<std::string> begin_flow(gateway::ConsoleRequest& request);
   Task<> complete_flow(gateway::ConsoleRequest& request);
-  gateway::ServiceResponse failure_response(const Error& failure);
+  gateway::ServiceResponse failure_response(const gateway::ConsoleRequest& request, const Error& failure);
 
   identity::Directory& directory_;
   identity::WebTokens& tokens_;

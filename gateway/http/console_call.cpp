@@ -22,7 +22,6 @@ namespace {
 using boost::beast::iequals;
 
 constexpr std::string_view kSessionCookie = "firn_session";
-constexpr std::chrono::milliseconds kSessionLifetime = std::chrono::hours(12);
 
 std::string session_cookie_name(std::size_t part) {
   return part == 0 ? std::string(kSessionCookie) : fmt::format("{}{}", kSessionCookie, part + 1);
@@ -115,7 +114,7 @@ bool ConsoleCall::is_secure() const {
 }
 
 std::string ConsoleCall::console_url() const {
-  if (!port_.options.url.empty()) return port_.options.url;
+  if (!port_.options.url.empty()) return port_.options.url + port_.options.path;
   return (is_secure() ? "https://" : "http://") + request_.host;
 }
 
@@ -223,7 +222,7 @@ Task<ConsoleSession> ConsoleCall::authenticate(bool changes_state) {
 
 Result<ConsoleSession> ConsoleCall::set_session_cookie(const CallerCredential& caller) {
   const UnixMs now = request_.received_ms;
-  UnixMs expires_ms = now + kSessionLifetime.count();
+  UnixMs expires_ms = now + kConsoleSessionLifetime.count();
   if (caller.credential->expires_ms != 0) expires_ms = std::min(expires_ms, caller.credential->expires_ms);
   const std::string value = seal_session_cookie(caller, expires_ms);
   if (value.size() > kSessionCookieBytesMax) {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "auth/guess_limit.h"
 #include "auth/session_cookie.h"
+#include "firn/base/guess_limit.h"
 #include "firn/gateway/console.h"
 #include "http/server_context.h"
 #include "s3/request.h"
@@ -49,11 +49,13 @@ class ConsoleCall final : public ConsoleRequest {
   std::string_view source_address() const override { return request_.source_address; }
   UnixMs received_ms() const override { return request_.received_ms; }
   std::string console_url() const override;
+  const std::string& base_path() const override { return port_.options.path; }
   std::string s3_url() const override;
   Access& access() override;
   Task<std::string> read_body(std::size_t bytes_max) override;
   void set_operation(std::string_view name) override { operation_ = name; }
   void set_lax_cookie(std::string_view name, std::string_view value, std::chrono::seconds lifetime) override;
+  Result<> check_origin() const override;
   Task<ConsoleSession> authenticate() override { return authenticate(false); }
   Task<ConsoleSession> sign_in(std::string access_key, std::string secret_key) override;
   Task<ConsoleSession> begin_session(const identity::TemporaryCredentials& issued) override;
@@ -63,7 +65,6 @@ class ConsoleCall final : public ConsoleRequest {
 
  private:
   bool is_secure() const;
-  Result<> check_origin() const;
   std::string cookie_name(std::string_view name) const;
   void set_cookie(std::string_view name, std::string_view value, std::chrono::seconds lifetime,
                   std::string_view same_site);

@@ -30,12 +30,18 @@ std::string decoded(std::string_view raw, PlusSign plus) {
   return append_percent_decoded(text, raw, plus) ? text : std::string(raw);
 }
 
-std::vector<std::string> segments_of(std::string_view raw_path) {
+/// Iceberg's Java client sends '+' for a space. Its Rust and Go clients send it for itself.
+PlusSign plus_of(std::string_view user_agent) {
+  const bool is_literal = user_agent.starts_with("iceberg-rs/") || user_agent.starts_with("GoIceberg/");
+  return is_literal ? PlusSign::plus : PlusSign::space;
+}
+
+std::vector<std::string> segments_of(std::string_view raw_path, PlusSign plus) {
   std::vector<std::string> segments;
   while (!raw_path.empty()) {
     raw_path.remove_prefix(1);
     const std::string_view segment = raw_path.substr(0, raw_path.find('/'));
-    segments.push_back(decoded(segment, PlusSign::space));
+    segments.push_back(decoded(segment, plus));
     raw_path.remove_prefix(segment.size());
   }
   return segments;
@@ -47,8 +53,9 @@ ServiceRequest service_request(const MountedCall::Parts& parts, std::string peer
   ServiceRequest request{.method = std::string(parts.signed_parts.method),
                          .raw_path = std::string(raw_path),
                          .path = decoded(raw_path, PlusSign::plus),
-                         .segments = segments_of(raw_path),
+                         .segments = segments_of(raw_path, plus_of(sent.header("User-Agent"))),
                          .peer = std::move(peer),
+                         .source_address = sent.source_address,
                          .request_id = sent.request_id,
                          .tls = sent.tls,
                          .received_ms = sent.received_ms,

@@ -232,6 +232,7 @@ Result<> Session::begin_request() {
   request_.raw_path = target->raw_path;
   raw_query_ = target->raw_query;
   if (console_ == nullptr) host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
+  if (console_ != nullptr) remove_console_path();
   is_console_api_ = console_ != nullptr && request_.raw_path.starts_with(kConsoleApi);
   if (is_console_api_) request_.raw_path.remove_prefix(kConsoleApi.size() - 1);
   auto query = parse_query(raw_query_);
@@ -329,7 +330,11 @@ void Session::log_refusal(const Error& failure) {
 }
 
 void Session::write_head(Reply& reply, std::optional<std::uint64_t> content_length) {
-  if (console_ != nullptr) guard_console_reply(reply);
+  if (console_ != nullptr) {
+    guard_console_reply(reply);
+  } else if (context_.options.sandboxes_responses) {
+    reply.add("Content-Security-Policy", "sandbox");
+  }
   out_.clear();
   append_response_head(out_, reply,
                        {.request_id = request_.request_id,

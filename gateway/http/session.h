@@ -70,6 +70,7 @@ class Session : public SessionHook {
   /// Authenticates a request below /api/. `mount` is null for an S3 request.
   Task<> admit_by_cookie(const Mount* mount);
   /// Adds the headers that keep a response from running or being read in a browser.
+  void remove_console_path();
   void guard_console_reply(Reply& reply) const;
   /// For a browser that opens the root of the S3 port.
   std::optional<Reply> redirect_to_console();

@@ -66,6 +66,15 @@ void defuse_api_reply(Reply& reply, const Request& request) {
 
 }  // namespace
 
+void Session::remove_console_path() {
+  std::string_view& path = request_.raw_path;
+  const std::string& base = console_->options.path;
+  // Below "/console", a proxy that removes the path sends the console's own routes as "/console/v1/…".
+  if (base.empty() || !path.starts_with(base) || path.starts_with("/console/v1/")) return;
+  const std::string_view rest = path.substr(base.size());
+  if (rest.empty() || rest.starts_with('/')) path = rest.empty() ? "/" : rest;
+}
+
 void Session::guard_console_reply(Reply& reply) const {
   if (is_console_api_) defuse_api_reply(reply, request_);
   add_unless_present(reply, "Content-Security-Policy", kNothingRuns);
@@ -135,7 +144,8 @@ std::optional<Reply> Session::redirect_to_console() {
   operation_ = "ConsoleRedirect";
   const std::string& url = console->options.url;
   Reply reply{.status = kTemporaryRedirect};
-  reply.add("Location", (url.empty() ? url_of_port(request_, console->options.port) : url) + '/');
+  reply.add("Location",
+            (url.empty() ? url_of_port(request_, console->options.port) : url) + console->options.path + '/');
   return reply;
 }
 

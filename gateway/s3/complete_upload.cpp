@@ -235,6 +235,7 @@ Task<Reply> complete_multipart_upload(Request& request) {
   xml.etag(completed->committed.etag);
   write_checksum(xml, completed->checksum, complete.parts.size(), true);
   Reply reply = xml_reply(std::move(xml));
+  reply.add("ETag", gateway::quoted(completed->committed.etag));  // As MinIO does.
   add_version_id(reply, completed->committed.version);
   add_encryption_headers(reply, request, completed->encryption);
   if (may_have_rules(request, bucket)) {

@@ -11,6 +11,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
+#include "s3/notification/read_events.h"
 #include "s3/object_headers.h"
 #include "s3/part_range.h"
 #include "s3/ranges.h"
@@ -163,6 +164,7 @@ Task<Reply> get_object(Request& request) {
     if (may_expire(request, bucket, found.object))
       co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
     if (may_replicate(request, bucket)) co_await add_replication_status(request, bucket, found.object, answer.reply);
+    report_read(request, events::EventType::got, found.object);
     answer.reply.stream = std::make_unique<ObjectBody>(std::move(reader));
     co_return std::move(answer.reply);
   }
@@ -178,6 +180,7 @@ Task<Reply> head_object(Request& request) {
   Answer answer = answer_for(request, found.object, version);
   if (!answer.range) co_return std::move(answer.reply);
   answer.reply.head_length = answer.range->length;
+  report_read(request, events::EventType::got_head, found.object);
   if (may_expire(request, bucket, found.object))
     co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
   if (may_replicate(request, bucket)) co_await add_replication_status(request, bucket, found.object, answer.reply);

@@ -91,7 +91,12 @@ std::optional<LegalHold> parse_legal_hold_status(std::string_view name) {
 }
 
 Result<State> parse_versioning(std::string_view document) {
-  TRY_LET(const XmlDocument xml, parse_root(document, {"VersioningConfiguration"}, {"Status", "MfaDelete"}));
+  TRY_LET(const XmlDocument xml, parse_root(document, {"VersioningConfiguration"},
+                                            {"Status", "MfaDelete", "ExcludeFolders", "ExcludedPrefixes"}));
+  if (xml.root().child_text("ExcludeFolders") == "true" || xml.root().child("ExcludedPrefixes")) {
+    return client_error(Errc::not_implemented,
+                        "Versioning covers the whole bucket. Use a lifecycle rule for a prefix.");
+  }
   if (const auto mfa = xml.root().child("MfaDelete"); mfa && mfa->text() != "Disabled") {
     if (mfa->text() != "Enabled") return Errc::malformed_xml;
     return client_error(Errc::not_implemented, "MFA delete is not supported. Use object lock to protect versions.");

@@ -35,8 +35,8 @@ constexpr auto kPolicyActions =
     std::to_array<std::string_view>({"s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"});
 /// Without a role these return a session with the caller's own rights, so they need no Allow.
 constexpr auto kSessionActions = std::to_array<std::string_view>({"sts:GetSessionToken", "sts:AssumeRole"});
-constexpr auto kWebIdentityActions =
-    std::to_array<std::string_view>({"sts:AssumeRoleWithWebIdentity", "sts:TagSession"});
+constexpr auto kFederationActions = std::to_array<std::string_view>(
+    {"sts:AssumeRoleWithWebIdentity", "sts:AssumeRoleWithLDAPIdentity", "sts:TagSession"});
 
 bool is_among(std::string_view action, std::span<const std::string_view> actions) {
   return std::ranges::any_of(actions, [&](std::string_view known) { return equal_ignoring_case(known, action); });
@@ -158,8 +158,8 @@ Finding evaluate(const Target& target, const Question& question) {
 }
 
 Decision decide_anonymous(const Question& question, const Target& target) {
-  // Without a role, the token that STS has verified names the policies of the session.
-  if (!target.is_role && !question.caller.federated.empty() && is_among(question.action, kWebIdentityActions)) {
+  // Without a role, the token or the password that STS verifies decides the policies of the session.
+  if (!target.is_role && !question.caller.federated.empty() && is_among(question.action, kFederationActions)) {
     return {true, Reason::owner};
   }
   const Finding resource = evaluate(target, question);

@@ -6,6 +6,7 @@
 #include "firn/base/ascii.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
+#include "firn/identity/edits.h"
 #include "validation.h"
 
 namespace firn::identity {
@@ -19,7 +20,12 @@ constexpr std::string_view kSecretLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghi
 // The lengths that AWS uses.
 constexpr std::size_t kIdLength = 17, kKeyLength = 16, kSecretLength = 40, kAccountLength = 12, kCanonicalLength = 64;
 
-std::string new_id(const char* prefix) { return prefix + random_text(kIdLetters, kIdLength); }
+std::string new_id(std::string_view prefix) { return std::string(prefix) + random_text(kIdLetters, kIdLength); }
+
+std::string_view id_prefix(const Entity& entity) {
+  if (entity.ldap) return kLdapIdPrefix;
+  return entity.kind == EntityKind::user ? "AIDA" : entity.kind == EntityKind::group ? "AGPA" : "AROA";
+}
 
 std::string noun_of(EntityKind kind) {
   return kind == EntityKind::user ? "user" : kind == EntityKind::group ? "group" : "role";
@@ -141,22 +147,27 @@ Result<> Editor::check_references(const Entity& entity) const {
   TRY(expect_account(entity.account));
   for (const std::string& arn : entity.attached) TRY(check_policy_reference(entity.account, arn));
   if (!entity.boundary.empty()) TRY(check_policy_reference(entity.account, entity.boundary));
+  std::vector<std::string> ldap_groups;
   for (const std::string& id : entity.groups) {
+    if (is_ldap_id(id)) ldap_groups.push_back(id);
     const Entity* const group = entity_by_id(id);
     if (group == nullptr || group->kind != EntityKind::group || group->account != entity.account) {
       return missing_record("group", id);
     }
   }
-  return {};
+  if (std::ranges::is_permutation(ldap_groups, ldap_group_ids(*this, entity))) return {};
+  return invalid_edit("The members of an LDAP group can be changed only on the LDAP server.");
 }
 
 Result<Entity> Editor::put(Entity entity) {
   const Entity* const old = entity_by_id(entity.id);
   if (entity.id.empty()) {
-    entity.id = new_id(entity.kind == EntityKind::user ? "AIDA" : entity.kind == EntityKind::group ? "AGPA" : "AROA");
+    entity.id = new_id(id_prefix(entity));
     entity.created_ms = now_;
   } else if (old == nullptr || old->kind != entity.kind || old->account != entity.account) {
     return missing_record(noun_of(entity.kind), entity.name);
+  } else if (is_ldap(*old) && old->name != entity.name) {
+    return invalid_edit("An LDAP user or group cannot be renamed.");
   } else {
     entity.created_ms = old->created_ms;
     entity.generation = std::max(entity.generation, old->generation);

@@ -61,7 +61,12 @@ Error missing(std::string_view kind, std::string_view name) {
 
 }  // namespace
 
-bool is_derived(const Principal& principal) { return principal.is_service_account || principal.is_temporary(); }
+bool is_derived(const Principal& principal) {
+  const Session& session = principal.session;
+  const bool is_sign_in =
+      is_ldap_id(session.id) && session.parent_key.empty() && session.limits.empty() && !session.table;
+  return principal.is_service_account || (principal.is_temporary() && !is_sign_in);
+}
 
 Result<> check_may_edit(const Principal& caller) {
   if (!is_derived(caller)) return Unit{};
@@ -176,6 +181,16 @@ std::vector<std::string> group_names(const View& view, const Entity& user) {
     if (const Entity* group = view.entity_by_id(id)) names.push_back(group->name);
   }
   return names;
+}
+
+std::vector<std::string> ldap_group_ids(const View& view, const Entity& user) {
+  std::vector<std::string> ids;
+  if (!user.ldap) return ids;
+  for (const std::string& dn : user.ldap->groups) {
+    const Entity* const group = view.entity(EntityKind::group, user.account, dn);
+    if (group != nullptr && is_ldap(*group)) set_listed(ids, group->id, true);
+  }
+  return ids;
 }
 
 bool set_listed(std::vector<std::string>& list, const std::string& value, bool listed) {

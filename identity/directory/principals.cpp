@@ -38,7 +38,6 @@ void describe_root(Principal& principal, std::string name) {
   set_names(principal, "Account", principal.account);
 }
 
-/// Builds one principal.
 bool lists_all_buckets(const NamedPolicy& named) {
   struct NoKeys final : policy::Context {
     void find(std::string_view, std::vector<std::string>&) const override {}
@@ -47,6 +46,7 @@ bool lists_all_buckets(const NamedPolicy& named) {
   return named.policy->evaluate({"s3:ListAllMyBuckets", "arn:aws:s3:::*", keys}).effect == policy::Effect::allow;
 }
 
+/// Builds one principal.
 class Builder {
  public:
   Builder(const Records& records, const Session& session) : records_(records), session_(session) {}
@@ -109,7 +109,8 @@ class Builder {
     } else {
       principal_.arn = arn_of(entity);
       set_names(principal_, "User", entity.id);
-      principal_.context.emplace_back("aws:username", entity.name);
+      principal_.context.emplace_back("aws:username", entity.ldap ? entity.ldap->login : entity.name);
+      if (entity.ldap) add_ldap_keys(entity.name, *entity.ldap);
     }
     add_policies_of(*record);
     for (const std::string& id : entity.groups) {
@@ -121,6 +122,12 @@ class Builder {
     for (const auto& [name, value] : entity.tags)
       principal_.context.emplace_back(std::string(kTagPrefix) + name, value);
     return {};
+  }
+
+  void add_ldap_keys(const std::string& dn, const LdapEntry& entry) {
+    principal_.context.emplace_back("ldap:user", dn);
+    principal_.context.emplace_back("ldap:username", entry.login);
+    for (const std::string& group : entry.groups) principal_.context.emplace_back("ldap:groups", group);
   }
 
   Result<> add_web_identity() {

@@ -8,6 +8,7 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/try.h"
+#include "firn/identity/edits.h"
 #include "firn/policy/policy.h"
 #include "records.h"
 
@@ -69,8 +70,8 @@ Result<> check_text(std::string_view text, const std::string& what, std::size_t 
 }
 
 /// A name becomes part of ARNs and, as a policy variable, of key prefixes.
-Result<> check_name(std::string_view name, const std::string& what) {
-  TRY(check_text(name, what, 1, kNameBytesMax));
+Result<> check_name(std::string_view name, const std::string& what, std::size_t bytes_max = kNameBytesMax) {
+  TRY(check_text(name, what, 1, bytes_max));
   if (name.find_first_of("/*?") == std::string_view::npos && name.front() != ' ' && name.back() != ' ') return {};
   return invalid("The " + what + " must not contain '/', '*' or '?', or begin or end with a space.");
 }
@@ -111,6 +112,9 @@ Result<> check_document(std::string_view document, policy::Kind kind = policy::K
 
 }  // namespace
 
+bool is_valid_name(std::string_view name) { return check_name(name, "name").has_value(); }
+bool is_valid_ldap_name(std::string_view name) { return check_name(name, "name", kLdapNameBytesMax).has_value(); }
+
 Result<> validate(const Account& account) {
   if (account.id.size() != kAccountDigits || account.id.find_first_not_of("0123456789") != std::string::npos) {
     return invalid("An account id has twelve digits.");
@@ -122,7 +126,7 @@ Result<> validate(const Account& account) {
 
 Result<> validate(const Entity& entity) {
   if (entity.kind > EntityKind::role) return invalid("Unknown kind of entity.");
-  TRY(check_name(entity.name, "name"));
+  TRY(check_name(entity.name, "name", is_ldap(entity) ? kLdapNameBytesMax : kNameBytesMax));
   TRY(check_path(entity.path));
   TRY(check_description(entity.description));
   TRY(check_tags(entity.tags));

@@ -20,5 +20,5 @@ firn_library(iam_api
   HEADERS
     include/firn/iam_api/query_service.h
     include/firn/iam_api/web_sign_in.h
-  DEPS base gateway identity policy
+  DEPS base gateway identity ldap policy
   PCH_FROM services)

@@ -128,6 +128,10 @@ constexpr auto kActions = std::to_array<Action>({
      assume_role},
     {"AssumeRoleWithWebIdentity", role,
      "WebIdentityToken ?RoleArn ?RoleSessionName ?DurationSeconds ?Policy ?PolicyArns", assume_role_with_web_identity},
+    {"AssumeRoleWithClientGrants", role, "Token ?RoleArn ?RoleSessionName ?DurationSeconds ?Policy",
+     assume_role_with_client_grants},
+    {"AssumeRoleWithLDAPIdentity", account, "LDAPUsername LDAPPassword ?DurationSeconds ?Policy ?PolicyArns",
+     assume_role_with_ldap_identity},
     {"GetSessionToken", account, "?DurationSeconds ?SerialNumber", get_session_token},
     {"GetCallerIdentity", account, "", get_caller_identity},
 });

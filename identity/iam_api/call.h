@@ -14,6 +14,7 @@
 #include "firn/gateway/authorizer.h"
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
+#include "firn/ldap/server.h"
 #include "form.h"
 #include "xml_writer.h"
 
@@ -55,6 +56,8 @@ struct StsCall {
   identity::Directory& directory;
   identity::WebTokens& tokens;
   UnixMs now = 0;
+  ldap::Server* ldap = nullptr;  ///< Null unless LDAP is configured.
+  std::string_view source_address = {};
   XmlWriter xml = {};
 };
 

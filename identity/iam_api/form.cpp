@@ -48,7 +48,9 @@ constexpr auto kRules = std::to_array<Rule>({
     {"ClientID", 1, 255},
     {"Description", 0, 1000},
     {"ExternalId", 0, 1224, is_printable, "contain only printable ASCII characters"},
-    {"GroupName", 1, 256},
+    {"GroupName", 1, 1024},
+    {"LDAPPassword", 1, 1024},
+    {"LDAPUsername", 1, 256},
     {"NewPath", 1, 512, is_path, kPathConstraint},
     {"OnlyAttached", 4, 5, is_flag, "be true or false"},
     {"OpenIDConnectProviderArn", 20, 2048, is_arn, "be an ARN"},
@@ -61,8 +63,9 @@ constexpr auto kRules = std::to_array<Rule>({
     {"RoleName", 1, 64},
     {"SetAsDefault", 4, 5, is_flag, "be true or false"},
     {"SourceIdentity", 2, 64, is_name, kNameConstraint},
+    {"Token", 4, 20'000},
     {"Url", 1, 255, is_printable, "contain only printable ASCII characters"},
-    {"UserName", 1, 256},
+    {"UserName", 1, 1024},
     {"WebIdentityToken", 4, 20'000},
 });
 

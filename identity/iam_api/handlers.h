@@ -64,6 +64,8 @@ Result<> list_providers(Call& call);
 // sts.cpp
 Task<> assume_role(StsCall& call);
 Task<> assume_role_with_web_identity(StsCall& call);
+Task<> assume_role_with_client_grants(StsCall& call);
+Task<> assume_role_with_ldap_identity(StsCall& call);
 Task<> get_session_token(StsCall& call);
 Task<> get_caller_identity(StsCall& call);
 

@@ -12,6 +12,7 @@
 #include "checks.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
+#include "firn/identity/edits.h"
 #include "handlers.h"
 
 namespace firn::iam_api {
@@ -104,7 +105,7 @@ bool stands_in(const identity::View& view, const identity::Principal& caller) {
   using identity::Subject;
   const bool has_own_rights = caller.subject == Subject::role || caller.subject == Subject::web_identity;
   return caller.is_service_account || service_account_of(view, caller) != nullptr ||
-         (caller.is_temporary() && !has_own_rights);
+         (is_derived(caller) && !has_own_rights);
 }
 
 /// Names the server's root key as the parent of its sessions, so that role sessions end when that key changes.
@@ -139,7 +140,8 @@ void log_review(std::string_view action, const std::string& document) {
 
 class QueryService final : public gateway::Service {
  public:
-  QueryService(identity::Directory& directory, identity::WebTokens& tokens) : directory_(directory), tokens_(tokens) {}
+  QueryService(identity::Directory& directory, identity::WebTokens& tokens, ldap::Server* ldap)
+      : directory_(directory), tokens_(tokens), ldap_(ldap) {}
 
   Result<gateway::ServiceRoute> route(const ServiceRequest& request) const override {
     if (request.method != "POST" && request.method != "GET") return Errc::method_not_allowed;
@@ -179,14 +181,19 @@ class QueryService final : public gateway::Service {
   /// Returns the contents of the result element.
   Task<std::string> run(const ServiceRequest& request, const Action& action, Form form) {
     const Sts* const sts = std::get_if<Sts>(&action.handler);
-    const bool may_be_unsigned = sts != nullptr && *sts == assume_role_with_web_identity;
-    if (request.identity.principal == nullptr && !may_be_unsigned) co_return Errc::unauthenticated;
+    const bool is_federated = action.name.starts_with("AssumeRoleWith");
+    if (request.identity.principal == nullptr && !is_federated) co_return Errc::unauthenticated;
+    // The signer's rights would decide in place of those of the token or the password.
+    if (request.identity.principal != nullptr && is_federated) {
+      co_return client_error(Errc::validation_error, fmt::format("{} must not be signed.", action.name));
+    }
     CO_TRY(form.restrict_to(action.parameters));
     for (const char* name : {"UserName", "PolicyName", "PolicyArn", "AccessKeyId", "RoleSessionName"}) {
       if (form.has(name)) request.access->note_target(name, form.text(name));
     }
     if (sts != nullptr) {
-      StsCall call{form, caller_of(request.identity), *request.access, directory_, tokens_, request.received_ms};
+      StsCall call{form,    caller_of(request.identity), *request.access, directory_,
+                   tokens_, request.received_ms,         ldap_,           request.source_address};
       CO_TRY(co_await (*sts)(call));
       co_return call.xml.written();
     }
@@ -217,12 +224,14 @@ class QueryService final : public gateway::Service {
 
   identity::Directory& directory_;
   identity::WebTokens& tokens_;
+  ldap::Server* const ldap_;
 };
 
 }  // namespace
 
-std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, identity::WebTokens& tokens) {
-  return std::make_unique<QueryService>(directory, tokens);
+std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, identity::WebTokens& tokens,
+                                               ldap::Server* ldap) {
+  return std::make_unique<QueryService>(directory, tokens, ldap);
 }
 
 gateway::Mount mount_of(gateway::Service& service) {

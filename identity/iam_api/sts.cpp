@@ -13,6 +13,7 @@
 #include "firn/iam_api/web_sign_in.h"
 #include "firn/identity/decision.h"
 #include "firn/identity/sessions.h"
+#include "firn/ldap/sign_in.h"
 #include "handlers.h"
 
 namespace firn::iam_api {
@@ -26,6 +27,7 @@ using identity::View;
 constexpr std::uint32_t kSecondsMin = 900;
 constexpr std::uint32_t kHourSeconds = 3600;
 constexpr std::uint32_t kSecondsWithoutRoleMax = 7 * 24 * kHourSeconds;
+constexpr std::uint32_t kLdapSecondsMax = 365 * 24 * kHourSeconds;
 /// Nessie rejects credentials that expire sooner than it asked for, by its own clock after the response.
 constexpr UnixMs kExpirySlackMs = 60'000;
 constexpr std::size_t kPolicyArnsMax = 10;
@@ -301,6 +303,19 @@ Task<Session> web_session(StsCall& call, const identity::Snapshot& snapshot, con
   co_return co_await web_session_without_role(call, snapshot, web, check);
 }
 
+/// Writes the credentials for the token in that parameter.
+Task<identity::WebIdentity> exchange_web_token(StsCall& call, std::string_view parameter) {
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
+  const std::string token = call.form.text(parameter);
+  CO_TRY_LET(identity::WebIdentity web, co_await call.tokens.verify(snapshot, choice.account, token));
+  CO_TRY_LET(Session session, co_await web_session(call, *snapshot, choice, web));
+  CO_TRY(co_await write_assumed(call, *snapshot, std::move(session)));
+  call.xml.text("Audience", web.audience);
+  call.xml.text("Provider", arn_of(web.provider));
+  co_return web;
+}
+
 }  // namespace
 
 Task<> assume_role(StsCall& call) {
@@ -334,18 +349,38 @@ Task<> assume_role(StsCall& call) {
 }
 
 Task<> assume_role_with_web_identity(StsCall& call) {
-  // The signer's rights would decide in place of the token's.
-  if (call.caller) co_return invalid("AssumeRoleWithWebIdentity must not be signed.");
-  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
-  const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
-  const std::string token = call.form.text("WebIdentityToken");
-  CO_TRY_LET(const identity::WebIdentity web, co_await call.tokens.verify(snapshot, choice.account, token));
-  CO_TRY_LET(Session session, co_await web_session(call, *snapshot, choice, web));
-  CO_TRY(co_await write_assumed(call, *snapshot, std::move(session)));
+  CO_TRY_LET(const identity::WebIdentity web, co_await exchange_web_token(call, "WebIdentityToken"));
   call.xml.text("SubjectFromWebIdentityToken", web.subject);
-  call.xml.text("Audience", web.audience);
-  call.xml.text("Provider", arn_of(web.provider));
   co_return Unit{};
+}
+
+/// MinIO's other name for it.
+Task<> assume_role_with_client_grants(StsCall& call) {
+  CO_TRY_LET(const identity::WebIdentity web, co_await exchange_web_token(call, "Token"));
+  call.xml.text("SubjectFromToken", web.subject);
+  co_return Unit{};
+}
+
+Task<Session> sign_in_with_password(ldap::Server* server, identity::Directory& directory, gateway::Access& access,
+                                    ldap::Password password) {
+  if (server == nullptr) co_return ldap::not_configured();
+  Check check{"sts:AssumeRoleWithLDAPIdentity", "*"};
+  check.context.emplace_back("aws:federatedprovider", "ldap");
+  CO_TRY(co_await ask(access, nullptr, check));
+  // The name is noted only after the sign-in, because people mistype passwords into its field.
+  const std::string login = password.login;
+  CO_TRY_LET(Session session, co_await ldap::sign_in(*server, directory, std::move(password)));
+  access.note_target("subject", login);
+  co_return session;
+}
+
+Task<> assume_role_with_ldap_identity(StsCall& call) {
+  ldap::Password password{call.form.text("LDAPUsername"), call.form.text("LDAPPassword"),
+                          std::string(call.source_address)};
+  CO_TRY_LET(Session session, co_await sign_in_with_password(call.ldap, call.directory, call.access, password));
+  CO_TRY(set_times(call, session, kLdapSecondsMax, kHourSeconds));
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  co_return co_await write_assumed(call, *snapshot, std::move(session));
 }
 
 Task<identity::TemporaryCredentials> sign_in_with_web_token(identity::Directory& directory, identity::WebTokens& tokens,

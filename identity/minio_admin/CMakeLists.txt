@@ -8,6 +8,7 @@ firn_library(minio_admin
     iam_export.cpp
     iam_export.h
     iam_import.cpp
+    ldap_names.cpp
     policies.cpp
     route_table.cpp
     route_table.h
@@ -28,7 +29,7 @@ firn_library(minio_admin
   HEADERS
     include/firn/minio_admin/admin_service.h
     include/firn/minio_admin/iam_import.h
-  DEPS base gateway identity lifecycle_rules metadata_client objects policy push_rules
+  DEPS base gateway identity ldap lifecycle_rules metadata_client objects policy push_rules
   LINKS Argon2::argon2 OpenSSL::Crypto Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -77,7 +77,7 @@ bool is_own(const Route& route, const Call& call, const identity::View& view) {
 /// MinIO's condition key for the lifetime of a service account. It is 0 until the body is read.
 gateway::TextPairs conditions_of(const Route& route, const Call& call, bool has_body) {
   constexpr std::int64_t kEndless = std::numeric_limits<std::int32_t>::max();
-  const bool creates = route.path == "add-service-account";
+  const bool creates = route.path.ends_with("add-service-account");
   if (!creates && route.path != "update-service-account") return {};
   std::int64_t seconds = 0;
   if (has_body) {
@@ -135,7 +135,8 @@ class AdminService final : public gateway::Service {
     Reply reply = co_await execute(route, request);
     if (reply) co_return co_await respond(route, request, *reply);
     // For this route mc compares the whole message, to fall back to the caller's own keys.
-    if (reply.code() == Errc::access_denied && route.path == "list-access-keys-bulk") co_return Errc::access_denied;
+    if (reply.code() == Errc::access_denied && route.path.ends_with("list-access-keys-bulk"))
+      co_return Errc::access_denied;
     const Failure* failure = failure_of(reply.error());
     if (failure == nullptr) co_return std::move(reply).error();
     co_return error_response(failure->status, failure->code, reply.error().message, request.request_id);
@@ -143,7 +144,7 @@ class AdminService final : public gateway::Service {
 
  private:
   Task<json::value> execute(const Route& route, const ServiceRequest& request) {
-    Call call{request};
+    Call call{.http = request, .is_ldap = route.path.find("/ldap") != std::string_view::npos};
     // Reading the directory needs a metadata leader, and `mc admin info` must work without one.
     identity::SnapshotPtr snapshot;
     if (route.run == nullptr) {
@@ -166,6 +167,10 @@ class AdminService final : public gateway::Service {
       CO_TRY_LET(const std::string plain, co_await unseal(request));
       CO_TRY_LET(call.list, parse_list(plain));
     }
+    if (route.look_up != nullptr) {
+      if (backend_.ldap == nullptr) co_return ldap::not_configured();
+      CO_TRY(co_await route.look_up(call, *backend_.ldap));
+    }
     note_targets(call);
     if (route.read != nullptr) co_return route.read(call, *snapshot);
     if (route.run != nullptr) co_return co_await route.run(call, backend_);
@@ -176,6 +181,7 @@ class AdminService final : public gateway::Service {
     json::value reply;
     identity::Edit change = [&](identity::Transaction& transaction) -> Result<> {
       if (own && !is_own(route, call, transaction)) return client_error(Errc::access_denied, "Access Denied.");
+      if (call.first_edit) TRY(call.first_edit(transaction));
       TRY_LET(reply, route.edit(call, transaction));
       return Unit{};
     };
@@ -219,8 +225,8 @@ class AdminService final : public gateway::Service {
 }  // namespace
 
 std::unique_ptr<gateway::Service> make_service(identity::Directory& directory, objects::Store& store, Runtime& runtime,
-                                               gateway::AdminHandler& admin) {
-  return std::make_unique<AdminService>(Backend{directory, store, runtime, admin});
+                                               gateway::AdminHandler& admin, ldap::Server* ldap) {
+  return std::make_unique<AdminService>(Backend{directory, store, runtime, admin, ldap});
 }
 
 gateway::Mount mount_of(gateway::Service& service) {

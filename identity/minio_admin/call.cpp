@@ -7,7 +7,10 @@
 #include <ctime>
 #include <utility>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
+#include "firn/ldap/entities.h"
+#include "firn/ldap/names.h"
 
 namespace firn::minio_admin {
 namespace {
@@ -28,6 +31,11 @@ const json::value* member(const json::object& object, std::string_view name) {
 
 Error wrong_type(std::string_view name, std::string_view type) {
   return invalid("\"" + std::string(name) + "\" must be " + std::string(type) + ".");
+}
+
+Error no_such(EntityKind kind, std::string_view name) {
+  return fail(kind == EntityKind::user ? kNoSuchUser : kNoSuchGroup,
+              "The " + std::string(name_of(kind)) + " " + std::string(name) + " does not exist.");
 }
 
 /// Null if `text` is not JSON.
@@ -65,6 +73,26 @@ std::vector<std::string> Call::parameters(std::string_view name) const {
     if (key == name) values.push_back(value);
   }
   return values;
+}
+
+bool Call::names_caller(const std::string& name) const {
+  if (name.empty() || name == http.identity.access_key) return true;
+  if (caller().subject != identity::Subject::user) return false;
+  if (!is_ldap || !identity::is_ldap_id(caller().id)) return name == caller().name;
+  const auto is_login = [&name](const auto& key) {
+    return key.first == "ldap:username" && equal_ignoring_case(key.second, name);
+  };
+  return equal_ignoring_case(ldap::normal_dn(name).value_or(""), caller().name) ||
+         std::ranges::any_of(caller().context, is_login);
+}
+
+const identity::Entity* Call::find(const identity::View& view, EntityKind kind, std::string_view name) const {
+  return is_ldap ? ldap::find_entity(view, kind, name) : find_entity(view, kind, name);
+}
+
+Result<identity::Entity> Call::require(const identity::View& view, EntityKind kind, std::string_view name) const {
+  if (const identity::Entity* const entity = find(view, kind, name)) return *entity;
+  return no_such(kind, name);
 }
 
 Error fail(const Failure& failure, std::string message) {
@@ -189,8 +217,7 @@ const identity::ManagedPolicy* find_policy(const identity::View& view, std::stri
 
 Result<identity::Entity> entity_named(const identity::View& view, EntityKind kind, std::string_view name) {
   if (const identity::Entity* entity = find_entity(view, kind, name)) return *entity;
-  return fail(kind == EntityKind::user ? kNoSuchUser : kNoSuchGroup,
-              "The " + std::string(name_of(kind)) + " " + std::string(name) + " does not exist.");
+  return no_such(kind, name);
 }
 
 Result<identity::ManagedPolicy> policy_named(const identity::View& view, std::string_view name) {

@@ -26,8 +26,16 @@ struct Call {
   const gateway::ServiceRequest& http;
   json::object body = {};  ///< Decrypted. Empty if the route has no JSON body.
   json::array list = {};   ///< In place of `body`, if that is a list.
+  bool is_ldap = false;    ///< The request names LDAP's users and groups, by a DN in any spelling or a login name.
+  identity::Edit first_edit = {};  ///< If set, it runs before the route's edit, in the same transaction.
 
   const identity::Principal& caller() const { return *http.identity.principal; }
+  /// Whether a name in the request stands for the caller, as an empty one does.
+  bool names_caller(const std::string& name) const;
+  /// The user or group that the request means by `name`. Null if there is none.
+  const identity::Entity* find(const identity::View& view, identity::EntityKind kind, std::string_view name) const;
+  /// The same, or else kNoSuchUser or kNoSuchGroup.
+  Result<identity::Entity> require(const identity::View& view, identity::EntityKind kind, std::string_view name) const;
   /// Empty if absent.
   std::string parameter(std::string_view name) const;
   std::vector<std::string> parameters(std::string_view name) const;

@@ -95,7 +95,8 @@ Result<> read_service_account(const std::string& name, const json::object& recor
   key.expires_ms = expiry.value_or(0);
   if (key.id.empty() || key.secret.empty()) return invalid("Its access key or secret key is missing.");
   if (const json::value* claims = record.if_contains("claims"); claims != nullptr && claims->is_object()) {
-    account.is_external = claims->get_object().contains("ldapUser") || claims->get_object().contains("sub");
+    account.is_of_ldap = claims->get_object().contains("ldapUser");
+    account.is_of_openid = claims->get_object().contains("sub");
   }
   return Unit{};
 }

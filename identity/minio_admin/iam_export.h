@@ -28,7 +28,7 @@ struct IamExport {
   struct ServiceAccount {
     identity::AccessKey key;  ///< Without its account and user.
     std::string parent;
-    bool is_external = false;  ///< The parent signed in by LDAP or OpenID Connect.
+    bool is_of_ldap = false, is_of_openid = false;  ///< How the parent signed in.
   };
 
   ByName<std::string> policies;  ///< The document is empty if it has no statements.

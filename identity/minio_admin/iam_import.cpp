@@ -8,6 +8,8 @@
 
 #include "call.h"
 #include "firn/base/try.h"
+#include "firn/ldap/entities.h"
+#include "firn/ldap/names.h"
 #include "iam_export.h"
 #include "users.h"
 
@@ -81,21 +83,49 @@ Result<> put_with_policies(Transaction& transaction, Entity entity, const Names&
   return Unit{};
 }
 
+/// The export's LDAP users as the server has them now, by their names in the export.
+using People = IamExport::ByName<Result<ldap::Person>>;
+
+Task<People> find_people(ldap::Server* server, const IamExport& contents) {
+  std::set<std::string> named;
+  for (const auto& [name, policies] : contents.sts_policies) named.insert(name);
+  for (const auto& [name, policies] : contents.user_policies) {
+    if (!contents.users.contains(name)) named.insert(name);
+  }
+  for (const auto& [name, account] : contents.service_accounts) {
+    if (account.is_of_ldap) named.insert(account.parent);
+  }
+  std::erase_if(named, [](const std::string& name) { return !ldap::normal_dn(name); });
+  const std::vector<std::string> dns(named.begin(), named.end());
+  std::vector<Result<ldap::Person>> found(dns.size(), ldap::not_configured());
+  if (server != nullptr) {
+    CO_TRY_LET(found, co_await server->find_users(dns));
+  }
+  People people;
+  for (std::size_t i = 0; i < dns.size(); ++i) {
+    if (found[i].code() == Errc::identity_provider_unavailable) co_return found[i].error();
+    people.emplace(dns[i], std::move(found[i]));
+  }
+  co_return people;
+}
+
 /// The changes for an export, in an order in which every record finds those that it refers to.
 class Plan {
  public:
-  Plan(IamExport contents, const identity::View& view, const ImportRequest& request, UnixMs now)
-      : contents_(std::move(contents)), caller_(*request.caller.principal), root_user_(request.root_user) {
+  Plan(IamExport contents, People people, const identity::View& view, const ImportRequest& request, UnixMs now)
+      : contents_(std::move(contents)),
+        people_(std::move(people)),
+        has_ldap_(request.ldap != nullptr),
+        caller_(*request.caller.principal),
+        root_user_(request.root_user) {
     if (root_user_.empty() && caller_.subject == identity::Subject::server_root && !is_derived(caller_)) {
       root_user_ = request.caller.access_key;
     }
     for (const std::string& path : contents_.other_files) skip(Kind::file, path, "unknown file");
     plan_policies(view);
-    check_mappings(view, Kind::user_mapping, contents_.user_policies);
-    check_mappings(view, Kind::group_mapping, contents_.group_policies);
-    for (const auto& [name, policies] : contents_.sts_policies) {
-      skip(Kind::sts_mapping, name, "policies of LDAP and STS users are not imported");
-    }
+    plan_mappings(view, Kind::group_mapping, contents_.group_policies);
+    plan_mappings(view, Kind::user_mapping, contents_.user_policies);
+    plan_mappings(view, Kind::sts_mapping, contents_.sts_policies);
     plan_groups();
     plan_users();
     plan_service_accounts(now);
@@ -160,7 +190,8 @@ class Plan {
   bool replaces_built_in(const identity::View& view, const std::string& name) {
     const auto names_it = [&name](const auto& mapping) { return std::ranges::count(mapping.second, name) > 0; };
     const bool is_used = std::ranges::any_of(contents_.user_policies, names_it) ||
-                         std::ranges::any_of(contents_.group_policies, names_it);
+                         std::ranges::any_of(contents_.group_policies, names_it) ||
+                         (has_ldap_ && std::ranges::any_of(contents_.sts_policies, names_it));
     if (!is_used || (name != "readonly" && name != "writeonly")) return false;
     const auto is_exported = [this](const Entity* holder) {
       return holder->kind == EntityKind::user
@@ -173,12 +204,11 @@ class Plan {
   }
 
   /// Drops the policies that do not exist, which MinIO ignores too.
-  void check_mappings(const identity::View& view, Kind kind, IamExport::ByName<Names>& mappings) {
+  void plan_mappings(const identity::View& view, Kind kind, IamExport::ByName<Names>& mappings) {
     for (auto& [name, policies] : mappings) {
-      if (kind == Kind::user_mapping ? !contents_.users.contains(name) : !contents_.groups.contains(name)) {
-        skip(kind, name, "not in the export; LDAP is not supported");
-        continue;
-      }
+      const bool is_local = kind == Kind::group_mapping ? contents_.groups.contains(name)
+                                                        : kind == Kind::user_mapping && contents_.users.contains(name);
+      if (!is_local && !plan_ldap_mapping(kind, name, policies)) continue;
       Names known;
       for (const std::string& policy : policies) {
         const auto exported = contents_.policies.find(policy);
@@ -190,6 +220,34 @@ class Plan {
       }
       policies = std::move(known);
     }
+  }
+
+  /// Null, and reported, unless `name` is a user of the LDAP server.
+  const ldap::Person* person_of(Kind kind, const std::string& reported, const std::string& name) {
+    const auto found = people_.find(name);
+    if (found != people_.end() && found->second) return &*found->second;
+    skip(kind, reported,
+         found == people_.end() ? "neither in the export nor in LDAP" : shortened(found->second.error().message));
+    return nullptr;
+  }
+
+  /// `policies` is read when the plan is applied.
+  bool plan_ldap_mapping(Kind kind, const std::string& name, const Names& policies) {
+    const std::optional<std::string> dn = ldap::normal_dn(name);
+    const bool is_group = kind == Kind::group_mapping;
+    if (is_group && (!dn || !has_ldap_)) {
+      skip(kind, name, dn ? ldap::not_configured().message : "neither in the export nor in LDAP");
+      return false;
+    }
+    const ldap::Person* const person = is_group ? nullptr : person_of(kind, name, name);
+    if (!is_group && person == nullptr) return false;
+    (is_group ? report_.groups : report_.users).push_back(*dn);
+    steps_.push_back({"policies of " + name, [dn, person, &policies](Transaction& into) -> Result<> {
+                        TRY_LET(Entity entity,
+                                person != nullptr ? ldap::put_user(into, *person) : ldap::put_group(into, *dn));
+                        return put_with_policies(into, std::move(entity), policies);
+                      }});
+    return true;
   }
 
   void plan_groups() {
@@ -242,9 +300,11 @@ class Plan {
   void plan_service_accounts(UnixMs now) {
     for (const auto& each : contents_.service_accounts) {
       const auto& [name, account] = each;
-      if (account.is_external) {
-        skip(Kind::service_account, name, "its parent is an LDAP or OpenID user");
-      } else if (!contents_.users.contains(account.parent) && (root_user_.empty() || account.parent != root_user_)) {
+      if (account.is_of_ldap && person_of(Kind::service_account, name, account.parent) == nullptr) continue;
+      if (account.is_of_openid) {
+        skip(Kind::service_account, name, "its parent is an OpenID user");
+      } else if (!account.is_of_ldap && !contents_.users.contains(account.parent) &&
+                 (root_user_.empty() || account.parent != root_user_)) {
         skip(Kind::service_account, name,
              "its parent " + account.parent.substr(0, 128) +
                  " is not a user of the export; see --root-user of firn iam import");
@@ -261,7 +321,10 @@ class Plan {
   Result<> import_service_account(Transaction& transaction, const IamExport::ServiceAccount& account) const {
     identity::AccessKey key = account.key;
     key.account = the_account();
-    if (contents_.users.contains(account.parent)) {
+    if (account.is_of_ldap) {
+      TRY_LET(const Entity parent, ldap::put_user(transaction, *people_.at(account.parent)));
+      key.user = parent.id;
+    } else if (contents_.users.contains(account.parent)) {
       TRY_LET(const Entity parent, entity_named(transaction, EntityKind::user, account.parent));
       key.user = parent.id;
     }
@@ -277,6 +340,8 @@ class Plan {
   }
 
   IamExport contents_;
+  const People people_;
+  const bool has_ldap_;
   const identity::Principal& caller_;
   std::string root_user_;
   IamExport::ByName<std::vector<const std::string*>> groups_of_;
@@ -297,8 +362,9 @@ Task<ImportReport> import_iam(identity::Directory& directory, Runtime& runtime, 
   CO_TRY(identity::check_may_edit(*caller));
   std::function<Result<IamExport>()> read = [&request] { return read_export(request.zip); };
   CO_TRY_LET(IamExport contents, co_await run_blocking<IamExport>(runtime, std::move(read)));
+  CO_TRY_LET(People people, co_await find_people(request.ldap, contents));
   CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
-  const Plan plan(std::move(contents), *snapshot, request, system_clock_source().now_unix_ms());
+  const Plan plan(std::move(contents), std::move(people), *snapshot, request, system_clock_source().now_unix_ms());
 
   identity::Edit edit = [&plan](Transaction& transaction) { return plan.apply(transaction); };
   const auto change = request.dry_run ? identity::rehearse_as : identity::change_as;

@@ -22,7 +22,7 @@ Reply change_attachments(const Call& call, Transaction& transaction, bool attach
   TRY_LET(const std::string group, text_at(call.body, "group"));
   TRY_LET(const std::vector<std::string> names, texts_at(call.body, "policies"));
   if (user.empty() == group.empty() || names.empty()) return invalid("Name policies, and either a user or a group.");
-  TRY_LET(Entity entity, entity_named(transaction, user.empty() ? EntityKind::group : EntityKind::user, user + group));
+  TRY_LET(Entity entity, call.require(transaction, user.empty() ? EntityKind::group : EntityKind::user, user + group));
   json::array changed;
   for (const std::string& name : names) {
     TRY_LET(const ManagedPolicy policy, policy_named(transaction, name));
@@ -48,13 +48,14 @@ json::object user_mapping(const View& view, const Entity& user) {
 }
 
 /// For the named policies, or for all if `names` is empty.
-json::array policy_mappings(const View& view, const std::vector<std::string>& names) {
+json::array policy_mappings(const Call& call, const View& view, const std::vector<std::string>& names) {
   struct Holders {
     json::array users, groups;
   };
   std::map<std::string, Holders> policies;
   for (const EntityKind kind : {EntityKind::user, EntityKind::group}) {
     for (const Entity* entity : view.entities(kind, the_account())) {
+      if (call.is_ldap && !is_ldap(*entity)) continue;
       for (const std::string& name : attached_names(view, *entity)) {
         if (!names.empty() && std::ranges::count(names, name) == 0) continue;
         (kind == EntityKind::user ? policies[name].users : policies[name].groups).emplace_back(entity->name);
@@ -134,13 +135,13 @@ Reply policy_entities(const Call& call, const View& view) {
   const auto users = call.parameters("user"), groups = call.parameters("group"), policies = call.parameters("policy");
   json::array user_rows, group_rows, policy_rows;
   for (const std::string& name : users) {
-    if (const Entity* user = find_entity(view, EntityKind::user, name)) user_rows.push_back(user_mapping(view, *user));
+    if (const Entity* user = call.find(view, EntityKind::user, name)) user_rows.push_back(user_mapping(view, *user));
   }
   for (const std::string& name : groups) {
-    const Entity* group = find_entity(view, EntityKind::group, name);
+    const Entity* group = call.find(view, EntityKind::group, name);
     if (group != nullptr) group_rows.push_back(group_mapping(view, *group));
   }
-  if (!policies.empty() || (users.empty() && groups.empty())) policy_rows = policy_mappings(view, policies);
+  if (!policies.empty() || (users.empty() && groups.empty())) policy_rows = policy_mappings(call, view, policies);
   return json::value(json::object{{"timestamp", iso8601_seconds(call.http.received_ms)},
                                   {"userMappings", std::move(user_rows)},
                                   {"groupMappings", std::move(group_rows)},

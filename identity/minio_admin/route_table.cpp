@@ -24,9 +24,12 @@ Own names_own_login;
 Read list_policies, policy_info, policy_entities;
 Edit add_policy, remove_policy, attach_policies, detach_policies, set_policies;
 // service_accounts.cpp
-Read list_service_accounts, list_access_keys, service_account_info, access_key_info;
+Read list_service_accounts, list_access_keys, list_ldap_keys, service_account_info, access_key_info;
 Edit add_service_account, update_service_account, remove_service_account;
 Own targets_own_user, lists_own_keys, names_own_key;
+// ldap_names.cpp
+Task<> look_up_holder(Call&, ldap::Server&);
+Task<> look_up_parent(Call&, ldap::Server&);
 // server/
 Run server_info, data_usage;
 Run add_tier, list_tiers, check_tier, edit_tier, remove_tier, tier_stats;
@@ -86,7 +89,7 @@ json::value import_result(const ImportReport& report) {
 }
 
 Task<json::value> import_archive(const Call& call, const Backend& backend) {
-  const ImportRequest request{.caller = call.http.identity, .zip = call.http.body};
+  const ImportRequest request{.caller = call.http.identity, .zip = call.http.body, .ldap = backend.ldap};
   CO_TRY_LET(const ImportReport report, co_await import_iam(backend.directory, backend.runtime, request));
   co_return import_result(report);
 }
@@ -153,6 +156,24 @@ constexpr Route kRoutes[]{
      .is_own = lists_own_keys},
     {.operation = "MinioListAccessKeys", .method = "GET", .path = "list-access-keys-bulk",
      .action = "admin:ListServiceAccounts", .read = list_access_keys, .seals_response = true, .is_own = lists_own_keys},
+
+    {.operation = "MinioAttachLdapPolicy", .method = "POST", .path = "idp/ldap/policy/attach",
+     .action = "admin:UpdatePolicyAssociation", .edit = attach_policies, .body = kSealed, .seals_response = true,
+     .look_up = look_up_holder},
+    {.operation = "MinioDetachLdapPolicy", .method = "POST", .path = "idp/ldap/policy/detach",
+     .action = "admin:UpdatePolicyAssociation", .edit = detach_policies, .body = kSealed, .seals_response = true},
+    {.operation = "MinioListLdapPolicyEntities", .method = "GET", .path = "idp/ldap/policy-entities",
+     .action = "admin:ListUserPolicies", .read = policy_entities, .seals_response = true,
+     .other_action = "admin:ListUsers"},
+    {.operation = "MinioAddLdapServiceAccount", .method = "PUT", .path = "idp/ldap/add-service-account",
+     .action = "admin:CreateServiceAccount", .edit = add_service_account, .body = kSealed, .seals_response = true,
+     .is_own = targets_own_user, .look_up = look_up_parent},
+    {.operation = "MinioListLdapUserKeys", .method = "GET", .path = "idp/ldap/list-access-keys",
+     .action = "admin:ListServiceAccounts", .read = list_ldap_keys, .seals_response = true, .is_own = lists_own_keys},
+    {.operation = "MinioListLdapAccessKeys", .method = "GET", .path = "idp/ldap/list-access-keys-bulk",
+     .action = "admin:ListServiceAccounts", .read = list_access_keys, .seals_response = true, .is_own = lists_own_keys},
+    {.operation = "MinioRevokeLdapTokens", .method = "POST", .path = "revoke-tokens/ldap",
+     .action = "admin:RemoveServiceAccount", .edit = revoke_tokens, .status = 204},
 
     {.operation = "MinioGetQuota", .method = "GET", .path = "get-bucket-quota", .action = "admin:GetBucketQuota",
      .run = get_quota},

@@ -5,6 +5,7 @@
 
 #include "call.h"
 #include "firn/base/runtime.h"
+#include "firn/ldap/server.h"
 
 namespace firn::gateway {
 class AdminHandler;
@@ -20,6 +21,7 @@ struct Backend {
   objects::Store& store;
   Runtime& runtime;
   gateway::AdminHandler& admin;
+  ldap::Server* ldap;  ///< Null unless LDAP is configured.
 };
 
 /// A response. Null stands for an empty body.
@@ -43,6 +45,8 @@ struct Route {
   /// Whether the request concerns only the calling user, who then needs no statement that allows the action.
   bool (*is_own)(const Call&, const identity::View&) = nullptr;
   std::string_view other_action = {};  ///< Is accepted in place of `action`.
+  /// Asks the LDAP server for the entry that the body names, which may not be stored yet.
+  Task<> (*look_up)(Call&, ldap::Server&) = nullptr;
 };
 
 const Route& route_at(std::size_t index);

@@ -27,15 +27,10 @@ std::string root_name(const Call& call) {
                                                                                      : "root";
 }
 
-bool is_caller(const Call& call, const std::string& name) {
-  return name.empty() || name == call.http.identity.access_key ||
-         (call.caller().subject == Subject::user && name == call.caller().name);
-}
-
 /// The id of the user that a request names. Empty for the root.
 Result<std::string> parent_id(const Call& call, const View& view, const std::string& name) {
-  if (!is_caller(call, name)) {
-    TRY_LET(const Entity user, entity_named(view, EntityKind::user, name));
+  if (!call.names_caller(name)) {
+    TRY_LET(const Entity user, call.require(view, EntityKind::user, name));
     return user.id;
   }
   if (is_root(call)) return std::string();
@@ -138,13 +133,13 @@ Result<> read_fields(const Call& call, const FieldNames& names, AccessKey& key) 
 }  // namespace
 
 bool targets_own_user(const Call& call, const View& /*view*/) {
-  return is_caller(call, text_at(call.body, "targetUser").value_or(""));
+  return call.names_caller(text_at(call.body, "targetUser").value_or(""));
 }
 
 bool lists_own_keys(const Call& call, const View& /*view*/) {
-  const auto own = [&call](const std::string& name) { return is_caller(call, name); };
-  return call.parameter("all") != "true" && own(call.parameter("user")) &&
-         std::ranges::all_of(call.parameters("users"), own);
+  const auto own = [&call](const std::string& name) { return call.names_caller(name); };
+  return call.parameter("all") != "true" && own(call.parameter(call.is_ldap ? "userDN" : "user")) &&
+         std::ranges::all_of(call.parameters(call.is_ldap ? "userDNs" : "users"), own);
 }
 
 bool names_own_key(const Call& call, const View& view) {
@@ -200,6 +195,10 @@ Reply access_key_info(const Call& call, const View& view) {
   json::object info = details(call, view, key);
   info["userType"] = "Service Account";
   info["userProvider"] = "builtin";
+  if (const Entity* const user = view.entity_by_id(key.user); user != nullptr && user->ldap) {
+    info["userProvider"] = "ldap";
+    info["ldapSpecificInfo"].emplace_object()["username"] = user->ldap->login;
+  }
   return json::value(std::move(info));
 }
 
@@ -210,9 +209,16 @@ Reply list_service_accounts(const Call& call, const View& view) {
   return json::value(std::move(reply));
 }
 
+Reply list_ldap_keys(const Call& call, const View& view) {
+  TRY_LET(const std::string user_id, parent_id(call, view, call.parameter("userDN")));
+  const bool is_wanted = call.parameter("listType") != "sts-only";
+  json::array keys = is_wanted ? summaries(call, view, user_id) : json::array();
+  return json::value(json::object{{"serviceAccounts", std::move(keys)}, {"stsKeys", nullptr}});
+}
+
 /// Temporary credentials are not stored, so none are listed.
 Reply list_access_keys(const Call& call, const View& view) {
-  std::vector<std::string> names = call.parameters("users"), ids;
+  std::vector<std::string> names = call.parameters(call.is_ldap ? "userDNs" : "users"), ids;
   if (call.parameter("all") == "true") {
     TRY(call.http.authorize("admin:ListUsers", {}));
     ids.emplace_back();
@@ -223,6 +229,7 @@ Reply list_access_keys(const Call& call, const View& view) {
   for (const std::string& name : names) {
     if (auto id = parent_id(call, view, name)) ids.push_back(*std::move(id));
   }
+  if (call.is_ldap) std::erase_if(ids, [](const std::string& id) { return !identity::is_ldap_id(id); });
   const std::string type = call.parameter("listType");
   json::object users;
   for (const std::string& id : ids) {

@@ -18,7 +18,6 @@ constexpr std::string_view kBatch =
     "Use 'firn import' or 'firn replication-target' to copy objects, 'firn kms rotate' for keys, and lifecycle rules "
     "to "
     "expire objects.";
-constexpr std::string_view kLdap = "Firn has no LDAP. Use 'firn oidc' or 'firn user'.";
 constexpr std::string_view kDiagnostics = "Use 'firn support-bundle'.";
 
 constexpr Alternative kAlternatives[]{
@@ -38,8 +37,8 @@ constexpr Alternative kAlternatives[]{
     {"update", "Install the new release on every node, and then use 'firn raise-level'."},
     {"kms", "Use 'firn kms'."},
     {"key/", "Use 'firn kms'."},
-    {"idp-config/ldap", kLdap},
-    {"idp/ldap", kLdap},
+    {"idp-config/ldap",
+     "LDAP's settings are flags and variables: see 'firnd --help'. Test them with 'firn ldap check'."},
     {"idp", "Use 'firn oidc'."},
     {"temporary-account-info", "Use 'firn user show' or 'firn role show' for the owner of a session."},
     {"revoke-tokens", "Use 'firn user end-sessions' or 'firn role end-sessions'."},

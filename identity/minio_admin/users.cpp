@@ -131,7 +131,7 @@ Reply set_user_status(const Call& call, Transaction& transaction) {
 
 Reply revoke_tokens(const Call& call, Transaction& transaction) {
   if (call.parameter("fullRevoke") != "true") return invalid("Only all sessions of a user can be ended: use --all.");
-  TRY_LET(Entity user, entity_named(transaction, EntityKind::user, call.parameter("user")));
+  TRY_LET(Entity user, call.require(transaction, EntityKind::user, call.parameter("user")));
   ++user.generation;
   TRY(transaction.put(std::move(user)));
   return json::value();

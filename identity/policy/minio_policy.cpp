@@ -53,11 +53,14 @@ const Translation* translation_of(std::string_view action) {
   return row == kTranslations.end() ? nullptr : row;
 }
 
-/// The keys that MinIO fills from another source. Those that begin with "minio:" exist only for this dialect.
+/// The keys that MinIO fills from another source: the first that has a value. Those that begin with "minio:" exist
+/// only for this dialect.
 constexpr auto kKeySources = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"aws:userid", "ldap:user"},
     {"aws:userid", "aws:username"},
     {"ldap:username", "aws:username"},
     {"aws:groups", "jwt:groups"},
+    {"aws:groups", "ldap:groups"},
     {"aws:principaltype", "minio:principaltype"},
     {"sts:durationseconds", "minio:durationseconds"},
 });
@@ -93,7 +96,7 @@ class MinioContext final : public Context {
       return;
     }
     for (const auto& [name, source] : kKeySources) {
-      if (name == key) keys_.find(source, values);
+      if (name == key && values.size() == before) keys_.find(source, values);
     }
     if (values.size() == before) keys_.find(key, values);
     if (values.size() == before && std::ranges::count(kKeysAlwaysPresent, key) > 0) values.emplace_back();

@@ -19,12 +19,14 @@ Touched watched_entries_in(const Transaction& changes) {
   static const std::string kIdentity = kEntryRows.key(kClusterScope, "iam-");
   static const std::string kSetting = entry_suffix("s3-setting", {});
   static const std::string kVersioning = entry_suffix("versioning", {});
+  static const std::string kNotification = entry_suffix("notification", {});
   const Transaction::Changes& rows = changes.changes()[static_cast<std::size_t>(kEntryRows.family)];
   Touched touched;
   for (auto row = rows.lower_bound(kRows); row != rows.end() && row->first.starts_with(kRows); ++row) {
     touched.identity |= row->first.starts_with(kIdentity);
     const std::string_view suffix = ScopedRows::suffix_of(row->first);
-    touched.bucket_settings |= suffix.starts_with(kSetting) || suffix.starts_with(kVersioning);
+    touched.bucket_settings |=
+        suffix.starts_with(kSetting) || suffix.starts_with(kVersioning) || suffix.starts_with(kNotification);
   }
   return touched;
 }

@@ -51,6 +51,12 @@ Error blocked_by_client() {
                       "it cannot be restored, because a client has changed a newer version at Firn");
 }
 
+/// A version with an id never changes, but SeaweedFS gives it a new time when its lock does.
+bool is_same_version(SourceVersion imported, const SourceVersion& listed) {
+  if (!imported.is_null()) imported.modified_ms = listed.modified_ms;
+  return imported == listed;
+}
+
 /// One attempt on one key.
 class KeySync {
  public:
@@ -170,7 +176,7 @@ class KeySync {
       CO_TRY_LET(const ImportedVersion* const local, co_await peek());
       version_id_ = version.id;
       if (local == nullptr) co_return co_await add(version);
-      if (local->receipt.source == version) {
+      if (is_same_version(local->receipt.source, version)) {
         ++position_;
         co_return co_await keep(*local);
       }

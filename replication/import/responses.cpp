@@ -291,10 +291,12 @@ bool is_listing(std::string_view xml) {
 bool shares_access(std::string_view xml) {
   pugi::xml_document document;
   const pugi::xml_node root = load(document, xml);
+  std::string_view owner = text_of(root.child("Owner"), "ID");
   for (const pugi::xml_node grant : root.child("AccessControlList").children("Grant")) {
     const pugi::xml_node grantee = grant.child("Grantee");
     const std::string_view id = text_of(grantee, "ID");
-    if (!grantee.child("URI").empty() || (!id.empty() && id != text_of(root.child("Owner"), "ID"))) return true;
+    if (owner.empty()) owner = id;  // Garage names no owner, and lists the caller alone.
+    if (!grantee.child("URI").empty() || (!id.empty() && id != owner)) return true;
   }
   return false;
 }

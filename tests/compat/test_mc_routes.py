@@ -192,7 +192,7 @@ def test_a_target_replicates_resyncs_and_is_removed(admin, remote):
     assert extension(admin.caller, "GET", source, replication_reset_status="") == {"target": []}
     assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn, older_than="1h") == 501
     assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn + "x") == 400
-    assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn) == {}
+    assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn) == {"target": [{"arn": arn}]}
     done = {"arn": arn, "resyncStatus": "Completed", "replicationCount": 2, "failedReplicationCount": 0}
     eventually(lambda: extension(admin.caller, "GET", source, replication_reset_status="") == {"target": [done]})
     assert current_objects(other, copy) == current_objects(s3, source)
@@ -219,7 +219,7 @@ def test_a_target_that_rejects_the_credentials_is_offline_with_a_backlog(admin, 
     eventually(lambda: not admin.call("GET", "list-remote-targets", bucket=source)[0]["isOnline"])
     current = extension(admin.caller, "GET", source, replication_metrics="2")["currStats"]
     assert current["queued"]["curr"]["count"] == current["Stats"][arn]["pendingReplicationCount"] >= 1
-    assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn) == {}
+    assert extension(admin.caller, "PUT", source, replication_reset="", arn=arn) == {"target": [{"arn": arn}]}
     assert extension(admin.caller, "GET", source, replication_reset_status="")["target"][0]["resyncStatus"] == "Ongoing"
     s3.delete_bucket_replication(Bucket=source)
 

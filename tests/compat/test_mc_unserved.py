@@ -38,11 +38,10 @@ COMMANDS = {
         "batch status it ID --json", "batch cancel it ID", "batch generate it expire"],
     "firn oidc": [
         "idp openid add it client_id=a", "idp openid update it client_id=a", "idp openid rm it", "idp openid ls it",
-        "idp openid info it", "idp openid enable it", "idp openid disable it", "idp openid accesskey ls it",
+        "idp openid info it", "idp openid enable it", "idp openid disable it", "idp openid accesskey ls it"],
+    "firn ldap check": [
         "idp ldap add it server_addr=a", "idp ldap update it server_addr=a", "idp ldap rm it", "idp ldap ls it",
-        "idp ldap info it", "idp ldap enable it", "idp ldap disable it", "idp ldap policy entities it",
-        "idp ldap policy attach it readonly --user uid=a", "idp ldap policy detach it readonly --user uid=a",
-        "idp ldap accesskey ls it", "idp ldap accesskey create it uid=a"],
+        "idp ldap info it", "idp ldap enable it", "idp ldap disable it"],
     "firn support-bundle": [
         f"support {words} --airgap" for words in (
             "diag it", "perf it", "inspect it/BUCKET/key", "profile it", "callhome status it", "top api it",

@@ -58,7 +58,7 @@ def test_settings_of_minio_open_and_close_the_port(make_server):
     for environment, is_open, logged in [
         ({"MINIO_CONSOLE_ADDRESS": address, "MINIO_BROWSER": "off"}, False, ""),
         ({"MINIO_OPTS": "--console-address nonsense"}, False, "the console is off: --console-address in MINIO_OPTS"),
-        ({"MINIO_OPTS": f"--console-address {address}", "MINIO_BROWSER_REDIRECT_URL": "https://example.test/ui"}, True,
+        ({"MINIO_OPTS": f"--console-address {address}", "MINIO_BROWSER_REDIRECT_URL": "https://example.test/api"}, True,
          "MINIO_BROWSER_REDIRECT_URL is ignored"),
         ({"FIRN_CONSOLE_ADDRESS": address.split(":")[1]}, True, ""),
     ]:

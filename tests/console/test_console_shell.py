@@ -6,6 +6,7 @@ from playwright.sync_api import expect
 from harness.console import NARROW, check_accessibility, check_page, press, settle, tab_to, type_into
 from harness.firn import Firn
 from harness.identities import allow, make_user
+from harness.ldap import PASSWORD, Slapd
 from harness.oidc import Provider
 
 FIRST_PAGE_BYTES_MAX = 500_000
@@ -158,3 +159,23 @@ def test_the_harness_notices_a_problem(console_server, open_console, script, pro
         page.evaluate(script)
     assert [found.split(":")[0] for found in page.problems] == [problem]
     page.problems.clear()
+
+
+def test_an_ldap_user_signs_in_and_a_key_still_works(make_server, open_console, tmp_path):
+    with Slapd(tmp_path / "ldap") as slapd:
+        server = make_server(environment=slapd.settings()).with_console().start()
+        added = Firn(server).json("ldap", "add-user", slapd.add_user("ann"))["name"]
+        Firn(server).text("policy", "attach", "readwrite", "--user", added)
+        page = open_console(server, "/buckets", signed_in=False)
+        for password in ("wrong", PASSWORD):
+            type_into(page, "User name", "ann")
+            type_into(page, "Password", password)
+            page.keyboard.press("Enter")
+            if password == "wrong":
+                expect(page.get_by_role("alert")).to_contain_text("password is wrong")
+                check_page(page, "sign-in-ldap")
+        expect(heading(page)).to_have_text("Buckets")
+        press(page, "button", "Sign out")
+        press(page, "button", "Use an access key")
+        sign_in(page, server.access_key, server.secret_key)
+        expect(page.get_by_role("button", name="Sign out")).to_be_visible()

@@ -13,6 +13,7 @@ firn_fuzzer(fuzz_iam_form SOURCES iam_form.cpp PRIVATE_OF iam_api)
 firn_fuzzer(fuzz_iceberg_manifest SOURCES iceberg_manifest.cpp PRIVATE_OF iceberg_format)
 firn_fuzzer(fuzz_identity_records SOURCES identity_records.cpp PRIVATE_OF identity)
 firn_fuzzer(fuzz_import_responses SOURCES import_responses.cpp PRIVATE_OF import)
+firn_fuzzer(fuzz_ldap_names SOURCES ldap_names.cpp DEPS base ldap)
 firn_fuzzer(fuzz_lifecycle_rules SOURCES lifecycle_rules.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_list_token SOURCES list_token.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_metadata_command

@@ -83,10 +83,11 @@ def command_and_files(name, folder):
 
 
 @contextlib.contextmanager
-def proxy(name, server, folder):
-    """Yields an object with the proxy's address and the `client` and `wire` of a server."""
+def proxy(name, server, folder, port=None, http_block=None):
+    """Yields an object with the proxy's address and the `client` and `wire` of a server. `http_block` is for nginx."""
     front = FirnServer(folder, credentials=(server.access_key, server.secret_key))
-    command, files = command_and_files(name, folder)
+    front.port = port or front.port
+    command, files = nginx(folder, http_block) if http_block else command_and_files(name, folder)
     for file, text in files.items():
         text = re.sub(r":?\b8080\b", f"127.0.0.1:{front.port}", text.replace(":9000", f":{server.port}"))
         (folder / file).write_text(text)

@@ -55,7 +55,8 @@ def minio_routes(user, access_key):
     pattern = r'{\.operation = "(\w+)",\s+\.method = "(\w+)",\s+\.path = "([^"]+)"'
     for name, method, path in rows("identity/minio_admin/route_table.cpp", "kRoutes", r"^    {", pattern):
         named = access_key if "ServiceAccount" in name or "AccessKey" in name else user
-        yield Route(name, method, f"/minio/admin/v3/{path}", [("accessKey", named), ("user", user), ("users", user)])
+        yield Route(name, method, f"/minio/admin/v3/{path}",
+                    [("accessKey", named), *((each, user) for each in ("user", "users", "userDN", "userDNs"))])
 
 
 def catalog_routes(bucket):

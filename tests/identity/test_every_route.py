@@ -13,8 +13,8 @@ from harness.identities import allow, assume_role, deny, document, make_role, ma
 
 audited = audit.audited
 BUCKET, KEY = "guarded", "key"
-# These check a secret of their own, and have their own tests below and in test_catalog_access.py.
-OWN_SECRET = {"PostObject", "IcebergGetToken"}
+# These check a secret of their own, and have their own tests below and in test_catalog_access.py and test_ldap.py.
+OWN_SECRET = {"PostObject", "IcebergGetToken", "AssumeRoleWithLDAPIdentity"}
 # These tell a caller who it is, or give it a session with no more than its own rights.
 OPEN_TO_USERS = {"GetCallerIdentity", "GetSessionToken"}
 
@@ -138,7 +138,7 @@ def test_no_route_accepts_a_forged_or_missing_signature(scene, forgery):
     for route, response in responses:
         record = scene.server.audit.of(response)
         # Some routes take only one kind of signature, and call the others malformed.
-        may_be_malformed = forgery not in ("header", "anonymous") or "WebIdentity" in route.name
+        may_be_malformed = forgery not in ("header", "anonymous") or route.name.startswith("AssumeRoleWith")
         rejected = response.status in (401, 403) or (response.status == 400 and may_be_malformed)
         if not rejected or record["principal"] != "anonymous" or record["decision"] == "allow":
             wrong.append((route.name, route.path, str(response)))
@@ -149,9 +149,10 @@ def test_no_route_accepts_a_forged_or_missing_signature(scene, forgery):
 @pytest.mark.parametrize("caller", ["nobody", "denied"])
 def test_every_route_denies_a_user_without_rights(scene, caller):
     user = getattr(scene, caller)
-    skipped = OWN_SECRET | OPEN_TO_USERS | {"AssumeRoleWithWebIdentity"}
+    skipped = OWN_SECRET | OPEN_TO_USERS | {"AssumeRoleWithWebIdentity", "AssumeRoleWithClientGrants"}
     if caller == "nobody":
-        skipped.add("MinioAddServiceAccount")  # Users may make service accounts for themselves, unless denied.
+        # Users may make service accounts for themselves, unless denied.
+        skipped |= {"MinioAddServiceAccount", "MinioAddLdapServiceAccount"}
     responses = [(route, send(user.wire(), route)) for route in scene.routes if route.name not in skipped]
     wrong = []
     for route, response in responses:

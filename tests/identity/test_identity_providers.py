@@ -2,11 +2,13 @@
 
 import concurrent.futures
 import json
+import re
 import threading
 import time
 import uuid
 
 import pytest
+import requests
 
 from harness import oidc
 from harness.audit import audited  # noqa: F401
@@ -15,6 +17,7 @@ from harness.console_client import SESSION, ConsoleClient
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import (
+    Identity,
     allow,
     anonymous,
     deny,
@@ -189,3 +192,14 @@ def test_one_address_cannot_take_all_sign_ins(make_server, provider):
             ConsoleClient(server, X_Forwarded_For="192.0.2.2").begin_oidc(provider)
         finally:
             released.set()
+
+
+def test_client_grants_are_web_identity_under_minios_name(make_server, provider):
+    server = make_server().start()
+    add(server, provider)
+    form = {"Action": "AssumeRoleWithClientGrants", "Version": "2011-06-15"}
+    tokens = provider.token(roles=["readwrite"]), provider.token(roles=["readwrite"], aud="another")
+    granted, refused = (requests.post(server.endpoint, data=form | {"Token": each}, timeout=60).text for each in tokens)
+    keys = re.findall("<(?:AccessKeyId|SecretAccessKey|SessionToken)>([^<]*)", granted)
+    assert "<AssumeRoleWithClientGrantsResult>" in granted and "InvalidIdentityToken" in refused
+    assert error_code(Identity(server, *keys).s3.create_bucket, Bucket="lake") is None

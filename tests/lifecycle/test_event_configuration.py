@@ -64,7 +64,7 @@ def test_a_bad_configuration_gets_s3s_error_and_changes_nothing(server, s3, wire
         (queue("arn:aws:sqs:us-east-1:123456789012:queue"), 400, destination),
         (queue("hook"), 400, "The ARN could not be parsed"),
         (queue(event="s3:Unknown"), 400, "The event is not supported"),
-        (queue(event="s3:ObjectAccessed:*"), 400, "The event is not supported"),
+        (queue(event="s3:ObjectAccessed:GetRetention"), 400, "The event is not supported"),
         (queue(event="s3:Replication:*"), 400, "The event is not supported"),
         (queue(filters=[("infix", "a")]), 400, "either prefix or suffix"),
         (queue(filters=[("prefix", "a"), ("Prefix", "b")]), 400, "more than one prefix"),

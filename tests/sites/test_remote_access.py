@@ -10,6 +10,7 @@ from harness import oidc
 from harness.bucket_replication import versioned_bucket
 from harness.catalog_proxy import CatalogProxy, forward_to
 from harness.certificates import Authority
+from harness.events import eventually
 from harness.firn import Firn
 from harness.forward_proxy import ForwardProxy
 from harness.identities import allow, iam, make_role, sts, trust
@@ -56,6 +57,20 @@ def test_a_proxy_carries_virtual_host_requests(make_server, remote, far, command
     with ForwardProxy(remote.port) as proxy:
         firn.json(*command, "--url", "http://store.test", "--bucket", far, "--virtual-host", "--proxy", proxy.url)
     assert proxy.targets and all(re.match(rf"http://{far}\.store\.test(:80)?/", each) for each in proxy.targets)
+
+
+def test_backups_take_a_session_token_a_proxy_and_a_virtual_host(make_server, remote, far):
+    made = sts(remote).get_session_token()["Credentials"]
+    keys = [made[name] for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")]
+    with ForwardProxy(remote.port) as proxy:
+        settings = {"TARGET": f"s3://{far}/scheduled", "URL": "http://store.test", "PROXY": proxy.url,
+                    "VIRTUAL_HOST": "true", "ACCESS_KEY": keys[0], "SECRET_KEY": keys[1], "SESSION_TOKEN": keys[2]}
+        server = make_server(environment={f"FIRN_BACKUP_{name}": value for name, value in settings.items()}).start()
+        eventually(lambda: remote.client().list_objects_v2(Bucket=far, Prefix="scheduled/")["KeyCount"])
+        words = [f"s3://{far}/once", "--url", "http://store.test:80", "--virtual-host", "--proxy", proxy.url]
+        client(server, *keys).json("metadata", "backup", *words)
+        assert len(client(server, *keys).json("metadata", "list-backups", *words)["backups"]) == 1
+    assert all(re.match(rf"http://{far}\.store\.test(:80)?/", each) for each in proxy.targets)
 
 
 def test_tls_passes_through_a_proxy_and_the_system_bundle_is_reloaded(make_server, remote, far, tmp_path):

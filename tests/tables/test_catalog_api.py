@@ -265,3 +265,10 @@ def test_a_file_that_is_no_metadata_is_not_registered(rest, s3, content):
     request = {"name": "t", "metadata-location": f"s3://{rest.warehouse}/file"}
     assert failure(rest.send("POST", "namespaces/db/register", request)) == (400, "IllegalArgumentException")
     assert rest.send("HEAD", table_path("t")).status_code == 404
+
+
+def test_a_plus_in_a_path_means_what_the_client_means_by_it(rest):
+    for name in ("a+b", "a b"):
+        rest.create_namespace(name)
+    for agent, meant in [("Apache-HttpClient/5.4", "a b"), ("iceberg-rs/0.7.0", "a+b"), ("GoIceberg/0.4.0", "a+b")]:
+        assert rest.ok("GET", "namespaces/a+b", headers={"User-Agent": agent})["namespace"] == [meant]

@@ -32,6 +32,7 @@ firn_library(cli
     commands/import.cpp
     commands/jobs.cpp
     commands/kms.cpp
+    commands/ldap.cpp
     commands/lifecycle.cpp
     commands/manual.cpp
     commands/policies.cpp

@@ -37,13 +37,19 @@ Result<backup::S3Access> find_s3_access(const Arguments& arguments, const Enviro
   if (settings.url.empty()) return usage("name the S3 store with --url or FIRN_BACKUP_URL");
   const std::string& file = arguments.text("--credentials-file");
   TRY_LET(Credential keys, read_remote_credential(file, environment));
-  if (file.empty() && keys.access_key.empty()) keys = {settings.access_key, settings.secret_key};
-  if (keys.access_key.empty() || keys.secret_key.empty()) {
+  std::string role = arguments.text("--role-arn");
+  if (file.empty() && keys.access_key.empty() && role.empty()) {
+    keys = {settings.access_key, settings.secret_key, settings.session_token};
+    role = settings.role_arn;
+  }
+  if (role.empty() && (keys.access_key.empty() || keys.secret_key.empty())) {
     TRY_LET(keys, require_remote_keys(file, environment, "the backup store's credentials"));
   }
-  const std::string& region = arguments.text("--region");
+  const std::string &region = arguments.text("--region"), &proxy = arguments.text("--proxy");
   backup::S3Access access{settings.url, region.empty() ? settings.region : region, keys.access_key, keys.secret_key,
                           ""};
+  access.options = {keys.session_token, role, proxy.empty() ? settings.proxy : proxy,
+                    settings.virtual_host || arguments.flag("--virtual-host")};
   const std::string& authorities = arguments.text("--remote-ca-file");
   if (authorities.empty() && settings.ca_path.empty()) return access;
   const auto trusted = read_tls_authorities({authorities.empty() ? settings.ca_path : authorities, "--remote-ca-file"});

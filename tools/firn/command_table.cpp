@@ -25,7 +25,7 @@ extern const Command kSupportBundle, kCompletion, kManual, kHelp, kVersion;
 // Each returns whole groups.
 using Commands = std::span<const Command>();
 Commands bucket_commands, account_commands, entity_commands, grant_commands, policy_commands, credential_commands,
-    quota_commands, kms_commands;
+    ldap_commands, quota_commands, kms_commands;
 
 namespace {
 
@@ -133,7 +133,7 @@ constexpr Option kGlobalOptions[]{
 std::vector<const Command*> collect_commands() {
   std::vector<const Command*> all(kCommands.begin(), kCommands.end());
   for (Commands* groups : {bucket_commands, account_commands, entity_commands, grant_commands, policy_commands,
-                           credential_commands, quota_commands, kms_commands}) {
+                           credential_commands, ldap_commands, quota_commands, kms_commands}) {
     for (const Command& command : groups()) all.push_back(&command);
   }
   all.insert(all.end(), {&kSupportBundle, &kCompletion, &kManual, &kHelp, &kVersion});
@@ -158,9 +158,9 @@ std::vector<const Command*> commands_in(std::string_view group) {
 std::vector<CommandTopic> command_topics() {
   return {
       {"Health", {"status", "usage", "jobs", "support-bundle"}},
-      {"Buckets", {"bucket", "quota", "lifecycle", "tier", "event-target"}},
+      {"Buckets", {"bucket", "quota", "lifecycle", "tier", "event-target", "kms"}},
       {"Tables", {"table", "catalog"}},
-      {"Users and access", {"user", "grant", "revoke", "key", "group", "role", "policy", "account", "oidc", "kms"}},
+      {"Users and access", {"user", "grant", "revoke", "key", "group", "role", "policy", "account", "oidc", "ldap"}},
       {"Replication and migration", {"site", "replication-target", "import", "iam"}},
       {"Drives and nodes",
        {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "raise-level"}},

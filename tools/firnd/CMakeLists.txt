@@ -14,7 +14,7 @@ firn_library(server
     server.cpp
     server.h
   DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_tiering
-       backup console audit changelog event_rules events federation iam_api identity import kms lifecycle minio_admin push replication tier_mover tier_store
+       backup console audit changelog event_rules events federation iam_api identity import kms ldap lifecycle minio_admin push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(banner.cpp console_service.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

@@ -13,14 +13,15 @@ std::string listen_host(const config::Config& config, const config::Console& set
   return settings.where == config::Console::Host::as_s3 ? config.listen_host : settings.host;
 }
 
-console::Options handler_options(const config::Config& config, const config::Console& settings) {
+console::Options handler_options(const config::Config& config, const config::Console& settings, ldap::Server* ldap) {
   return {.version = FIRN_VERSION,
           .region = config.region,
           .oidc = {.provider = settings.oidc_provider,
                    .client_id = settings.oidc_client_id,
                    .client_secret = settings.oidc_client_secret,
                    .scopes = settings.oidc_scopes,
-                   .role_arn = settings.oidc_role}};
+                   .role_arn = settings.oidc_role},
+          .ldap = ldap};
 }
 
 }  // namespace
@@ -38,10 +39,13 @@ config::Console with_openid_client(config::Console settings, const std::vector<c
 
 ConsoleService::ConsoleService(gateway::Server& gateway, Parts parts, const config::Config& config,
                                const config::Console& settings)
-    : handler_(
-          console::make_handler(parts.metadata, parts.directory, parts.tokens, handler_options(config, settings))) {
-  const gateway::ConsoleOptions options{
-      .host = listen_host(config, settings), .port = settings.port, .url = settings.url, .s3_url = config.server_url};
+    : handler_(console::make_handler(parts.metadata, parts.directory, parts.tokens,
+                                     handler_options(config, settings, parts.ldap))) {
+  const gateway::ConsoleOptions options{.host = listen_host(config, settings),
+                                        .port = settings.port,
+                                        .url = settings.url,
+                                        .s3_url = config.server_url,
+                                        .path = settings.path};
   const auto port = gateway.serve_console(options, *handler_);
   if (!port) {
     log::error("the console is off, and S3 is not affected: cannot open port {} on {}: {}", options.port, options.host,
@@ -49,7 +53,7 @@ ConsoleService::ConsoleService(gateway::Server& gateway, Parts parts, const conf
     return;
   }
   const config::Config listener{.listen_host = options.host, .tls_certificate_path = config.tls_certificate_path};
-  url_ = settings.url.empty() ? endpoint(listener, *port) : settings.url;
+  url_ = settings.url.empty() ? endpoint(listener, *port) : settings.url + settings.path;
 }
 
 ConsoleService::~ConsoleService() = default;

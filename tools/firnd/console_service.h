@@ -8,6 +8,7 @@
 #include "firn/config/console.h"
 #include "firn/config/openid.h"
 #include "firn/gateway/server.h"
+#include "firn/ldap/server.h"
 #include "firn/metadata/client.h"
 
 namespace firn::server {
@@ -22,6 +23,7 @@ class ConsoleService {
     metadata::Client& metadata;
     identity::Directory& directory;
     identity::WebTokens& tokens;
+    ldap::Server* ldap;
   };
   ConsoleService(gateway::Server& gateway, Parts parts, const config::Config& config, const config::Console& settings);
   ~ConsoleService();

@@ -1,6 +1,7 @@
 #include "security_services.h"
 
 #include <boost/asio/post.hpp>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -8,6 +9,7 @@
 #include "firn/base/try.h"
 #include "firn/federation/federation.h"
 #include "firn/iam_api/query_service.h"
+#include "firn/ldap/sync_job.h"
 #include "firn/minio_admin/admin_service.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
@@ -22,6 +24,29 @@ Result<std::string> read_certificates(const std::string& path, const std::string
   text << std::ifstream(path).rdbuf();
   if (text.view().find("-----BEGIN ") != std::string_view::npos) return text.str();
   return client_error(Errc::invalid_argument, flag + ": " + path + " is not a readable PEM file");
+}
+
+Result<std::unique_ptr<ldap::Server>> make_ldap_server(const config::Ldap& given) {
+  using enum ldap::Options::Transport;
+  ldap::Options options{.address = given.server,
+                        .transport = given.start_tls  ? start_tls
+                                     : given.insecure ? plain
+                                                      : tls,
+                        .verifies_certificate = !given.skip_verify,
+                        .bind_dn = given.bind_dn,
+                        .bind_password = given.bind_password,
+                        .user_bases = given.user_bases,
+                        .group_bases = given.group_bases,
+                        .user_filter = given.user_filter,
+                        .group_filter = given.group_filter};
+  std::error_code ignored;
+  (std::filesystem::is_directory(given.ca_path, ignored) ? options.ca_directory : options.ca_file) = given.ca_path;
+  TRY(read_certificates(options.ca_file, "--ldap-ca"));
+  if (options.transport == plain || given.skip_verify) {
+    log::warn("LDAP passwords go to {} without {}", given.server,
+              options.transport == plain ? "TLS" : "a check of its certificate");
+  }
+  return ldap::Server::make(std::move(options));
 }
 
 }  // namespace
@@ -47,7 +72,7 @@ Result<> SecurityServices::open_keys() {
 }
 
 Result<> SecurityServices::start(gateway::Server& gateway, const config::Config::Credential& root,
-                                 gateway::AdminHandler& admin, const std::vector<config::OpenIdProvider>& openid) {
+                                 gateway::AdminHandler& admin, const config::Services& services) {
   if (!config_.opa_url.empty()) {
     federation::OpaOptions options{.url = config_.opa_url, .token = config_.opa_token};
     TRY_LET(options.ca_pem, read_certificates(config_.opa_ca_path, "--opa-ca"));
@@ -58,7 +83,7 @@ Result<> SecurityServices::start(gateway::Server& gateway, const config::Config:
     TRY_LET(audit_, audit::AuditLog::open(node_.runtime().io(0), node_.services().metadata, options));
   }
   std::vector<identity::OidcProvider> providers;
-  for (const config::OpenIdProvider& each : openid) {
+  for (const config::OpenIdProvider& each : services.openid) {
     identity::OidcProvider& provider = providers.emplace_back();
     provider.url = each.url;
     provider.discovery_url = each.config_url;
@@ -69,13 +94,32 @@ Result<> SecurityServices::start(gateway::Server& gateway, const config::Config:
   }
   directory_.emplace(node_.services().metadata, system_clock_source(), root.user, root.password, std::move(providers));
   web_tokens_ = federation::make_web_tokens(system_clock_source());
-  iam_api_ = iam_api::make_service(*directory_, *web_tokens_);
-  minio_admin_ = minio_admin::make_service(*directory_, node_.store(), node_.runtime(), admin);
+  if (services.ldap) TRY(start_ldap(*services.ldap));
+  iam_api_ = iam_api::make_service(*directory_, *web_tokens_, ldap());
+  minio_admin_ = minio_admin::make_service(*directory_, node_.store(), node_.runtime(), admin, ldap());
   gateway.mount(iam_api::mount_of(*iam_api_));
   gateway.mount(minio_admin::mount_of(*minio_admin_));
   gateway.mount(minio_admin::kms_mount_of(*minio_admin_));
-  gateway.secure(
-      {.directory = &*directory_, .web_tokens = web_tokens_.get(), .external = opa_.get(), .audit = audit_.get()});
+  read_events_.emplace(node_.runtime().io(0), node_.services().metadata);
+  gateway.secure({.directory = &*directory_,
+                  .web_tokens = web_tokens_.get(),
+                  .external = opa_.get(),
+                  .audit = audit_.get(),
+                  .read_events = &*read_events_});
+  return {};
+}
+
+Result<> SecurityServices::start_ldap(const config::Ldap& settings) {
+  auto server = make_ldap_server(settings);
+  if (!server && !settings.is_from_minio) return client_error(server.error().code, "LDAP: " + server.error().message);
+  if (!server) {
+    log::error("LDAP is off: {}", server.error().message);
+    return {};
+  }
+  ldap_ = *std::move(server);
+  boost::asio::post(node_.runtime().io(0), [this, interval = settings.sync_interval] {
+    node_.jobs().runner().add(ldap::sync_job(*ldap_, *directory_, interval));
+  });
   return {};
 }
 
@@ -85,6 +129,8 @@ void SecurityServices::reopen_audit_log() {
 
 void SecurityServices::stop() {
   if (audit_) audit_->stop();
+  if (read_events_) read_events_->stop();
+  if (ldap_) ldap_->stop();
   if (keys_) keys_->stop();
 }
 

@@ -2,24 +2,25 @@
 
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "firn/audit/audit_log.h"
 #include "firn/config/config.h"
-#include "firn/config/openid.h"
+#include "firn/config/services.h"
+#include "firn/events/read_forwarders.h"
 #include "firn/gateway/admin.h"
 #include "firn/gateway/server.h"
 #include "firn/gateway/service.h"
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
 #include "firn/kms/keys.h"
+#include "firn/ldap/server.h"
 
 namespace firn::server {
 
 class Node;
 
-/// Keys, identities and their APIs, and the audit log. Must outlive the gateway's requests and the job runner's last
-/// step.
+/// Keys, identities and their APIs, the audit log and the events of reads. Must outlive the gateway's requests and the
+/// job runner's last step.
 ///
 /// Threads: the main thread.
 class SecurityServices {
@@ -30,7 +31,7 @@ class SecurityServices {
   Result<> open_keys();
   /// Before the gateway serves requests. MinIO's admin API calls `admin`.
   Result<> start(gateway::Server& gateway, const config::Config::Credential& root, gateway::AdminHandler& admin,
-                 const std::vector<config::OpenIdProvider>& openid);
+                 const config::Services& services);
   void reopen_audit_log();
   /// Aborts the calls to other systems. After the gateway has stopped.
   void stop();
@@ -38,16 +39,22 @@ class SecurityServices {
   kms::Keys& keys() { return *keys_; }
   identity::Directory& directory() { return *directory_; }
   identity::WebTokens& web_tokens() { return *web_tokens_; }
+  /// Null unless LDAP is configured.
+  ldap::Server* ldap() { return ldap_.get(); }
 
  private:
+  Result<> start_ldap(const config::Ldap& settings);
+
   Node& node_;
   const config::Config& config_;
   std::unique_ptr<kms::Keys> keys_;
   std::optional<identity::Directory> directory_;
   std::unique_ptr<identity::WebTokens> web_tokens_;
+  std::unique_ptr<ldap::Server> ldap_;
   std::unique_ptr<identity::ExternalAuthorizer> opa_;
   std::unique_ptr<gateway::Service> iam_api_, minio_admin_;
   std::unique_ptr<audit::AuditLog> audit_;
+  std::optional<events::ReadForwarders> read_events_;
 };
 
 }  // namespace firn::server

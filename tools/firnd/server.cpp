@@ -236,7 +236,9 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
   runtime_.start();
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
-  auto listening = gateway::Server::listen(parts, gateway_options(config_, files_));
+  gateway::Server::Options options = gateway_options(config_, files_);
+  options.sandboxes_responses = services.console && !services.console->path.empty();
+  auto listening = gateway::Server::listen(parts, std::move(options));
   if (!listening) return std::move(listening).error();
   gateway_ = *std::move(listening);
   if (auto opened = node_.open(); !opened) return opened;
@@ -249,7 +251,7 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
   if (config_.encrypt_by_default) TRY(encrypt_by_default());
   add_event_targets(services.event_targets);
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
-  if (auto secured = security_.start(*gateway_, root_, admin_, services.openid); !secured) return secured;
+  if (auto secured = security_.start(*gateway_, root_, admin_, services); !secured) return secured;
   create_buckets();
   start_replication();
   start_bucket_services();
@@ -272,12 +274,14 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
                           &watch_.traffic(),
                           &config_,
                           &*backups_};
+  mounted.ldap = security_.ldap();
   mounted.has_well_known_root = has_well_known_root;
   mounted.health = &watch_.monitor(mounted);
   admin_.mount(mounted);
   gateway_->serve(node_.store(), {root_.user, root_.password, has_well_known_root}, &admin_);
   if (services.console) {
-    const ConsoleService::Parts used{node_.store().metadata(), security_.directory(), security_.web_tokens()};
+    const ConsoleService::Parts used{node_.store().metadata(), security_.directory(), security_.web_tokens(),
+                                     security_.ldap()};
     console_.emplace(*gateway_, used, config_, with_openid_client(*services.console, services.openid));
   }
   node_.set_serving();

@@ -1,5 +1,7 @@
 #include "console_settings.h"
 
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <string>
 #include <utility>
@@ -28,13 +30,30 @@ std::optional<Console> parse_address(const std::string& text) {
   return console;
 }
 
-std::string public_url(const Values& values, Warnings& warnings) {
-  auto url = lower_case(text_of(values, Key::console_url));
+/// The console's own first segments could not be told from such a path, if a proxy has removed it.
+bool is_base_path(const std::string& path) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("/._~-").find(static_cast<char>(c)) != std::string::npos;
+  };
+  const std::string whole = path + '/';
+  const auto has = [&whole](std::string_view part) { return whole.find(part) != std::string::npos; };
+  return std::ranges::all_of(path, is_plain) && !has("//") && !has("/./") && !has("/../") &&
+         !whole.starts_with("/api/") && !whole.starts_with("/assets/") && !whole.starts_with("/console/v1/");
+}
+
+void take_public_url(const Values& values, Console& console, Warnings& warnings) {
+  std::string url = text_of(values, Key::console_url);
   if (url.ends_with('/')) url.pop_back();
-  if (url.empty() || is_server_url(url)) return url;
+  if (url.empty()) return;
+  const std::size_t path_at = std::min(url.find('/', url.find("//") + 2), url.size());
+  const std::string origin = lower_case(url.substr(0, path_at)), path = url.substr(path_at);
+  if (is_server_url(origin) && is_base_path(path)) {
+    console.url = origin;
+    console.path = path;
+    return;
+  }
   warnings.push_back(name_of(values, Key::console_url) +
-                     " is ignored: write http://HOST[:PORT] or https://HOST[:PORT], without a path");
-  return {};
+                     " is ignored: write http[s]://HOST[:PORT][/PATH], with a plain path other than /api and /assets");
 }
 
 Result<> take_oidc(const Values& values, Console& console) {
@@ -68,7 +87,7 @@ Result<std::optional<Console>> understand_console(const Values& values, Warnings
     warnings.push_back("the console is off: " + name_of(values, Key::console_address) + " is not [HOST:]PORT");
     return console;
   }
-  console->url = public_url(values, warnings);
+  take_public_url(values, *console, warnings);
   TRY(take_oidc(values, *console));
   return console;
 }

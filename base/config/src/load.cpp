@@ -7,6 +7,7 @@
 #include "firn/base/try.h"
 #include "firn/config/config.h"
 #include "firn/config/services.h"
+#include "ldap_settings.h"
 #include "literal.h"
 #include "openid_settings.h"
 #include "paths.h"
@@ -54,6 +55,7 @@ Result<Backup> understand_backup(const Values& values) {
   }
   TRY_LET(const std::uint64_t keep, number_of(values, Key::backup_keep));
   if (keep == 0 || keep > kBackupsKeptMax) return bad_value(values, Key::backup_keep, "write a number from 1 to 1000");
+  TRY_LET(const bool virtual_host, boolean_of(values, Key::backup_virtual_host));
   return Backup{.target = text_of(values, Key::backup_target),
                 .interval = std::chrono::seconds(interval),
                 .keep = keep,
@@ -62,6 +64,10 @@ Result<Backup> understand_backup(const Values& values) {
                 .access_key = text_of(values, Key::backup_access_key),
                 .secret_key = text_of(values, Key::backup_secret_key),
                 .ca_path = text_of(values, Key::backup_ca),
+                .session_token = text_of(values, Key::backup_session_token),
+                .role_arn = text_of(values, Key::backup_role_arn),
+                .proxy = text_of(values, Key::backup_proxy),
+                .virtual_host = virtual_host,
                 .staging = text_of(values, Key::backup_staging)};
 }
 
@@ -79,6 +85,7 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");
   services.pack_after = std::chrono::seconds(pack_after);
   TRY_LET(services.backup, understand_backup(settings->values));
+  TRY_LET(services.ldap, understand_ldap(settings->values, config->warnings));
   append_new(config->warnings, settings->warnings);
   append_new(config->unsupported, settings->unsupported);
   if (settings->server && !config->cluster && !given(settings->values, Key::listen)) {

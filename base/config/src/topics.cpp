@@ -40,13 +40,22 @@ constexpr Key kRepairTopic[]{Key::scrub_period, Key::rebuild_after, Key::repair_
                              Key::move_rate,    Key::reclaim_grace, Key::pack_after};
 constexpr Key kLifecycleTopic[]{Key::tier_delete_after, Key::tier_sweep_period, Key::change_log_age,
                                 Key::lifecycle_day};
-constexpr Key kBackupTopic[]{Key::backup_target,     Key::backup_interval, Key::backup_keep,
-                             Key::backup_url,        Key::backup_region,   Key::backup_access_key,
-                             Key::backup_secret_key, Key::backup_ca,       Key::backup_staging};
+constexpr Key kBackupTopic[]{Key::backup_target,     Key::backup_interval,      Key::backup_keep,
+                             Key::backup_url,        Key::backup_region,        Key::backup_access_key,
+                             Key::backup_secret_key, Key::backup_session_token, Key::backup_role_arn,
+                             Key::backup_proxy,      Key::backup_virtual_host,  Key::backup_ca,
+                             Key::backup_staging};
 constexpr Key kEncryptionTopic[]{Key::master_key,         Key::previous_cluster_key, Key::vault_url,
                                  Key::vault_token,        Key::vault_token_path,     Key::vault_mount,
                                  Key::vault_key,          Key::vault_namespace,      Key::vault_ca,
                                  Key::encrypt_by_default, Key::sse_c_over_http};
+constexpr Key kLdapTopic[]{Key::ldap_server,       Key::ldap,
+                           Key::ldap_starttls,     Key::ldap_insecure,
+                           Key::ldap_skip_verify,  Key::ldap_ca,
+                           Key::ldap_bind_dn,      Key::ldap_bind_password,
+                           Key::ldap_user_base,    Key::ldap_user_filter,
+                           Key::ldap_group_base,   Key::ldap_group_filter,
+                           Key::ldap_sync_interval};
 constexpr Key kOpaTopic[]{Key::opa_url, Key::opa_token, Key::opa_ca};
 
 constexpr std::string_view kDriveNotes = R"(
@@ -90,6 +99,7 @@ constexpr Topic kSettingTopics[]{
     {"Lifecycle, tiers and events", kLifecycleTopic},
     {"Metadata backups", kBackupTopic},
     {"Encryption", kEncryptionTopic},
+    {"LDAP", kLdapTopic},
     {"Open Policy Agent", kOpaTopic},
 };
 

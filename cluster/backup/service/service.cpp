@@ -26,11 +26,13 @@ constexpr std::size_t kDownloadPieceBytes = 1 << 20;
 Result<Settings> check_settings(const config::Backup& given, const std::vector<std::filesystem::path>& drives) {
   Settings settings{.interval = given.interval, .keep = given.keep, .staging = given.staging};
   if (given.target.empty()) return settings;
-  if (is_s3_url(given.target) && (given.url.empty() || given.access_key.empty() || given.secret_key.empty())) {
+  const bool has_credential = !given.role_arn.empty() || (!given.access_key.empty() && !given.secret_key.empty());
+  if (is_s3_url(given.target) && (given.url.empty() || !has_credential)) {
     return refusal(
         "--backup-target: an S3 target needs --backup-url, FIRN_BACKUP_ACCESS_KEY and FIRN_BACKUP_SECRET_KEY");
   }
   S3Access access{given.url, given.region, given.access_key, given.secret_key, ""};
+  access.options = {given.session_token, given.role_arn, given.proxy, given.virtual_host};
   if (!given.ca_path.empty()) {
     TRY_LET(access.ca_pem, read_tls_authorities({given.ca_path, "--backup-ca"}));
   }

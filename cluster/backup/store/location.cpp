@@ -52,9 +52,11 @@ Result<Location> parse_location(std::string_view text, S3Access access) {
   if (given.region.empty()) given.region = "us-east-1";
   if (!is_plain_word(given.region)) return refusal("invalid region of the backup store");
   const bool is_printable = std::ranges::all_of(given.access_key, [](unsigned char letter) { return letter > ' '; });
-  if (given.access_key.empty() || given.secret_key.empty() || !is_printable) {
+  if (!is_printable || (given.options.role_arn.empty() && (given.access_key.empty() || given.secret_key.empty()))) {
     return refusal("the backup store needs an access key without spaces, and a secret key");
   }
+  const Result<> checked = outbound::check_s3_access(url->origin, given.access_key, given.secret_key, given.options);
+  if (!checked) return refusal(checked.error().message);
   return location;
 }
 

@@ -58,7 +58,8 @@ class BucketStore final : public Store {
         prefix_(location.prefix),
         stopping_(std::move(stopping)),
         s3_(runtime.io(0).get_executor(), target_of(location.access),
-            {location.bucket, location.access.region, location.access.access_key, location.access.secret_key}) {}
+            {location.bucket, location.access.region, location.access.access_key, location.access.secret_key,
+             location.access.options}) {}
 
   Task<std::vector<StoredFile>> list() override {
     const std::string prefix = prefix_ + std::string(kNamePrefix);

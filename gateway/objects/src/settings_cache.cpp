@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 
@@ -15,6 +16,7 @@ namespace firn::objects {
 namespace {
 
 constexpr std::string_view kSettingKind = "s3-setting";
+constexpr std::string_view kNotificationKind = "notification";
 /// Per thread, in stored bytes. A shard that exceeds it starts empty again.
 constexpr std::size_t kShardBytesMax = 4 << 20;
 constexpr std::size_t kBytesPerBucket = 256;
@@ -35,7 +37,7 @@ class alignas(kMetricCellAlignment) Shard {
   }
 
   /// Keeps the earlier object, and so its parsed form, if the values are the same.
-  BucketSettingsPtr put(BucketId bucket, std::uint64_t generation, metadata::NameValues values, bool is_versioned) {
+  BucketSettingsPtr put(BucketId bucket, std::uint64_t generation, std::shared_ptr<BucketSettings> settings) {
     const std::lock_guard lock(mutex_);
     if (bytes_ > kShardBytesMax) {
       buckets_.clear();
@@ -43,15 +45,14 @@ class alignas(kMetricCellAlignment) Shard {
     }
     Cached& slot = buckets_[bucket.value];
     slot.generation = generation;
-    if (slot.settings && slot.settings->values == values && slot.settings->is_versioned == is_versioned)
-      return slot.settings;
+    const auto stored = [](const BucketSettings& each) {
+      return std::tie(each.values, each.is_versioned, each.notification);
+    };
+    if (slot.settings && stored(*slot.settings) == stored(*settings)) return slot.settings;
     bytes_ -= slot.bytes;
-    slot.bytes = kBytesPerBucket;
-    for (const auto& [name, value] : values) slot.bytes += name.size() + value.size();
+    slot.bytes = kBytesPerBucket + settings->notification.size();
+    for (const auto& [name, value] : settings->values) slot.bytes += name.size() + value.size();
     bytes_ += slot.bytes;
-    auto settings = std::make_shared<BucketSettings>();
-    settings->values = std::move(values);
-    settings->is_versioned = is_versioned;
     slot.settings = std::move(settings);
     return slot.settings;
   }
@@ -107,16 +108,19 @@ std::shared_ptr<QuotaLedger> SettingsCache::quota_ledger(BucketId bucket) {
 Task<BucketSettingsPtr> SettingsCache::read(BucketId bucket) {
   if (state_->needs_barrier(bucket)) CO_TRY(co_await state_->group(bucket).barrier());
   const std::uint64_t generation = state_->generation(bucket);
-  if (BucketSettingsPtr settings = state_->shard().find(bucket, generation)) co_return settings;
+  if (BucketSettingsPtr known = state_->shard().find(bucket, generation)) co_return known;
 
   const metadata::ListEntries query{.scope = bucket, .kind = std::string(kSettingKind)};
   CO_TRY_LET(auto page, co_await state_->metadata.read(query));
   if (page.truncated) co_return error(Errc::corrupt, "a bucket has more settings than fit into one page");
-  metadata::NameValues values;
-  for (metadata::Entry& entry : page.rows) values.emplace_back(std::move(entry.key), std::move(entry.value));
+  auto settings = std::make_shared<BucketSettings>();
+  for (metadata::Entry& entry : page.rows) settings->values.emplace_back(std::move(entry.key), std::move(entry.value));
   CO_TRY_LET(const metadata::Versioning versioning, co_await metadata::read_versioning(state_->metadata, bucket));
-  co_return state_->shard().put(bucket, generation, std::move(values),
-                                versioning.state != metadata::Versioning::State::off);
+  settings->is_versioned = versioning.state != metadata::Versioning::State::off;
+  const metadata::GetEntry get_notification{.scope = bucket, .kind = std::string(kNotificationKind)};
+  CO_TRY_LET(auto notification, co_await state_->metadata.read(get_notification));
+  if (notification) settings->notification = std::move(notification->value);
+  co_return state_->shard().put(bucket, generation, std::move(settings));
 }
 
 }  // namespace firn::objects

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/events/configuration.h"
 #include "firn/gateway/bucket_access.h"
 #include "s3/access/grants.h"
 #include "s3/request.h"
@@ -70,6 +71,8 @@ class AccessSettings final : public BucketAccess {
   std::uint64_t quota_bytes() const { return quota_.bytes; }
   /// Whether the policy or the bucket's ACL is public.
   bool is_public() const;
+  /// The bucket's notification rules that select reads.
+  const events::Configuration& read_events() const { return read_events_; }
 
  private:
   StoredOwner owner_;
@@ -79,6 +82,7 @@ class AccessSettings final : public BucketAccess {
   Acl acl_;
   policy::PolicyPtr policy_;
   bool has_public_policy_ = false;
+  events::Configuration read_events_;
 };
 
 /// The settings that the request was authorised with. Errc::no_such_bucket.

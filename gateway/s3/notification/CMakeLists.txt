@@ -5,4 +5,6 @@ target_sources(firn_gateway PRIVATE
   document.h
   handlers.cpp
   handlers.h
-  listen.cpp)
+  listen.cpp
+  read_events.cpp
+  read_events.h)

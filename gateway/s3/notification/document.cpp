@@ -65,10 +65,7 @@ Result<events::Rule> read_event_rule(const XmlElement& element) {
   if (rule.events.empty() || !seen.contains(tags->arn)) return Errc::malformed_xml;
   if (const auto event = std::ranges::find_if_not(rule.events, events::is_supported_event);
       event != rule.events.end()) {
-    // MinIO's client asks for these by default.
-    const bool reads = event->starts_with("s3:ObjectAccessed:");
-    const std::string hint = reads ? ": reads send no events. With mc, pass --event put,delete" : "";
-    return invalid_argument("The event is not supported for notifications" + hint, "Event", *event);
+    return invalid_argument("The event is not supported for notifications", "Event", *event);
   }
   const auto arn = events::parse_arn(rule.arn);
   if (!arn && !rule.arn.starts_with("arn:"))

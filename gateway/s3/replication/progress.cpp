@@ -122,10 +122,13 @@ Task<Reply> start_replication_resync(Request& request) {
   }
   CO_TRY_LET(const auto all, co_await read_progress(request, bucket));
   if (all.empty()) co_return client_error(Errc::invalid_request, "The bucket has no enabled replication rule.");
+  json::object started;
+  json::array& targets = started["target"].emplace_array();
   for (const Progress& each : all) {
     CO_TRY(co_await push::refresh_stream(request.store->metadata(), bucket, each.target, true));
+    targets.emplace_back(json::object()).get_object()["arn"] = each.arn;
   }
-  co_return json_reply(json::object());
+  co_return json_reply(started);
 }
 
 Task<Reply> get_replication_resync(Request& request) {

@@ -10,6 +10,7 @@ firn_library(events
     message.cpp
     message.h
     notifier.cpp
+    read_forwarders.cpp
     round.cpp
     round.h
     sender.h
@@ -24,6 +25,7 @@ firn_library(events
   HEADERS
     include/firn/events/forwarder.h
     include/firn/events/notifier.h
+    include/firn/events/read_forwarders.h
     include/firn/events/targets.h
   DEPS base changelog event_rules jobs metadata_client objects outbound
   LINKS RdKafka::rdkafka

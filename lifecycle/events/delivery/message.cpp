@@ -1,12 +1,9 @@
 #include "message.h"
 
-#include <algorithm>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "firn/base/time_formats.h"
-#include "firn/events/record.h"
-#include "firn/outbound/url.h"
 
 namespace firn::events {
 
@@ -19,22 +16,11 @@ Task<std::optional<Message>> make_message(metadata::Client& metadata, BucketId b
   const auto type = type_of(change);
   const Rule* const rule = type ? find_rule(configuration.rules, *type, change.key) : nullptr;
   if (rule == nullptr) co_return message;
-  std::string key = outbound::percent_encode(change.key, rule->is_minio() ? " " : "/ ");
-  std::ranges::replace(key, ' ', '+');
-  json::object record = event_record(change, *type, {configuration.bucket, configuration.owner, region, rule->id, key});
-  const std::string_view name = name_under(*rule, *type);
-  record["eventName"] = name.substr(name.find(':') + 1);
-  message.emplace().key = configuration.bucket + '/' + change.key;
-  json::object whole;
+  std::optional<metadata::Object> version;
   if (rule->is_minio()) {
-    use_minio_form(record, change, name);
-    CO_TRY_LET(const auto version, co_await find_changed_version(metadata, bucket, change));
-    if (version) add_minio_metadata(record, version->attributes);
-    whole["EventName"] = name;
-    whole["Key"] = message->key;
+    CO_TRY_LET(version, co_await find_changed_version(metadata, bucket, change));
   }
-  whole["Records"].emplace_array().push_back(std::move(record));
-  message->json = json::serialize(whole);
+  message = event_message(change, *type, *rule, configuration, region, version ? &version->attributes : nullptr);
   co_return message;
 }
 

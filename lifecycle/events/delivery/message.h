@@ -4,16 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "firn/events/configuration.h"
-#include "firn/metadata/changes.h"
+#include "firn/events/record.h"
 
 namespace firn::events {
-
-struct Message {
-  std::string key;  ///< "BUCKET/KEY".
-  std::string json;
-  bool confirmed = false;  ///< The target has accepted it.
-};
 
 /// The change as an event in AWS's or MinIO's JSON, if a rule selects it.
 Task<std::optional<Message>> make_message(metadata::Client& metadata, BucketId bucket, const metadata::Change& change,

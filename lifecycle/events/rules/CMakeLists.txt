@@ -8,6 +8,7 @@ firn_library(event_rules
     target.cpp
   HEADERS
     include/firn/events/configuration.h
+    include/firn/events/read_events.h
     include/firn/events/record.h
     include/firn/events/rules.h
     include/firn/events/target.h

@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <string>
 #include <utility>
 
+#include "firn/base/percent_encoding.h"
 #include "firn/base/time_formats.h"
 #include "firn/metadata/checked_change.h"
 
@@ -98,7 +101,9 @@ json::object event_record(const Change& change, EventType type, const RecordCont
                               {"configurationId", context.rule_id},
                               {"bucket", bucket},
                               {"object", object_json(change, context.key)}};
-  if (type == EventType::transitioned) {
+  if (type == EventType::got || type == EventType::got_head) {
+    record["s3"].at("object").as_object().erase("sequencer");
+  } else if (type == EventType::transitioned) {
     record["lifecycleEventData"] =
         member("transitionEventData", member("destinationStorageClass", json::string(change.value)));
   } else if (type == EventType::restore_completed) {
@@ -106,6 +111,26 @@ json::object event_record(const Change& change, EventType type, const RecordCont
         member("restoreEventData", member("lifecycleRestoreStorageClass", json::string(change.value)));
   }
   return record;
+}
+
+Message event_message(const Change& change, EventType type, const Rule& rule, const Configuration& configuration,
+                      std::string_view region, const metadata::Attributes* attributes) {
+  std::string key = percent_encoded(change.key, std::string(kUnreservedMarks) + (rule.is_minio() ? " " : "/ "));
+  std::ranges::replace(key, ' ', '+');
+  json::object record = event_record(change, type, {configuration.bucket, configuration.owner, region, rule.id, key});
+  const std::string_view name = name_under(rule, type);
+  record["eventName"] = name.substr(name.find(':') + 1);
+  Message message{.key = configuration.bucket + '/' + change.key, .json = {}};
+  json::object whole;
+  if (rule.is_minio()) {
+    use_minio_form(record, change, name);
+    if (attributes != nullptr) add_minio_metadata(record, *attributes);
+    whole["EventName"] = name;
+    whole["Key"] = message.key;
+  }
+  whole["Records"].emplace_array().push_back(std::move(record));
+  message.json = json::serialize(whole);
+  return message;
 }
 
 }  // namespace firn::events

@@ -19,7 +19,7 @@ constexpr std::size_t kIdBytesMax = 255;
 constexpr std::size_t kFilterBytesMax = 1024;
 /// Each target of a bucket reads the whole change log.
 constexpr std::size_t kBucketTargetsMax = 16;
-/// Twice as many as there are names. Bounds the work for each change.
+/// Bounds the work for each change.
 constexpr std::size_t kRuleEventsMax = 40;
 
 /// `other` is MinIO's name where that differs. A form upload was a Put in earlier releases, and stays one for rules
@@ -45,6 +45,8 @@ constexpr auto kEventNames = std::to_array<EventName>({
     {"s3:ObjectCreated:PutRetention", "", "s3:ObjectCreated:PutRetention"},
     {"s3:ObjectCreated:PutLegalHold", "", "s3:ObjectCreated:PutLegalHold"},
     {"s3:ObjectAcl:Put", ""},
+    {"s3:ObjectAccessed:Get", "s3:ObjectAccessed:*"},
+    {"s3:ObjectAccessed:Head", "s3:ObjectAccessed:*"},
     {"s3:ObjectCreated:Post", "s3:ObjectCreated:*", "s3:ObjectCreated:Put"},
 });
 static_assert(kEventNames.size() == static_cast<std::size_t>(EventType::post) + 1);
@@ -175,6 +177,10 @@ const Rule* find_rule(std::span<const Rule> rules, EventType type, std::string_v
            });
   });
   return found == rules.end() ? nullptr : &*found;
+}
+
+bool selects_reads(const Rule& rule) {
+  return std::ranges::any_of(rule.events, [](const auto& name) { return name.starts_with("s3:ObjectAccessed:"); });
 }
 
 std::string_view name_under(const Rule& rule, EventType type) {

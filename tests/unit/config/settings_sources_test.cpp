@@ -195,7 +195,7 @@ TEST_F(SettingsSources, WellKnownCredentialNeedsItsSettingExceptOnOneDirectory) 
 }
 
 TEST_F(SettingsSources, UnusedMinioVariablesAreNamedWithoutTheirValues) {
-  const auto config = start({}, {{"MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD", "s3cret"},
+  const auto config = start({}, {{"MINIO_IDENTITY_PLUGIN_AUTH_TOKEN", "s3cret"},
                                  {"MINIO_KMS_AUTO_ENCRYPTION", "off"},
                                  {"MINIO_KMS_SERVICE_HOST", "10.0.0.1"},
                                  {"MINIO_SERVICE_PORT_HTTP", "9000"},

@@ -17,6 +17,7 @@
 #include "job_run.h"
 #include "json_fields.h"
 #include "progress.h"
+#include "remote_credentials.h"
 #include "request.h"
 #include "text.h"
 
@@ -34,6 +35,9 @@ constexpr Option kBackupOptions[]{
     kStoreRegion,
     kStoreCredentials,
     kStoreAuthorities,
+    kRoleOption,
+    kProxyOption,
+    kVirtualHostOption,
 };
 
 Result<JobRequest> backup_job(const Arguments& arguments, const Environment& environment) {
@@ -46,9 +50,16 @@ Result<JobRequest> backup_job(const Arguments& arguments, const Environment& env
   if (!backup::is_s3_url(file)) return JobRequest{"backup", {{"file", server_path(file)}}};
   TRY_LET(const backup::Location location, find_location(file, arguments, environment));
   const backup::S3Access& access = location.access;
-  const boost::json::object body{{"location", location.text()},     {"url", access.url},
-                                 {"region", access.region},         {"access_key", access.access_key},
-                                 {"secret_key", access.secret_key}, {"ca_pem", access.ca_pem}};
+  const boost::json::object body{{"location", location.text()},
+                                 {"url", access.url},
+                                 {"region", access.region},
+                                 {"access_key", access.access_key},
+                                 {"secret_key", access.secret_key},
+                                 {"ca_pem", access.ca_pem},
+                                 {"session_token", access.options.session_token},
+                                 {"role_arn", access.options.role_arn},
+                                 {"proxy", access.options.proxy},
+                                 {"virtual_host", access.options.virtual_host}};
   return JobRequest{.name = "backup", .path = "backups", .body = boost::json::serialize(body)};
 }
 
@@ -103,6 +114,9 @@ constexpr Option kListBackupsOptions[]{
     kStoreRegion,
     kStoreCredentials,
     kStoreAuthorities,
+    kRoleOption,
+    kProxyOption,
+    kVirtualHostOption,
 };
 
 Result<boost::json::object> request_backup_list(const Arguments& arguments, const Environment& environment) {
@@ -145,6 +159,9 @@ constexpr Option kRestoreOptions[]{
     kStoreRegion,
     kStoreCredentials,
     kStoreAuthorities,
+    kRoleOption,
+    kProxyOption,
+    kVirtualHostOption,
 };
 
 /// Replaces the path of a temporary copy by the backup's name.

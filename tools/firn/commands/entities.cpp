@@ -126,7 +126,8 @@ Report render_entity_show(const object& result, const Arguments&) {
                            {"enabled", "enabled"},   {"created", "created_unix_ms"},
                            {"policies", "policies"}, {"inline policies", "inline_policies"},
                            {"boundary", "boundary"}, {"groups", "groups"},
-                           {"members", "members"},   {"max session (s)", "max_session_seconds"}};
+                           {"members", "members"},   {"max session (s)", "max_session_seconds"},
+                           {"LDAP entry", "ldap"}};
   const std::string keys = result.contains("keys") ? "\n" + format_keys(result) : "";
   return {format_record(result, kLines) + format_document(result, "trust_policy") + keys};
 }

@@ -23,6 +23,9 @@ class Keys;
 namespace importing {
 class Importer;
 }
+namespace ldap {
+class Server;
+}
 namespace lifecycle {
 class Engine;
 }
@@ -64,6 +67,7 @@ struct MountedServices {
   const config::Config* config = nullptr;
   backup::Service* backups = nullptr;
   health::Monitor* health = nullptr;
+  ldap::Server* ldap = nullptr;      ///< Null unless LDAP is configured.
   bool has_well_known_root = false;  ///< And no setting allows that.
 };
 

@@ -11,10 +11,10 @@
 #include "firn/base/aead.h"
 #include "firn/base/digest.h"
 
-namespace firn::gateway {
+namespace firn {
 
-/// A token bucket of wrong secrets for each name. Unlike FailedSignIns it is asked before the secret is compared, so it
-/// does slow down guessing. Names that share a slot share its budget, but nobody can choose the slot.
+/// A token bucket of wrong secrets for each name. It is asked before the secret is compared, so it
+/// slows down guessing. Names that share a slot share its budget, but nobody can choose the slot.
 ///
 /// Threads: one. Memory: 32 KiB.
 class GuessLimit {
@@ -42,4 +42,4 @@ class GuessLimit {
   std::array<Time, 4096> slots_{};
 };
 
-}  // namespace firn::gateway
+}  // namespace firn

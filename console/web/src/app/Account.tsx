@@ -2,7 +2,7 @@ import { type MantineColorScheme, Text, useMantineColorScheme } from "@mantine/c
 import { LogOut, Moon, Sun, SunMoon } from "lucide-react";
 import { useContext } from "react";
 
-import { errorMessage, notify, UserText, useSession, visibleText } from "../shared";
+import { basePath, errorMessage, notify, UserText, useSession, visibleText } from "../shared";
 import classes from "./app.module.css";
 import { SignOutContext } from "./SessionGate";
 
@@ -39,7 +39,7 @@ export function Account() {
       </button>
       <div className={classes.version}>
         Firn {session.version} ·{" "}
-        <a href="/THIRD-PARTY.txt" target="_blank" rel="noreferrer">
+        <a href={`${basePath}/THIRD-PARTY.txt`} target="_blank" rel="noreferrer">
           Licences
         </a>
       </div>

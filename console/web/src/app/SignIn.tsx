@@ -2,7 +2,17 @@ import { Button, Divider, PasswordInput, Stack, Text, TextInput } from "@mantine
 import { useDocumentTitle } from "@mantine/hooks";
 import { type FormEvent, useEffect, useState } from "react";
 
-import { consoleApi, ErrorNotice, href, navigate, Notice, type Session, useQueryParams, UserText } from "../shared";
+import {
+  basePath,
+  consoleApi,
+  ErrorNotice,
+  href,
+  navigate,
+  Notice,
+  type Session,
+  useQueryParams,
+  UserText,
+} from "../shared";
 import classes from "./app.module.css";
 import { Mark } from "./Mark";
 
@@ -23,7 +33,22 @@ const providerErrors = new Map([
   ["unavailable", "The server cannot sign you in now. Try again later."],
 ]);
 
-function KeyForm({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
+interface Methods {
+  providers: Provider[];
+  ldap: boolean;
+}
+
+const keyFields = [
+  { label: "Access key", name: "access_key" },
+  { label: "Secret key", name: "secret_key" },
+] as const;
+const ldapFields = [
+  { label: "User name", name: "user_name" },
+  { label: "Password", name: "password" },
+] as const;
+
+function CredentialForm({ ldap, onSignedIn }: { ldap: boolean; onSignedIn: (session: Session) => void }) {
+  const [nameField, secretField] = ldap ? ldapFields : keyFields;
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>();
   const submit = (event: FormEvent<HTMLFormElement>) => {
@@ -41,8 +66,7 @@ function KeyForm({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
     <form method="post" onSubmit={submit}>
       <Stack gap="sm">
         <TextInput
-          label="Access key"
-          name="access_key"
+          {...nameField}
           autoComplete="username"
           autoCapitalize="none"
           spellCheck={false}
@@ -50,13 +74,7 @@ function KeyForm({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
           withAsterisk={false}
           autoFocus
         />
-        <PasswordInput
-          label="Secret key"
-          name="secret_key"
-          autoComplete="current-password"
-          required
-          withAsterisk={false}
-        />
+        <PasswordInput {...secretField} autoComplete="current-password" required withAsterisk={false} />
         <ErrorNotice error={error} />
         <Button type="submit" mt={4}>
           {busy ? "Signing in…" : "Sign in"}
@@ -66,19 +84,33 @@ function KeyForm({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
   );
 }
 
-function Providers() {
-  const [providers, setProviders] = useState<Provider[]>([]);
+function SignInMethods({ onSignedIn }: { onSignedIn: (session: Session) => void }) {
+  const [{ providers, ldap }, setMethods] = useState<Methods>({ providers: [], ldap: false });
   const [error, setError] = useState<unknown>();
+  const [wantsKey, setWantsKey] = useState(false);
   useEffect(() => {
-    consoleApi.get<{ providers: Provider[] }>("sign-in").then((found) => setProviders(found.providers), setError);
+    consoleApi.get<Methods>("sign-in").then(setMethods, setError);
   }, []);
-  if (error) return <Notice tone="warning">The identity providers could not be listed. Reload to try again.</Notice>;
-  if (providers.length === 0) return null;
+  const byLdap = ldap && !wantsKey;
   return (
     <>
-      <Divider label="or" />
+      <CredentialForm key={String(byLdap)} ldap={byLdap} onSignedIn={onSignedIn} />
+      {error !== undefined && (
+        <Notice tone="warning">The identity providers could not be listed. Reload to try again.</Notice>
+      )}
+      {(ldap || providers.length > 0) && <Divider label="or" />}
+      {ldap && (
+        <Button variant="default" onClick={() => setWantsKey(byLdap)}>
+          {byLdap ? "Use an access key" : "Use your LDAP account"}
+        </Button>
+      )}
       {providers.map(({ id, name }) => (
-        <Button key={id} component="a" variant="default" href={href("/console/v1/oidc/start", { provider: id })}>
+        <Button
+          key={id}
+          component="a"
+          variant="default"
+          href={href(`${basePath}/console/v1/oidc/start`, { provider: id })}
+        >
           <span>
             Sign in with <UserText text={name} />
           </span>
@@ -106,11 +138,10 @@ export function SignIn({ expired, onSignedIn }: { expired: boolean; onSignedIn: 
             {providerErrors.get(providerError) ?? "Sign-in with the identity provider failed."}
           </Notice>
         )}
-        <KeyForm onSignedIn={signedIn} />
-        <Providers />
+        <SignInMethods onSignedIn={signedIn} />
       </Stack>
       <Text size="sm" c="dimmed" ta="center">
-        Use the same keys as your S3 clients.
+        Use the same credentials as your S3 clients.
       </Text>
     </main>
   );

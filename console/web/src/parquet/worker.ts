@@ -1,5 +1,6 @@
 /** Runs a decoder off the main thread. The page fetches the bytes, and ends the worker if it hangs. */
 
+import { basePath } from "../shared/api/urls";
 import { describeProblem } from "./limits";
 
 /** How long the worker may compute without asking for bytes. */
@@ -20,7 +21,7 @@ export type Outcome<Result> = Result & { problem?: string };
 
 /** The page's side. The worker ends with the result, with a failed read, or with the signal. */
 export function runWorker<Task, Result extends object>(url: string, task: Task, read: ReadFile, signal: AbortSignal) {
-  const worker = new Worker(url, { type: "module" });
+  const worker = new Worker(basePath + url, { type: "module" });
   const send = (message: ToWorker<Task>) => worker.postMessage(message);
   let timer: number | undefined;
   let isOver = false;

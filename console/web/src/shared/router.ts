@@ -1,8 +1,10 @@
 import { useMemo } from "react";
 import { navigate as browserNavigate, useSearch } from "wouter/use-browser-location";
 
+import { basePath } from "./api/urls";
+
 export function navigate(url: string, options?: { replace?: boolean }): void {
-  browserNavigate(url, options);
+  browserNavigate(basePath + url, options);
 }
 
 /** The query string, decoded exactly once. Names that users choose belong here, not in the path. */

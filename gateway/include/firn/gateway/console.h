@@ -19,11 +19,14 @@ struct TemporaryCredentials;
 // cookie. All other paths go to a ConsoleHandler.
 namespace firn::gateway {
 
+inline constexpr std::chrono::milliseconds kConsoleSessionLifetime = std::chrono::hours(12);
+
 struct ConsoleOptions {
   std::string host;
   std::uint16_t port = 0;  ///< 0: the kernel chooses.
   /// The public URLs of the console and of S3, without a path. Empty: taken from each request's Host header.
   std::string url, s3_url;
+  std::string path = {};  ///< Below `url`. Requests may come with or without it.
 };
 
 struct ConsoleSession {
@@ -58,7 +61,10 @@ class ConsoleRequest {
   virtual std::string_view cookie(std::string_view name) const = 0;
   virtual std::string_view source_address() const = 0;
   virtual UnixMs received_ms() const = 0;
+  /// With `base_path`.
   virtual std::string console_url() const = 0;
+  /// What browsers put before `raw_path`. It has no characters that need escaping, and is empty for the root.
+  virtual const std::string& base_path() const = 0;
   virtual std::string s3_url() const = 0;
   virtual Access& access() = 0;
   /// Errc::max_message_length_exceeded.
@@ -69,6 +75,8 @@ class ConsoleRequest {
   /// An HttpOnly cookie that the browser also sends when another site links here. A lifetime of 0 deletes it.
   virtual void set_lax_cookie(std::string_view name, std::string_view value, std::chrono::seconds lifetime) = 0;
 
+  /// Errc::access_denied if a page of another origin sent the request.
+  virtual Result<> check_origin() const = 0;
   /// Checks the origin, the cookie and, unless the method is GET or HEAD, the CSRF token.
   /// Errc::unauthenticated without a valid session; access_denied for a forged request.
   virtual Task<ConsoleSession> authenticate() = 0;

@@ -18,6 +18,10 @@ class ExternalAuthorizer;
 class WebTokens;
 }  // namespace firn::identity
 
+namespace firn::events {
+class ReadEventSink;
+}
+
 namespace firn::objects {
 class Store;
 }
@@ -36,6 +40,7 @@ struct Security {
   identity::WebTokens* web_tokens = nullptr;
   identity::ExternalAuthorizer* external = nullptr;
   AuditSink* audit = nullptr;
+  events::ReadEventSink* read_events = nullptr;
 };
 
 /// The server's own administrator.
@@ -98,6 +103,8 @@ class Server {
     std::vector<std::string> trusted_proxies;  ///< Addresses and CIDR ranges whose X-Forwarded-* headers count.
     bool sse_c_over_http = false;
     std::vector<std::string> cors_origins = {};  ///< Allowed in buckets that have no CORS rules.
+    /// A proxy may serve S3 and the console from one origin, so no response of the S3 port may run a script.
+    bool sandboxes_responses = false;
   };
   struct Parts {
     Runtime& runtime;

@@ -29,13 +29,14 @@ struct ServiceRequest {
   std::string method;    ///< "GET", "POST" …
   std::string raw_path;  ///< As sent.
   std::string path;      ///< Percent-decoded. Valid UTF-8 without NUL.
-  /// The path split at '/' and then decoded, with '+' read as a space: {"v1", "config"}.
+  /// The path split at '/' and then decoded, with '+' as the client means it: {"v1", "config"}.
   std::vector<std::string> segments;
-  TextPairs parameters;  ///< The decoded query, in the order sent.
-  TextPairs headers;     ///< Names in lower case, in the order sent.
-  std::string body;      ///< Empty in Service::route.
-  std::string peer;      ///< The client's address and port.
-  Identity identity;     ///< Anonymous in Service::route and on public routes.
+  TextPairs parameters;                  ///< The decoded query, in the order sent.
+  TextPairs headers;                     ///< Names in lower case, in the order sent.
+  std::string body;                      ///< Empty in Service::route.
+  std::string peer;                      ///< The client's address and port.
+  std::string_view source_address = {};  ///< Behind a trusted proxy, that of its client.
+  Identity identity;                     ///< Anonymous in Service::route and on public routes.
   /// The secret of the key that signed the request. MinIO's admin API encrypts bodies with it.
   std::string_view secret_key = {};
   std::string request_id;

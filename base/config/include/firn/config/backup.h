@@ -14,6 +14,8 @@ struct Backup {
   std::chrono::seconds interval{0};
   std::size_t keep = 0;
   std::string url, region, access_key, secret_key, ca_path;
+  std::string session_token, role_arn, proxy;
+  bool virtual_host = false;
   std::string staging;  ///< Empty: on a drive.
 };
 

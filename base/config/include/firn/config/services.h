@@ -10,6 +10,7 @@
 #include "firn/config/config.h"
 #include "firn/config/console.h"
 #include "firn/config/event_targets.h"
+#include "firn/config/ldap.h"
 #include "firn/config/openid.h"
 
 namespace firn::config {
@@ -20,6 +21,7 @@ struct Services {
   std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
   Backup backup;
   std::vector<OpenIdProvider> openid;
+  std::optional<Ldap> ldap;
   std::vector<EventTarget> event_targets;
 };
 

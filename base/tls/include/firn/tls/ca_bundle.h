@@ -10,6 +10,9 @@ namespace firn {
 /// `directory`, which may be null. The files are parsed once, and again when they have changed. Any thread.
 bool trust_system_authorities(ssl_ctx_st* context, const char* directory);
 
+/// SSL_CERT_FILE, or else the host's CA bundle, for a library that takes one file. Null if there is neither.
+const char* system_ca_bundle();
+
 /// The host's CA bundle, looked up once. Null if OpenSSL finds CAs by itself, or if the host has no bundle.
 const char* openssl_fallback_ca_bundle();
 

@@ -7,6 +7,7 @@
 #include "firn/gateway/console.h"
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
+#include "firn/ldap/server.h"
 #include "firn/metadata/client.h"
 
 namespace firn::console {
@@ -22,6 +23,7 @@ struct OidcOptions {
 struct Options {
   std::string version, region;
   OidcOptions oidc;
+  ldap::Server* ldap = nullptr;  ///< Null unless LDAP is configured. Must outlive the handler.
 };
 
 /// The console's files and its routes below /console/v1/. The references must outlive the handler.

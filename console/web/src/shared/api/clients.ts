@@ -1,5 +1,5 @@
 import { type Call, send, sendWithProgress } from "./transport";
-import { href, type Query, s3Url } from "./urls";
+import { basePath, href, type Query, s3Url } from "./urls";
 import { parseXml } from "./xml";
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -24,7 +24,8 @@ async function callJson<T>(url: string, call: Call): Promise<T> {
   return (text ? parseJson(text) : null) as T;
 }
 
-function jsonClient(base: string) {
+function jsonClient(root: string) {
+  const base = basePath + root;
   const withBody =
     (method: string) =>
     <T = unknown>(path: string, query?: Query, body?: unknown) =>

@@ -1,6 +1,9 @@
 /** Undefined values are left out. An empty string gives a subresource such as `?versioning=`. */
 export type Query = Record<string, string | number | boolean | undefined>;
 
+/** The path below which the console is served, such as "/minio/ui". Every script lies in its folder assets/. */
+export const basePath = new URL("..", import.meta.url).pathname.slice(0, -1);
+
 /** Encodes one path segment or query value, slashes included. */
 export function segment(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
@@ -25,5 +28,5 @@ function objectPath(key: string): string {
 }
 
 export function s3Url(bucket?: string, key?: string, query?: Query): string {
-  return href(`/api/${segment(bucket ?? "")}${key ? objectPath(key) : ""}`, query);
+  return href(`${basePath}/api/${segment(bucket ?? "")}${key ? objectPath(key) : ""}`, query);
 }

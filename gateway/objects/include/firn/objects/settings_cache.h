@@ -12,10 +12,11 @@ namespace firn::objects {
 
 class QuotaLedger;
 
-/// All entries of kind "s3-setting" of one bucket, from one state.
+/// All entries of kind "s3-setting" of one bucket, from one state, and two other settings.
 struct BucketSettings {
   metadata::NameValues values;  ///< By subresource.
   bool is_versioned = false;    ///< Versioning is enabled or suspended.
+  std::string notification;     ///< The stored events::Configuration, or empty.
   /// The gateway keeps its parsed form of the access settings here.
   mutable std::once_flag parsed_once;
   mutable std::any parsed;

@@ -12,7 +12,7 @@ namespace firn::identity {
 
 using Edit = std::function<Result<>(Transaction&)>;
 
-/// A service account or temporary credentials.
+/// A service account or temporary credentials, except for an LDAP user's sign-in, which has the place of a key.
 bool is_derived(const Principal& principal);
 
 /// Whoever changes identities can grant any right. A derived credential may therefore do so only if no policy limits
@@ -49,6 +49,13 @@ std::vector<const Entity*> holders_of(const View& view, std::string_view account
 std::vector<const Entity*> members_of(const View& view, const Entity& group);
 std::vector<std::string> attached_names(const View& view, const Entity& entity);
 std::vector<std::string> group_names(const View& view, const Entity& user);
+
+/// The ids of the stored LDAP groups that `user.ldap` names. A user must be in exactly these LDAP groups.
+std::vector<std::string> ldap_group_ids(const View& view, const Entity& user);
+
+/// Whether a local user or group, or one of LDAP, can have that name.
+bool is_valid_name(std::string_view name);
+bool is_valid_ldap_name(std::string_view name);
 
 /// Adds `value` to a list such as `Entity::attached`, or removes it. Returns whether the list changed.
 bool set_listed(std::vector<std::string>& list, const std::string& value, bool listed);

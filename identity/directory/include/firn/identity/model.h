@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +29,15 @@ struct Account {
 /// The numbers are on disk.
 enum class EntityKind : std::uint8_t { user = 0, group = 1, role = 2 };
 
+/// What the LDAP server last said about a user. A group has an empty one.
+struct LdapEntry {
+  std::string login;
+  std::vector<std::string> groups;  ///< The DNs of all its groups, also of those that are not stored.
+  bool is_absent = false;
+
+  friend bool operator==(const LdapEntry&, const LdapEntry&) = default;
+};
+
 struct Entity {
   EntityKind kind = EntityKind::user;
   std::string account, name;
@@ -42,7 +53,15 @@ struct Entity {
   std::string trust_policy, description;
   std::uint32_t max_session_seconds = 3600;
   std::uint64_t generation = 0;  ///< Raising it ends all sessions.
+  std::optional<LdapEntry> ldap = {};
 };
+
+/// An entity that is created with `ldap` gets such an id. Release 0.2.0 drops that member, but keeps the id.
+inline constexpr std::string_view kLdapIdPrefix = "ALDP";
+inline bool is_ldap_id(std::string_view id) { return id.starts_with(kLdapIdPrefix); }
+/// Its name is then its DN.
+inline bool is_ldap(const Entity& entity) { return is_ldap_id(entity.id); }
+inline constexpr std::size_t kLdapNameBytesMax = 1024;
 
 struct PolicyVersion {
   std::uint32_t number = 1;

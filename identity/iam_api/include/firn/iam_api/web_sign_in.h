@@ -5,6 +5,7 @@
 #include "firn/gateway/authorizer.h"
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
+#include "firn/ldap/server.h"
 
 namespace firn::iam_api {
 
@@ -19,5 +20,9 @@ struct WebSignIn {
 /// lasts as long as the role allows.
 Task<identity::TemporaryCredentials> sign_in_with_web_token(identity::Directory& directory, identity::WebTokens& tokens,
                                                             gateway::Access& access, WebSignIn sign_in);
+
+/// The checks of AssumeRoleWithLDAPIdentity. Returns the session without times. `server` may be null.
+Task<identity::Session> sign_in_with_password(ldap::Server* server, identity::Directory& directory,
+                                              gateway::Access& access, ldap::Password password);
 
 }  // namespace firn::iam_api

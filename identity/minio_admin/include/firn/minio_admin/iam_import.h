@@ -9,6 +9,7 @@
 #include "firn/base/runtime.h"
 #include "firn/gateway/authorizer.h"
 #include "firn/identity/directory.h"
+#include "firn/ldap/server.h"
 
 namespace firn::minio_admin {
 
@@ -22,6 +23,7 @@ struct ImportRequest {
   /// if that is the server's root key.
   std::string root_user = {};
   bool dry_run = false;
+  ldap::Server* ldap = nullptr;  ///< Without it, LDAP's users and groups are left out.
 };
 
 struct ImportReport {

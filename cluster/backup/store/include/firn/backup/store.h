@@ -11,6 +11,7 @@
 #include "firn/backup/names.h"
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
+#include "firn/outbound/s3_options.h"
 
 namespace firn::backup {
 
@@ -19,6 +20,7 @@ struct S3Access {
   std::string region;  ///< Empty: us-east-1.
   std::string access_key, secret_key;
   std::string ca_pem;  ///< Empty: the system's certificates.
+  outbound::S3Options options = {};
 };
 
 /// A directory, or a prefix in a bucket of an S3 store.

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/events/configuration.h"
 #include "firn/events/rules.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/client.h"
@@ -30,5 +31,16 @@ Task<std::optional<metadata::Object>> find_changed_version(metadata::Client& cli
                                                            const metadata::Change& change);
 /// Adds MinIO's `contentType` and `userMetadata`.
 void add_minio_metadata(boost::json::object& record, const metadata::Attributes& attributes);
+
+struct Message {
+  std::string key;  ///< "BUCKET/KEY".
+  std::string json;
+  bool confirmed = false;  ///< The target has accepted it.
+};
+
+/// The event in AWS's or MinIO's JSON, for a rule of the configuration that selects it. `attributes` may be null.
+Message event_message(const metadata::Change& change, EventType type, const Rule& rule,
+                      const Configuration& configuration, std::string_view region,
+                      const metadata::Attributes* attributes);
 
 }  // namespace firn::events

@@ -27,6 +27,8 @@ enum class EventType : std::uint8_t {
   retention_put,
   legal_hold_put,
   acl_put,
+  got,
+  got_head,
   post,
 };
 
@@ -64,6 +66,9 @@ Result<> check_rules(std::span<const Rule> rules);
 
 /// The first rule that selects the event, or null. A filter's value may be literal, or URL-encoded as AWS requires.
 const Rule* find_rule(std::span<const Rule> rules, EventType type, std::string_view key);
+
+/// Whether the rule selects an event of a read.
+bool selects_reads(const Rule& rule);
 
 /// The event's name under a rule that selects it, with "s3:". It is one that the rule names.
 std::string_view name_under(const Rule& rule, EventType type);

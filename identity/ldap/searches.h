@@ -1,0 +1,33 @@
+#pragma once
+
+#include <string>
+
+#include "connection.h"
+#include "firn/ldap/server.h"
+
+namespace firn::ldap {
+
+/// Finds users and groups by the configured bases and filters. The methods are those of `Server`, but block.
+class Searches {
+ public:
+  /// The bases in `options` are normal. Both arguments must outlive this object.
+  Searches(Connection& connection, const Options& options) : connection_(connection), options_(options) {}
+
+  /// Ends the use of the connection, which is then bound as the user.
+  Result<Person> authenticate(const std::string& login, const std::string& password);
+  Result<Person> find_user(const std::string& login_or_dn);
+  Result<std::string> find_group(const std::string& dn);
+
+ private:
+  Result<Entry> entry_of_login(const std::string& login);
+  /// Errc::no_such_entity unless the entry lies below one of the bases and matches the search.
+  Result<Entry> entry_at(const Search& search, const std::vector<std::string>& bases);
+  Result<std::vector<Entry>> search_bases(Search search, const std::vector<std::string>& bases);
+  Result<Person> describe(const Entry& user);
+  Search user_search(std::string base, std::string_view login_pattern) const;
+
+  Connection& connection_;
+  const Options& options_;
+};
+
+}  // namespace firn::ldap
