@@ -38,11 +38,11 @@ SMOKE = {
 }
 # A test is slow if it is in one of these folders, or uses one of these fixtures.
 SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
-SLOW_FIXTURES = {"browser", "debian_system"}
+SLOW_FIXTURES = {"browser", "debian_system", "other_stores"}
 
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
-    r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault):|only with --engines"
+    r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault|seaweedfs|garage):|only with --engines"
     r"|\./dev earlier( 0\.1\.0)? builds it")
 CAP_SYS_ADMIN = 21
 
