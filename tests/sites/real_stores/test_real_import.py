@@ -41,10 +41,10 @@ def cut_over(move, written, *flags):
 
 @each_bucket_kind
 def test_escaped_partition_values_at_the_end_of_a_full_page(move, written):
-    """Without a proxy. The copy's first page has 1,000 entries, and the comparison's has 997."""
+    """Without a proxy. The copy asks for pages of 1,000 entries, and the comparison for 997."""
     keys = [f"ts=2024-01-01 10%3A33%3A00/é+{number:04} x" for number in range(1020)]
     in_parallel(written.put, keys)
-    written.put(keys[999])  # With versions, the page ends between the two of this key.
+    written.put(keys[999])  # A page of 1,000 versions ends between the two of this key.
     cut_over(move, written)
 
 
