@@ -1,6 +1,7 @@
 """Ceph, SeaweedFS and Garage as the remote store of an import, a tier or a replication rule."""
 
 import os
+import pathlib
 import re
 import sys
 from unittest import mock
@@ -34,6 +35,13 @@ ODD_KEYS = [
 class SeaweedFs(peers.SeaweedFs):
     def arguments(self, uncached):
         return [*super().arguments(uncached), "-volume.max=1000"]  # Each bucket takes seven volumes.
+
+    def stop(self, kill=False):
+        """It keeps a socket in /tmp for each gRPC port."""
+        super().stop(kill)
+        for port in self._ports.values():
+            for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port}.sock"):
+                path.unlink()
 
 
 class Peer(FirnServer):
