@@ -10,18 +10,22 @@ COPY . .
 RUN --mount=type=cache,target=/root/.cache ./dev package --output /package
 
 FROM debian:12-slim
-# hadolint ignore=DL3008
+# hadolint ignore=DL3008,DL4005
 RUN --mount=type=bind,from=build,source=/package,target=/tmp/package \
     apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates curl /tmp/package/*.deb \
  && rm -rf /var/lib/apt/lists/* /var/log/* \
+ && ln -sf bash /usr/bin/sh \
+ && chmod 0711 /root \
  && install -d -o 10001 -g 0 -m 0770 /data
-COPY deploy/docker/docker-entrypoint.sh deploy/docker/mc deploy/docker/minio /usr/bin/
+COPY deploy/docker/docker-entrypoint.sh deploy/docker/firn-drop-root deploy/docker/mc deploy/docker/minio /usr/bin/
 COPY deploy/docker/firn-entrypoint deploy/docker/firn-healthcheck /usr/bin/
-USER 10001:10001
+# The entry point prepares the data directories as root, and runs firnd as FIRN_RUN_AS.
+# hadolint ignore=DL3002
+USER 0:0
 WORKDIR /data
 # The console listens on the same host as S3. An empty value disables it.
-ENV FIRN_CONSOLE_ADDRESS=9001
+ENV FIRN_CONSOLE_ADDRESS=9001 FIRN_RUN_AS=10001:10001
 EXPOSE 9000 9001 9100 9200
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=10s --start-period=120s CMD ["/usr/bin/firn-healthcheck"]

@@ -19,14 +19,15 @@ from relocatable import LIBRARIES
 from reports import sbom
 from tarball import add_tree
 
-SCRIPTS = ("firn-entrypoint", "firn-healthcheck", "docker-entrypoint.sh", "mc", "minio")
+SCRIPTS = ("firn-entrypoint", "firn-drop-root", "firn-healthcheck", "docker-entrypoint.sh", "mc", "minio")
 USER = 10001
 SECOND = 10**9
 # deploy/docker/Dockerfile has the same settings.
 SETTINGS = {
-    "User": f"{USER}:{USER}",
+    "User": "0:0",  # The entry point prepares the data directories, and runs firnd as FIRN_RUN_AS.
     "WorkingDir": "/data",
-    "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "FIRN_CONSOLE_ADDRESS=9001"],
+    "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "FIRN_CONSOLE_ADDRESS=9001",
+            f"FIRN_RUN_AS={USER}:{USER}"],
     "ExposedPorts": {f"{port}/tcp": {} for port in (9000, 9001, 9100, 9200)},
     "StopSignal": "SIGTERM",
     "Healthcheck": {"Test": ["CMD", "/usr/bin/firn-healthcheck"], "Interval": 5 * SECOND, "Timeout": 10 * SECOND,
@@ -73,8 +74,13 @@ def write_firn_layer(layer: pathlib.Path, release: Release, tree: pathlib.Path) 
             add_tree(archive, REPOSITORY / "deploy/docker" / script, f"usr/bin/{script}", release)
         data = tarfile.TarInfo("data")  # OpenShift, and `--user UID` alone, run with the group 0.
         data.type, data.mode, data.uid, data.gid = tarfile.DIRTYPE, 0o770, USER, 0
-        data.mtime = int(release.time.timestamp())
-        archive.addfile(data)
+        home = tarfile.TarInfo("root")  # MinIO's certificates are mounted below it.
+        home.type, home.mode = tarfile.DIRTYPE, 0o711
+        shell = tarfile.TarInfo("usr/bin/sh")  # Scripts for MinIO's image rely on bash.
+        shell.type, shell.mode, shell.linkname = tarfile.SYMTYPE, 0o777, "bash"
+        for entry in (data, home, shell):
+            entry.mtime = int(release.time.timestamp())
+            archive.addfile(entry)
 
 
 def digest_of(path: pathlib.Path) -> str:

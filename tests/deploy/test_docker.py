@@ -23,9 +23,9 @@ def instructions(stage):
     return [tuple(line.split(None, 1)) for line in stages[stage].splitlines() if line.strip()]
 
 
-def test_the_image_runs_as_nobody_in_particular():
+def test_the_server_runs_as_nobody_in_particular():
     final = instructions(-1)
-    assert ("USER", "10001:10001") in final
+    assert "FIRN_RUN_AS=10001:10001" in dict(final)["ENV"].split()
     assert dict(final)["ENTRYPOINT"] == '["/usr/bin/firn-entrypoint"]'
     assert dict(final)["STOPSIGNAL"] == "SIGTERM"
     assert len(instructions(0)) > 3 and dict(instructions(0))["FROM"].endswith("AS build"), "compilers stay behind"
@@ -35,8 +35,17 @@ def test_the_image_runs_as_nobody_in_particular():
 
 def test_drives_can_be_made_where_the_image_begins():
     final = dict(instructions(-1))
-    user = final["USER"].partition(":")[0]
+    (user,) = re.findall(r"FIRN_RUN_AS=(\d+):", final["ENV"])
     assert f"install -d -o {user} -g 0 -m 0770 {final['WORKDIR'].strip()}" in " ".join(final["RUN"].split())
+
+
+def test_the_entry_point_knows_which_flags_have_no_value_or_several():
+    script = (FOLDER / "firn-drop-root").read_text()
+    printed = subprocess.run([find_binary(), "--help"], capture_output=True, text=True, check=True).stdout
+    switches = set(re.findall(r"(?m)^  --([a-z-]+)(?:  |$)", printed)) - {"version"}
+    assert switches and switches <= set("|".join(re.findall(r"SWITCHES\+?='(.*)'", script)).split("|"))
+    lists = set(re.findall(r"(?m)^  --([a-z-]+) [A-Z]+\.\.\.", printed))
+    assert lists == set(" | ".join(re.findall(r"(?m)^ +([a-z |-]+)\) .*continue ;;", script)).split(" | "))
 
 
 def test_the_build_context_has_the_sources_of_the_package():

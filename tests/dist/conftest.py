@@ -14,6 +14,12 @@ def release(tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
+def archive(release):
+    (path,) = release.glob("*.image.tar")
+    return path
+
+
+@pytest.fixture(scope="session")
 def tree(release, tmp_path_factory):
     """The unpacked tarball."""
     folder = tmp_path_factory.mktemp("unpacked here")

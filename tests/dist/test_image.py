@@ -25,6 +25,8 @@ CREDENTIAL = {"FIRN_ROOT_USER": ACCESS_KEY, "FIRN_ROOT_PASSWORD": SECRET_KEY}
 OTHER_ADDRESS = "127.0.0.2"
 # Podman's defaults may exceed the hard limits of the machine.
 LIMITS = ["--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096"]
+# As the chart and the manifests run it.
+UNPRIVILEGED = ("--user=10001:10001", "--cap-drop=ALL")
 
 
 class Podman:
@@ -42,10 +44,10 @@ class Podman:
     def attempt(self, *words):
         return subprocess.run([*self.command, *words], capture_output=True, text=True)
 
-    def start(self, *options, arguments=()):
+    def start(self, *options, arguments=(), rights=UNPRIVILEGED):
         variables = [f"--env={name}={value}" for name, value in CREDENTIAL.items()]
         self("run", "--detach", "--name=firn", "--pull=never", "--network=none", "--read-only",
-             "--cap-drop=ALL", "--security-opt=no-new-privileges", "--volume=firn:/data", *LIMITS, *variables,
+             *rights, "--security-opt=no-new-privileges", "--volume=firn:/data", *LIMITS, *variables,
              *options, self.image, *arguments)
 
     def inspect(self):
@@ -61,15 +63,18 @@ class Podman:
     def health(self):
         return self.inspect()["State"]["Health"]["Status"]
 
+    def server_status(self):
+        text = pathlib.Path(f"/proc/{self.inspect()['State']['Pid']}/status").read_text()
+        return {name: value.split() for name, _, value in (line.partition(":") for line in text.splitlines())}
+
+    def failure(self):
+        """The log of a start that must fail."""
+        assert self("wait", "firn").strip() != "0"
+        return self.attempt("logs", "firn").stderr
+
     def run_workload(self, step):
         run("nsenter", f"--net=/proc/{self.inspect()['State']['Pid']}/ns/net", sys.executable, workload.__file__, step,
             f"http://{OTHER_ADDRESS}:9000", env={"PATH": os.environ["PATH"]} | CREDENTIAL)
-
-
-@pytest.fixture(scope="module")
-def archive(release):
-    (path,) = release.glob("*.image.tar")
-    return path
 
 
 @pytest.fixture(scope="module")
@@ -89,7 +94,7 @@ def podman(loaded):
 
 
 def test_another_user_of_the_group_0_can_use_a_new_volume(podman):
-    podman.start("--user=1234:0")
+    podman.start(rights=["--user=1234:0", "--cap-drop=ALL"])
     podman.await_health()
     podman.run_workload("write")
 
@@ -111,6 +116,71 @@ def test_it_serves_compacts_and_keeps_its_data_without_privileges(podman):
     podman.start()
     podman.await_health()
     podman.run_workload("check")
+
+
+def owners(folder):
+    return {path.lstat().st_uid for path in [folder, *folder.rglob("*")]}
+
+
+@pytest.mark.parametrize("rights", [[], ["--cap-drop=ALL", "--cap-add=CHOWN,SETUID,SETGID"]], ids=["default", "least"])
+def test_a_start_as_root_leaves_the_server_no_privilege(podman, tmp_path, rights):
+    tmp_path.chmod(0o755)
+    podman.start(f"--volume={tmp_path}:/store", "--group-add=77", arguments=["--data=/store"], rights=rights)
+    podman.await_health()
+    assert podman.server_status().items() >= {
+        "Name": ["firnd"], "Uid": ["10001"] * 4, "Gid": ["10001"] * 4, "Groups": ["77", "10001"],
+        **{name: ["0" * 16] for name in ("CapInh", "CapPrm", "CapEff", "CapAmb")}}.items()
+    assert owners(tmp_path) == {10001}
+    assert "FIRN_RUN_AS" not in podman.attempt("logs", "firn").stderr
+
+
+def test_a_store_follows_the_user_of_firn_run_as(podman, tmp_path):
+    for setting, user in (("", 0), ("1234:1234", 1234)):
+        podman.start(f"--volume={tmp_path}:/store", "--env=FIRN_DATA=/store", f"--env=FIRN_RUN_AS={setting}", rights=[])
+        podman.await_health()
+        assert (podman.server_status()["Uid"], owners(tmp_path)) == ([str(user)] * 4, {user})
+        podman("exec", "firn", "firn", "bucket", "create", f"bucket-{user}")
+        assert "bucket-0" in podman("exec", "firn", "firn", "bucket", "list")
+        podman("rm", "--force", "firn")
+
+
+@pytest.mark.parametrize(("option", "message"), [("--cap-drop=ALL", "cannot change from root to user 10001:10001"),
+                                                 ("--env=FIRN_RUN_AS=firn", "write UID:GID")])
+def test_the_server_does_not_stay_root_by_accident(podman, option, message):
+    podman.start(rights=[option])
+    assert message in podman.failure()
+
+
+@pytest.mark.parametrize(("file", "message"), [(".minio.sys/format.json", "holds MinIO's data"),
+                                               ("photos/cat.jpg", "is not empty")])
+def test_a_directory_with_other_files_keeps_its_owner(podman, tmp_path, file, message):
+    tmp_path.chmod(0o755)
+    (tmp_path / file).parent.mkdir()
+    (tmp_path / file).touch()
+    podman.start(f"--volume={tmp_path}:/store", arguments=["server", "/store"], rights=[])
+    assert message in podman.failure()
+    assert owners(tmp_path) == {0}
+
+
+def test_a_link_does_not_give_its_target_away(podman, tmp_path):
+    (tmp_path / "other").mkdir()
+    (tmp_path / "link").symlink_to("other")
+    podman.start(f"--volume={tmp_path}:/store", arguments=["server", "/store/link"], rights=[])
+    assert "/store/" in podman.failure()
+    assert owners(tmp_path) == {0}
+
+
+def test_missing_drives_are_created_only_for_a_new_store(podman, tmp_path):
+    tmp_path.chmod(0o755)
+    arguments = ["server", "--quiet", "/store/d{08...11}"]
+    podman.start(f"--volume={tmp_path}:/store", arguments=arguments, rights=[])
+    podman.await_health()
+    assert sorted(each.parent.name for each in tmp_path.glob("*/firn.drive")) == ["d08", "d09", "d10", "d11"]
+    podman("rm", "--force", "firn")
+    shutil.rmtree(tmp_path / "d11")
+    podman.start(f"--volume={tmp_path}:/store", arguments=arguments, rights=[])
+    podman.await_health()
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["d08", "d09", "d10"]
 
 
 def test_the_health_check_follows_another_port_and_tls(podman, tmp_path):
