@@ -76,18 +76,23 @@ jobs:
         with:
           name: release
       - run: sha256sum --check SHA256SUMS
-      - name: Push the image and the chart
+      - name: Push the images and the chart
         run: |
           version=${GITHUB_REF_NAME#v}
           repository=ghcr.io/${GITHUB_REPOSITORY,,}
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          for arch in amd64 arm64; do
-            docker load --input "firn-$version-linux-$arch.image.tar"
-            docker tag "firn:$version" "$repository:$version-$arch"
-            docker push "$repository:$version-$arch"
-          done
-          docker manifest create "$repository:$version" "$repository:$version"-{amd64,arm64}
-          docker manifest push "$repository:$version"
+          push_image() {
+            local suffix=$1 tag=$2
+            for arch in amd64 arm64; do
+              docker load --input "firn-$version-linux-$arch.$suffix"
+              docker tag "firn:$tag" "$repository:$tag-$arch"
+              docker push "$repository:$tag-$arch"
+            done
+            docker manifest create "$repository:$tag" "$repository:$tag"-{amd64,arm64}
+            docker manifest push "$repository:$tag"
+          }
+          push_image image.tar "$version"
+          push_image minio-image.tar "$version-minio"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm push "firn-$version.tgz" "oci://$repository/charts"
       - name: Create the release

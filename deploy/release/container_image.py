@@ -1,4 +1,4 @@
-"""Writes the container image without a container engine: a minimal Debian, and the relocatable programs in /usr."""
+"""Writes the container images without a container engine: a minimal Debian, and the relocatable programs in /usr."""
 
 import gzip
 import hashlib
@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+from typing import Any
 
 import emulation
 from bootstrap import bootstrap_command
@@ -23,17 +24,20 @@ SCRIPTS = ("firn-entrypoint", "firn-drop-root", "firn-healthcheck", "docker-entr
 USER = 10001
 SECOND = 10**9
 # deploy/docker/Dockerfile has the same settings.
-SETTINGS = {
-    "User": "0:0",  # The entry point prepares the data directories, and runs firnd as FIRN_RUN_AS.
+SETTINGS: dict[str, Any] = {
+    "User": f"{USER}:{USER}",
     "WorkingDir": "/data",
-    "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "FIRN_CONSOLE_ADDRESS=9001",
-            f"FIRN_RUN_AS={USER}:{USER}"],
+    "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "FIRN_CONSOLE_ADDRESS=9001"],
     "ExposedPorts": {f"{port}/tcp": {} for port in (9000, 9001, 9100, 9200)},
     "StopSignal": "SIGTERM",
     "Healthcheck": {"Test": ["CMD", "/usr/bin/firn-healthcheck"], "Interval": 5 * SECOND, "Timeout": 10 * SECOND,
                     "StartPeriod": 120 * SECOND},
     "Entrypoint": ["/usr/bin/firn-entrypoint"],
 }
+# The entry point prepares the data directories as root, and runs firnd as FIRN_RUN_AS.
+MINIO_SETTINGS = SETTINGS | {"User": "0:0", "Env": [*SETTINGS["Env"], f"FIRN_RUN_AS={USER}:{USER}"]}
+# The end of the archive's name, the end of the tag, and the settings. The images have the same layers.
+IMAGES = (("image.tar", "", SETTINGS), ("minio-image.tar", "-minio", MINIO_SETTINGS))
 BASE_OPTIONS = (
     "--include=ca-certificates,curl",
     *(f"--dpkgopt=path-exclude=/usr/share/{folder}/*" for folder in ("doc", "info", "locale", "man")),
@@ -106,24 +110,24 @@ def compressed(path: pathlib.Path, level: int) -> bytes:
     return buffer.getvalue()
 
 
-def write_layout(layout: pathlib.Path, release: Release, layers: list[pathlib.Path]) -> None:
-    """Writes an OCI image layout, and the manifest.json that `docker load` reads."""
+def write_layout(layout: pathlib.Path, release: Release, layers: dict[pathlib.Path, bytes], tag: str,
+                 settings: dict[str, Any]) -> None:
+    """Writes an OCI image layout, and the manifest.json that `docker load` reads. `layers` has each file's gzip."""
     (layout / "blobs/sha256").mkdir(parents=True)
     created = f"{release.time:%Y-%m-%dT%H:%M:%SZ}"
     platform = {"architecture": release.architecture.name, "os": "linux"}
     labels = {f"org.opencontainers.image.{name}": value
               for name, value in {"title": "Firn", "version": release.version, "created": created}.items()}
     config = add_blob(layout, "container.image.v1+json", json.dumps(platform | {
-        "created": created, "config": SETTINGS | {"Labels": labels},
+        "created": created, "config": settings | {"Labels": labels},
         "rootfs": {"type": "layers", "diff_ids": [digest_of(layer) for layer in layers]},
         "history": [{"created": created, "created_by": f"./dev dist: {layer.stem}"} for layer in layers]}).encode())
-    blobs = [add_blob(layout, "image.rootfs.diff.tar.gzip", compressed(layer, release.gzip_level)) for layer in layers]
+    blobs = [add_blob(layout, "image.rootfs.diff.tar.gzip", content) for content in layers.values()]
     kind = "distribution.manifest.v2+json"
     manifest = add_blob(layout, kind, json.dumps({
         "schemaVersion": 2, "mediaType": f"{MEDIA_TYPE}.{kind}", "config": config, "layers": blobs}).encode())
-    name = f"firn:{release.number}"
-    names = {"io.containerd.image.name": f"docker.io/library/{name}",
-             "org.opencontainers.image.ref.name": release.number}
+    name = f"firn:{tag}"
+    names = {"io.containerd.image.name": f"docker.io/library/{name}", "org.opencontainers.image.ref.name": tag}
     documents = {
         "oci-layout": {"imageLayoutVersion": "1.0.0"},
         "index.json": {"schemaVersion": 2, "manifests": [manifest | {"platform": platform, "annotations": names}]},
@@ -132,13 +136,20 @@ def write_layout(layout: pathlib.Path, release: Release, layers: list[pathlib.Pa
         (layout / file).write_text(json.dumps(document))
 
 
-def build_image(release: Release, tree: pathlib.Path, components: list[Component], scratch: pathlib.Path) -> None:
-    base, firn, layout = scratch / "debian.tar", scratch / "firn.tar", scratch / "layout"
+def write_archives(release: Release, layers: list[pathlib.Path], scratch: pathlib.Path) -> None:
+    packed = {layer: compressed(layer, release.gzip_level) for layer in layers}
+    for file_suffix, tag_suffix, settings in IMAGES:
+        layout = scratch / f"layout{tag_suffix}"
+        write_layout(layout, release, packed, release.number + tag_suffix, settings)
+        with tarfile.open(release.folder / f"{release.stem}.{file_suffix}", "w") as archive:
+            for path in sorted(layout.iterdir()):
+                add_tree(archive, path, path.name, release)
+
+
+def build_images(release: Release, tree: pathlib.Path, components: list[Component], scratch: pathlib.Path) -> None:
+    base, firn = scratch / "debian.tar", scratch / "firn.tar"
     by_purl = {each.purl: each for each in [*write_base_layer(base, release), *components]}
     write_firn_layer(firn, release, tree)
-    write_layout(layout, release, [base, firn])
-    with tarfile.open(release.folder / f"{release.stem}.image.tar", "w") as archive:
-        for path in sorted(layout.iterdir()):
-            add_tree(archive, path, path.name, release)
+    write_archives(release, [base, firn], scratch)
     (release.folder / f"{release.stem}.image.cdx.json").write_text(
         sbom([by_purl[purl] for purl in sorted(by_purl)], release.version, release.time))

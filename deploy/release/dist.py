@@ -17,7 +17,7 @@ import conda_forge
 import relocatable
 from build_package import PROGRAMS, build_package, package_version, source_time
 from components import Component, find_components, output
-from container_image import build_image
+from container_image import build_images
 from python_wheel import build_wheel
 from release import ARCHITECTURES, REPOSITORY, Release
 from sysroot import SYSROOT
@@ -61,8 +61,8 @@ def build_programs(release: Release, build: pathlib.Path, parts: list[str], scra
         announce("wheel")
         build_wheel(release, tree)
     if "image" in parts:
-        announce("image")
-        build_image(release, tree, components, scratch)
+        announce("images")
+        build_images(release, tree, components, scratch)
 
 
 def package_chart(release: Release, image_repository: str, scratch: pathlib.Path) -> None:

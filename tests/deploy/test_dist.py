@@ -11,7 +11,7 @@ from harness.package import run
 from harness.server import REPOSITORY
 
 # isort: split
-from container_image import SECOND, SETTINGS  # harness.package puts its folder on the path.
+from container_image import MINIO_SETTINGS, SECOND, SETTINGS  # harness.package puts its folder on the path.
 
 
 def dist(*arguments):
@@ -35,16 +35,18 @@ def test_a_folder_with_other_files_is_not_replaced(tmp_path):
     assert len(list(tmp_path.iterdir())) == 3
 
 
-def test_the_dockerfile_and_the_released_image_have_the_same_settings():
-    final = dict(instructions(-1))
-    check = SETTINGS["Healthcheck"]
+@pytest.mark.parametrize(("stage", "settings"), [(-1, SETTINGS), ("minio", MINIO_SETTINGS)], ids=["default", "minio"])
+def test_the_dockerfile_and_the_released_image_have_the_same_settings(stage, settings):
+    final = dict(instructions(stage))
+    final["ENV"] = " ".join(rest for name, rest in instructions(stage) if name == "ENV")
+    check = settings["Healthcheck"]
     times = " ".join(f"--{flag}={check[name] // SECOND}s" for flag, name in
                      {"interval": "Interval", "timeout": "Timeout", "start-period": "StartPeriod"}.items())
     assert final.items() >= {
-        "USER": SETTINGS["User"], "WORKDIR": SETTINGS["WorkingDir"], "STOPSIGNAL": SETTINGS["StopSignal"],
-        "ENV": " ".join(each for each in SETTINGS["Env"] if not each.startswith("PATH=")),
-        "EXPOSE": " ".join(port.removesuffix("/tcp") for port in SETTINGS["ExposedPorts"]),
-        "ENTRYPOINT": json.dumps(SETTINGS["Entrypoint"]),
+        "USER": settings["User"], "WORKDIR": settings["WorkingDir"], "STOPSIGNAL": settings["StopSignal"],
+        "ENV": " ".join(each for each in settings["Env"] if not each.startswith("PATH=")),
+        "EXPOSE": " ".join(port.removesuffix("/tcp") for port in settings["ExposedPorts"]),
+        "ENTRYPOINT": json.dumps(settings["Entrypoint"]),
         "HEALTHCHECK": f"{times} CMD {json.dumps(check['Test'][1:])}"}.items()
 
 

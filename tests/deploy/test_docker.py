@@ -12,30 +12,34 @@ from harness.server import REPOSITORY, find_binary
 
 FOLDER = REPOSITORY / "deploy" / "docker"
 DOCKERFILE = (FOLDER / "Dockerfile").read_text()
+STAGES = re.findall(r"(?m)^FROM \S+(?: AS (\S+))?", DOCKERFILE)
 SECRETS = {"FIRN_ROOT_USER": "firn-test-root", "FIRN_ROOT_PASSWORD": "firn-test-secret",
            "FIRN_CLUSTER_KEY": "0123456789abcdef"}
 
 
 def instructions(stage):
-    """Of one stage, as (name, rest); lines that go on are joined."""
+    """Of one stage, by number or name, as (name, rest), after those of the stage that it extends."""
     joined = re.sub(r"\\\n", " ", "\n".join(line for line in DOCKERFILE.splitlines() if not line.startswith("#")))
     stages = re.split(r"(?m)^(?=FROM )", joined)[1:]
-    return [tuple(line.split(None, 1)) for line in stages[stage].splitlines() if line.strip()]
+    text = stages[STAGES.index(stage) if isinstance(stage, str) else stage]
+    own = [tuple(line.split(None, 1)) for line in text.splitlines() if line.strip()]
+    base = own[0][1].split()[0]
+    return (instructions(base) if base in STAGES else []) + own
 
 
-def test_the_server_runs_as_nobody_in_particular():
+def test_the_image_runs_as_nobody_in_particular():
     final = instructions(-1)
-    assert "FIRN_RUN_AS=10001:10001" in dict(final)["ENV"].split()
+    assert dict(final)["USER"] == "10001:10001"
     assert dict(final)["ENTRYPOINT"] == '["/usr/bin/firn-entrypoint"]'
     assert dict(final)["STOPSIGNAL"] == "SIGTERM"
     assert len(instructions(0)) > 3 and dict(instructions(0))["FROM"].endswith("AS build"), "compilers stay behind"
-    bases = re.findall(r"(?m)^FROM (\S+)", DOCKERFILE)
+    bases = set(re.findall(r"(?m)^FROM (\S+)", DOCKERFILE)) - set(STAGES)
     assert all(":" in base and not base.endswith(":latest") for base in bases)
 
 
 def test_drives_can_be_made_where_the_image_begins():
     final = dict(instructions(-1))
-    (user,) = re.findall(r"FIRN_RUN_AS=(\d+):", final["ENV"])
+    user = final["USER"].partition(":")[0]
     assert f"install -d -o {user} -g 0 -m 0770 {final['WORKDIR'].strip()}" in " ".join(final["RUN"].split())
 
 

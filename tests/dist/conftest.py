@@ -20,6 +20,12 @@ def archive(release):
 
 
 @pytest.fixture(scope="session")
+def minio_archive(release):
+    (path,) = release.glob("*.minio-image.tar")
+    return path
+
+
+@pytest.fixture(scope="session")
 def tree(release, tmp_path_factory):
     """The unpacked tarball."""
     folder = tmp_path_factory.mktemp("unpacked here")

@@ -18,9 +18,9 @@ AFTER_THE_STORE = {"store": {"condition": "service_healthy"}}
 
 
 @pytest.fixture(scope="module")
-def engine(archive):
+def engine(minio_archive):
     with started_engine() as started:
-        started("load", "--input", archive)
+        started("load", "--input", minio_archive)
         yield started
 
 
@@ -33,7 +33,7 @@ def real_mc():
 def up(engine, tmp_path):
     """Starts the services, which all have Firn's image, and waits until those with a health check pass it."""
     project = Project(engine, tmp_path / "compose.yaml")
-    common = {"image": f"firn:{run(find_binary(), '--version').split()[1]}", "environment": CREDENTIAL}
+    common = {"image": f"firn:{run(find_binary(), '--version').split()[1]}-minio", "environment": CREDENTIAL}
 
     def start(volumes=(), **services):
         document = {"services": {name: common | each for name, each in services.items()},

@@ -11,7 +11,7 @@ from harness.conda import find_program
 from harness.package import run
 from harness.server import REPOSITORY
 
-MEGABYTES_MAX = {"*.whl": 100, "*.tar.gz": 100, "*.image.tar": 150, "*.deb": 50}
+MEGABYTES_MAX = {"*.whl": 100, "*.tar.gz": 100, "*.image.tar": 150, "*.minio-image.tar": 150, "*.deb": 50}
 
 
 def linkages(sbom):

@@ -1,4 +1,4 @@
-"""The image under Podman, with the default seccomp profile. Each container has only a loopback interface.
+"""The images under Podman, with the default seccomp profile. Each container has only a loopback interface.
 
 The runtime is runc, because Debian's crun does not support a machine with both cgroup versions.
 """
@@ -25,12 +25,10 @@ CREDENTIAL = {"FIRN_ROOT_USER": ACCESS_KEY, "FIRN_ROOT_PASSWORD": SECRET_KEY}
 OTHER_ADDRESS = "127.0.0.2"
 # Podman's defaults may exceed the hard limits of the machine.
 LIMITS = ["--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096"]
-# As the chart and the manifests run it.
-UNPRIVILEGED = ("--user=10001:10001", "--cap-drop=ALL")
 
 
 class Podman:
-    """Has its own storage, with the image loaded."""
+    """Has its own storage, with the images loaded."""
 
     def __init__(self, folder):
         self.command = ["podman", "--root", f"{folder}/root", "--runroot", f"{folder}/run", "--tmpdir", f"{folder}/tmp",
@@ -44,11 +42,17 @@ class Podman:
     def attempt(self, *words):
         return subprocess.run([*self.command, *words], capture_output=True, text=True)
 
-    def start(self, *options, arguments=(), rights=UNPRIVILEGED):
+    def start(self, *options, arguments=()):
+        self.start_image(self.image, "--cap-drop=ALL", *options, arguments=arguments)
+
+    def start_minio(self, *options, arguments=()):
+        self.start_image(f"{self.image}-minio", *options, arguments=arguments)
+
+    def start_image(self, image, *options, arguments):
         variables = [f"--env={name}={value}" for name, value in CREDENTIAL.items()]
         self("run", "--detach", "--name=firn", "--pull=never", "--network=none", "--read-only",
-             *rights, "--security-opt=no-new-privileges", "--volume=firn:/data", *LIMITS, *variables,
-             *options, self.image, *arguments)
+             "--security-opt=no-new-privileges", "--volume=firn:/data", *LIMITS, *variables,
+             *options, image, *arguments)
 
     def inspect(self):
         return json.loads(self("inspect", "firn"))[0]
@@ -78,11 +82,12 @@ class Podman:
 
 
 @pytest.fixture(scope="module")
-def loaded(archive):
+def loaded(archive, minio_archive):
     # Podman rejects a long path.
     with tempfile.TemporaryDirectory() as folder:
         podman = Podman(folder)
-        podman("load", "--input", archive)
+        for each in (archive, minio_archive):
+            podman("load", "--input", each)
         yield podman
 
 
@@ -93,8 +98,16 @@ def podman(loaded):
     loaded("volume", "rm", "--force", "firn")
 
 
+def test_the_images_differ_only_in_their_user(podman):
+    default, minio = json.loads(podman("image", "inspect", podman.image, f"{podman.image}-minio"))
+    assert default["RootFS"] == minio["RootFS"]
+    settings = default["Config"]
+    assert settings["User"] == "10001:10001" and "FIRN_RUN_AS" not in " ".join(settings["Env"])
+    assert minio["Config"] == settings | {"User": "0:0", "Env": [*settings["Env"], "FIRN_RUN_AS=10001:10001"]}
+
+
 def test_another_user_of_the_group_0_can_use_a_new_volume(podman):
-    podman.start(rights=["--user=1234:0", "--cap-drop=ALL"])
+    podman.start("--user=1234:0")
     podman.await_health()
     podman.run_workload("write")
 
@@ -118,6 +131,18 @@ def test_it_serves_compacts_and_keeps_its_data_without_privileges(podman):
     podman.run_workload("check")
 
 
+def test_the_default_image_stays_root_if_started_as_root(podman):
+    podman.start("--user=0")
+    podman.await_health()
+    assert podman.server_status()["Uid"] == ["0"] * 4
+
+
+def test_the_minio_image_needs_no_capability_if_started_as_another_user(podman):
+    podman.start_minio("--user=10001:10001", "--cap-drop=ALL")
+    podman.await_health()
+    assert podman.server_status()["Uid"] == ["10001"] * 4
+
+
 def owners(folder):
     return {path.lstat().st_uid for path in [folder, *folder.rglob("*")]}
 
@@ -125,7 +150,7 @@ def owners(folder):
 @pytest.mark.parametrize("rights", [[], ["--cap-drop=ALL", "--cap-add=CHOWN,SETUID,SETGID"]], ids=["default", "least"])
 def test_a_start_as_root_leaves_the_server_no_privilege(podman, tmp_path, rights):
     tmp_path.chmod(0o755)
-    podman.start(f"--volume={tmp_path}:/store", "--group-add=77", arguments=["--data=/store"], rights=rights)
+    podman.start_minio(f"--volume={tmp_path}:/store", "--group-add=77", *rights, arguments=["--data=/store"])
     podman.await_health()
     assert podman.server_status().items() >= {
         "Name": ["firnd"], "Uid": ["10001"] * 4, "Gid": ["10001"] * 4, "Groups": ["77", "10001"],
@@ -136,7 +161,7 @@ def test_a_start_as_root_leaves_the_server_no_privilege(podman, tmp_path, rights
 
 def test_a_store_follows_the_user_of_firn_run_as(podman, tmp_path):
     for setting, user in (("", 0), ("1234:1234", 1234)):
-        podman.start(f"--volume={tmp_path}:/store", "--env=FIRN_DATA=/store", f"--env=FIRN_RUN_AS={setting}", rights=[])
+        podman.start_minio(f"--volume={tmp_path}:/store", "--env=FIRN_DATA=/store", f"--env=FIRN_RUN_AS={setting}")
         podman.await_health()
         assert (podman.server_status()["Uid"], owners(tmp_path)) == ([str(user)] * 4, {user})
         podman("exec", "firn", "firn", "bucket", "create", f"bucket-{user}")
@@ -147,7 +172,7 @@ def test_a_store_follows_the_user_of_firn_run_as(podman, tmp_path):
 @pytest.mark.parametrize(("option", "message"), [("--cap-drop=ALL", "cannot change from root to user 10001:10001"),
                                                  ("--env=FIRN_RUN_AS=firn", "write UID:GID")])
 def test_the_server_does_not_stay_root_by_accident(podman, option, message):
-    podman.start(rights=[option])
+    podman.start_minio(option)
     assert message in podman.failure()
 
 
@@ -157,7 +182,7 @@ def test_a_directory_with_other_files_keeps_its_owner(podman, tmp_path, file, me
     tmp_path.chmod(0o755)
     (tmp_path / file).parent.mkdir()
     (tmp_path / file).touch()
-    podman.start(f"--volume={tmp_path}:/store", arguments=["server", "/store"], rights=[])
+    podman.start_minio(f"--volume={tmp_path}:/store", arguments=["server", "/store"])
     assert message in podman.failure()
     assert owners(tmp_path) == {0}
 
@@ -165,7 +190,7 @@ def test_a_directory_with_other_files_keeps_its_owner(podman, tmp_path, file, me
 def test_a_link_does_not_give_its_target_away(podman, tmp_path):
     (tmp_path / "other").mkdir()
     (tmp_path / "link").symlink_to("other")
-    podman.start(f"--volume={tmp_path}:/store", arguments=["server", "/store/link"], rights=[])
+    podman.start_minio(f"--volume={tmp_path}:/store", arguments=["server", "/store/link"])
     assert "/store/" in podman.failure()
     assert owners(tmp_path) == {0}
 
@@ -173,12 +198,12 @@ def test_a_link_does_not_give_its_target_away(podman, tmp_path):
 def test_missing_drives_are_created_only_for_a_new_store(podman, tmp_path):
     tmp_path.chmod(0o755)
     arguments = ["server", "--quiet", "/store/d{08...11}"]
-    podman.start(f"--volume={tmp_path}:/store", arguments=arguments, rights=[])
+    podman.start_minio(f"--volume={tmp_path}:/store", arguments=arguments)
     podman.await_health()
     assert sorted(each.parent.name for each in tmp_path.glob("*/firn.drive")) == ["d08", "d09", "d10", "d11"]
     podman("rm", "--force", "firn")
     shutil.rmtree(tmp_path / "d11")
-    podman.start(f"--volume={tmp_path}:/store", arguments=arguments, rights=[])
+    podman.start_minio(f"--volume={tmp_path}:/store", arguments=arguments)
     podman.await_health()
     assert sorted(each.name for each in tmp_path.iterdir()) == ["d08", "d09", "d10"]
 
