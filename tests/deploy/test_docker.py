@@ -12,24 +12,28 @@ from harness.server import REPOSITORY, find_binary
 
 FOLDER = REPOSITORY / "deploy" / "docker"
 DOCKERFILE = (FOLDER / "Dockerfile").read_text()
+STAGES = re.findall(r"(?m)^FROM \S+(?: AS (\S+))?", DOCKERFILE)
 SECRETS = {"FIRN_ROOT_USER": "firn-test-root", "FIRN_ROOT_PASSWORD": "firn-test-secret",
            "FIRN_CLUSTER_KEY": "0123456789abcdef"}
 
 
 def instructions(stage):
-    """Of one stage, as (name, rest); lines that go on are joined."""
+    """Of one stage, by number or name, as (name, rest), after those of the stage that it extends."""
     joined = re.sub(r"\\\n", " ", "\n".join(line for line in DOCKERFILE.splitlines() if not line.startswith("#")))
     stages = re.split(r"(?m)^(?=FROM )", joined)[1:]
-    return [tuple(line.split(None, 1)) for line in stages[stage].splitlines() if line.strip()]
+    text = stages[STAGES.index(stage) if isinstance(stage, str) else stage]
+    own = [tuple(line.split(None, 1)) for line in text.splitlines() if line.strip()]
+    base = own[0][1].split()[0]
+    return (instructions(base) if base in STAGES else []) + own
 
 
 def test_the_image_runs_as_nobody_in_particular():
     final = instructions(-1)
-    assert ("USER", "10001:10001") in final
+    assert dict(final)["USER"] == "10001:10001"
     assert dict(final)["ENTRYPOINT"] == '["/usr/bin/firn-entrypoint"]'
     assert dict(final)["STOPSIGNAL"] == "SIGTERM"
     assert len(instructions(0)) > 3 and dict(instructions(0))["FROM"].endswith("AS build"), "compilers stay behind"
-    bases = re.findall(r"(?m)^FROM (\S+)", DOCKERFILE)
+    bases = set(re.findall(r"(?m)^FROM (\S+)", DOCKERFILE)) - set(STAGES)
     assert all(":" in base and not base.endswith(":latest") for base in bases)
 
 
@@ -37,6 +41,15 @@ def test_drives_can_be_made_where_the_image_begins():
     final = dict(instructions(-1))
     user = final["USER"].partition(":")[0]
     assert f"install -d -o {user} -g 0 -m 0770 {final['WORKDIR'].strip()}" in " ".join(final["RUN"].split())
+
+
+def test_the_entry_point_knows_which_flags_have_no_value_or_several():
+    script = (FOLDER / "firn-drop-root").read_text()
+    printed = subprocess.run([find_binary(), "--help"], capture_output=True, text=True, check=True).stdout
+    switches = set(re.findall(r"(?m)^  --([a-z-]+)(?:  |$)", printed)) - {"version"}
+    assert switches and switches <= set("|".join(re.findall(r"SWITCHES\+?='(.*)'", script)).split("|"))
+    lists = set(re.findall(r"(?m)^  --([a-z-]+) [A-Z]+\.\.\.", printed))
+    assert lists == set(" | ".join(re.findall(r"(?m)^ +([a-z |-]+)\) .*continue ;;", script)).split(" | "))
 
 
 def test_the_build_context_has_the_sources_of_the_package():
