@@ -26,7 +26,7 @@ def libraries_of(programs):
 
 def last_stage():
     """Instructions of the stage that becomes the image."""
-    text = (REPOSITORY / "deploy" / "docker" / "Dockerfile").read_text().rsplit("\nFROM ", 1)[1]
+    text = (REPOSITORY / "deploy" / "docker" / "Dockerfile").read_text().split(" AS unprivileged\n")[1].split("\nFROM ")[0]
     return dict(re.findall(r"^([A-Z]+) (.+)$", text, re.MULTILINE))
 
 
