@@ -4,6 +4,7 @@ import json
 import re
 
 import pytest
+
 from harness import client_comparison, minio_go
 from harness.client_comparison import AWS_POLICIES, INFO_FIELDS, Case, Comparison
 from harness.client_store import OTHER_SECRET, READER, SECRET, WRITER

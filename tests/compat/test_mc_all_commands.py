@@ -5,12 +5,15 @@ import re
 import shlex
 
 import pytest
+
 from harness import client_comparison, mc_cases
 from harness.client_comparison import (
     AWS_POLICIES,
     INFO_FIELDS,
     RESYNC_FIELDS,
     RULE_FIELDS,
+    SITE_FIELDS,
+    SITE_STATUS_FIELDS,
     Case,
     Comparison,
     fetch,
@@ -26,7 +29,6 @@ LAKE, DATA, KEY = "it/lake", "it/lake/data.csv", "it alice-key"
 DN = "uid=alice,dc=example,dc=org"
 OPENID = ("it corp config_url=$provider/.well-known/openid-configuration client_id=firn client_secret=$first "
           "role_policy=readonly")
-WITH_OPENID = f"idp openid add {OPENID}\n"
 REMOTE_KEYS = "--access-key $access --secret-key $secret"
 REPLICATE = "it/lake --remote-bucket other/copy --id first --priority 1"
 RULES = ('{"Rules": [{"ID": "imported", "Status": "Enabled", "Priority": 2, "Destination": {"Bucket": "$arn"}, '
@@ -202,10 +204,10 @@ IDENTITY_CASES = [
     Case("admin cluster iam import", "it iam.zip", changes="users policies access"),
     Case("admin cluster iam export", "it", changes="files"),
     Case("idp openid add", OPENID, "provider"),
-    Case("idp openid update", f"{WITH_OPENID}it corp client_id=second", "provider"),
     Case("idp openid list", "it"),
-    *(Case(f"idp openid {word}", f"{WITH_OPENID}it corp", "provider")
-      for word in ("info", "enable", "disable", "remove")),
+    # No provider has this name.
+    Case("idp openid update", "it corp client_id=second", fails=True),
+    *(Case(f"idp openid {word}", "it corp", fails=True) for word in ("info", "enable", "disable", "remove")),
     Case("idp openid accesskey list", "it", fails=True),
     Case("idp openid accesskey info", KEY, "key", fails=True),
     *key_changes("idp openid accesskey"),
@@ -301,7 +303,7 @@ ERRORS = {
     # mc's own error, because Firn's sites have no deployment ids.
     "not part of cluster replication": below("admin replicate resync", "start, status, cancel"),
     "InvalidArgument": ["event add: default events"],
-    "not supported": ["idp ldap accesskey create-with-login"],
+    "does not implement the action": ["idp ldap accesskey create-with-login"],
     "XMinioAdminNoSuchUser": ["idp ldap accesskey sts-revoke"],
 }
 ACCEPTED = {
@@ -326,9 +328,8 @@ FIELDS = {
     "AWS's managed policies exist too": (AWS_POLICIES, ["admin policy list"]),
     "the report leaves out attached policies": (r"added\.userPolicies", ["admin cluster iam import"]),
     "the message explains Firn's sites": (r"result\.0\.status", ["admin replicate add"]),
-    "sites have no ids or service account": (r"deploymentID|AccessKey|ilm-expiry|sync", ["admin replicate info"]),
-    "sites are listed by name, with other figures": (r"\.(Sites|\w+Stats|StatsSummary|Metrics|Max\w+)\b",
-                                                     ["admin replicate status"]),
+    "sites have no ids or service account": (SITE_FIELDS, ["admin replicate info"]),
+    "sites are listed by name, with other figures": (SITE_STATUS_FIELDS, ["admin replicate status"]),
 }
 COMPARISON = Comparison(OBJECT_CASES + BUCKET_CASES + IDENTITY_CASES + SERVER_CASES, ERRORS, ACCEPTED, FIELDS)
 

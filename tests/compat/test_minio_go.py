@@ -4,6 +4,7 @@ import json
 import re
 
 import pytest
+
 from harness import client_comparison, minio_go
 from harness.client_comparison import (
     EVENT_FIELDS,

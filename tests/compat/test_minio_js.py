@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 import pytest
+
 from harness import client_comparison
 from harness.client_comparison import (
     EVENT_FIELDS,

@@ -3,17 +3,6 @@
 import io
 
 import pytest
-from harness import client_comparison, minio_py
-from harness.client_comparison import (
-    EVENT_FIELDS,
-    Case,
-    Comparison,
-    fetch,
-    post_form,
-    upload,
-)
-from harness.client_store import PUBLIC, QUEUE, UNTIL, replication_rule
-from harness.minio_py import after, trace
 from minio import Minio
 from minio.commonconfig import (
     ENABLED,
@@ -37,6 +26,18 @@ from minio.sseconfig import Rule as EncryptionRule
 from minio.sseconfig import SSEConfig
 from minio.versioningconfig import VersioningConfig
 from minio.xml import unmarshal
+
+from harness import client_comparison, minio_py
+from harness.client_comparison import (
+    EVENT_FIELDS,
+    Case,
+    Comparison,
+    fetch,
+    post_form,
+    upload,
+)
+from harness.client_store import PUBLIC, QUEUE, UNTIL, replication_rule
+from harness.minio_py import after, trace
 
 pytestmark = pytest.mark.engines
 stores = client_comparison.stores

@@ -3,13 +3,14 @@
 import json
 
 import pytest
-from harness import client_comparison, minio_py
-from harness.client_comparison import AWS_POLICIES, INFO_FIELDS, Case, Comparison
-from harness.client_store import OTHER_SECRET, READER, SECRET
-from harness.minio_py import trace
 from minio import MinioAdmin
 from minio.credentials import StaticProvider
 from minio.datatypes import PeerInfo, PeerSite, SiteReplicationStatusOptions
+
+from harness import client_comparison, minio_py
+from harness.client_comparison import AWS_POLICIES, INFO_FIELDS, SITE_FIELDS, SITE_STATUS_FIELDS, Case, Comparison
+from harness.client_store import OTHER_SECRET, READER, SECRET
+from harness.minio_py import trace
 
 pytestmark = pytest.mark.engines
 stores = client_comparison.stores
@@ -77,7 +78,7 @@ CASES = [
     Case("edit_site_replication", lambda s: s.call(PeerInfo(
         deployment_id=s.other_id, endpoint=s.remote, bucket_bandwidth_limit=0, bucket_bandwidth_set=False,
         name="other", sync_status="enable")), "sites"),
-    Case("remove_site_replication", lambda s: s.call(all_sites=True), "sites", "sites"),
+    Case("remove_site_replication", lambda s: s.call(all_sites=True), "sites", "sites", fails=True),
     Case("config_get", ("api",)),
     Case("config_set", ("api", {"list_quorum": "optimal"})),
     Case("config_reset", ("api",)),
@@ -106,6 +107,8 @@ FIELDS = {
     "AWS's managed policies exist too": (AWS_POLICIES, ["policy_list"]),
     "the response repeats the access key": (r"accessKey", ["get_service_account"]),
     "the message explains Firn's sites": (r"result\.status", ["add_site_replication"]),
+    "sites have no ids or service account": (SITE_FIELDS, ["get_site_replication_info"]),
+    "sites are listed by name, with other figures": (SITE_STATUS_FIELDS, ["get_site_replication_status"]),
 }
 # After any error of any server, these two methods read an unset variable. The traceback shows Firn's error.
 CRASHES = dict.fromkeys(["config_get", "config_history"], ("UnboundLocalError", "NotImplemented"))

@@ -40,6 +40,8 @@ INFO_FIELDS = (r"\.(backend|pools|servers\.0\.(?!state|endpoint|network)|service
                r"|(buckets|objects|versions|usage)\.)")
 RULE_FIELDS = r"DeleteReplication|ReplicaModifications"
 RESYNC_FIELDS = r"resetid|Time$|\.(arn|bucket)$"
+SITE_FIELDS = r"deploymentID|AccessKey|ilm-expiry|sync"
+SITE_STATUS_FIELDS = r"\.(Sites|\w+Stats|StatsSummary|Metrics|Max\w+)\b"
 AWS_POLICIES = r"\.(Administrator|AmazonS3|IAM)\w*Access$"
 EVENT_FIELDS = r"(awsRegion|region|ownerIdentity\.principalId|configurationId)$"
 

@@ -353,7 +353,8 @@ class Store:
             for upload in self.s3.list_multipart_uploads(**LAKE).get("Uploads", [])]
 
     def probe_files(self):
-        return {path.name: path.read_text(errors="replace") for path in self.folder.iterdir() if path.is_file()}
+        return {str(path.relative_to(self.folder)): path.read_text(errors="replace") for path in self.folder.rglob("*")
+                if path.is_file() and not path.is_relative_to(self.folder / "mc")}
 
     def probe_aliases(self):
         aliases = json.loads((self.folder / "mc" / "config.json").read_text())["aliases"]
