@@ -271,6 +271,8 @@ Result<AccessKey> Editor::put(AccessKey key) {
     if (user == nullptr || user->kind != EntityKind::user || user->account != key.account) {
       return missing_record("user", key.user);
     }
+    if (key.active && user->ldap && user->ldap->is_absent)
+      return invalid_edit("The LDAP server no longer has " + user->name + ".");
   }
   if (old == nullptr && keys(key.account, key.user).size() >= kKeysPerUserMax) {
     return too_many(kKeysPerUserMax, "access keys for one user");

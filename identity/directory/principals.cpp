@@ -109,7 +109,7 @@ class Builder {
     } else {
       principal_.arn = arn_of(entity);
       set_names(principal_, "User", entity.id);
-      principal_.context.emplace_back("aws:username", entity.ldap ? entity.ldap->login : entity.name);
+      principal_.context.emplace_back("aws:username", entity.name);
       if (entity.ldap) add_ldap_keys(entity.name, *entity.ldap);
     }
     add_policies_of(*record);

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <system_error>
@@ -64,13 +65,16 @@ LibraryText text_option(LDAP* handle, int option) {
   return {text, ldap_memfree};
 }
 
-Entry read_entry(LDAP* handle, LDAPMessage* message, const std::string& attribute) {
+Entry read_entry(LDAP* handle, LDAPMessage* message, const std::vector<std::string>& attributes) {
   const LibraryText dn(ldap_get_dn(handle, message), ldap_memfree);
   Entry entry{.dn = dn == nullptr ? "" : dn.get(), .values = {}};
-  const std::unique_ptr<berval*, decltype(&ldap_value_free_len)> values(
-      attribute.empty() ? nullptr : ldap_get_values_len(handle, message, attribute.c_str()), ldap_value_free_len);
-  for (berval** value = values.get(); value != nullptr && *value != nullptr; ++value) {
-    entry.values.emplace_back((*value)->bv_val, (*value)->bv_len);
+  for (const std::string& attribute : attributes) {
+    const std::unique_ptr<berval*, decltype(&ldap_value_free_len)> found(
+        ldap_get_values_len(handle, message, attribute.c_str()), ldap_value_free_len);
+    std::vector<std::string>& values = entry.values.emplace_back();
+    for (berval** value = found.get(); value != nullptr && *value != nullptr; ++value) {
+      values.emplace_back((*value)->bv_val, (*value)->bv_len);
+    }
   }
   return entry;
 }
@@ -177,8 +181,10 @@ Result<> Connection::bind(const std::string& dn, const std::string& password) {
 
 Result<std::vector<Entry>> Connection::search(const Search& search) {
   LDAP* const handle = handle_.get();
-  std::string wanted = search.attribute.empty() ? LDAP_NO_ATTRS : search.attribute;
-  std::array<char*, 2> attributes{wanted.data(), nullptr};
+  std::vector<std::string> wanted = search.attributes;
+  if (wanted.empty()) wanted.emplace_back(LDAP_NO_ATTRS);
+  std::vector<char*> attributes(wanted.size() + 1, nullptr);
+  std::ranges::transform(wanted, attributes.begin(), [](std::string& name) { return name.data(); });
   LDAPMessage* chain = nullptr;
   const int code = ldap_search_ext_s(handle, search.base.c_str(),
                                      search.is_subtree ? LDAP_SCOPE_SUBTREE : LDAP_SCOPE_BASE, search.filter.c_str(),
@@ -192,7 +198,7 @@ Result<std::vector<Entry>> Connection::search(const Search& search) {
   }
   std::vector<Entry> entries;
   for (LDAPMessage* entry = ldap_first_entry(handle, chain); entry != nullptr; entry = ldap_next_entry(handle, entry)) {
-    entries.push_back(read_entry(handle, entry, search.attribute));
+    entries.push_back(read_entry(handle, entry, search.attributes));
   }
   return entries;
 }

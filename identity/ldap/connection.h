@@ -33,15 +33,15 @@ class Interrupter {
 };
 
 struct Entry {
-  std::string dn;                   ///< As the server spells it.
-  std::vector<std::string> values;  ///< Of `Search::attribute`.
+  std::string dn;                                ///< As the server spells it.
+  std::vector<std::vector<std::string>> values;  ///< For each of `Search::attributes`.
 };
 
 struct Search {
   std::string base;
   bool is_subtree = false;  ///< Otherwise only the base is read.
   std::string filter = "(objectClass=*)";
-  std::string attribute = {};
+  std::vector<std::string> attributes = {};
   int entries_max = 1;
 };
 

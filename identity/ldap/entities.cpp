@@ -24,9 +24,13 @@ const Entity* stored(const View& view, EntityKind kind, std::string_view dn) {
 }
 
 Entity new_entity(EntityKind kind, const std::string& dn) {
-  Entity entity{.kind = kind, .account = std::string(kDefaultAccount), .name = dn, .path = "/ldap/"};
+  Entity entity{.kind = kind, .account = std::string(kDefaultAccount), .name = dn};
   entity.ldap.emplace();
   return entity;
+}
+
+identity::LdapEntry entry_of(const Person& person) {
+  return {.login = person.login, .groups = person.groups, .id = person.id};
 }
 
 /// The user stays in its local groups.
@@ -51,18 +55,21 @@ const Entity* find_entity(const View& view, EntityKind kind, std::string_view na
   return users.size() == 1 ? users.front() : nullptr;
 }
 
-bool is_current(const Entity& user, const Person& person) {
-  return user.ldap == identity::LdapEntry{.login = person.login, .groups = person.groups};
-}
+bool is_current(const Entity& user, const Person& person) { return user.ldap == entry_of(person); }
 
 bool has_stored_group(const View& view, const Person& person) {
   return std::ranges::any_of(person.groups, [&view](const auto& dn) { return stored(view, EntityKind::group, dn); });
 }
 
 Result<Entity> put_user(Transaction& transaction, const Person& person) {
-  const Entity* const known = stored(transaction, EntityKind::user, person.dn);
+  const Entity* known = stored(transaction, EntityKind::user, person.dn);
+  if (known != nullptr && known->ldap && !known->ldap->id.empty() && !person.id.empty() &&
+      known->ldap->id != person.id) {
+    TRY(shut_out(transaction, *known));
+    known = stored(transaction, EntityKind::user, person.dn);
+  }
   Entity user = known != nullptr ? *known : new_entity(EntityKind::user, person.dn);
-  user.ldap = identity::LdapEntry{.login = person.login, .groups = person.groups};
+  user.ldap = entry_of(person);
   return put_with_groups(transaction, std::move(user));
 }
 

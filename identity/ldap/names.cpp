@@ -95,16 +95,19 @@ std::string fill_filter(std::string_view filter, std::string_view login, std::st
   return filled;
 }
 
-std::optional<LoginAssertion> login_assertion(std::string_view filter) {
+std::vector<LoginAssertion> login_assertions(std::string_view filter) {
   constexpr auto kNone = std::string_view::npos;
-  const std::size_t login = filter.find("%s");
-  const std::size_t open = filter.rfind('(', login), close = filter.find(')', login);
-  const std::size_t equals = filter.find('=', open);
-  if (login == kNone || open == kNone || close == kNone || equals > login) return std::nullopt;
-  const std::string_view attribute = filter.substr(open + 1, equals - open - 1);
-  return LoginAssertion{std::string(attribute.substr(0, attribute.find_first_of(":~<>"))),
-                        std::string(filter.substr(equals + 1, login - equals - 1)),
-                        std::string(filter.substr(login + 2, close - login - 2))};
+  std::vector<LoginAssertion> assertions;
+  for (std::size_t login = filter.find("%s"); login != kNone; login = filter.find("%s", login + 2)) {
+    const std::size_t open = filter.rfind('(', login), close = filter.find(')', login);
+    const std::size_t equals = filter.find('=', open);
+    if (open == kNone || close == kNone || equals > login) continue;
+    const std::string_view attribute = filter.substr(open + 1, equals - open - 1);
+    assertions.push_back({std::string(attribute.substr(0, attribute.find_first_of(":~<>"))),
+                          std::string(filter.substr(equals + 1, login - equals - 1)),
+                          std::string(filter.substr(login + 2, close - login - 2))});
+  }
+  return assertions;
 }
 
 }  // namespace firn::ldap

@@ -1,16 +1,21 @@
 #include "searches.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
 #include <utility>
 
 #include "firn/base/ascii.h"
+#include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/identity/edits.h"
-#include "firn/ldap/names.h"
 
 namespace firn::ldap {
 namespace {
 
+/// Of OpenLDAP and of Active Directory.
+constexpr auto kIdAttributes = std::to_array<std::string_view>({"entryUUID", "objectGUID"});
+constexpr std::size_t kIdBytesMax = 64;
 constexpr int kGroupsOfUserMax = 1000;
 /// Their names must fit into the user's record.
 constexpr std::size_t kGroupBytesMax = 80 << 10;
@@ -23,26 +28,26 @@ Error unusable(const std::string& dn, const std::string& why) {
   return client_error(Errc::limit_exceeded, "Firn cannot use the LDAP entry " + dn + ": " + why + ".");
 }
 
-/// LDAP ignores case and some spaces, so the name as typed would let a user choose the value of ${ldap:username}.
-std::string login_of(const Entry& user, std::string_view filter) {
-  const std::string own = first_value(user.dn);
-  const LoginAssertion assertion = login_assertion(filter).value_or(LoginAssertion{});
+/// The names by which the assertion finds an entry with these values.
+std::vector<std::string> logins_in(const std::vector<std::string>& values, const LoginAssertion& assertion) {
   std::vector<std::string> logins;
-  for (std::string_view value : user.values) {
+  for (std::string_view value : values) {
     if (!starts_with_ignoring_case(value, assertion.before)) continue;
     value.remove_prefix(assertion.before.size());
     const std::size_t end = value.size() - std::min(value.size(), assertion.after.size());
     if (equal_ignoring_case(value.substr(end), assertion.after)) logins.emplace_back(value.substr(0, end));
   }
-  return logins.empty() || std::ranges::count(logins, own) != 0 ? own : std::ranges::min(logins);
+  return logins;
 }
 
 }  // namespace
 
+/// The attributes are those of the assertions, and then kIdAttributes.
 Search Searches::user_search(std::string base, std::string_view login_pattern) const {
-  return {.base = std::move(base),
-          .filter = fill_filter(options_.user_filter, login_pattern, {}),
-          .attribute = login_assertion(options_.user_filter).value_or(LoginAssertion{}).attribute};
+  Search search{.base = std::move(base), .filter = fill_filter(options_.user_filter, login_pattern, {})};
+  for (const LoginAssertion& assertion : assertions_) search.attributes.push_back(assertion.attribute);
+  for (const std::string_view attribute : kIdAttributes) search.attributes.emplace_back(attribute);
+  return search;
 }
 
 Result<std::vector<Entry>> Searches::search_bases(Search search, const std::vector<std::string>& bases) {
@@ -76,34 +81,62 @@ Result<Entry> Searches::entry_at(const Search& search, const std::vector<std::st
   auto found = connection_.search(search);
   if (!found && found.code() != Errc::no_such_entity) return found.error();
   if (found && !found->empty()) return std::move(found->front());
-  // If the search account has lost its rights, every entry looks removed.
-  const auto parent = connection_.search({.base = *base});
-  if (parent && !parent->empty()) return not_in_ldap(search.base);
-  return unavailable(parent ? "the search account cannot read " + *base : parent.error().detail);
+  TRY(check_readable(*base));
+  return not_in_ldap(search.base);
+}
+
+Result<> Searches::check_readable(const std::string& base) {
+  const auto found = connection_.search({.base = base});
+  if (found && !found->empty()) return {};
+  return unavailable(found ? "the search account cannot read " + base : found.error().detail);
+}
+
+/// LDAP ignores case and some spaces, so the name as typed would let a user choose the value of ${ldap:username}.
+Result<std::string> Searches::login_of(const Entry& user) {
+  std::string login = first_value(user.dn);
+  std::vector<std::string> logins;
+  for (std::size_t i = 0; i < assertions_.size() && logins.empty(); ++i)
+    logins = logins_in(user.values[i], assertions_[i]);
+  if (!logins.empty() && std::ranges::count(logins, login) == 0) login = std::ranges::min(logins);
+  if (!identity::is_valid_name(login)) return unusable(user.dn, "its login name is not valid as a user's name");
+  const Result<Entry> named = entry_of_login(login);
+  if (named.code() == Errc::identity_provider_unavailable) return named.error();
+  if (named && named->dn == user.dn) return login;
+  return unusable(user.dn, "its login name " + login + " does not name it alone");
+}
+
+/// A group that is left out might have had a Deny.
+Result<std::vector<std::string>> Searches::groups_of(const Entry& user, const std::string& login) {
+  for (const std::string& base : options_.group_bases) TRY(check_readable(base));
+  const Search search{.base = {},
+                      .filter = fill_filter(options_.group_filter, filter_value(login), filter_value(user.dn)),
+                      .entries_max = kGroupsOfUserMax};
+  const auto found = search_bases(search, options_.group_bases);
+  if (found.code() == Errc::limit_exceeded) return unusable(user.dn, "it is in too many groups");
+  if (!found) return found.error();
+  std::vector<std::string> groups;
+  std::size_t bytes = 0;
+  for (const Entry& group : *found) {
+    // No policy can be attached to a group whose name is not valid.
+    std::string dn = normal_dn(group.dn).value_or("");
+    if (identity::is_valid_ldap_name(dn)) bytes += groups.emplace_back(std::move(dn)).size();
+  }
+  if (bytes > kGroupBytesMax || std::cmp_greater(groups.size(), kGroupsOfUserMax)) {
+    return unusable(user.dn, "it is in too many groups");
+  }
+  std::ranges::sort(groups);
+  return groups;
 }
 
 Result<Person> Searches::describe(const Entry& user) {
-  Person person{.dn = normal_dn(user.dn).value_or(""), .login = login_of(user, options_.user_filter), .groups = {}};
+  Person person;
+  person.dn = normal_dn(user.dn).value_or("");
   if (!identity::is_valid_ldap_name(person.dn)) return unusable(user.dn, "its DN is too long or is not text");
-  if (!identity::is_valid_name(person.login)) return unusable(user.dn, "its login name is not valid as a user's name");
-
-  const Search search{.base = {},
-                      .filter = fill_filter(options_.group_filter, filter_value(person.login), filter_value(user.dn)),
-                      .entries_max = kGroupsOfUserMax};
-  // A group that is left out might have had a Deny.
-  const auto groups = search_bases(search, options_.group_bases);
-  if (groups.code() == Errc::limit_exceeded) return unusable(user.dn, "it is in too many groups");
-  if (!groups) return groups.error();
-  std::size_t bytes = 0;
-  for (const Entry& group : *groups) {
-    // No policy can be attached to a group whose name is not valid.
-    std::string dn = normal_dn(group.dn).value_or("");
-    if (identity::is_valid_ldap_name(dn)) bytes += person.groups.emplace_back(std::move(dn)).size();
+  TRY_LET(person.login, login_of(user));
+  TRY_LET(person.groups, groups_of(user, person.login));
+  for (const auto& ids : std::span(user.values).subspan(assertions_.size())) {
+    if (!ids.empty() && person.id.empty()) person.id = to_hex(ids.front().substr(0, kIdBytesMax));
   }
-  if (bytes > kGroupBytesMax || std::cmp_greater(person.groups.size(), kGroupsOfUserMax)) {
-    return unusable(user.dn, "it is in too many groups");
-  }
-  std::ranges::sort(person.groups);
   return person;
 }
 

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "connection.h"
+#include "firn/ldap/names.h"
 #include "firn/ldap/server.h"
 
 namespace firn::ldap {
@@ -11,7 +12,8 @@ namespace firn::ldap {
 class Searches {
  public:
   /// The bases in `options` are normal. Both arguments must outlive this object.
-  Searches(Connection& connection, const Options& options) : connection_(connection), options_(options) {}
+  Searches(Connection& connection, const Options& options)
+      : connection_(connection), options_(options), assertions_(login_assertions(options.user_filter)) {}
 
   /// Ends the use of the connection, which is then bound as the user.
   Result<Person> authenticate(const std::string& login, const std::string& password);
@@ -23,11 +25,16 @@ class Searches {
   /// Errc::no_such_entity unless the entry lies below one of the bases and matches the search.
   Result<Entry> entry_at(const Search& search, const std::vector<std::string>& bases);
   Result<std::vector<Entry>> search_bases(Search search, const std::vector<std::string>& bases);
+  /// If the search account has lost its rights, every entry looks removed.
+  Result<> check_readable(const std::string& base);
+  Result<std::string> login_of(const Entry& user);
+  Result<std::vector<std::string>> groups_of(const Entry& user, const std::string& login);
   Result<Person> describe(const Entry& user);
   Search user_search(std::string base, std::string_view login_pattern) const;
 
   Connection& connection_;
   const Options& options_;
+  const std::vector<LoginAssertion> assertions_;
 };
 
 }  // namespace firn::ldap

@@ -29,7 +29,7 @@ using std::chrono::steady_clock;
 
 constexpr std::size_t kThreads = 4;
 constexpr std::size_t kWaitingMax = 256;
-constexpr std::size_t kUsersPerConnection = 50;
+constexpr std::size_t kNamesPerConnection = 50;
 /// Both include the wait for a thread.
 constexpr seconds kDeadline{10}, kBatchDeadline{60};
 constexpr seconds kLogInterval{10};
@@ -63,7 +63,7 @@ Result<> normalise(std::vector<std::string>& bases) {
 
 Result<> check_searches(Options& options) {
   if (options.user_bases.empty()) return invalid_option("the user base is missing");
-  if (!login_assertion(options.user_filter) || options.user_filter.find("%d") != std::string::npos) {
+  if (login_assertions(options.user_filter).empty() || options.user_filter.find("%d") != std::string::npos) {
     return invalid_option("the user filter must be like (uid=%s), and have no %d");
   }
   if (options.group_bases.empty() != options.group_filter.empty()) {
@@ -107,20 +107,11 @@ class PooledServer final : public Server {
   }
 
   Task<std::vector<Result<Person>>> find_users(std::vector<std::string> dns) override {
-    using People = std::vector<Result<Person>>;
-    People people;
-    while (people.size() < dns.size()) {
-      const auto rest = std::span(dns).subspan(people.size());
-      const auto part = rest.first(std::min(rest.size(), kUsersPerConnection));
-      Work<People> work = [names = std::vector(part.begin(), part.end())](Searches& searches) -> Result<People> {
-        People found;
-        for (const std::string& dn : names) found.push_back(searches.find_user(dn));
-        return found;
-      };
-      CO_TRY_LET(People found, co_await run(std::move(work), kBatchDeadline));
-      std::ranges::move(found, std::back_inserter(people));
-    }
-    co_return people;
+    return find_all(std::move(dns), &Searches::find_user);
+  }
+
+  Task<std::vector<Result<std::string>>> find_groups(std::vector<std::string> dns) override {
+    return find_all(std::move(dns), &Searches::find_group);
   }
 
   Task<std::string> find_group(std::string dn) override {
@@ -136,6 +127,25 @@ class PooledServer final : public Server {
   }
 
  private:
+  template <class T>
+  Task<std::vector<Result<T>>> find_all(std::vector<std::string> dns, Result<T> (Searches::*find)(const std::string&)) {
+    using Results = std::vector<Result<T>>;
+    Results all;
+    while (all.size() < dns.size()) {
+      const auto rest = std::span(dns).subspan(all.size());
+      const auto part = rest.first(std::min(rest.size(), kNamesPerConnection));
+      Work<Results> work = [names = std::vector(part.begin(), part.end()),
+                            find](Searches& searches) -> Result<Results> {
+        Results found;
+        for (const std::string& dn : names) found.push_back((searches.*find)(dn));
+        return found;
+      };
+      CO_TRY_LET(Results found, co_await run(std::move(work), kBatchDeadline));
+      std::ranges::move(found, std::back_inserter(all));
+    }
+    co_return all;
+  }
+
   template <class T>
   Task<T> run(Work<T> work, seconds deadline) {
     CO_TRY_LET(const std::shared_ptr<Interrupter> interrupter, admit());

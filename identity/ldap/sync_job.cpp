@@ -25,8 +25,7 @@ class Sync {
 
   Task<jobs::Outcome> run(jobs::Run& run) {
     CO_TRY_LET(snapshot_, co_await directory_.current());
-    std::vector<const Entity*> users = snapshot_->entities(identity::EntityKind::user, identity::kDefaultAccount);
-    std::erase_if(users, [](const Entity* user) { return !is_ldap(*user); });
+    const std::vector<const Entity*> users = stored_entities(identity::EntityKind::user);
     for (std::span rest(users); !rest.empty() && !run.stopping();) {
       const auto batch = rest.first(std::min(rest.size(), kUsersPerBatch));
       rest = rest.subspan(batch.size());
@@ -34,6 +33,8 @@ class Sync {
       if (compared.code() == Errc::read_only_replica) co_return idle("another site manages identities");
       CO_TRY(compared);
     }
+    const Result<> marked = co_await mark_groups();
+    if (marked.code() != Errc::read_only_replica) CO_TRY(marked);
     if (failed_ != 0) {
       co_return error(failure_.code, fmt::format("cannot check {} LDAP users; {}", failed_, failure_.detail));
     }
@@ -44,10 +45,42 @@ class Sync {
  private:
   static jobs::Outcome idle(std::string reason) { return {jobs::Outcome::Kind::idle, std::move(reason)}; }
 
+  std::vector<const Entity*> stored_entities(identity::EntityKind kind) const {
+    std::vector<const Entity*> entities = snapshot_->entities(kind, identity::kDefaultAccount);
+    std::erase_if(entities, [](const Entity* entity) { return !is_ldap(*entity); });
+    return entities;
+  }
+
+  static std::vector<std::string> names_of(std::span<const Entity* const> entities) {
+    std::vector<std::string> names(entities.size());
+    std::ranges::transform(entities, names.begin(), &Entity::name);
+    return names;
+  }
+
+  /// A group that was renamed or deleted has no members, so its policies no longer apply, also those with a Deny.
+  Task<> mark_groups() {
+    const std::vector<const Entity*> groups = stored_entities(identity::EntityKind::group);
+    CO_TRY_LET(const auto found, co_await server_.find_groups(names_of(groups)));
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      const identity::LdapEntry entry{.login = {}, .groups = {}, .is_absent = !found[i]};
+      if (found[i].code() == Errc::identity_provider_unavailable || groups[i]->ldap == entry) continue;
+      std::function<Result<>(identity::Transaction&)> edit = [&](identity::Transaction& changes) -> Result<> {
+        const Entity* const now = changes.entity_by_id(groups[i]->id);
+        if (now == nullptr) return {};
+        Entity marked = *now;
+        marked.ldap = entry;
+        TRY(changes.put(std::move(marked)));
+        return {};
+      };
+      CO_TRY(co_await directory_.change(std::move(edit)));
+      if (entry.is_absent)
+        log::warn("the policies of the group {} apply to nobody: LDAP no longer has it", groups[i]->name);
+    }
+    co_return Unit{};
+  }
+
   Task<> compare(std::span<const Entity* const> users) {
-    std::vector<std::string> dns;
-    for (const Entity* const user : users) dns.push_back(user->name);
-    CO_TRY_LET(const std::vector<Result<Person>> people, co_await server_.find_users(std::move(dns)));
+    CO_TRY_LET(const std::vector<Result<Person>> people, co_await server_.find_users(names_of(users)));
     for (std::size_t i = 0; i < users.size(); ++i) {
       const Result<> applied = co_await apply(*users[i], people[i]);
       if (applied.code() == Errc::read_only_replica) co_return applied;
@@ -70,7 +103,9 @@ class Sync {
       // A sign-in since the snapshot may have seen a later state of the server.
       if (now == nullptr || now->ldap != user.ldap) return {};
       if (has_left) return shut_out(changes, *now);
-      TRY(put_user(changes, {.dn = user.name, .login = person->login, .groups = person->groups}));
+      Person stored = *person;
+      stored.dn = user.name;
+      TRY(put_user(changes, stored));
       return {};
     };
     CO_TRY(co_await directory_.change(std::move(edit)));

@@ -55,9 +55,11 @@ ServiceResponse format_error(const gateway::ServiceError& error) {
   }
 }
 
-std::string lines_of(const json::array& rows) {
+std::string body_of(const Route& route, const json::value& reply) {
+  if (route.format == Route::Format::text) return std::string(reply.as_string());
+  if (route.format == Route::Format::json) return json::serialize(reply);
   std::string text;
-  for (const json::value& row : rows) text += json::serialize(row) + "\n";
+  for (const json::value& row : reply.as_array()) text += json::serialize(row) + "\n";
   return text;
 }
 
@@ -167,10 +169,8 @@ class AdminService final : public gateway::Service {
       CO_TRY_LET(const std::string plain, co_await unseal(request));
       CO_TRY_LET(call.list, parse_list(plain));
     }
-    if (route.look_up != nullptr) {
-      if (backend_.ldap == nullptr) co_return ldap::not_configured();
-      CO_TRY(co_await route.look_up(call, *backend_.ldap));
-    }
+    if (call.is_ldap && backend_.ldap == nullptr) co_return ldap::not_configured();
+    if (route.look_up != nullptr) CO_TRY(co_await route.look_up(call, *backend_.ldap));
     note_targets(call);
     if (route.read != nullptr) co_return route.read(call, *snapshot);
     if (route.run != nullptr) co_return co_await route.run(call, backend_);
@@ -205,7 +205,7 @@ class AdminService final : public gateway::Service {
   Task<ServiceResponse> respond(const Route& route, const ServiceRequest& request, const json::value& reply) {
     ServiceResponse response{.status = route.status};
     if (reply.is_null()) co_return response;
-    response.body = route.sends_lines ? lines_of(reply.as_array()) : json::serialize(reply);
+    response.body = body_of(route, reply);
     response.headers = {{"Content-Type", route.seals_response ? "application/octet-stream" : "application/json"}};
     if (route.seals_response) {
       const std::string* const agent = request.header("user-agent");

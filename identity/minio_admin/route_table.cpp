@@ -94,6 +94,12 @@ Task<json::value> import_archive(const Call& call, const Backend& backend) {
   co_return import_result(report);
 }
 
+// minio-py fails with an unrelated exception if one of these two gets an error.
+Reply stored_settings(const Call& /*call*/, const identity::View& /*view*/) {
+  return json::value("# Firn stores no settings. They are flags and variables: see 'firnd --help'.\n");
+}
+Reply settings_history(const Call& /*call*/, const identity::View& /*view*/) { return json::value(json::array()); }
+
 constexpr auto kJson = Route::Body::json, kSealed = Route::Body::sealed_json, kRaw = Route::Body::raw;
 
 // clang-format off
@@ -185,6 +191,10 @@ constexpr Route kRoutes[]{
      .run = import_archive, .body = kRaw},
 
     {.operation = "MinioServerInfo", .method = "GET", .path = "info", .action = "admin:ServerInfo", .run = server_info},
+    {.operation = "MinioGetConfig", .method = "GET", .path = "get-config-kv", .action = "admin:ConfigUpdate",
+     .read = stored_settings, .seals_response = true, .format = Route::Format::text},
+    {.operation = "MinioGetConfigHistory", .method = "GET", .path = "list-config-history-kv",
+     .action = "admin:ConfigUpdate", .read = settings_history, .seals_response = true},
     {.operation = "MinioDataUsage", .method = "GET", .path = "datausageinfo", .action = "admin:DataUsageInfo",
      .run = data_usage},
 
@@ -207,7 +217,7 @@ constexpr Route kRoutes[]{
     {.operation = "MinioRemoveRemoteTarget", .method = "DELETE", .path = "remove-remote-target",
      .action = "admin:SetBucketTarget", .run = remove_remote_target, .status = 204},
     {.operation = "MinioReplicationBacklog", .method = "GET", .path = "replication/mrf",
-     .action = "admin:ReplicationDiff", .run = list_failed_versions, .sends_lines = true},
+     .action = "admin:ReplicationDiff", .run = list_failed_versions, .format = Route::Format::lines},
 
     {.operation = "MinioAddSites", .method = "PUT", .path = "site-replication/add",
      .action = "admin:SiteReplicationAdd", .run = add_sites, .body = Route::Body::sealed_list},

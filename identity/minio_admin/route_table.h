@@ -30,6 +30,8 @@ using Reply = Result<json::value>;
 /// One request of MinIO's admin API. Exactly one of `read`, `edit` and `run` is set.
 struct Route {
   enum class Body : std::uint8_t { none, json, sealed_json, sealed_list, raw };
+  /// For `lines` the reply is an array, which is sent as one JSON value on each line. For `text` it is a string.
+  enum class Format : std::uint8_t { json, lines, text };
 
   std::string_view operation;
   std::string_view method;
@@ -40,7 +42,7 @@ struct Route {
   Task<json::value> (*run)(const Call&, const Backend&) = nullptr;
   Body body = Body::none;
   bool seals_response = false;
-  bool sends_lines = false;  ///< The reply is an array, which is sent as one JSON value on each line.
+  Format format = Format::json;
   unsigned status = 200;
   /// Whether the request concerns only the calling user, who then needs no statement that allows the action.
   bool (*is_own)(const Call&, const identity::View&) = nullptr;

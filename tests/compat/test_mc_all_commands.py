@@ -287,7 +287,7 @@ ERRORS = {
         "sql", "replicate add: defaults", "license info",
         *below("admin", "user sts info, update, heal, logs, cluster bucket import, replicate update, replicate remove"),
         *below("admin service", "restart, unfreeze"),
-        *below("admin config", "get, set, reset, history, restore, export, import"),
+        *below("admin config", "set, reset, restore, export, import"),
         *below("admin decommission", "start, status, cancel"),
         *below("admin rebalance", "start, status, stop"),
         *below("admin kms key", "create, status, list"),
@@ -302,8 +302,7 @@ ERRORS = {
                                  "trace, scanner status, scanner trace, cluster iam export, cluster bucket export"),
     # mc's own error, because Firn's sites have no deployment ids.
     "not part of cluster replication": below("admin replicate resync", "start, status, cancel"),
-    "InvalidArgument": ["event add: default events"],
-    "does not implement the action": ["idp ldap accesskey create-with-login"],
+    "LDAP is not configured": ["idp ldap accesskey create-with-login"],
     "XMinioAdminNoSuchUser": ["idp ldap accesskey sts-revoke"],
 }
 ACCEPTED = {
@@ -315,7 +314,8 @@ ACCEPTED = {
 FIELDS = {
     "other drives": (r"writeQuorum", ["ready"]),
     "other drives and software, and current counts": (INFO_FIELDS, ["admin info"]),
-    "a rule gets an id, as on AWS": (r"Configurations\.0\.Id", ["event add"]),
+    "a rule gets an id, as on AWS": (r"Configurations\.0\.Id", ["event add", "event add: default events"]),
+    "no settings are stored": (r"^result", ["admin config get", "admin config history"]),
     "no dates": (r"updatedAt|(Create|Update)Date", ["ilm rule list", "ilm rule export", "admin policy info"]),
     "a tier's credential is not shown": (r"(Access|Secret)Key", ["ilm tier list"]),
     "MinIO counts only when its scanner runs": (r"\.tiers\.", ["ilm tier info"]),

@@ -20,8 +20,8 @@ COMMANDS = {
     "firn drain-node": [
         "admin decommission start it /data", "admin decommission status it", "admin decommission cancel it /data"],
     "firnd --help": [
-        "admin config get it api", "admin config set it api requests_max=1", "admin config reset it api",
-        "admin config history it", "admin config restore it ID", "admin config export it", "admin config import it"],
+        "admin config set it api requests_max=1", "admin config reset it api",
+        "admin config restore it ID", "admin config export it", "admin config import it"],
     "firn kms": ["admin kms key create it main", "admin kms key status it", "admin kms key list it"],
     "firn user show": ["admin user sts info it KEY"],
     "firn site set": ["admin replicate update it --deployment-id ID --mode sync"],

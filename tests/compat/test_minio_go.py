@@ -178,11 +178,10 @@ ERRORS = {
     "NotImplemented": [
         "ListDirectoryBuckets", "PutObject: source time", "AppendObject", "PutObjectsSnowball: compressed",
         "SelectObjectContent", "PromptObject", "ListenNotification", "CheckBucketReplication",
-        "CancelBucketReplicationResync", "UpdateObjectEncryption",
+        "CancelBucketReplicationResync", "UpdateObjectEncryption", "SetBucketVersioning: exclusions",
         *(case.name for case in CASES if re.search("Annotation|Inventory|QOS", case.name))],
     "AuthorizationHeaderMalformed": ["CreateSession"],
     "MissingContentLength": ["PutObjectFanOut"],
-    "MalformedXML": ["SetBucketVersioning: exclusions"],
 }
 ACCEPTED = {"SetBucketCors": "AllowedOrigins", "ResetBucketReplication": "resync': 'True'"}
 FIELDS = {

@@ -101,6 +101,7 @@ ERRORS = {"NotImplemented": [
     "kms_key_create",
     "kms_key_status", "profile_start", "top_locks", "service_restart", "service_stop", "update"]}
 FIELDS = {
+    "no settings are stored": (r"^result", ["config_get", "config_history"]),
     "other drives and software, and current counts": (INFO_FIELDS, ["info"]),
     "MinIO counts only when its scanner runs": (r"Count|Size|Usage|lastUpdate|Histogram", ["get_data_usage_info"]),
     "a disabled group still shows its policy": (r"groups\.policy", ["group_disable"]),
@@ -110,9 +111,7 @@ FIELDS = {
     "sites have no ids or service account": (SITE_FIELDS, ["get_site_replication_info"]),
     "sites are listed by name, with other figures": (SITE_STATUS_FIELDS, ["get_site_replication_status"]),
 }
-# After any error of any server, these two methods read an unset variable. The traceback shows Firn's error.
-CRASHES = dict.fromkeys(["config_get", "config_history"], ("UnboundLocalError", "NotImplemented"))
-COMPARISON = Comparison(CASES, ERRORS, fields=FIELDS, crashes=CRASHES)
+COMPARISON = Comparison(CASES, ERRORS, fields=FIELDS)
 
 
 def run(store, case):

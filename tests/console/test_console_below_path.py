@@ -53,6 +53,11 @@ def test_requests_work_with_and_without_the_path(make_server, path):
         assert web.get(callback.split(str(port), 1)[1]).headers["Location"] == f"{path}/"
 
 
+def test_a_node_without_a_console_sandboxes_its_responses_too(make_server, server):
+    node = make_server(environment={"FIRN_CONSOLE_URL": "https://s3.example.test/ui"}).start()
+    assert [each.wire().get("/").headers.get("content-security-policy") for each in (node, server)] == ["sandbox", None]
+
+
 @pytest.mark.parametrize("rest", ["", "/"], ids=["path kept", "path removed"])
 def test_pages_work_behind_nginx_and_an_object_cannot_use_the_session(make_server, open_console, tmp_path, rest):
     path, port = "/minio/ui", free_port()

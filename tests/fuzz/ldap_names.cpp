@@ -17,6 +17,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string value = filter_value(input);
   FIRN_ASSERT(value.find_first_of(std::string_view("*()\0", 4)) == std::string::npos);
   FIRN_ASSERT(fill_filter("(%s%d)", value, value) == '(' + value + value + ')');
-  (void)login_assertion(input);
+  (void)login_assertions(input);
   return 0;
 }

@@ -180,11 +180,10 @@ class Comparison:
     `errors` maps Firn's error to the cases that get it instead of MinIO's result or error.
     `accepted` has the cases that only MinIO rejects, each with a text that Firn's result or effect must contain.
     `fields` maps a reason to a pattern for the paths that differ, and to its cases.
-    `crashes` has the cases that meet a bug of the client, each with the texts that its report must contain.
     """
 
-    def __init__(self, cases, errors, accepted=None, fields=None, crashes=None):
-        self.cases, self.accepted, self.crashes = cases, accepted or {}, crashes or {}
+    def __init__(self, cases, errors, accepted=None, fields=None):
+        self.cases, self.accepted = cases, accepted or {}
         self.errors = {name: error for error, names in errors.items() for name in names}
         self.fields = collections.defaultdict(list)
         for pattern, names in (fields or {}).values():
@@ -196,22 +195,19 @@ class Comparison:
         """Also prints the counts. They hold if all cases pass."""
         names = [case.name for case in self.cases]
         assert len(names) == len(set(names))
-        assert {*self.errors, *self.accepted, *self.fields, *self.crashes} <= set(names)
+        assert {*self.errors, *self.accepted, *self.fields} <= set(names)
         assert {case.method for case in self.cases} == set(methods)
         rejected = {case.method for case in self.cases if case.name in self.errors}
         other = {case.method for case in self.cases if case.name in {*self.accepted, *self.fields}} - rejected
-        same = set(methods) - rejected - other - set(self.crashes)
+        same = set(methods) - rejected - other
         working = {case.method for case in self.cases if not case.fails}
         print(f"{len(set(methods))} methods in {len(names)} cases: "
               f"{len(same)} same result ({len(same - working)} of them an error), "
               f"{len(rejected)} clear error ({len(rejected - working)} of them fail on MinIO too), "
-              f"{len(other)} other difference, {len(self.crashes)} crash")
+              f"{len(other)} other difference")
 
     def check(self, stores, case, run, prepare=lambda store: None):
         minio, firn = (observe(store, case, run, prepare) for store in stores)
-        if case.name in self.crashes:
-            assert all(text in (firn.crash or "") for text in self.crashes[case.name]), f"Firn: {firn}"
-            return
         assert not firn.crash, f"the client crashed on Firn: {firn.crash}\nMinIO: {minio}"
         assert bool(minio.error or minio.crash) == case.fails, f"the case is wrong for MinIO: {minio}\nFirn: {firn}"
         assert case.fails or minio.changed == tuple(case.changes.split()), f"no effect on MinIO: {minio}"

@@ -74,7 +74,7 @@ def test_a_user_signs_in_for_s3_the_catalog_and_the_console(start, slapd):
     server = start()
     Firn(server).text("grant", "write", "lake/db", "--group", DATA)
     ann = sign_in(server, "ann")
-    assert writes(ann) and ann.sts.get_caller_identity()["Arn"] == f"arn:aws:iam::000000000000:user/ldap/{ANN}"
+    assert writes(ann) and ann.sts.get_caller_identity()["Arn"] == f"arn:aws:iam::000000000000:user/{ANN}"
     token = requests.post(f"{catalog_uri(server)}/v1/oauth/tokens", timeout=60, data={
         "grant_type": "client_credentials", "client_id": ann.access_key, "client_secret": ann.secret_key,
         "session_token": ann.token}).json()["access_token"]
@@ -170,13 +170,50 @@ def test_a_local_namesake_gives_an_ldap_user_nothing(start, slapd):
     assert "already exists" in Firn(server).refused("ldap", "add-user", "bob")
 
 
+@pytest.mark.parametrize("dialect", [{}, {"Id": "firn:minio"}], ids=["AWS", "MinIO"])
+def test_a_login_name_does_not_stand_for_the_local_user_of_that_name(start, dialect):
+    server = start()
+    Firn(server).text("user", "add", "ann", "--policy", "consoleAdmin")
+    own_keys = json.loads(document(allow("iam:CreateAccessKey", "arn:aws:iam::*:user/${aws:username}")))
+    iam(server).put_group_policy(GroupName=DATA, PolicyName="own-keys", PolicyDocument=json.dumps(own_keys | dialect))
+    ann = sign_in(server, "ann")
+    assert error_code(ann.iam.create_access_key, UserName="ann") == DENIED
+    assert ann.iam.create_access_key()["AccessKey"]["UserName"] == ANN
+
+
+def test_the_login_name_is_never_that_of_another_entry(start, slapd):
+    server = start(USER_FILTER="(|(mail=%s)(uid=%s))")
+    eve = slapd.add_user("eve", f"cn=ann,{PEOPLE}", cn="ann")
+    slapd.set_members(DATA, ANN, eve)
+    assert Firn(server).json("ldap", "check", "eve")["login"] == "eve"
+    slapd.set(eve, "mail", "ann")
+    assert "does not name it alone" in try_sign_in(server, "eve")["Message"]
+
+
+def test_an_entry_that_is_replaced_between_two_checks_ends_its_predecessors_credentials(start, slapd):
+    server = start(SYNC_INTERVAL="1d")
+    credentials = [sign_in(server, "ann"), key_of(server, ANN)]
+    slapd.remove(ANN)
+    slapd.add_user("ann")
+    assert writes(sign_in(server, "ann")) and not any(map(writes, credentials))
+
+
+def test_a_group_that_is_gone_is_named(start, slapd):
+    server = start()
+    slapd.remove(DATA)
+    eventually(lambda: f"the group {DATA} apply to nobody" in server.log_text())
+    assert Firn(server).json("group", "show", DATA)["ldap"] == "absent"
+    slapd.add_group("data")
+    eventually(lambda: Firn(server).json("group", "show", DATA)["ldap"] == "present")
+
+
 @pytest.mark.parametrize("removal", ["deleted", "filtered out"])
 def test_a_removed_user_loses_all_credentials_and_a_successor_does_not_revive_them(start, slapd, removal):
     server = start(USER_FILTER="(&(uid=%s)(!(description=disabled)))")
     slapd.set_members(DATA, ANN, slapd.add_user("bob"))
     ann, bob, browser = sign_in(server, "ann"), sign_in(server, "bob"), browser_of(server, "ann")
     give(server, "readwrite", user="ann")
-    role = make_role(server, document(allow("s3:*")), trust({"AWS": f"arn:aws:iam::000000000000:user/ldap/{ANN}"}))
+    role = make_role(server, document(allow("s3:*")), trust({"AWS": f"arn:aws:iam::000000000000:user/{ANN}"}))
     credentials = [ann, key_of(server, ANN), assume_role(ann), assume_role(ann, role)]
     assert all(map(writes, credentials))
     if removal == "deleted":
@@ -186,6 +223,7 @@ def test_a_removed_user_loses_all_credentials_and_a_successor_does_not_revive_th
     assert refusal(server, "ann") == DENIED
     eventually(lambda: Firn(server).json("user", "show", ANN)["ldap"] == "absent")
     assert not any(map(writes, credentials)) and browser.get(SESSION).status_code == 401 and writes(bob)
+    assert "no longer has" in Firn(server).refused("key", "add", ANN)
 
     if removal == "deleted":
         slapd.add_user("ann")
@@ -196,7 +234,7 @@ def test_a_removed_user_loses_all_credentials_and_a_successor_does_not_revive_th
     eventually(lambda: not writes(bob))
 
 
-@pytest.mark.parametrize("outage", ["stopped", "hung", "searches hidden", "groups hidden"])
+@pytest.mark.parametrize("outage", ["stopped", "hung", "searches hidden", "groups hidden", "groups unreadable"])
 def test_during_an_outage_sign_in_fails_and_existing_credentials_work(start, slapd, outage):
     server = start()
     ann = sign_in(server, "ann")
@@ -205,7 +243,9 @@ def test_during_an_outage_sign_in_fails_and_existing_credentials_work(start, sla
         slapd.process.send_signal(signal.SIGSTOP)
     else:
         slapd.stop()
-    if outage.endswith("hidden"):
+    if outage == "groups unreadable":
+        slapd.start(f'access to dn.subtree="{GROUPS}" by * search')
+    elif outage.endswith("hidden"):
         slapd.start(f'access to dn.subtree="{BASE if outage == "searches hidden" else GROUPS}" by * auth')
     assert refusal(server, "ann") == DOWN and "LDAP server" in server.log_text()
     if outage != "hung":

@@ -2,6 +2,7 @@
 
 from harness import events
 from harness.events import add_target, configure, eventually, rule
+from harness.firn import Firn
 from harness.identities import anonymous, error_code
 from harness.minio_admin import Mc
 
@@ -45,7 +46,7 @@ def test_mcs_default_rule_reports_successful_reads(make_server, make_webhook, tm
 
 
 def test_a_read_during_the_targets_outage_succeeds_and_is_reported_afterwards(make_server, make_webhook):
-    server, hook = make_server().start(), make_webhook()
+    server, hook = make_server(flags=["--metrics-public"]).start(), make_webhook()
     s3 = server.client()
     s3.create_bucket(Bucket="lake")
     s3.put_object(Bucket="lake", Key="k", Body=b"hello")
@@ -55,3 +56,9 @@ def test_a_read_during_the_targets_outage_succeeds_and_is_reported_afterwards(ma
     eventually(lambda: "cannot send to event target hook" in server.log_text())
     hook.start()
     assert eventually(lambda: received(hook)) == [("ObjectAccessed:Get", "k")]
+
+    hook.stop()
+    s3.head_object(Bucket="lake", Key="k")
+    configure(s3, "lake")
+    Firn(server).text("event-target", "remove", "hook")
+    eventually(lambda: server.metrics()['firn_read_events_dropped_total{target="hook"}'] == 1)

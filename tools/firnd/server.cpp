@@ -237,7 +237,7 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
   gateway::Server::Options options = gateway_options(config_, files_);
-  options.sandboxes_responses = services.console && !services.console->path.empty();
+  options.sandboxes_responses = services.has_console_path;
   auto listening = gateway::Server::listen(parts, std::move(options));
   if (!listening) return std::move(listening).error();
   gateway_ = *std::move(listening);

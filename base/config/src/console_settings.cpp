@@ -75,6 +75,13 @@ Result<> take_oidc(const Values& values, Console& console) {
 
 }  // namespace
 
+bool has_console_path(const Values& values) {
+  Console console;
+  Warnings ignored;
+  take_public_url(values, console, ignored);
+  return !console.path.empty();
+}
+
 Result<std::optional<Console>> understand_console(const Values& values, Warnings& warnings) {
   std::optional<Console> console;
   const auto address = text_of(values, Key::console_address);

@@ -29,7 +29,7 @@ Error role_failure(std::string_view reason) {
 /// Kubernetes replaces the file before its token expires. It is small, and in memory.
 Result<std::string> read_web_token() {
   const char* const path = secure_getenv("AWS_WEB_IDENTITY_TOKEN_FILE");
-  if (path == nullptr) return role_failure("the server's environment has no AWS_WEB_IDENTITY_TOKEN_FILE");
+  if (path == nullptr) return role_failure("the environment has no AWS_WEB_IDENTITY_TOKEN_FILE");
   std::string token;
   if (std::ifstream(path) >> std::setw(kWebTokenBytesMax) >> token) return token;
   return role_failure("cannot read AWS_WEB_IDENTITY_TOKEN_FILE");

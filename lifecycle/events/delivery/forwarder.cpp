@@ -34,8 +34,14 @@ std::size_t bytes_of(const Message& message) { return sizeof(Message) + message.
 
 class Forwarder::State {
  public:
-  State(asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped)
-      : io_(io), metadata_(metadata), name_(std::move(target)), dropped_(dropped), pause_(io) {
+  State(asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped,
+        WithoutTarget without_target)
+      : io_(io),
+        metadata_(metadata),
+        name_(std::move(target)),
+        dropped_(dropped),
+        without_target_(without_target),
+        pause_(io) {
     finished_ = begin_on(io_, run());
   }
 
@@ -54,9 +60,7 @@ class Forwarder::State {
     wait_on(io_, enter(Phase::draining));
     if (finished_.wait_for(kDrainTimeout) != std::future_status::ready) wait_on(io_, enter(Phase::aborted));
     std::exchange(finished_, {}).wait();
-    const std::lock_guard lock(mutex_);
-    const std::size_t left = queue_.size() + batch_.size();
-    dropped_.add(left);
+    const std::size_t left = drop_all();
     if (left > 0) log::warn("event target {}: {} records were not delivered before the shutdown", name_, left);
   }
 
@@ -92,8 +96,20 @@ class Forwarder::State {
       if (sender_) sender_->close();
       sender_ = target_ ? make_sender(io_.get_executor(), *target_) : nullptr;
     }
-    if (!sender_) co_return error(Errc::not_found, "it does not exist");
-    co_return Unit{};
+    if (sender_) co_return Unit{};
+    if (without_target_ == WithoutTarget::drop) drop_all();
+    co_return error(Errc::not_found, "it does not exist");
+  }
+
+  /// Returns the number of messages.
+  std::size_t drop_all() {
+    const std::lock_guard lock(mutex_);
+    const std::size_t count = queue_.size() + batch_.size();
+    dropped_.add(count);
+    queue_.clear();
+    batch_.clear();
+    queued_bytes_ = 0;
+    return count;
   }
 
   Task<> send_batch() {
@@ -126,6 +142,7 @@ class Forwarder::State {
   metadata::Client& metadata_;
   const std::string name_;
   Counter& dropped_;
+  const WithoutTarget without_target_;
   std::future<void> finished_;
 
   std::mutex mutex_;
@@ -142,8 +159,9 @@ class Forwarder::State {
   bool failing_ = false;
 };
 
-Forwarder::Forwarder(asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped)
-    : state_(std::make_unique<State>(io, metadata, std::move(target), dropped)) {}
+Forwarder::Forwarder(asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped,
+                     WithoutTarget without_target)
+    : state_(std::make_unique<State>(io, metadata, std::move(target), dropped, without_target)) {}
 
 Forwarder::~Forwarder() { stop(); }
 

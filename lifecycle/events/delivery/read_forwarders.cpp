@@ -11,7 +11,7 @@ void ReadForwarders::offer(const std::string& target, Message message) {
   if (found == forwarders_.end()) {
     Counter& dropped = metrics().counter("firn_read_events_dropped_total", "Events of reads that were not delivered",
                                          {{"target", target}});
-    found = forwarders_.try_emplace(target, io_, metadata_, target, dropped).first;
+    found = forwarders_.try_emplace(target, io_, metadata_, target, dropped, Forwarder::WithoutTarget::drop).first;
   }
   found->second.offer(std::move(message.key), std::move(message.json));
 }

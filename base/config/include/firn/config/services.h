@@ -18,6 +18,7 @@ namespace firn::config {
 /// The settings that only firnd's own wiring uses, and that are therefore not part of Config.
 struct Services {
   std::optional<Console> console;      ///< Set if the settings ask for one.
+  bool has_console_path = false;       ///< Another node may serve it there.
   std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
   Backup backup;
   std::vector<OpenIdProvider> openid;

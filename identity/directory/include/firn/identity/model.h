@@ -29,11 +29,12 @@ struct Account {
 /// The numbers are on disk.
 enum class EntityKind : std::uint8_t { user = 0, group = 1, role = 2 };
 
-/// What the LDAP server last said about a user. A group has an empty one.
+/// What the LDAP server last said about a user. A group has only `is_absent`.
 struct LdapEntry {
   std::string login;
   std::vector<std::string> groups;  ///< The DNs of all its groups, also of those that are not stored.
   bool is_absent = false;
+  std::string id = {};  ///< The entry's own, in hexadecimal.
 
   friend bool operator==(const LdapEntry&, const LdapEntry&) = default;
 };

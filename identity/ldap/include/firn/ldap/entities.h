@@ -13,12 +13,13 @@ namespace firn::ldap {
 /// The stored LDAP user or group with that DN in any spelling, or else the user with that login name. Null if none.
 const identity::Entity* find_entity(const identity::View& view, identity::EntityKind kind, std::string_view name);
 
-/// Whether the stored user has that login name and those groups.
+/// Whether the stored user is as the server describes it.
 bool is_current(const identity::Entity& user, const Person& person);
 /// Whether one of the user's groups is stored.
 bool has_stored_group(const identity::View& view, const Person& person);
 
-/// Creates or updates the user. Errc::entity_already_exists if a local user has that name.
+/// Creates or updates the user. An earlier entry with that DN is shut out.
+/// Errc::entity_already_exists if a local user has that name.
 Result<identity::Entity> put_user(identity::Transaction& transaction, const Person& person);
 /// Creates the group unless it exists, with those stored users who are its members. `dn` is normal.
 Result<identity::Entity> put_group(identity::Transaction& transaction, const std::string& dn);

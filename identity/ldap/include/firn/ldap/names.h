@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// Distinguished names (RFC 4514) and search filters (RFC 4515). All functions are thread-safe.
 namespace firn::ldap {
@@ -21,10 +22,10 @@ std::string filter_value(std::string_view text);
 /// Replaces %s and %d in one pass. The arguments are inserted as they are.
 std::string fill_filter(std::string_view filter, std::string_view login, std::string_view dn);
 
-/// The first assertion "(attribute=before%safter)" of a filter.
+/// An assertion "(attribute=before%safter)" of a filter.
 struct LoginAssertion {
   std::string attribute, before, after;
 };
-std::optional<LoginAssertion> login_assertion(std::string_view filter);
+std::vector<LoginAssertion> login_assertions(std::string_view filter);
 
 }  // namespace firn::ldap

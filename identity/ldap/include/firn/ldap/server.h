@@ -14,6 +14,7 @@ struct Person {
   std::string dn;
   std::string login;  ///< As the entry spells it.
   std::vector<std::string> groups;
+  std::string id;  ///< Tells it from an earlier entry with the same DN. Empty if the server shows none.
 };
 
 struct Password {
@@ -39,6 +40,7 @@ class Server {
   virtual Task<std::vector<Result<Person>>> find_users(std::vector<std::string> dns) = 0;
   /// The group's DN as the server spells it.
   virtual Task<std::string> find_group(std::string dn) = 0;
+  virtual Task<std::vector<Result<std::string>>> find_groups(std::vector<std::string> dns) = 0;
   /// Fails the running calls and all later ones.
   virtual void stop() = 0;
 };

@@ -9,7 +9,8 @@
 namespace firn::ldap {
 
 /// Compares every stored LDAP user with the server: it updates their groups, and shuts out those who have left.
-/// While the server is unavailable it fails and changes nothing. The references must outlive the job's steps.
+/// It also marks the groups that are gone. While the server is unavailable it fails and changes nothing. The references
+/// must outlive the job's steps.
 jobs::Job sync_job(Server& server, identity::Directory& directory, std::chrono::seconds interval);
 
 }  // namespace firn::ldap

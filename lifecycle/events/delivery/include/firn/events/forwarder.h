@@ -2,6 +2,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -22,8 +23,11 @@ class Forwarder {
  public:
   static constexpr std::size_t kQueueBytesMax = 32 << 20;
 
+  enum class WithoutTarget : std::uint8_t { keep, drop };
+
   /// The arguments must outlive `stop`.
-  Forwarder(boost::asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped);
+  Forwarder(boost::asio::io_context& io, metadata::Client& metadata, std::string target, Counter& dropped,
+            WithoutTarget without_target = WithoutTarget::keep);
   ~Forwarder();
 
   /// `key` selects the Kafka partition.
