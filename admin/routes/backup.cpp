@@ -2,6 +2,7 @@
 #include <filesystem>
 
 #include "firn/backup/service.h"
+#include "firn/base/try.h"
 #include "firn/metadata/node.h"
 #include "on_demand_jobs.h"
 #include "route.h"

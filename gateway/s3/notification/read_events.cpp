@@ -21,7 +21,8 @@ void report_read(const Request& request, events::EventType type, const metadata:
     read.etag = object.etag;
     read.time_ms = request.received_ms;
     read.cause = cause_of(request);
-    sink->offer(rule.target, event_message(read, type, rule, configuration, request.region, &object.attributes));
+    sink->offer(rule.target,
+                events::event_message({read, type, &object.attributes}, rule, configuration, request.region));
   }
 }
 

@@ -20,7 +20,7 @@ Task<std::optional<Message>> make_message(metadata::Client& metadata, BucketId b
   if (rule->is_minio()) {
     CO_TRY_LET(version, co_await find_changed_version(metadata, bucket, change));
   }
-  message = event_message(change, *type, *rule, configuration, region, version ? &version->attributes : nullptr);
+  message = event_message({change, *type, version ? &version->attributes : nullptr}, *rule, configuration, region);
   co_return message;
 }
 

@@ -113,8 +113,9 @@ json::object event_record(const Change& change, EventType type, const RecordCont
   return record;
 }
 
-Message event_message(const Change& change, EventType type, const Rule& rule, const Configuration& configuration,
-                      std::string_view region, const metadata::Attributes* attributes) {
+Message event_message(const Event& event, const Rule& rule, const Configuration& configuration,
+                      std::string_view region) {
+  const auto& [change, type, attributes] = event;
   std::string key = percent_encoded(change.key, std::string(kUnreservedMarks) + (rule.is_minio() ? " " : "/ "));
   std::ranges::replace(key, ' ', '+');
   json::object record = event_record(change, type, {configuration.bucket, configuration.owner, region, rule.id, key});

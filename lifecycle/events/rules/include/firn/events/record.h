@@ -38,9 +38,14 @@ struct Message {
   bool confirmed = false;  ///< The target has accepted it.
 };
 
-/// The event in AWS's or MinIO's JSON, for a rule of the configuration that selects it. `attributes` may be null.
-Message event_message(const metadata::Change& change, EventType type, const Rule& rule,
-                      const Configuration& configuration, std::string_view region,
-                      const metadata::Attributes* attributes);
+struct Event {
+  const metadata::Change& change;
+  EventType type;
+  const metadata::Attributes* attributes;  ///< Of the version, or null.
+};
+
+/// The event in AWS's or MinIO's JSON, for a rule of the configuration that selects it.
+Message event_message(const Event& event, const Rule& rule, const Configuration& configuration,
+                      std::string_view region);
 
 }  // namespace firn::events
