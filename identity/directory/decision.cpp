@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "firn/base/ascii.h"
+#include "principals.h"
 
 namespace firn::identity {
 namespace {
@@ -69,14 +70,18 @@ class FullContext final : public policy::Context {
   }
 
  private:
+  void find_in_principal(std::string_view key, std::vector<std::string>& values) const {
+    if (principal_ == nullptr) return;
+    for (const auto& [name, value] : principal_->context) {
+      if (equal_ignoring_case(name, key)) values.push_back(value);
+    }
+  }
+
   /// False if the request supplies the key.
   bool find_own(std::string_view key, std::vector<std::string>& values) const {
     const std::size_t before = values.size();
-    if (principal_ != nullptr) {
-      for (const auto& [name, value] : principal_->context) {
-        if (equal_ignoring_case(name, key)) values.push_back(value);
-      }
-    }
+    if (key == "aws:username" && !has_service(question_.action, "iam:")) find_in_principal(kShortNameKey, values);
+    if (values.size() == before) find_in_principal(key, values);
     if (values.size() != before) return true;
     const std::optional<std::string_view> value = derived(key);
     if (value && !value->empty()) values.emplace_back(*value);

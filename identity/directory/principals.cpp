@@ -127,6 +127,9 @@ class Builder {
   void add_ldap_keys(const std::string& dn, const LdapEntry& entry) {
     principal_.context.emplace_back("ldap:user", dn);
     principal_.context.emplace_back("ldap:username", entry.login);
+    if (records_.find(entity_index(EntityKind::user, session_.account, entry.login)) == nullptr) {
+      principal_.context.emplace_back(kShortNameKey, entry.login);
+    }
     for (const std::string& group : entry.groups) principal_.context.emplace_back("ldap:groups", group);
   }
 

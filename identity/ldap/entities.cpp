@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/ascii.h"
+#include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/identity/edits.h"
 #include "firn/ldap/names.h"
@@ -65,6 +66,7 @@ Result<Entity> put_user(Transaction& transaction, const Person& person) {
   const Entity* known = stored(transaction, EntityKind::user, person.dn);
   if (known != nullptr && known->ldap && !known->ldap->id.empty() && !person.id.empty() &&
       known->ldap->id != person.id) {
+    log::info("ending the sessions and disabling the keys of {}: its LDAP entry was replaced", person.dn);
     TRY(shut_out(transaction, *known));
     known = stored(transaction, EntityKind::user, person.dn);
   }

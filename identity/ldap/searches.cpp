@@ -16,6 +16,7 @@ namespace {
 /// Of OpenLDAP and of Active Directory.
 constexpr auto kIdAttributes = std::to_array<std::string_view>({"entryUUID", "objectGUID"});
 constexpr std::size_t kIdBytesMax = 64;
+constexpr int kNamesakesMax = 100;
 constexpr int kGroupsOfUserMax = 1000;
 /// Their names must fit into the user's record.
 constexpr std::size_t kGroupBytesMax = 80 << 10;
@@ -92,17 +93,29 @@ Result<> Searches::check_readable(const std::string& base) {
 }
 
 /// LDAP ignores case and some spaces, so the name as typed would let a user choose the value of ${ldap:username}.
-Result<std::string> Searches::login_of(const Entry& user) {
-  std::string login = first_value(user.dn);
+std::string Searches::login_in(const Entry& user) const {
   std::vector<std::string> logins;
   for (std::size_t i = 0; i < assertions_.size() && logins.empty(); ++i)
     logins = logins_in(user.values[i], assertions_[i]);
-  if (!logins.empty() && std::ranges::count(logins, login) == 0) login = std::ranges::min(logins);
+  const std::string own = first_value(user.dn);
+  return logins.empty() || std::ranges::count(logins, own) != 0 ? own : std::ranges::min(logins);
+}
+
+Result<std::string> Searches::login_of(const Entry& user) {
+  std::string login = login_in(user);
+  Search search = user_search({}, filter_value(login));
+  search.entries_max = kNamesakesMax;
+  const auto named = search_bases(std::move(search), options_.user_bases);
+  if (!named) return unavailable(named.error().detail);
+  if (std::ranges::count(*named, user.dn, &Entry::dn) == 0) {
+    return unavailable("the search account cannot read the login name of " + user.dn);
+  }
   if (!identity::is_valid_name(login)) return unusable(user.dn, "its login name is not valid as a user's name");
-  const Result<Entry> named = entry_of_login(login);
-  if (named.code() == Errc::identity_provider_unavailable) return named.error();
-  if (named && named->dn == user.dn) return login;
-  return unusable(user.dn, "its login name " + login + " does not name it alone");
+  const auto has_it = [&](const Entry& other) {
+    return other.dn != user.dn && equal_ignoring_case(login_in(other), login);
+  };
+  if (std::ranges::any_of(*named, has_it)) return unusable(user.dn, "another entry has its login name " + login);
+  return login;
 }
 
 /// A group that is left out might have had a Deny.

@@ -27,6 +27,8 @@ class Searches {
   Result<std::vector<Entry>> search_bases(Search search, const std::vector<std::string>& bases);
   /// If the search account has lost its rights, every entry looks removed.
   Result<> check_readable(const std::string& base);
+  std::string login_in(const Entry& user) const;
+  /// The same, if it finds this entry and is no other entry's.
   Result<std::string> login_of(const Entry& user);
   Result<std::vector<std::string>> groups_of(const Entry& user, const std::string& login);
   Result<Person> describe(const Entry& user);

@@ -174,7 +174,8 @@ class PooledServer final : public Server {
   Result<std::shared_ptr<Interrupter>> admit() {
     const MutexLock lock(mutex_);
     std::erase_if(calls_, [](const auto& call) { return call.expired(); });
-    if (is_stopped_ || calls_.size() >= kWaitingMax) return error(Errc::slow_down, "too many calls wait for LDAP");
+    if (is_stopped_) return error(Errc::slow_down, "the node is stopping");
+    if (calls_.size() >= kWaitingMax) return error(Errc::slow_down, "too many calls wait for LDAP");
     auto interrupter = std::make_shared<Interrupter>();
     calls_.push_back(interrupter);
     return interrupter;

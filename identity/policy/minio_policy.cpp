@@ -88,8 +88,7 @@ bool is_copy(const Context& context) {
 class MinioContext final : public Context {
  public:
   /// An empty `tag_source` leaves the tag keys as they are.
-  MinioContext(const Context& keys, std::string_view tag_source, std::string_view action)
-      : keys_(keys), tag_source_(tag_source), is_s3_(starts_with_ignoring_case(action, "s3:")) {}
+  MinioContext(const Context& keys, std::string_view tag_source) : keys_(keys), tag_source_(tag_source) {}
 
   void find(std::string_view key, std::vector<std::string>& values) const override {
     const std::size_t before = values.size();
@@ -97,8 +96,6 @@ class MinioContext final : public Context {
       keys_.find(std::string(tag_source_).append(key.substr(key.find('/') + 1)), values);
       return;
     }
-    // Elsewhere an LDAP user's login name could stand for the local user of that name.
-    if (is_s3_ && key == "aws:username") keys_.find("ldap:username", values);
     for (const auto& [name, source] : kKeySources) {
       if (name == key && values.size() == before) keys_.find(source, values);
     }
@@ -109,7 +106,6 @@ class MinioContext final : public Context {
  private:
   const Context& keys_;
   std::string_view tag_source_;
-  bool is_s3_;
 };
 
 class MinioPolicy final : public CompiledPolicy {
@@ -146,7 +142,7 @@ class MinioPolicy final : public CompiledPolicy {
 
   /// MinIO names a bucket "BUCKET/", except in its own policy, and the whole server "/".
   Verdict ask_with(const Question& asked, std::string_view action, Naming naming, std::string_view tag_source) const {
-    const MinioContext context(asked.context, tag_source, action);
+    const MinioContext context(asked.context, tag_source);
     Question question = asked.with(context);
     question.action = action;
     const bool is_bucket = asked.resource.starts_with(kBucketsArn) && asked.resource.find('/') == std::string::npos;

@@ -159,12 +159,13 @@ def test_a_script_beside_the_server_uploads_files(up, mc, tmp_path):
         (tmp_path / "seed" / name).write_text(text)
     script = f"""minio server /data &
         until mc config host add here http://localhost:9000 {USER} {PASSWORD}; do sleep 1; done
-        mc mb here/seed && mc cp /seed/* here/seed && mc cp /seed/empty here/seed/z/renamed
+        mc mb here/seed && mc cp /seed/* here/seed && mc cp /seed/empty here/seed/z/renamed &&
+            mc cp /seed/empty here/seed/z && ! MC_HOST_here=http://a:b@localhost:9000 mc cp /seed/empty here/seed/y
         echo "set-up ended with $$?"; wait"""
     project = up(store=store(entrypoint=["sh", "-c", script], volumes=["./seed:/seed"]))
     poll(lambda: "set-up ended" in project.logs(), project.logs)
     assert "set-up ended with 0" in project.logs()
-    assert names(mc("ls", "--json", "--recursive", "s/seed")) == [*files, "z/renamed"]
+    assert names(mc("ls", "--json", "--recursive", "s/seed")) == [*files, "z/empty", "z/renamed"]
     assert {name: mc("cat", f"s/seed/{name}") for name in files} == files
 
 

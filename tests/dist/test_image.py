@@ -208,6 +208,20 @@ def test_missing_drives_are_created_only_for_a_new_store(podman, tmp_path):
     assert sorted(each.name for each in tmp_path.iterdir()) == ["d08", "d09", "d10"]
 
 
+def test_a_restart_gives_away_no_mount_point_foreign_file_or_store_of_another_user(podman, tmp_path):
+    tmp_path.chmod(0o755)
+    volume, arguments = f"--volume={tmp_path}:/store", ["server", "/store/d{1...4}"]
+    podman.start_minio(volume, "--env=FIRN_RUN_AS=1234:1234", arguments=arguments)
+    podman.await_health()
+    podman("rm", "--force", "firn")
+    shutil.rmtree(tmp_path / "d4")
+    (tmp_path / "d4").mkdir()
+    (tmp_path / "d1" / "dump.sql").touch()
+    podman.start_minio(volume, arguments=arguments)
+    assert "/store/d" in podman.failure()
+    assert [owners(tmp_path / name) for name in ("d1/dump.sql", "d2", "d4")] == [{0}, {1234}, {0}]
+
+
 def test_the_health_check_follows_another_port_and_tls(podman, tmp_path):
     folder = tmp_path / "tls"
     for file in Authority(folder).issue("server"):

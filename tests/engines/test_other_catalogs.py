@@ -196,6 +196,7 @@ def test_orphans_of_a_jdbc_table_are_removed_only_from_an_exclusive_location(mak
         assert server.wire().put(path, when=then).status == 200
     server.environment = {}
     server.restart()
+    Firn(server).text("deletion", "resume")  # The clock has jumped.
 
     def keys():
         return {entry["Key"] for entry in server.client().list_objects_v2(Bucket="files", Prefix="jdbc/")["Contents"]}

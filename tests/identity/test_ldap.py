@@ -179,6 +179,24 @@ def test_a_login_name_does_not_stand_for_the_local_user_of_that_name(start, dial
     ann = sign_in(server, "ann")
     assert error_code(ann.iam.create_access_key, UserName="ann") == DENIED
     assert ann.iam.create_access_key()["AccessKey"]["UserName"] == ANN
+    server.client().put_bucket_policy(Bucket="lake", Policy=document(deny(
+        "s3:PutObject", "arn:aws:s3:::lake/*", Principal="*", Condition={"StringEquals": {"aws:username": "ann"}})))
+    assert writes(ann)
+    Firn(server).text("user", "remove", "ann")
+    assert not writes(ann) and ann.iam.create_access_key()["AccessKey"]["UserName"] == ANN
+
+
+def test_another_users_attribute_or_a_hidden_one_disables_no_key(start, slapd):
+    server = start(USER_FILTER="(|(uid=%s)(mail=%s))")
+    dan = slapd.add_user("dan", f"cn=Dan Doe,{PEOPLE}", cn="Dan Doe")
+    slapd.set_members(DATA, ANN, dan)
+    session = sign_in(server, "dan")
+    slapd.set(ANN, "mail", "dan")
+    assert Firn(server).json("ldap", "check", dan)["login"] == "dan"
+    slapd.stop()
+    slapd.start("access to attrs=uid by * search")
+    eventually(lambda: "cannot read the login name" in str(sync_job(server)))
+    assert writes(session)
 
 
 def test_the_login_name_is_never_that_of_another_entry(start, slapd):
@@ -187,7 +205,7 @@ def test_the_login_name_is_never_that_of_another_entry(start, slapd):
     slapd.set_members(DATA, ANN, eve)
     assert Firn(server).json("ldap", "check", "eve")["login"] == "eve"
     slapd.set(eve, "mail", "ann")
-    assert "does not name it alone" in try_sign_in(server, "eve")["Message"]
+    assert "another entry has its login name" in try_sign_in(server, "eve")["Message"]
 
 
 def test_an_entry_that_is_replaced_between_two_checks_ends_its_predecessors_credentials(start, slapd):
@@ -196,6 +214,7 @@ def test_an_entry_that_is_replaced_between_two_checks_ends_its_predecessors_cred
     slapd.remove(ANN)
     slapd.add_user("ann")
     assert writes(sign_in(server, "ann")) and not any(map(writes, credentials))
+    assert "entry was replaced" in server.log_text()
 
 
 def test_a_group_that_is_gone_is_named(start, slapd):
