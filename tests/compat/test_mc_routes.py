@@ -347,7 +347,7 @@ def test_a_resync_needs_its_own_right(admin, remote):
 
 @pytest.mark.parametrize(("path", "command"), [
     ("admin/v3/heal/", "firn scrub"), ("admin/v3/healthinfo", "firn support-bundle"), ("kms/v1/key/list", "firn kms"),
-    ("admin/v4/site-replication/remove", "firn site remove"), ("admin/v3/get-config-kv", "firnd --help"),
+    ("admin/v4/site-replication/remove", "firn site remove"), ("admin/v3/help-config-kv", "firnd --help"),
     ("admin/v3/start-job", "firn import"), ("admin/v3/unknown", "firn --help")])
 def test_a_route_that_is_not_served_names_the_command(admin, path, command):
     response = signed_request(admin.caller, "GET", f"/minio/{path}")

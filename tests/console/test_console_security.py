@@ -97,10 +97,12 @@ def test_a_user_without_a_right_gets_no_data_through_any_route(store, routes, po
     user = make_user(store, policy)
     client = ConsoleClient(store).sign_in(user)
     # These describe the caller, give it credentials with its own rights, or check a secret of their own.
-    skipped = {"GetCallerIdentity", "GetSessionToken", "AssumeRoleWithWebIdentity", "IcebergGetToken", "PostObject"}
+    skipped = {"GetCallerIdentity", "GetSessionToken", "IcebergGetToken", "PostObject"}
+    skipped |= {route.name for route in routes if route.name.startswith("AssumeRoleWith")}
     skipped.add("ListenBucketNotification")  # The console rejects it for everyone.
     if policy is None:
-        skipped.add("MinioAddServiceAccount")  # Users may make service accounts for themselves, unless denied.
+        # Users may make service accounts for themselves, unless denied.
+        skipped |= {"MinioAddServiceAccount", "MinioAddLdapServiceAccount"}
     responses = [(route, send(client, route)) for route in routes if route.name not in skipped]
     wrong = []
     for route, response in responses:

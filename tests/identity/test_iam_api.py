@@ -161,7 +161,7 @@ def test_every_action_is_checked_under_its_own_name(account, iam):
     table = (REPOSITORY / "identity/iam_api/action_table.cpp").read_text()
     model = iam.meta.service_model
     actions = [name for name in re.findall(r'\{"(\w+)",', table) if name in model.operation_names]
-    assert len(actions) == table.count('{"') - 4  # The others are those of STS.
+    assert len(actions) == table.count('{"') - 6  # The others are those of STS.
     methods = {action: method for method, action in iam.meta.method_to_api_mapping.items()}
     samples, user = sample_parameters(account), make_user(account)
     anonymous = identities.anonymous(account.server).iam

@@ -35,7 +35,7 @@ def test_versioning_is_enabled_and_suspended(s3, bucket):
         ("", "IllegalVersioningConfigurationException"),
         ("<Status>enabled</Status>", "MalformedXML"),
         ("<Status>Enabled</Status><Status>Suspended</Status>", "MalformedXML"),
-        ("<Status>Enabled</Status><ExcludeFolders>true</ExcludeFolders>", "MalformedXML"),
+        ("<Status>Enabled</Status><ExcludeFolders>true</ExcludeFolders>", "NotImplemented"),
         ("<Status>Enabled</Status><MfaDelete>Enabled</MfaDelete>", "NotImplemented"),
     ],
 )

@@ -80,7 +80,8 @@ Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& sett
   TRY_LET(parsed.block_, decode_setting<PublicAccessBlock>(settings, kPublicBlockSetting));
   // A damaged configuration must not close the bucket.
   parsed.read_events_ = metadata::decode_value<events::Configuration>(settings.notification).value_or({});
-  std::erase_if(parsed.read_events_.rules, std::not_fn(events::selects_reads));
+  std::erase_if(parsed.read_events_.rules,
+                [](const events::Rule& rule) { return std::ranges::none_of(rule.events, events::is_read_event); });
   const std::string* acl = settings.find(kAclSetting);
   TRY_LET(parsed.acl_, decode_acl(acl != nullptr ? std::string_view(*acl) : "", parsed.owner_.account));
   TRY_LET(const StoredPolicy stored, decode_setting<StoredPolicy>(settings, kPolicySetting));

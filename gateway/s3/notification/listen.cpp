@@ -59,17 +59,18 @@ Task<> authorize_again(Request& request, const CredentialPtr& first) {
   co_return co_await access.check(request.operation->action, bucket);
 }
 
-/// `mc watch` always asks for some events that Firn never sends, such as reads. They are ignored.
+/// `mc watch` always asks for some events that a watch never gets, such as reads. They are ignored.
 Result<events::Rule> rule_of(const Query& query) {
   events::Rule rule;
   for (const Query::Parameter& each : query.parameters()) {
-    if (each.name == "events" && events::is_supported_event(each.value) && rule.events.size() < kPatternsMax) {
+    const bool is_change = events::is_supported_event(each.value) && !events::is_read_event(each.value);
+    if (each.name == "events" && is_change && rule.events.size() < kPatternsMax) {
       rule.events.push_back(each.value);
     }
   }
   if (rule.events.empty()) {
-    return invalid_argument("Firn sends none of these events. It reports changes of objects, but not reads.", "events",
-                            *query.find("events"));
+    return invalid_argument("A watch gets none of these events. It reports changes of objects, but not reads.",
+                            "events", *query.find("events"));
   }
   return rule;
 }

@@ -179,10 +179,6 @@ const Rule* find_rule(std::span<const Rule> rules, EventType type, std::string_v
   return found == rules.end() ? nullptr : &*found;
 }
 
-bool selects_reads(const Rule& rule) {
-  return std::ranges::any_of(rule.events, [](const auto& name) { return name.starts_with("s3:ObjectAccessed:"); });
-}
-
 std::string_view name_under(const Rule& rule, EventType type) {
   const EventName& event = kEventNames.at(static_cast<std::size_t>(type));
   return selects(rule, event) ? event.name : event.other;

@@ -37,6 +37,7 @@ std::string_view event_name(EventType type);
 /// Whether this name of a configuration, such as "s3:ObjectCreated:*", selects an event that Firn sends. It may be
 /// AWS's name or MinIO's.
 bool is_supported_event(std::string_view pattern);
+inline bool is_read_event(std::string_view pattern) { return pattern.starts_with("s3:ObjectAccessed:"); }
 
 // Both structs are stored by member position (wire.h): append only.
 struct FilterRule {
@@ -66,9 +67,6 @@ Result<> check_rules(std::span<const Rule> rules);
 
 /// The first rule that selects the event, or null. A filter's value may be literal, or URL-encoded as AWS requires.
 const Rule* find_rule(std::span<const Rule> rules, EventType type, std::string_view key);
-
-/// Whether the rule selects an event of a read.
-bool selects_reads(const Rule& rule);
 
 /// The event's name under a rule that selects it, with "s3:". It is one that the rule names.
 std::string_view name_under(const Rule& rule, EventType type);
