@@ -51,7 +51,9 @@ TEST(TheRouteTable, GivesEachRouteItsOwnDocumentedAction) {
   page << std::ifstream(FIRN_REPOSITORY "/docs/operations/admin-api.md").rdbuf();
   std::set<std::string_view> actions;
   for (const Route& route : admin_routes()) {
-    EXPECT_TRUE(actions.insert(route.action).second) << route.action;
+    // LDAP users and groups need the same rights as local ones, so that one Deny covers both.
+    const bool shares_action = route.path.starts_with("ldap/");
+    EXPECT_TRUE(shares_action || actions.insert(route.action).second) << route.action;
     EXPECT_NE(page.str().find("`" + std::string(route.action) + "`"), std::string::npos) << route.action;
   }
 }

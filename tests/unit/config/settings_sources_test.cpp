@@ -203,7 +203,7 @@ TEST_F(SettingsSources, UnusedMinioVariablesAreNamedWithoutTheirValues) {
                                  {"MINIO_CONSOLE_PORT_9001_TCP_PORT", "9001"},
                                  {"MINIO_ROOT_USER_FILE", "access_key"},
                                  {"minio_region", "eu-1"}});
-  EXPECT_THAT(config.warnings, ElementsAre(AllOf(HasSubstr("BIND_PASSWORD is ignored"), Not(HasSubstr("s3cret"))),
+  EXPECT_THAT(config.warnings, ElementsAre(AllOf(HasSubstr("AUTH_TOKEN is ignored"), Not(HasSubstr("s3cret"))),
                                            HasSubstr("exactly MINIO_REGION")));
 }
 

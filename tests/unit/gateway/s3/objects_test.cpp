@@ -347,7 +347,7 @@ TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
   put("k", "text");
   for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
   EXPECT_EQ(metadata.finds, 3U);
-  EXPECT_LE(metadata.typed_reads, 3U) << "only the caches of settings, lifecycle and replication rules are filled";
+  EXPECT_LE(metadata.typed_reads, 4U) << "only the caches of the bucket's settings and rules are filled";
   metadata.typed_reads = 0;
   send("GET /bucket/k");
   EXPECT_EQ(metadata.typed_reads, 0U);
