@@ -28,6 +28,15 @@ Rows encoding_rows(Shape shape) {
   return rows;
 }
 
+/// ISA-L 2.30 returns without vzeroupper. Until the next one, Intel cores run the thread's SSE code, such as the CRC of
+/// the next block, at less than half its speed.
+void clear_upper_vector_halves() {
+#ifdef __x86_64__
+  if (!__builtin_cpu_supports("avx")) return;
+  asm volatile("vzeroupper" ::: "memory");  // The lower halves, which this file's code uses, keep their values.
+#endif
+}
+
 unsigned char* as_uchar(MutableBytes bytes) { return reinterpret_cast<unsigned char*>(bytes.data()); }
 
 int as_length(std::size_t bytes) {
@@ -154,6 +163,7 @@ void Codec::accumulate(std::uint8_t index, ByteView data, std::span<const Mutabl
   if (data.empty() || shape.parity == 0) return;
   ec_encode_data_update(as_length(data.size()), shape.data, shape.parity, index, as_tables(tables_->parity.data()),
                         as_input(data), outputs.data());
+  clear_upper_vector_halves();
 }
 
 void Codec::begin_group(std::span<const ByteView> data, std::span<const MutableBytes> parity) const {
@@ -166,6 +176,7 @@ void Codec::begin_group(std::span<const ByteView> data, std::span<const MutableB
   if (length_bytes == 0 || m == 0) return;
   ec_encode_data(as_length(length_bytes), static_cast<int>(data.size()), static_cast<int>(m),
                  as_tables(tables_->begin[data.size()].data()), inputs.data(), outputs.data());
+  clear_upper_vector_halves();
 }
 
 void Codec::accumulate_group(std::uint8_t first, std::span<const ByteView> data,
@@ -184,6 +195,7 @@ void Codec::accumulate_group(std::uint8_t first, std::span<const ByteView> data,
     for (std::size_t i = 0; i < data.size(); ++i) inputs[m + i] = as_input(data[i], length_bytes);
     ec_encode_data(as_length(whole), static_cast<int>(m + data.size()), static_cast<int>(m),
                    as_tables(tables_->add[first][data.size()].data()), inputs.data(), outputs.data());
+    clear_upper_vector_halves();
   }
   std::array<MutableBytes, kParityShardsMax> rest;
   for (std::size_t i = 0; i < m; ++i) rest[i] = parity[i].subspan(whole);
@@ -217,6 +229,7 @@ Result<> Codec::rebuild(ShardMask present, ShardMask wanted, std::span<const Mut
   ec_init_tables(static_cast<int>(k), static_cast<int>(outputs.count), rows.data(), tables.data());
   ec_encode_data(as_length(length_bytes), static_cast<int>(k), static_cast<int>(outputs.count), tables.data(),
                  from.data(), to.data());
+  clear_upper_vector_halves();
   return Unit{};
 }
 

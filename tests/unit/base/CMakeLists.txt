@@ -36,3 +36,5 @@ firn_test_support(peer_certificates
   SOURCES certificates.cpp certificates.h
   DEPS base
   LINKS OpenSSL::Crypto)
+
+firn_test_support(vector_state SOURCES vector_state.cpp vector_state.h)

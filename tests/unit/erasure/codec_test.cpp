@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "vector_state.h"
+
 namespace firn::erasure {
 namespace {
 
@@ -281,6 +283,19 @@ TEST(Codec, KeepsDataAloneWhenThereIsNoParity) {
   const std::vector<MutableBytes> views(shards.begin(), shards.end());
   EXPECT_TRUE(codec.rebuild(0b1111, 0, views));
   EXPECT_EQ(shards, before);
+}
+
+TEST(Codec, LeavesTheUpperVectorHalvesClear) {
+  if (!reports_upper_vector_halves()) GTEST_SKIP() << "this processor does not report their use";
+  const Codec codec({4, 2});
+  auto shards = encoded(codec, 4096);
+  const std::vector<MutableBytes> all(shards.begin(), shards.end());
+  const std::vector<ByteView> data = {shards[0], shards[1]};
+  const std::span<const MutableBytes> parity = std::span(all).subspan(4);
+  EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { codec.accumulate(0, data[0], parity); }));
+  EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { codec.begin_group(data, parity); }));
+  EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { codec.accumulate_group(2, data, parity); }));
+  EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { EXPECT_TRUE(codec.rebuild(0b011110, 0b000001, all)); }));
 }
 
 TEST(Shape, IsValidWithinTheBoundsOfWhatIsPlaced) {

@@ -4,4 +4,5 @@ firn_test(hash_test
     crc_test.cpp
     md5_test.cpp
   PRIVATE_OF hash
+  SUPPORT vector_state
   LINKS xxHash::xxhash)

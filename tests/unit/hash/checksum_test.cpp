@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "vector_state.h"
 #include "xxh3_kernel.h"
 
 namespace firn {
@@ -80,6 +81,21 @@ TEST(Xxh3Stream, EqualsTheHashOfAllPiecesTogether) {
         stream.update(as_bytes(text).subspan(at).first(std::min(piece, text.size() - at)));
       EXPECT_EQ(stream.digest(), xxh3(as_bytes(text)));
     }
+  }
+}
+
+TEST(Xxh3, LeavesTheUpperVectorHalvesClear) {
+  if (!reports_upper_vector_halves()) GTEST_SKIP() << "this processor does not report their use";
+  const std::string text = random_text(4096);
+  for (const auto& [name, of_unit] : kernels_of_this_machine()) {
+    SCOPED_TRACE(name);
+    const Xxh3Kernel kernel = of_unit;
+    alignas(kXxh3StateAlignment) char state[kXxh3StateBytes];
+    EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { kernel.hash(text.data(), text.size(), 0); }));
+    EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { kernel.hash(text.data(), text.size(), 7); }));
+    EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { kernel.reset(state); }));
+    EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { kernel.update(state, text.data(), text.size()); }));
+    EXPECT_TRUE(leaves_upper_vector_halves_clear([&] { kernel.digest(state); }));
   }
 }
 
