@@ -7,6 +7,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
@@ -68,6 +69,8 @@ namespace {
 
 /// Some 40,000 records. With the flush after 64 MiB of appends it rarely fills.
 constexpr std::size_t kWriteBufferBytes = 4U << 20;
+/// 40 KiB, which is eight bits for each record of a full write buffer.
+constexpr double kWriteBufferFilterShare = 0.01;
 /// Room for write buffers that wait for a slow drive before writers must.
 constexpr int kWriteBuffersMax = 6;
 /// Shared by all drives of the process: the blocks of some 10^5 records that are read again and again.
@@ -164,6 +167,11 @@ rocksdb::Options make_options(const Index::Options& options) {
   made.info_log = std::make_shared<QuietLogger>();
   made.write_buffer_size = kWriteBufferBytes;
   made.max_write_buffer_number = kWriteBuffersMax;
+  // Each append looks for an earlier copy of its record, and nearly always finds none.
+  made.memtable_whole_key_filtering = true;
+  made.memtable_prefix_bloom_size_ratio = kWriteBufferFilterShare;
+  // New rows of each kind are mostly next to the last one, so an insert can begin there.
+  made.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(1));
   made.max_open_files = options.open_files_max;
   made.table_cache_numshardbits = 0;  // By default 64 parts, of one table each: others would push it out all the time.
   made.level_compaction_dynamic_level_bytes = false;  // The default until RocksDB 8.4.
@@ -314,6 +322,7 @@ std::optional<Result<RecordRow>> Index::find_cached(const RecordKey& key) {
   const rocksdb::Status status = db_->Get(options, db_->DefaultColumnFamily(), record_key(key), &row);
   // Where it would have to open a table file, RocksDB 7.8 succeeds with an empty row. No row of ours is empty.
   if (status.IsIncomplete() || (status.ok() && row.empty())) return std::nullopt;
+  if (status.IsNotFound()) return Result<RecordRow>(Errc::not_found);
   if (!status.ok()) return Result<RecordRow>(failure(status, "find"));
   return parse_record_row(row.ToStringView());
 }
