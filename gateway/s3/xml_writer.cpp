@@ -90,34 +90,23 @@ std::string legible_in_xml(std::string_view text) {
 }
 
 XmlWriter::XmlWriter(std::string_view root, std::string_view xmlns) : root_(root) {
-  out_ = kXmlDeclaration;
-  out_ += '<';
-  out_ += root;
-  if (!xmlns.empty()) {
-    out_ += " xmlns=\"";
-    out_ += xmlns;
-    out_ += '"';
-  }
-  out_ += '>';
+  append(kXmlDeclaration, "<", root);
+  if (!xmlns.empty()) append(" xmlns=\"", xmlns, "\"");
+  append(">");
 }
 
-void XmlWriter::append(std::initializer_list<std::string_view> runs) {
-  std::size_t bytes = 0;
-  for (const std::string_view run : runs) bytes += run.size();
-  const std::size_t end = out_.size();
-  out_.resize(end + bytes);
-  char* to = out_.data() + end;
-  for (const std::string_view run : runs) to += run.copy(to, run.size());
+void XmlWriter::grow(std::size_t bytes) {
+  // Small steps, because resize writes zeros: they are still in the first-level cache when they are overwritten.
+  constexpr std::size_t kStepBytesMin = 512, kStepBytesMax = 8192;
+  out_.resize(used_bytes_ + std::max(bytes, std::clamp(used_bytes_, kStepBytesMin, kStepBytesMax)));
 }
-
-void XmlWriter::open(std::string_view tag) { append({"<", tag, ">"}); }
-
-void XmlWriter::close(std::string_view tag) { append({"</", tag, ">"}); }
 
 void XmlWriter::element(std::string_view tag, std::string_view text) {
-  open(tag);
-  append_xml_escaped(out_, text);
-  close(tag);
+  const auto is_plain = [](char c) { return kPlainCharacters[static_cast<unsigned char>(c)]; };
+  if (std::all_of(text.begin(), text.end(), is_plain)) return plain(tag, text);
+  std::string escaped;
+  append_xml_escaped(escaped, text);
+  plain(tag, escaped);
 }
 
 void XmlWriter::number(std::string_view tag, std::uint64_t value) {
@@ -130,14 +119,11 @@ void XmlWriter::optional(std::string_view tag, std::string_view text) {
   if (!text.empty()) element(tag, text);
 }
 
-void XmlWriter::empty(std::string_view tag) { append({"<", tag, "/>"}); }
-
-void XmlWriter::etag(std::string_view etag) { append({"<ETag>&quot;", etag, "&quot;</ETag>"}); }
-
-void XmlWriter::plain(std::string_view tag, std::string_view text) { append({"<", tag, ">", text, "</", tag, ">"}); }
+void XmlWriter::empty(std::string_view tag) { append("<", tag, "/>"); }
 
 std::string XmlWriter::finish() && {
   close(root_);
+  out_.resize(used_bytes_);
   return std::move(out_);
 }
 

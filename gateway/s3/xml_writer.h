@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -26,8 +25,8 @@ class XmlWriter {
   explicit XmlWriter(std::string_view root, std::string_view xmlns = kS3Namespace);
   void reserve(std::size_t bytes) { out_.reserve(bytes); }
 
-  void open(std::string_view tag);
-  void close(std::string_view tag);
+  void open(std::string_view tag) { append("<", tag, ">"); }
+  void close(std::string_view tag) { append("</", tag, ">"); }
   void element(std::string_view tag, std::string_view text);
   void number(std::string_view tag, std::uint64_t value);
   void boolean(std::string_view tag, bool value) { plain(tag, value ? "true" : "false"); }
@@ -36,19 +35,29 @@ class XmlWriter {
   /// An element that holds no text.
   void empty(std::string_view tag);
   /// An entity tag in the quotes S3 puts around it, escaped as S3 escapes them.
-  void etag(std::string_view etag);
+  void etag(std::string_view etag) { append("<ETag>&quot;", etag, "&quot;</ETag>"); }
   /// Text that is known to need no escaping: numbers, time stamps, fixed words.
-  void plain(std::string_view tag, std::string_view text);
+  void plain(std::string_view tag, std::string_view text) { append("<", tag, ">", text, "</", tag, ">"); }
   /// Any text as it is.
-  void raw(std::string_view text) { out_ += text; }
+  void raw(std::string_view text) { append(text); }
 
   /// Closes the root and gives the document away.
   std::string finish() &&;
 
  private:
-  /// All at once: an entry of a listing is some thirty short runs.
-  void append(std::initializer_list<std::string_view> runs);
-  std::string out_;
+  /// Inline, so that runs of a known length are copied without a call: an entry of a listing has some thirty.
+  template <class... Runs>
+  [[gnu::always_inline]] void append(const Runs&... runs) {
+    const std::size_t bytes = (std::string_view(runs).size() + ...);
+    if (bytes > out_.size() - used_bytes_) grow(bytes);
+    char* to = out_.data() + used_bytes_;
+    used_bytes_ += bytes;
+    ((to += std::string_view(runs).copy(to, std::string_view::npos)), ...);
+  }
+  void grow(std::size_t bytes);
+
+  std::string out_;  // The document, then room for more.
+  std::size_t used_bytes_ = 0;
   std::string_view root_;
 };
 
