@@ -53,13 +53,13 @@ std::string to_hex(std::string_view raw) {
 
 bool from_hex(std::string_view text, std::string& raw) {
   if (text.size() % 2 != 0) return false;
-  std::string decoded;
-  decoded.reserve(text.size() / 2);
+  std::string decoded(text.size() / 2, '\0');
+  char* to = decoded.data();
   for (std::size_t i = 0; i < text.size(); i += 2) {
     const std::uint8_t high = kHexValues[byte_at(text, i)];
     const std::uint8_t low = kHexValues[byte_at(text, i + 1)];
     if (high == kNoDigit || low == kNoDigit) return false;
-    decoded.push_back(static_cast<char>(high << 4 | low));
+    *to++ = static_cast<char>(high << 4 | low);
   }
   raw = std::move(decoded);
   return true;

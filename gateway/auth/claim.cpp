@@ -183,9 +183,15 @@ bool may_widen_signed_range(const RequestToSign& request, std::string_view signe
 }
 
 bool is_sha256_text(std::string_view text) {
-  return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
-           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-         });
+  constexpr std::size_t kDigits = 64;
+  if (text.size() != kDigits) return false;
+  unsigned char others = 0;  // No early exit, so that the loop is vectorized.
+  for (std::size_t i = 0; i < kDigits; ++i) {
+    const bool is_number = static_cast<unsigned char>(text[i] - '0') < 10;
+    const bool is_letter = static_cast<unsigned char>((text[i] | 0x20) - 'a') < 6;
+    others |= static_cast<unsigned char>(is_number == is_letter);
+  }
+  return others == 0;
 }
 
 /// The claim for a body that is not aws-chunked. Its hash can be in the header and, in any letter case, in the query.
@@ -195,7 +201,7 @@ Result<PayloadClaim> whole_payload_claim(const RequestToSign& request, std::stri
   std::string_view hash = signed_text;
   if (!is_sha256_text(hash)) hash = {};
   const auto agrees = [&hash](std::string_view stated) {
-    if (iequals(stated, hash) || !is_sha256_text(stated)) return true;
+    if (stated == hash || iequals(stated, hash) || !is_sha256_text(stated)) return true;
     return std::exchange(hash, stated).empty();
   };
   bool consistent = agrees(trimmed(header(request.headers, kName)));

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
 #include <map>
 
@@ -81,7 +79,7 @@ bool hides_another(std::string_view value) {
 Result<> check_parameter(const Query::Parameter& parameter) {
   const bool broken = parameter.name.find_first_of("\r\n") != std::string::npos ||
                       parameter.value.find_first_of("\r\n") != std::string::npos;
-  const bool is_line = boost::algorithm::istarts_with(parameter.name, kSignedPrefix);
+  const bool is_line = starts_with_ignoring_case(parameter.name, kSignedPrefix);
   if (is_line && broken) return client_error(Errc::invalid_argument, "A header in the query has a line break.");
   if (selects_unsigned(parameter.name) || (is_signed_subresource(parameter.name) && hides_another(parameter.value))) {
     return client_error(Errc::access_denied,
@@ -107,15 +105,15 @@ void append_amz_headers(std::string& out, const RequestToSign& request, bool pre
   std::map<std::string, std::string> lines;
   for (const auto& field : request.headers) {
     const std::string_view name(field.name_string().data(), field.name_string().size());
-    if (!boost::algorithm::istarts_with(name, kSignedPrefix)) continue;
-    const auto [line, is_first] = lines.try_emplace(boost::algorithm::to_lower_copy(std::string(name)));
+    if (!starts_with_ignoring_case(name, kSignedPrefix)) continue;
+    const auto [line, is_first] = lines.try_emplace(lower_case(name));
     if (!is_first) line->second += ',';
     line->second += trimmed({field.value().data(), field.value().size()});
   }
   for (const auto& parameter : request.query.parameters()) {
-    if (!presigned || !boost::algorithm::istarts_with(parameter.name, kSignedPrefix)) continue;
+    if (!presigned || !starts_with_ignoring_case(parameter.name, kSignedPrefix)) continue;
     if (request.headers.find(parameter.name) != request.headers.end()) continue;
-    const auto [line, is_first] = lines.try_emplace(boost::algorithm::to_lower_copy(parameter.name));
+    const auto [line, is_first] = lines.try_emplace(lower_case(parameter.name));
     if (!is_first) line->second += ',';
     line->second += trimmed(parameter.value);
   }

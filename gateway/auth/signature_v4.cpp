@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "auth/uri_encoding.h"
+#include "firn/base/ascii.h"
 
 namespace firn::gateway {
 namespace {
@@ -66,17 +67,12 @@ void append_canonical_query(std::string& out, std::string_view raw_query, ValueO
 
 /// Without white space around it, and with each run inside it as one space.
 void append_trimmed(std::string& out, std::string_view value) {
-  bool space_pending = false;
-  bool begun = false;
-  for (const char c : value) {
-    if (c == ' ' || c == '\t') {
-      space_pending = begun;
-      continue;
-    }
-    if (space_pending) out.push_back(' ');
-    space_pending = false;
-    begun = true;
-    out.push_back(c);
+  for (value = trimmed(value); !value.empty();) {
+    const auto word_end = std::ranges::find_if(value, [](char c) { return c == ' ' || c == '\t'; });
+    const auto word_bytes = static_cast<std::size_t>(word_end - value.begin());
+    out.append(value.substr(0, word_bytes));
+    value = trimmed(value.substr(word_bytes));
+    if (!value.empty()) out.push_back(' ');
   }
 }
 

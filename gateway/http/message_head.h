@@ -51,10 +51,10 @@ class MessageHead {
 
  private:
   using Parser = boost::beast::http::request_parser<boost::beast::http::empty_body>;
+  struct Lines;
   static std::string_view view(boost::beast::string_view text) { return {text.data(), text.size()}; }
-  Result<> read_framing();
-  Result<> read_host();
-  void read_expect();
+  Result<> read_framing(const Lines& lines);
+  Result<> read_host(const Lines& lines);
 
   std::optional<Parser> parser_;
   std::string_view host_;

@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/predicate.hpp>
-
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/base/numbers.h"
 #include "firn/objects/names.h"
@@ -37,17 +35,17 @@ bool compares_etag_with_md5(const Request& request) {
 /// None if S3 has no algorithm of that name.
 ChecksumAlgorithm find_algorithm(std::string_view name) {
   for (std::size_t number = 1; number < objects::kChecksumNames.size(); ++number) {
-    if (boost::algorithm::iequals(name, objects::kChecksumNames[number])) return static_cast<ChecksumAlgorithm>(number);
+    if (equal_ignoring_case(name, objects::kChecksumNames[number])) return static_cast<ChecksumAlgorithm>(number);
   }
   return ChecksumAlgorithm::none;
 }
 
 /// Which checksum a header or trailer has; none where it has none. One that is not known must not pass for verified.
 Result<ChecksumAlgorithm> checksum_in(std::string_view header) {
-  if (!boost::algorithm::istarts_with(header, kHeaderPrefix)) return ChecksumAlgorithm::none;
+  if (!starts_with_ignoring_case(header, kHeaderPrefix)) return ChecksumAlgorithm::none;
   const std::string_view name = header.substr(kHeaderPrefix.size());
   for (const std::string_view other : {"algorithm", "mode", "type"}) {
-    if (boost::algorithm::iequals(name, other)) return ChecksumAlgorithm::none;
+    if (equal_ignoring_case(name, other)) return ChecksumAlgorithm::none;
   }
   return parse_checksum_algorithm(name);
 }
@@ -68,11 +66,11 @@ Result<ChecksumAlgorithm> from_trailers(const Request& request) {
 }  // namespace
 
 std::string checksum_header_name(ChecksumAlgorithm algorithm) {
-  return std::string(kHeaderPrefix) + boost::algorithm::to_lower_copy(std::string(name_of(algorithm)));
+  return std::string(kHeaderPrefix) + lower_case(name_of(algorithm));
 }
 
 ChecksumAlgorithm algorithm_of_header(std::string_view name) {
-  const bool prefixed = boost::algorithm::istarts_with(name, kHeaderPrefix);
+  const bool prefixed = starts_with_ignoring_case(name, kHeaderPrefix);
   return prefixed ? find_algorithm(name.substr(kHeaderPrefix.size())) : ChecksumAlgorithm::none;
 }
 
@@ -93,8 +91,8 @@ Result<ChecksumAlgorithm> parse_checksum_algorithm(std::string_view name) {
 }
 
 Result<ChecksumType> parse_checksum_type(std::string_view name) {
-  if (boost::algorithm::iequals(name, name_of(ChecksumType::full_object))) return ChecksumType::full_object;
-  if (boost::algorithm::iequals(name, name_of(ChecksumType::composite))) return ChecksumType::composite;
+  if (equal_ignoring_case(name, name_of(ChecksumType::full_object))) return ChecksumType::full_object;
+  if (equal_ignoring_case(name, name_of(ChecksumType::composite))) return ChecksumType::composite;
   return client_error(Errc::invalid_request, "Value for x-amz-checksum-type header is invalid.");
 }
 

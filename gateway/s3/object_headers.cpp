@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/beast/core/string.hpp>
 
 #include "firn/base/ascii.h"
@@ -29,7 +28,6 @@ constexpr auto kStorageClasses =
 /// Clients don't read such an object before RestoreObject has fetched it from the archive.
 constexpr auto kArchives = std::to_array<std::string_view>({"GLACIER", "DEEP_ARCHIVE"});
 
-/// Ignores ASCII case. boost::algorithm::istarts_with goes through std::locale, which took 12 % of a small PUT.
 /// Content-Encoding without "aws-chunked", which is how the request was framed and no property of the object. The rest
 /// stays as it was spelled.
 std::string stored_content_encoding(std::string_view header) {
@@ -53,7 +51,7 @@ Result<metadata::NameValues> user_metadata(const Request& request) {
   for (const auto& field : *request.headers) {
     const std::string_view name = field.name_string();
     if (!starts_with_ignoring_case(name, kMetadataPrefix)) continue;
-    std::string key = boost::algorithm::to_lower_copy(std::string(name.substr(kMetadataPrefix.size())));
+    std::string key = lower_case(name.substr(kMetadataPrefix.size()));
     const std::string_view value = field.value();
     bytes += key.size() + value.size();
     const auto same = std::find_if(pairs.begin(), pairs.end(), [&](const auto& pair) { return pair.first == key; });

@@ -1,7 +1,6 @@
 #include "s3/ranges.h"
 
 #include <algorithm>
-#include <boost/algorithm/string/predicate.hpp>
 #include <limits>
 #include <string>
 
@@ -26,7 +25,7 @@ std::optional<std::uint64_t> parse_offset(std::string_view text) {
 
 std::optional<RangeSpec> parse_range(std::string_view header) {
   constexpr std::string_view kUnit = "bytes";
-  if (!boost::algorithm::istarts_with(header, kUnit)) return std::nullopt;
+  if (!starts_with_ignoring_case(header, kUnit)) return std::nullopt;
   header = trimmed(header.substr(kUnit.size()));
   if (!header.starts_with('=')) return std::nullopt;
   header = trimmed(header.substr(1));

@@ -14,6 +14,6 @@ const std::string* Query::find(std::string_view name) const {
 
 std::string_view Request::header(std::string_view name) const { return trimmed(gateway::header(*headers, name)); }
 
-bool Request::has_header(std::string_view name) const { return headers->find(name) != headers->end(); }
+bool Request::has_header(std::string_view name) const { return find_header(*headers, name) != nullptr; }
 
 }  // namespace firn::gateway

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/predicate.hpp>
 
+#include "firn/base/ascii.h"
 #include "s3/operations.h"
 
 namespace firn::gateway {
@@ -27,7 +27,7 @@ bool contains(const std::array<std::string_view, N>& names, std::string_view nam
 
 bool is_plain(Verb method, std::string_view name) {
   // X-Amz-* are the signature's and, in presigned requests, headers put into the query.
-  if (contains(kAlwaysPlain, name) || boost::algorithm::istarts_with(name, "x-amz-")) return true;
+  if (contains(kAlwaysPlain, name) || starts_with_ignoring_case(name, "x-amz-")) return true;
   return !is_write(method) && (contains(kPlainOnRead, name) || name.starts_with("response-"));
 }
 

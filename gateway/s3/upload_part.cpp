@@ -1,5 +1,5 @@
-#include <boost/algorithm/string/case_conv.hpp>
 
+#include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
@@ -28,9 +28,7 @@ namespace {
 Result<> check_algorithm(const metadata::Upload& upload, const objects::Integrity& integrity) {
   if (!upload.checksum_asked || integrity.stated == ChecksumAlgorithm::none) return Unit{};
   if (integrity.stated == upload.checksum_algorithm) return Unit{};
-  const auto lower = [](ChecksumAlgorithm algorithm) {
-    return boost::algorithm::to_lower_copy(std::string(name_of(algorithm)));
-  };
+  const auto lower = [](ChecksumAlgorithm algorithm) { return lower_case(name_of(algorithm)); };
   return client_error(Errc::invalid_request,
                       "Checksum Type mismatch occurred, expected checksum Type: " + lower(upload.checksum_algorithm) +
                           ", actual checksum Type: " + lower(integrity.stated));
