@@ -1,5 +1,6 @@
 #include "firn/metadata/peer_transport.h"
 
+#include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
@@ -193,6 +194,8 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::start(Runtime& runtime, Op
   }
   auto credentials = transport::load_credentials(options.identity);
   if (!credentials) return std::move(credentials).error();
+  // Debian's Abseil is a debug build. It records each lock that gRPC takes in one graph, under one spin lock.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   auto made = std::make_unique<transport::Transport>(runtime, options, std::move(*credentials));
   if (auto listening = made->listen(options.host, options.port); !listening) return std::move(listening).error();
   for (auto& peer : options.peers) made->add(std::move(peer));
