@@ -13,6 +13,7 @@ namespace {
 /// One slice for each extent, in id order.
 std::vector<Slice> distinct_extents(const std::vector<Slice>& slices) {
   std::vector<Slice> distinct = slices;
+  if (distinct.size() < 2) return distinct;  // stable_sort allocates even then.
   const auto by_extent = [](const Slice& a, const Slice& b) { return a.extent < b.extent; };
   const auto same_extent = [](const Slice& a, const Slice& b) { return a.extent == b.extent; };
   std::stable_sort(distinct.begin(), distinct.end(), by_extent);

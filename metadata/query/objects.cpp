@@ -15,6 +15,10 @@ namespace {
 /// An object replaced that often between two reads is being written by somebody mad.
 constexpr int kVanishedBodiesMax = 64;
 
+/// A listing that has this many entries probably fills its page, which S3 limits to 1,000.
+constexpr std::size_t kEntriesBeforeReserve = 32;
+constexpr std::uint32_t kPageEntries = 1'000;
+
 /// The body of an inline slice: nothing when it is no more.
 Result<std::optional<SharedBytes>> load_inline(const Reader& state, const Slice& slice) {
   const std::string key = keys::inline_body(slice.extent.counter);
@@ -73,8 +77,9 @@ Result<FoundObject> find_object(const Reader& state, BucketId bucket, std::strin
   for (int vanished = 0; vanished < kVanishedBodiesMax; ++vanished) {
     TRY_LET(const bool exists, state.get(Family::current, row, value));
     if (!exists) return missing_key(state, bucket, key);
-    FoundObject found;
-    TRY_LET(found.object, decode_record(Family::current, row, value));
+    Result<Object> object = decode_record(Family::current, row, value);
+    if (!object) return std::move(object).error();
+    FoundObject found{.object = *std::move(object)};
     if (!with_inline_bodies) return found;
     TRY_LET(const bool whole, load_inline_bodies(state, found));
     if (whole) return found;
@@ -106,17 +111,18 @@ Result<ListPage> list_objects(const Reader& state, const ListQuery& query) {
     ++count;
     if (common.empty()) {
       TRY_LET(ListEntry entry, entry_of(key, cursor->value()));
-      page.next = entry.key;
+      if (page.entries.size() == kEntriesBeforeReserve) page.entries.reserve(std::min(query.max_keys, kPageEntries));
       page.entries.push_back(std::move(entry));
       cursor->next();
       continue;
     }
     rolled_up.assign(bucket).append(common);
     skipper.skip(*cursor, rolled_up);
-    page.next = common;
     page.common_prefixes.push_back(std::move(common));
   }
   TRY(cursor->status());
+  if (!page.entries.empty()) page.next = page.entries.back().key;
+  if (!page.common_prefixes.empty()) page.next = std::max(page.next, page.common_prefixes.back());
   return page;
 }
 

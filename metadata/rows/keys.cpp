@@ -39,9 +39,13 @@ void append_escaped(std::string& out, std::string_view text) {
   }
 }
 
+constexpr std::size_t kShortKeyBytes = 14;
+
 template <class... Parts>
 std::string row(char letter, const Parts&... parts) {
   std::string out = kind(letter);
+  // A key that outgrows the string's own buffer would be allocated twice on its way.
+  if constexpr ((sizeof(Parts) + ... + 0) > kShortKeyBytes) out.reserve(1 + (sizeof(Parts) + ...));
   const auto add = [&out](const auto& part) {
     if constexpr (requires { append(out, part); }) {
       append(out, part);

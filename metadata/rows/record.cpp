@@ -249,14 +249,14 @@ Result<Object> decode_record(Family family, std::string_view key, std::string_vi
   if (!has_its_xxh3(family, key, value, *header)) return corrupt_row(family, key, "checksum");
   if (!parse(protobuf_tail(value), tail)) return corrupt_row(family, key, "tail");
 
-  Object object;
-  object.order = {header->shard_epoch, header->log_index};
-  object.size_bytes = header->size_bytes;
-  object.modified_ms = header->modified_ms;
-  object.etag = etag_text(*header);
-  object.checksum = as_meant({static_cast<ChecksumAlgorithm>(header->checksum_algorithm),
-                              static_cast<ChecksumType>(header->checksum_type), std::move(*tail.mutable_checksum())});
-  object.attributes = from_proto(tail.attributes());
+  Object object{
+      .order = {header->shard_epoch, header->log_index},
+      .size_bytes = header->size_bytes,
+      .modified_ms = header->modified_ms,
+      .etag = etag_text(*header),
+      .checksum = as_meant({static_cast<ChecksumAlgorithm>(header->checksum_algorithm),
+                            static_cast<ChecksumType>(header->checksum_type), std::move(*tail.mutable_checksum())}),
+      .attributes = from_proto(tail.attributes())};
   object.attributes.storage_class = storage_class_name(header->storage_class);
   object.parts.reserve(static_cast<std::size_t>(tail.parts_size()));
   for (const proto::PartInfo& part : tail.parts()) object.parts.push_back(from_proto(part));

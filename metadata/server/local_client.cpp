@@ -1,6 +1,7 @@
 #include "server/local_client.h"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 
 #include "apply/entries.h"
@@ -332,6 +333,7 @@ Task<std::vector<Deleted>> LocalClient::delete_objects(BucketId bucket, std::vec
     return &wanted >= end && !wanted.version;
   };
   std::vector<Deleted> all;
+  all.reserve(keys.size());
   do {
     const std::span left = std::span(keys).subspan(all.size());
     if (!left.empty() && is_rejected(left.front())) {
@@ -343,7 +345,7 @@ Task<std::vector<Deleted>> LocalClient::delete_objects(BucketId bucket, std::vec
     Operation operation = DeleteObjects{bucket, {next.begin(), std::ranges::find_if(next, is_rejected)}};
     CO_TRY_LET(std::vector<Deleted> done, co_await command<std::vector<Deleted>>(std::move(operation), Grows::no));
     if (done.empty()) break;
-    all.insert(all.end(), done.begin(), done.end());
+    all.insert(all.end(), std::make_move_iterator(done.begin()), std::make_move_iterator(done.end()));
   } while (all.size() < keys.size());
   co_return all;
 }

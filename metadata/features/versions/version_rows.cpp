@@ -18,8 +18,9 @@ Result<std::optional<Object>> load_record(const Reader& state, Family family, st
   std::string value;
   TRY_LET(const bool found, state.get(family, row, value));
   if (!found) return std::optional<Object>();
-  TRY_LET(Object object, decode_record(family, row, value));
-  return std::optional<Object>(std::move(object));
+  Result<Object> object = decode_record(family, row, value);
+  if (!object) return std::move(object).error();
+  return std::optional<Object>(*std::move(object));
 }
 
 }  // namespace
