@@ -37,10 +37,10 @@ constexpr int kKeptByMallocMax = 1 << 20;
 /// Before the first thread: glibc reads the limit on arenas only once.
 void size_allocator(const firn::config::Config& config) {
   // By default an arena returns its free end from 128 KiB on, and a busy thread faults those pages in again and again.
-  constexpr int kKeptAtEndOfArena = 8 << 20;
+  constexpr int kKeptAtEndOfArena = 8 << 20, kKeptOnSmallMachine = 2 << 20;
   const int arenas = firn::server::count_malloc_arenas(config, firn::server::read_resource_limits());
   mallopt(M_ARENA_MAX, arenas);
-  if (arenas > 2) mallopt(M_TRIM_THRESHOLD, kKeptAtEndOfArena);
+  mallopt(M_TRIM_THRESHOLD, arenas > 2 ? kKeptAtEndOfArena : kKeptOnSmallMachine);
 }
 
 /// Every connection and segment file is a descriptor; the soft limit of most systems is 1024.
