@@ -16,6 +16,7 @@ string(COMPARE NOTEQUAL ${CMAKE_BUILD_TYPE} Debug optimised)
 option(FIRN_UNITY "Compile the sources of a target in batches, which halves a build" ${optimised})
 
 include(Toolchain)
+include(Profile)
 include(Warnings)
 include(Dependencies)
 if(NOT FIRN_FUZZ)
@@ -38,4 +39,5 @@ foreach(module base base/minio_features base/outbound erasure base/config volume
   endif()
 endforeach()
 
+firn_profile_data_path()
 include(Install)

@@ -48,25 +48,9 @@ if(FIRN_SANITIZER)
   endif()
 endif()
 
-if(FIRN_PROFILE STREQUAL "generate")
-  add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic)
-  add_link_options(-fprofile-generate)
-elseif(FIRN_PROFILE STREQUAL "use")
-  # Code that the training did not run is optimized as usual, not for size.
-  set(profile_options -fprofile-use -fprofile-partial-training -fprofile-correction --param=hot-bb-count-ws-permille=999)
-  # Across sources, g++ 12 binds some virtual calls to the wrong class: it called RocksReader::scan on an ApplyBatch.
-  # Calls that the profile predicts are still inlined, behind a check. Folding identical functions is unsafe in g++ 12
-  # too, because it keeps what was inferred about only one of them (GCC bug 113907).
-  list(APPEND profile_options -fno-devirtualize -fno-ipa-icf)
-  add_compile_options(${profile_options} -Wno-missing-profile)
-  # g++ 12 names the temporaries of a coroutine's frame differently in each source, and misjudges inlined strings.
-  add_link_options(${profile_options} -Wno-odr -Wno-stringop-overflow -Wno-stringop-overread)
-  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-endif()
-
 # ccache must be told that a precompiled header is no reason to miss; -fpch-preprocess below is the other half.
 find_program(FIRN_CCACHE ccache)
-if(FIRN_CCACHE AND NOT FIRN_PROFILE AND (NOT CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_COMPILER_LAUNCHER MATCHES "^[^;]*ccache$"))
+if(FIRN_CCACHE AND (NOT CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_COMPILER_LAUNCHER MATCHES "^[^;]*ccache$"))
   # With a base directory, all clones share the cache. ccache then passes relative paths, which __FILE__ must not show.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
                                   ${FIRN_CCACHE})
@@ -83,7 +67,7 @@ endif()
 # The fastest linker present. A cross compiler finds only its own, and g++'s link-time optimization is made for that.
 find_program(FIRN_MOLD NAMES ld.mold mold)
 find_program(FIRN_LLD NAMES ld.lld)
-if(CMAKE_CROSSCOMPILING OR CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+if(CMAKE_CROSSCOMPILING OR FIRN_PROFILE STREQUAL "use")
   add_link_options(-fuse-ld=bfd)
 elseif(FIRN_MOLD)
   add_link_options(-fuse-ld=mold)

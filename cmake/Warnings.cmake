@@ -19,7 +19,7 @@ target_compile_options(firn_warnings INTERFACE
   -Wredundant-decls
   -Wvla
   -Wno-missing-field-initializers  # Designated initialisers leave out what has a default; that is their point.
-  $<$<CXX_COMPILER_ID:GNU>:$<$<AND:$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>,$<NOT:$<BOOL:${FIRN_PROFILE}>>>:-Werror>
+  $<$<CXX_COMPILER_ID:GNU>:$<$<AND:$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>,$<NOT:$<BOOL:$<TARGET_PROPERTY:FIRN_PROFILED>>>>:-Werror>
     -Wduplicated-cond -Wlogical-op
     -Wno-restrict               # g++ 12 reports std::string's own operator+ (GCC bug 105651).
     -Wno-maybe-uninitialized    # g++ 12 reports coroutine frames and std::optional members at -O2.
