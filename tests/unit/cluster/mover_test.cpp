@@ -155,6 +155,22 @@ TEST_F(Moving, RecordsAMoveOnceAllRecordsAreSyncedInTheirNewPlace) {
   EXPECT_EQ(target->keys(), keys);
 }
 
+// After a restore, a set's id can return with another coding while records of the lost set remain.
+TEST_F(Moving, KeepsTheCodingOfARecordThatIsNotItsSets) {
+  ASSERT_TRUE(cluster.put(extent_id(1), volume::testing::some_bytes(100'000, 1)));
+  const auto key = cluster.drive(kFrom.value).keys().front();
+  metadata::MapRecord map = metadata.map();
+  ++map.version;
+  map.sets.front().data_shards = map.sets.front().parity_shards = 3;
+  metadata.put_map(std::move(map));
+  start();
+  ASSERT_TRUE(eventually([this] { return moved(); }));
+  auto copied = cluster.run(target->read(key, {0, 1}));
+  ASSERT_TRUE(copied);
+  EXPECT_EQ(copied->header().data_shards, 4);
+  EXPECT_EQ(copied->header().parity_shards, 2);
+}
+
 TEST_F(Moving, CountsOnNothingThatAWalkWhichBrokeOffLeftUnsynced) {
   ASSERT_TRUE(cluster.put(extent_id(1), volume::testing::some_bytes(100'000, 1)));
   const auto keys = cluster.drive(kFrom.value).keys();

@@ -20,9 +20,10 @@ class FakeMetadata : public metadata::Client {
  public:
   /// Called before each write is applied: lets a test change the world between a gateway's read and its write.
   std::function<void()> before_write;
-  std::optional<Errc> write_failure;  ///< Of the next put_object or put_part.
-  std::size_t finds = 0;              ///< find_object calls.
-  std::size_t version_finds = 0;      ///< FindVersion queries. They count in `finds` too.
+  std::optional<Errc> write_failure;      ///< Of the next put_object or put_part.
+  std::size_t finds = 0;                  ///< find_object calls.
+  std::size_t finds_without_barrier = 0;  ///< Those that a token covered.
+  std::size_t version_finds = 0;          ///< FindVersion queries. They count in `finds` too.
   std::size_t typed_reads = 0;
   std::vector<metadata::DeleteObject> deletes;  ///< All that were applied.
   std::vector<LeaseId> closed_leases;
@@ -48,6 +49,11 @@ class FakeMetadata : public metadata::Client {
   Task<metadata::BucketUsage> usage(BucketId bucket) override;
 
   Task<metadata::FoundObject> find_object(BucketId bucket, std::string_view key, bool with_inline_bodies) override;
+  Task<metadata::FoundObject> find_object_after(metadata::ReadToken token, BucketId bucket, std::string_view key,
+                                                bool with_bodies) override {
+    if (token.covers(metadata::GroupId{})) ++finds_without_barrier;
+    return find_object(bucket, key, with_bodies);
+  }
   Task<metadata::Committed> put_object(metadata::PutObject put) override;
   Task<std::vector<metadata::Deleted>> delete_objects(BucketId bucket,
                                                       std::vector<metadata::DeleteObject> keys) override;

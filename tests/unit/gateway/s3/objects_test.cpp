@@ -398,6 +398,7 @@ TEST_F(Objects, AreReadAgainWhenTheirExtentIsGoneBeforeTheFirstByte) {
   EXPECT_EQ(gone.status, 500U) << "an object whose bytes stay gone is an error, not an empty answer";
   EXPECT_EQ(gone.code(), "InternalError");
   EXPECT_GE(metadata.finds, 2U);
+  EXPECT_EQ(metadata.finds_without_barrier, 1U) << "a retry must see the write that removed the extent";
 }
 
 TEST_F(Objects, AreNotEmptiedByASubResourceNobodyKnows) {

@@ -143,6 +143,7 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   const RootCredentialSource root("root", "secret");
   RequestAccess access(request, root);
   access.reset({.external = &authorizer});
+  access.read_token().add(metadata::GroupId{});  // As the session's barrier does.
   request.access = &access;
   request.lifecycle = &lifecycle;
 

@@ -22,6 +22,17 @@ TEST(XmlWriter, EscapesTextAndNothingElse) {
             "<C>true</C><ETag>&quot;abc&quot;</ETag></Root>");
 }
 
+TEST(XmlWriter, KeepsEveryByteWhileTheDocumentGrows) {
+  XmlWriter xml("R", {});
+  std::string expected = std::string(kXmlDeclaration) + "<R>";
+  for (std::size_t length = 0; length < 20'000; length += 1 + length / 8) {
+    const std::string text(length, 'x');
+    xml.element("A", text);
+    expected.append("<A>").append(text).append("</A>");
+  }
+  EXPECT_EQ(std::move(xml).finish(), expected + "</R>");
+}
+
 TEST(XmlWriter, ReplacesWhatIsNoText) {
   std::string out;
   append_xml_escaped(out, "\xFF\xC3\xA9\xC3&\xED\xA0\x80\xF0\x9F\xA7\x8A\xE2\x82");

@@ -39,6 +39,8 @@ Result<> FakeDrive::store(const Append& request) {
   EXPECT_EQ(header.stored_bytes, request.record.size() - kPageBytes);
   EXPECT_EQ(header.set_epoch, request.set_epoch.value);
   EXPECT_EQ(header.owner_bucket, request.owner_bucket.value);
+  header.data_shards = request.shape.data;
+  header.parity_shards = request.shape.parity;
   header.segment = 1;
   header.offset_bytes = std::exchange(next_offset_, next_offset_ + request.record.size());
   seal_header(header);
