@@ -37,4 +37,4 @@ firn_test_support(peer_certificates
   DEPS base
   LINKS OpenSSL::Crypto)
 
-firn_test_support(vector_state SOURCES vector_state.cpp vector_state.h)
+firn_test_support(vector_state SOURCES vector_state.cpp vector_state.h DEPS base)
