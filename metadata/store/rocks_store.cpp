@@ -30,7 +30,7 @@ bool has_many_removals(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 }
 
 /// At least the size of the changes in a WriteBatch, which would otherwise copy them each time it grows.
-std::size_t batch_bytes(const Transaction& transaction) {
+std::size_t write_batch_capacity(const Transaction& transaction) {
   constexpr std::size_t kFramingBytes = 12;  // The header of the batch, or a row's tag, family and two lengths.
   std::size_t bytes = kFramingBytes;
   for (const Transaction::Changes& changes : transaction.changes()) {
@@ -123,7 +123,7 @@ Result<> RocksStore::open() {
 }
 
 Result<> RocksStore::commit(const Transaction& transaction) {
-  rocksdb::WriteBatch batch(batch_bytes(transaction));
+  rocksdb::WriteBatch batch(write_batch_capacity(transaction));
   std::int64_t removals = 0, fewer_bodies = 0;
   for (std::size_t i = 0; i < kFamilies; ++i) {
     for (const auto& [key, value] : transaction.changes()[i]) {
