@@ -89,7 +89,7 @@ void write_restore_status(XmlWriter& xml, const metadata::ListEntry& entry) {
   xml.close("RestoreStatus");
 }
 
-/// What an object's entry holds after its key, alike in all three listings. Flattened, so that its tags are constants.
+/// Writes the fields after an entry's key, for all three listings. Flattened, so that its tags are constants.
 [[gnu::flatten]] void write_entry(XmlWriter& xml, const metadata::ListEntry& entry, const ListParameters& parameters,
                                   const ListedOwners* owners) {
   xml.plain("LastModified", iso8601(entry.modified_ms));
