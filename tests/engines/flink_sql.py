@@ -3,6 +3,7 @@
 import pathlib
 import re
 import subprocess
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from engines import class_path, downloads, jvm
@@ -35,14 +36,17 @@ STREAMING = {"execution.runtime-mode": "streaming", "execution.checkpointing.int
 
 
 class FlinkSql:
-    def __init__(self, folder: pathlib.Path) -> None:
+    """`connectors` are further Maven artifacts."""
+
+    def __init__(self, folder: pathlib.Path, connectors: Sequence[str] = ()) -> None:
         downloads.install_python_packages()
         from py4j import java_gateway
 
-        paths = ":".join(map(str, [java_gateway.find_jar_path(), *class_path.resolve(ARTIFACTS)]))
+        paths = ":".join(map(str, [java_gateway.find_jar_path(), *class_path.resolve([*ARTIFACTS, *connectors])]))
         command = [downloads.java(17), *jvm.SHORT_RUN_FLAGS, *JVM_FLAGS, f"-Djava.io.tmpdir={folder}", "-cp", paths,
                    "py4j.GatewayServer", "--die-on-broken-pipe", "--enable-auth", "0"]
-        with open(folder / "flink.log", "wb") as log:
+        self.log_path = folder / "flink.log"
+        with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
                                             text=True, cwd=folder, env=jvm.ENVIRONMENT)
         port, token = (self.process.stdout.readline().strip() for _ in range(2))
@@ -51,11 +55,13 @@ class FlinkSql:
         self.batch = self.environment({"execution.runtime-mode": "batch"})
         self.streaming = self.environment(STREAMING)
 
-    def environment(self, settings: dict[str, str]) -> Any:
+    def environment(self, settings: Mapping[str, str | None]) -> Any:
+        """`settings` add to SETTINGS. None selects Flink's default."""
         flink = self.gateway.jvm.org.apache.flink
         configuration = flink.configuration.Configuration()
         for key, value in (SETTINGS | settings).items():
-            configuration.setString(key, value)
+            if value is not None:
+                configuration.setString(key, value)
         return flink.table.api.TableEnvironment.create(configuration)
 
     def attach(self, catalog: RestCatalog) -> None:
@@ -75,6 +81,13 @@ class FlinkSql:
             row = found.next()
             rows.append(tuple(row.getField(index) for index in range(row.getArity())))
         return rows
+
+    def task_failures(self) -> int:
+        """Counts those too from which a job has recovered."""
+        return self.log_path.read_text(errors="replace").count(" to FAILED with failure cause")
+
+    def log_tail(self) -> str:
+        return self.log_path.read_text(errors="replace")[-8000:]
 
     def stop(self) -> None:
         self.gateway.close()

@@ -1,4 +1,4 @@
-"""A Kafka broker and a standalone Kafka Connect worker with Iceberg's sink, on the loopback interface."""
+"""A Kafka broker and a standalone Kafka Connect worker with one connector, on the loopback interface."""
 
 import pathlib
 import subprocess
@@ -61,10 +61,11 @@ class KafkaConnect:
         assert formatting.wait() == 0, self.log_tail()
         self.processes.append(self.java("broker", "kafka.Kafka", settings))
 
-    def start_sink(self, catalog: RestCatalog, table: str) -> None:
-        plugin = self.folder / "plugins" / "iceberg"
+    def start_worker(self, artifacts: Sequence[str], connector: Mapping[str, object]) -> None:
+        """Runs `connector`, whose plugin consists of the Maven `artifacts`."""
+        plugin = self.folder / "plugins" / "connector"
         plugin.mkdir(parents=True)
-        for jar in class_path.resolve(SINK):
+        for jar in class_path.resolve(artifacts):
             (plugin / jar.name).symlink_to(jar)
         worker = self.properties_file("worker", {
             "bootstrap.servers": self.address,
@@ -77,7 +78,11 @@ class KafkaConnect:
             "plugin.discovery": "service_load",
             "plugin.path": plugin.parent,
         })
-        sink = self.properties_file("sink", {
+        self.processes.append(self.java("worker", "org.apache.kafka.connect.cli.ConnectStandalone", worker,
+                                        self.properties_file("connector", connector)))
+
+    def start_sink(self, catalog: RestCatalog, table: str) -> None:
+        self.start_worker(SINK, {
             "name": "iceberg",
             "connector.class": "org.apache.iceberg.connect.IcebergSinkConnector",
             "topics": TOPIC,
@@ -88,7 +93,6 @@ class KafkaConnect:
             "iceberg.control.commit.timeout-ms": 5000,
             "iceberg.catalog.type": "rest",
         } | {f"iceberg.catalog.{key}": value for key, value in catalog.java_properties().items()})
-        self.processes.append(self.java("worker", "org.apache.kafka.connect.cli.ConnectStandalone", worker, sink))
 
     def produce(self, messages: Sequence[str]) -> None:
         """Waits for the broker, if it is still starting."""
@@ -101,6 +105,16 @@ class KafkaConnect:
             producer.produce(TOPIC, message, on_delivery=lambda error, _: errors.append(error))
         producer.flush()
         assert errors == [None] * len(messages), self.log_tail()
+
+    def has_topic(self, name: str) -> bool:
+        """False while the broker is starting."""
+        downloads.install_python_packages()
+        from confluent_kafka import KafkaException, Producer
+
+        try:
+            return name in Producer({"bootstrap.servers": self.address, "log_level": 0}).list_topics(timeout=5).topics
+        except KafkaException:
+            return False
 
     def assert_running(self) -> None:
         assert all(process.poll() is None for process in self.processes), self.log_tail()
