@@ -91,3 +91,9 @@ def all_engines(four_engines, own_catalog, flink_sql, clickhouse):
         "flink": table_engines.SqlEngine(flink_sql, own_catalog),
         "clickhouse": table_engines.ClickHouse(clickhouse, own_catalog),
     }
+
+
+@pytest.fixture
+def default_server(make_server):
+    """A server of the test's own, with the automatic table maintenance that other tests turn off."""
+    return make_server(environment={"FIRN_TABLE_MAINTENANCE": ""}).start()
