@@ -10,6 +10,8 @@ import shlex
 from . import servers
 
 DRIVES_EACH = 2
+# In a container MinIO rejects nodes on 127.0.0.1. bench/README.md shows how to use another local address.
+HOST = os.environ.get("BENCH_NODE_HOST", "127.0.0.1")
 # A node has ports 100 and 200 above that of S3, and a cluster consecutive ones: so many are its own.
 _bases = itertools.cycle(range(17000, 19000, 300))
 
@@ -24,7 +26,7 @@ class Nodes:
         self.address = self.address_of(0)
 
     def address_of(self, node):
-        return f"127.0.0.1:{self.base + node}"
+        return f"{HOST}:{self.base + node}"
 
     def drives_of(self, node):
         return [str(path) for path in self.drives.paths[node * DRIVES_EACH:(node + 1) * DRIVES_EACH]]
@@ -43,7 +45,7 @@ class FirndNodes(Nodes, servers.Firnd):
     """Four or more form a cluster by themselves."""
 
     def node_arguments(self, node, uncached):
-        line = ["--nodes", f"http://127.0.0.1:{{{self.base}...{self.base + self.nodes - 1}}}", "--listen", self.address_of(node),
+        line = ["--nodes", f"http://{HOST}:{{{self.base}...{self.base + self.nodes - 1}}}", "--listen", self.address_of(node),
                 "--drives", *self.drives_of(node)]
         return line + (self.uncached if uncached else [])
 
