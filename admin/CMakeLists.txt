@@ -38,6 +38,7 @@ firn_library(admin
     routes/kms.cpp
     routes/ldap.cpp
     routes/lifecycle.cpp
+    routes/peers.h
     routes/policies.cpp
     routes/quotas.cpp
     routes/remote_catalogs.cpp
@@ -50,6 +51,7 @@ firn_library(admin
     routes/status.cpp
     routes/tables.cpp
     routes/tiers.cpp
+    routes/trace.cpp
     routes/usage.cpp
     routes/verify.cpp
     s3_options.cpp
@@ -98,7 +100,7 @@ firn_library(admin
     include/firn/admin/status_watch.h
     include/firn/admin/traffic_history.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
-       iceberg_scheduler events federation identity import kms ldap lifecycle minio_admin policy push replication tier_mover tier_store
+       iceberg_scheduler iceberg_system events federation identity import kms ldap lifecycle minio_admin policy push replication tier_mover tier_store
        backup backup_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

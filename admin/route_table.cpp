@@ -14,6 +14,7 @@ namespace firn::server {
 using JsonTask = Task<boost::json::object>;
 JsonTask get_status(Node&, health::Monitor&, backup::Service&, const replication::Services&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
+JsonTask poll_requests(const RouteRequest&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, metadata::Client&);
 JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
@@ -145,6 +146,7 @@ constexpr unsigned kAccepted = 202;
 constexpr Route kRoutes[]{
     {"GET", "status", "firn:GetStatus", respond<get_status>},
     {"GET", "traffic", "firn:GetTraffic", respond<get_traffic>},
+    {"GET", "trace", "firn:TraceRequests", respond<poll_requests>},
     {"GET", "diagnostics", "firn:GetDiagnostics", respond<get_diagnostics>},
     {"GET", "usage", "firn:GetUsage", respond<get_usage>},
     {"GET", "jobs", "firn:ListJobs", respond<list_background_jobs>},

@@ -34,6 +34,7 @@ firn_library(base
     src/synced_files.cpp
     src/text_codec.cpp
     src/time_formats.cpp
+    src/trace.cpp
     src/wait_on.cpp
   HEADERS
     include/firn/base/aead.h
@@ -62,6 +63,7 @@ firn_library(base
     include/firn/base/numbers.h
     include/firn/base/percent_decoding.h
     include/firn/base/percent_encoding.h
+    include/firn/base/printable_ascii.h
     include/firn/base/random_bytes.h
     include/firn/base/rate_meter.h
     include/firn/base/refusal.h
@@ -78,6 +80,7 @@ firn_library(base
     include/firn/base/terminal_text.h
     include/firn/base/thrown_log.h
     include/firn/base/time_formats.h
+    include/firn/base/trace.h
     include/firn/base/try.h
     include/firn/base/wait_on.h
   LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core

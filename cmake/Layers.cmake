@@ -37,10 +37,11 @@ set(ALLOW_placement          erasure ${CLIENTS})
 set(ALLOW_maintenance        ${ALLOW_placement} placement jobs)
 set(ALLOW_cluster            ${ALLOW_maintenance} maintenance config metadata)
 set(ALLOW_node               ${ALLOW_cluster} cluster objects volume volume_remote metadata_transport)
+set(ALLOW_tracing            jobs outbound)
 set(ALLOW_backup_store       outbound)
 set(ALLOW_backup             ${ALLOW_node} node backup_store)
 set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
-                             event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
+                             iceberg_system event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
                              tier_mover tier_store federation identity kms ldap minio_admin policy backup backup_store)
 
 # Lifecycle, tiers and events.
@@ -87,9 +88,11 @@ set(ALLOW_iceberg_remote     ${TABLE_JOBS} outbound)
 set(ALLOW_iceberg_scheduler  ${TABLE_JOBS} config gateway iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_planning
                              iceberg_remote iceberg_tiering jobs)
 
+set(ALLOW_iceberg_system     ${TABLE_JOBS} gateway iceberg_catalog iceberg_scheduler iceberg_tasks iceberg_worker identity jobs)
+
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin audit changelog console iam_api iceberg_catalog iceberg_pins
-                             iceberg_tiering)  # tools/firnd
+                             iceberg_tiering tracing)  # tools/firnd
 set(ALLOW_cli                backup_store config gateway node objects outbound) # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.

@@ -66,8 +66,11 @@ firn_library(gateway
     http/plain_transport.cpp
     http/proxies.cpp
     http/proxies.h
+    http/request_feed.cpp
     http/request_metrics.cpp
     http/request_metrics.h
+    http/request_span.cpp
+    http/request_span.h
     http/response_head.cpp
     http/response_head.h
     http/s3_traffic.cpp
@@ -127,6 +130,7 @@ firn_library(gateway
     s3/list_objects.cpp
     s3/listed_metadata.cpp
     s3/listed_metadata.h
+    s3/open_ended.cpp
     s3/open_ended.h
     s3/list_query.cpp
     s3/list_query.h
@@ -196,11 +200,14 @@ firn_library(gateway
     include/firn/gateway/console.h
     include/firn/gateway/documents.h
     include/firn/gateway/explain.h
+    include/firn/gateway/journal.h
     include/firn/gateway/line_log.h
+    include/firn/gateway/request_feed.h
     include/firn/gateway/s3_traffic.h
     include/firn/gateway/scrape.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
+    include/firn/gateway/system_tables.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client minio_features policy push_rules
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB
   PUBLIC_LINKS Boost::json  # Public so that the tests match the precompiled headers.
@@ -219,3 +226,4 @@ add_subdirectory(s3/lifecycle)
 add_subdirectory(s3/minio)
 add_subdirectory(s3/notification)
 add_subdirectory(s3/replication)
+add_subdirectory(s3/system_tables)

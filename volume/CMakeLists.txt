@@ -28,6 +28,7 @@ firn_library(volume_client
     client/repair.h
     client/shard_read.cpp
     client/shard_read.h
+    client/shard_span.h
     client/slow_watch.cpp
     client/slow_watch.h
     client/stripe_check.cpp

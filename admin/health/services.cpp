@@ -12,6 +12,7 @@
 #include "firn/base/try.h"
 #include "firn/events/notifier.h"
 #include "firn/events/targets.h"
+#include "firn/iceberg/system_tables.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/kms/keys.h"
 #include "firn/node/background_jobs.h"
@@ -141,8 +142,21 @@ Task<> check_tables(const Context& context, Findings& findings) {
   co_return Unit{};
 }
 
+Task<> check_system_tables(const Context& context, Findings& findings) {
+  if (context.mounted.system_tables == nullptr) co_return Unit{};
+  CO_TRY_LET(const auto troubles, co_await context.mounted.system_tables->list_troubles());
+  for (const auto& [table, reason, has_gap] : troubles) {
+    if (has_gap) {
+      findings.add("journal_incomplete", table, fmt::format("Table {} is incomplete: {}", table, reason));
+    } else {
+      findings.add("system_table_stalled", table, fmt::format("Rows do not reach table {}: {}", table, reason));
+    }
+  }
+  co_return Unit{};
+}
+
 Task<> check_jobs(const Context& context, Findings& findings) {
-  std::set<std::string> listed{"metadata-backup"};  // It has codes of its own.
+  std::set<std::string> listed{"metadata-backup", "audit-table"};  // They have codes of their own.
   for (const jobs::Status& job : context.node.jobs().runner().snapshot()) {
     if (!job.last || !is_failing(job) || !listed.insert(job.name).second) continue;
     findings.add("job_failing", job.name,

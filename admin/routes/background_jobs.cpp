@@ -3,6 +3,7 @@
 
 #include "firn/jobs/runner.h"
 #include "firn/node/cluster.h"
+#include "routes/peers.h"
 
 namespace firn::server {
 namespace {
@@ -32,18 +33,6 @@ boost::json::object job_json(const jobs::Status& job) {
                                            {"duration_ms", job.last->duration.count()}};
   }
   return json;
-}
-
-/// A client needs these to collect the jobs of the whole cluster. They are known without a metadata leader.
-boost::json::array peers_of(const Cluster& cluster) {
-  boost::json::array peers;
-  for (const NodeId node : cluster.roster().nodes()) {
-    const auto address = cluster.roster().find(node);
-    if (node == cluster.own() || !address) continue;
-    peers.push_back(
-        boost::json::object{{"node", node.value}, {"address", address->host + ":" + std::to_string(address->port)}});
-  }
-  return peers;
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
+#include "firn/gateway/system_tables.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "identity_request.h"
@@ -205,6 +206,26 @@ bool remove_grant(Entity& entity, const GrantTarget& target) {
   return std::erase_if(entity.inline_policies, [&name](const auto& each) { return each.first == name; }) != 0;
 }
 
+/// Nobody writes a system table, so `write` gives no more than `read`.
+json::object system_table_statement(const GrantTarget& target, GrantLevel level) {
+  std::vector actions{std::string(gateway::kReadSystemTable)};
+  if (level == GrantLevel::admin) actions.emplace_back(gateway::kDropSystemTable);
+  return allow_statement(
+      actions, {fmt::format("arn:aws:s3tables:::bucket/{}/table/{}/{}", target.bucket,
+                            percent_encoded(target.levels.front(), "-_"), percent_encoded(target.table, "-_"))});
+}
+
+Task<bool> names_system_table(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
+  CO_TRY(grantee(request, *snapshot));
+  CO_TRY_LET(const GrantTarget target, grant_target(request));
+  if (target.table.empty() || target.levels.size() != 1) co_return false;
+  const std::string name = percent_encoded(target.levels.front(), "-_") + '/' + percent_encoded(target.table, "-_");
+  co_return co_await gateway::is_system_table(store, target.bucket, name);
+}
+
+template <bool kIsSystemTable>
 JsonResult add_grant(const IdentityRequest& request, Transaction& transaction) {
   constexpr std::string_view kLevels[]{"read", "write", "admin"};
   TRY_LET(Entity entity, grantee(request, transaction));
@@ -216,6 +237,7 @@ JsonResult add_grant(const IdentityRequest& request, Transaction& transaction) {
   policy["Version"] = "2012-10-17";
   policy["Statement"] =
       target.prefix ? object_statements(target.bucket, *target.prefix, level) : table_statements(target, level);
+  if (kIsSystemTable) policy["Statement"].as_array().push_back(system_table_statement(target, level));
 
   json::object granted = grant_json(entity, target);
   granted["level"] = *found;
@@ -229,7 +251,10 @@ JsonResult add_grant(const IdentityRequest& request, Transaction& transaction) {
 }  // namespace
 
 Task<json::object> grant_access(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
-  CO_TRY_LET(json::object granted, co_await edit_identities(route, directory, add_grant));
+  // An invalid request gets its error below.
+  const Result<bool> is_system = co_await names_system_table(route, directory, store);
+  IdentityEdit* const edit = is_system.value_or(false) ? add_grant<true> : add_grant<false>;
+  CO_TRY_LET(json::object granted, co_await edit_identities(route, directory, edit));
   const std::string bucket(granted.at("bucket").as_string());
   const auto found = co_await store.find_bucket(bucket);
   json::array& warnings = granted["warnings"].emplace_array();

@@ -93,7 +93,7 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     woken_ = false;
     if (!continues) set_progress({});
     begin();
-    const Result<Outcome> outcome = co_await step();
+    const Result<Outcome> outcome = co_await trace::within(span_, step());
     // Another node has raised the attempt. If this node is still the leader after the back-off, it takes over again.
     if (outcome.code() == Errc::stale_attempt) drop_attempt();
     continues = outcome && outcome->kind == Outcome::Kind::more;
@@ -110,10 +110,16 @@ void Worker::begin() {
   status_.state = State::running;
   status_.next_run_ms.reset();
   begun_ = context_.clock.steady_now();
+  span_.discard();
+  if (trace::is_on()) span_ = trace::Span::root("job " + job_.name, trace::Kind::internal);
 }
 
 void Worker::end(const Result<Outcome>& outcome, std::chrono::milliseconds rest) {
   record(outcome, std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun_));
+  span_.note(outcome);
+  if (outcome) span_.set("firn.result", outcome->reason);
+  if (stopping() || (outcome && outcome->kind == Outcome::Kind::idle)) span_.discard();
+  span_.end();
   status_.state = outcome ? State::waiting : State::backoff;
   status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
 }

@@ -7,6 +7,7 @@
 
 #include "attempt.h"
 #include "firn/base/gate.h"
+#include "firn/base/trace.h"
 #include "firn/jobs/job.h"
 #include "job_metrics.h"
 #include "schedule.h"
@@ -54,6 +55,7 @@ class Worker final : public Run {
   Schedule schedule_;
   Attempt attempt_;
   Status status_;
+  trace::Span span_;
   std::chrono::steady_clock::time_point begun_;
   boost::asio::steady_timer between_steps_;
   boost::asio::steady_timer within_step_;

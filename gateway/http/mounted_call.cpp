@@ -17,6 +17,7 @@
 #include "firn/gateway/scrape.h"
 #include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
+#include "s3/open_ended.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
@@ -80,6 +81,26 @@ class ServiceStream final : public ReplyBody {
 
  private:
   std::shared_ptr<objects::ObjectReader> reader_;
+};
+
+class OpenEndedServiceStream final : public OpenEndedBody {
+ public:
+  OpenEndedServiceStream(std::unique_ptr<ReplyBody> source, Request& request, CredentialPtr signer,
+                         std::string_view action)
+      : source_(std::move(source)), request_(request), signer_(std::move(signer)), action_(action) {}
+
+  Task<ByteView> next() override {
+    CO_TRY_LET(const ByteView piece, co_await source_->next());
+    const Resource store;
+    CO_TRY(co_await authorize_again(request_, signer_, action_, store));
+    co_return piece;
+  }
+
+ private:
+  const std::unique_ptr<ReplyBody> source_;
+  Request& request_;
+  const CredentialPtr signer_;
+  const std::string_view action_;
 };
 
 Reply to_reply(ServiceResponse response) {
@@ -324,7 +345,12 @@ Task<Reply> MountedCall::respond() {
   if (!response.operation.empty()) operation_ = response.operation;
   CO_TRY(check_response(response));
   error_code_ = response.error_code;
-  co_return to_reply(std::move(response));
+  Reply reply = to_reply(std::move(response));
+  if (reply.stream && reply.stream->length_bytes() == kOpenEndedBytes) {
+    reply.stream =
+        std::make_unique<OpenEndedServiceStream>(std::move(reply.stream), parts_.request, signer_, route.action);
+  }
+  co_return reply;
 }
 
 }  // namespace firn::gateway

@@ -61,6 +61,7 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
     : context_(context),
       sessions_(sessions),
       console_(console),
+      feed_(request_feed()),
       connection_(std::move(transport), context.clock),
       access_(request_, context.root),
       peer_(connection_.transport().peer()),
@@ -155,11 +156,20 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
   connection_.renew_patience();
   move_to_end_of(sessions_.waiting);
   name_request();
+  Result<> begun = head == HeadOutcome::complete ? begin_request() : Result<>(*head_failure_);
+  if (trace::is_on()) {
+    span_ = trace::Span::root({}, trace::Kind::server, trace::parse_traceparent(request_.header("traceparent")));
+    access_.set_trace(span_.context());
+  }
+  return trace::within(span_, respond(head, std::move(begun)));
+}
+
+boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) {
   Reply reply;
   if (head == HeadOutcome::complete) {
-    reply = co_await reply_to_request();  // Not in a conditional expression: g++ 12 destroys the operand twice.
+    reply = co_await reply_to_request(begun);  // Not in a conditional expression: g++ 12 destroys the operand twice.
   } else {
-    reply = failure_reply(*head_failure_);
+    reply = failure_reply(begun.error());
   }
   request_.may_take_long = false;  // From here on `send` alone writes.
   connection_.input().shrink();    // The client may take its time over the answer.
@@ -242,8 +252,7 @@ Result<> Session::begin_request() {
   return decode_path(request_.raw_path, host_bucket_, request_.bucket, request_.key);
 }
 
-boost::asio::awaitable<Reply> Session::reply_to_request() {
-  const auto begun = begin_request();
+boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   const bool serving = context_.serving.load();
   note_arrival(serving);
   if (const Result<> allowed = serving ? check_client() : Unit{}; !allowed) co_return failure_reply(allowed.error());
@@ -314,7 +323,7 @@ Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
   const bool own_format = mount_ != nullptr && mount_->error_format != nullptr;
   Reply reply = own_format ? mount_error_reply(*mount_, failure, unauthenticated, request_.request_id)
                            : context_.protocol.error_reply(failure, request_);
-  if (access_.security().audit != nullptr) error_code_ = s3_error(failure.code).code;
+  error_code_ = s3_error(failure.code).code;
   if (reply.status >= kFirstServerError && reply.status != kStatusNotImplemented) log_refusal(failure);
   return reply;
 }
@@ -346,9 +355,7 @@ void Session::write_head(Reply& reply, std::optional<std::uint64_t> content_leng
 }
 
 boost::asio::awaitable<bool> Session::send(Reply reply) {
-  if (reply.status >= kFirstError && error_code_.empty() && access_.security().audit != nullptr) {
-    error_code_ = error_code_of(reply);
-  }
+  if (reply.status >= kFirstError && error_code_.empty()) error_code_ = error_code_of(reply);
   if (early_.begun()) {
     status_ = reply.status;  // Counted and logged as what it came to, though the client was told 200.
     // Some clients look for no other code in such an answer. They try again, and hear what it is.
@@ -445,7 +452,7 @@ void Session::record() {
                           .sent_bytes = sent_bytes_,
                           .duration = duration});
   if (operation_ == kMalformed) context_.metrics.malformed_requests().add();
-  if (access_.security().audit != nullptr) audit(received_bytes, duration);
+  if (access_.security().audit != nullptr || span_ || feed_.is_watched()) report(received_bytes, duration);
   if (context_.access_log == nullptr) return;
   context_.access_log->write({.time = request_.received_ms,
                               .request_id = request_.request_id,

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/trace.h"
+#include "firn/gateway/request_feed.h"
 #include "http/body_reader.h"
 #include "http/connection.h"
 #include "http/early_answer.h"
@@ -62,8 +64,10 @@ class Session : public SessionHook {
   boost::asio::awaitable<HeadOutcome> read_head();
   /// Answers one request. False when the connection can't be used again.
   boost::asio::awaitable<bool> answer(HeadOutcome head);
+  /// `begun` is the result of `begin_request`.
+  boost::asio::awaitable<bool> respond(HeadOutcome head, Result<> begun);
   /// What the request comes to; never fails.
-  boost::asio::awaitable<Reply> reply_to_request();
+  boost::asio::awaitable<Reply> reply_to_request(const Result<>& begun);
   boost::asio::awaitable<Reply> reply_from_mount();
   /// For the console's paths outside /api/.
   boost::asio::awaitable<Reply> reply_from_console();
@@ -97,13 +101,15 @@ class Session : public SessionHook {
   boost::asio::awaitable<bool> send_open_ended(Reply& reply);
   boost::asio::awaitable<void> linger();
   void record();
-  void audit(std::uint64_t received_bytes, std::chrono::nanoseconds duration);
+  /// Passes the request to the audit log, the live feed and its span.
+  void report(std::uint64_t received_bytes, std::chrono::nanoseconds duration);
   void name_request();
   void move_to_end_of(SessionList& list);
 
   ServerContext& context_;
   Sessions& sessions_;
   ConsolePort* const console_;
+  RequestFeed& feed_;
   Connection connection_;
   HeadScanner scanner_;
   MessageHead head_;
@@ -112,11 +118,12 @@ class Session : public SessionHook {
   Request request_;
   RequestAccess access_;
   EarlyAnswer early_;
+  trace::Span span_;
   std::string out_;  // The response's head; reused.
   const std::string peer_;
   const bool peer_is_proxy_;
   std::string forwarded_for_;  // The client behind a trusted proxy.
-  std::string error_code_;     // For the audit log.
+  std::string error_code_;     // For `report`.
   std::string_view raw_query_;
   std::string_view host_bucket_;   // The bucket that the host names, as it spells it.
   std::optional<Fields> hoisted_;  // Replaces the head's fields if the query has headers or lines repeat.

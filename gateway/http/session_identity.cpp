@@ -1,4 +1,4 @@
-// The part of Session that establishes who sent a request, and reports it to the audit log.
+// The part of Session that establishes who sent a request, and reports it.
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +8,7 @@
 #include "http/admin_endpoint.h"
 #include "http/header_lines.h"
 #include "http/mounted_call.h"
+#include "http/request_span.h"
 #include "http/session.h"
 #include "s3/header_value.h"
 
@@ -111,28 +112,37 @@ Error Session::not_serving_yet() {
   return refusal;
 }
 
-void Session::audit(std::uint64_t received_bytes, std::chrono::nanoseconds duration) {
+void Session::report(std::uint64_t received_bytes, std::chrono::nanoseconds duration) {
   const Identity& caller = request_.identity;
-  access_.security().audit->record(
-      {.time = request_.received_ms,
-       .request_id = request_.request_id,
-       .principal = caller.principal.get(),
-       .access_key = caller.anonymous() ? access_.credentials().existing_key() : std::string_view(caller.access_key),
-       .source_address = request_.source_address,
-       .peer = peer_,
-       .user_agent = body_ ? header(head_.fields(), "User-Agent") : std::string_view(),
-       .operation = operation_,
-       .method = body_ ? head_.method_text() : std::string_view(),
-       .raw_path = request_.raw_path,
-       .targets = access_.targets(),
-       .decisive = decisive_check(access_.checks(), status_),
-       .checks = access_.checks(),
-       .checks_omitted = access_.checks_omitted(),
-       .status = status_,
-       .error_code = error_code_,
-       .received_bytes = received_bytes,
-       .sent_bytes = sent_bytes_,
-       .duration = duration});
+  const bool names_bucket = mount_ == nullptr && (console_ == nullptr || is_console_api_);
+  const AuditRecord record{
+      .time = request_.received_ms,
+      .request_id = request_.request_id,
+      .principal = caller.principal.get(),
+      .access_key = caller.anonymous() ? access_.credentials().existing_key() : std::string_view(caller.access_key),
+      .source_address = request_.source_address,
+      .peer = peer_,
+      .user_agent = body_ ? header(head_.fields(), "User-Agent") : std::string_view(),
+      .operation = operation_,
+      .method = body_ ? head_.method_text() : std::string_view(),
+      .raw_path = request_.raw_path,
+      .bucket = names_bucket ? std::string_view(request_.bucket) : std::string_view(),
+      .key = names_bucket ? std::string_view(request_.key) : std::string_view(),
+      .targets = access_.targets(),
+      .decisive = decisive_check(access_.checks(), status_),
+      .checks = access_.checks(),
+      .checks_omitted = access_.checks_omitted(),
+      .status = status_,
+      .error_code = error_code_,
+      .received_bytes = received_bytes,
+      .sent_bytes = sent_bytes_,
+      .duration = duration};
+  if (AuditSink* const audit = access_.security().audit) audit->record(record);
+  if (feed_.is_watched()) {
+    const std::optional<trace::Parent> traced = span_.context().as_parent();
+    feed_.publish(record, traced ? trace::to_string(traced->trace) : std::string());
+  }
+  if (span_) end_request_span(span_, record);
 }
 
 }  // namespace firn::gateway

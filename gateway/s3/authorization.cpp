@@ -32,10 +32,13 @@ using KnownBucket = RequestAccess::KnownBucket;
 /// These change only the state of one site, so a replica accepts them.
 constexpr auto kLocalOperations = std::to_array<std::string_view>({
     "AbortMultipartUpload",
+    "CreateBucketMetadataConfiguration",
+    "DeleteBucketMetadataConfiguration",
     "DeleteBucketReplication",
     "PutBucketNotificationConfiguration",
     "PutBucketReplication",
     "RestoreObject",
+    "UpdateBucketMetadataJournalTableConfiguration",
 });
 
 bool is_read(const Operation& operation) { return operation.method == Verb::get || operation.method == Verb::head; }

@@ -22,6 +22,7 @@
 #include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
+#include "s3/system_tables/journal_handlers.h"
 #include "s3/tagging.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
@@ -210,11 +211,13 @@ Task<Reply> head_bucket(Request& request) {
 Task<Reply> delete_bucket(Request& request) {
   CO_TRY(reject_conditions(request));
   CO_TRY_LET(const bool is_forced, read_boolean_header(request, kForceHeader));
+  CO_TRY(co_await await_journal(request));
   Result<> deleted = co_await request.store->delete_bucket(request.bucket);
   if (is_forced && deleted.code() == Errc::bucket_not_empty) {
     const Resource bucket{.bucket = request.bucket};
     CO_TRY(co_await check_access(request, "s3:ForceDeleteBucket", bucket));
     CO_TRY(co_await delete_by_force(request));
+    CO_TRY(co_await await_journal(request));
     deleted = co_await request.store->delete_bucket(request.bucket);
   }
   CO_TRY(deleted);

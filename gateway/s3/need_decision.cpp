@@ -9,6 +9,7 @@
 #include "firn/metadata/table_claims.h"
 #include "firn/policy/minio_actions.h"
 #include "s3/other_names.h"
+#include "s3/system_tables/protection.h"
 
 namespace firn::gateway {
 namespace {
@@ -22,6 +23,7 @@ struct MinioAction {
 constexpr auto kMinioActions = std::to_array<MinioAction>({
     {"firn:GetStatus", "admin:ServerInfo"},
     {"firn:GetTraffic", "admin:Prometheus"},
+    {"firn:TraceRequests", "admin:ServerTrace"},
     {"firn:GetUsage", "admin:DataUsageInfo"},
     {"firn:ListJobs", "admin:Heal"},
     {"firn:GetJob", "admin:Heal"},
@@ -47,17 +49,6 @@ std::string_view federated_by(const Resource& resource) {
   if (resource.context == nullptr) return {};
   const auto found = std::ranges::find(*resource.context, "aws:federatedprovider", &TextPairs::value_type::first);
   return found == resource.context->end() ? std::string_view() : found->second;
-}
-
-/// KEY of ".firn-trash/UUID/TIME/KEY". Empty for the trash's other keys, which may stand for any key.
-std::string_view key_before_trash(std::string_view key) {
-  constexpr std::string_view kTime = "20260131T235959.999Z";
-  while (key.starts_with(metadata::kTrashRoot)) {
-    const std::size_t time = key.find('/', metadata::kTrashRoot.size());
-    if (time == std::string_view::npos || key.find('/', time + 1) != time + 1 + kTime.size()) return {};
-    key.remove_prefix(time + kTime.size() + 2);
-  }
-  return key;
 }
 
 /// A MinIO policy may allow an action under another name. A Deny of that name holds by any rules.
@@ -127,12 +118,31 @@ Decision decide_by_service(const identity::Principal* principal, const Need& nee
 
 std::string cause_of_denial(std::string_view action, const Decision& decision) {
   if (decision.is_over_budget) return "because the patterns of a policy take too long to match";
+  if (decision.policy == kSystemTableRule) {
+    if (decision.sid.empty()) return "because only Firn writes system tables";
+    return fmt::format("because it belongs to a system table, and no policy allows {} on that table", decision.sid);
+  }
   if (decision.reason == Reason::explicit_deny) return "with an explicit deny in a policy";
   if (decision.reason != Reason::outside_limit) return fmt::format("because no policy allows the {} action", action);
   return "because it is outside a session policy, a permissions boundary or the scope of vended credentials";
 }
 
 }  // namespace
+
+std::string_view key_before_trash(std::string_view key) {
+  constexpr std::string_view kTime = "20260131T235959.999Z";
+  while (key.starts_with(metadata::kTrashRoot)) {
+    const std::size_t time = key.find('/', metadata::kTrashRoot.size());
+    if (time == std::string_view::npos || key.find('/', time + 1) != time + 1 + kTime.size()) return {};
+    key.remove_prefix(time + kTime.size() + 2);
+  }
+  return key;
+}
+
+bool is_about_every_key(const Resource& resource) {
+  return resource.context != nullptr &&
+         std::ranges::count(*resource.context, identity::kEveryKeyBelow, &TextPairs::value_type::first) > 0;
+}
 
 void append_arn(std::string& out, const Need& need) {
   if (need.resource.arn.empty()) {

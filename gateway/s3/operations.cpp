@@ -11,6 +11,7 @@
 #include "s3/notification/handlers.h"
 #include "s3/replication/handlers.h"
 #include "s3/request_checks.h"
+#include "s3/system_tables/journal_handlers.h"
 
 namespace firn::gateway {
 
@@ -150,17 +151,18 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"GetBucketLogging", kGet, kBucket, "logging", "", "s3:GetBucketLogging", Body::none, kGetSetting},
     {"PutBucketLogging", kPut, kBucket, "logging", "", "s3:PutBucketLogging", Body::none, kAbsent},
     {"CreateBucketMetadataConfiguration", kPost, kBucket, "metadataConfiguration", "",
-     "s3:CreateBucketMetadataTableConfiguration", Body::none, kAbsent},
+     "s3:CreateBucketMetadataTableConfiguration", Body::document, create_metadata_configuration, reject_conditions},
     {"GetBucketMetadataConfiguration", kGet, kBucket, "metadataConfiguration", "",
-     "s3:GetBucketMetadataTableConfiguration", Body::none, kAbsent},
+     "s3:GetBucketMetadataTableConfiguration", Body::none, get_metadata_configuration},
     {"DeleteBucketMetadataConfiguration", kDelete, kBucket, "metadataConfiguration", "",
-     "s3:DeleteBucketMetadataTableConfiguration", Body::none, kAbsent},
+     "s3:DeleteBucketMetadataTableConfiguration", Body::none, delete_metadata_configuration, reject_conditions},
     {"UpdateBucketMetadataAnnotationTableConfiguration", kPut, kBucket, "metadataAnnotationTable", "",
      "s3:UpdateBucketMetadataAnnotationTableConfiguration", Body::none, kAbsent},
     {"UpdateBucketMetadataInventoryTableConfiguration", kPut, kBucket, "metadataInventoryTable", "",
      "s3:UpdateBucketMetadataInventoryTableConfiguration", Body::none, kAbsent},
     {"UpdateBucketMetadataJournalTableConfiguration", kPut, kBucket, "metadataJournalTable", "",
-     "s3:UpdateBucketMetadataJournalTableConfiguration", Body::none, kAbsent},
+     "s3:UpdateBucketMetadataJournalTableConfiguration", Body::document, update_journal_configuration,
+     reject_conditions},
     {"CreateBucketMetadataTableConfiguration", kPost, kBucket, "metadataTable", "",
      "s3:CreateBucketMetadataTableConfiguration", Body::none, kAbsent},
     {"GetBucketMetadataTableConfiguration", kGet, kBucket, "metadataTable", "",

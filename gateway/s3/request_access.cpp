@@ -10,6 +10,7 @@
 #include "firn/objects/store.h"
 #include "s3/need_decision.h"
 #include "s3/operation.h"
+#include "s3/system_tables/protection.h"
 #include "s3/vended_table.h"
 
 namespace firn::gateway {
@@ -47,11 +48,6 @@ constexpr auto kObjectActions = std::to_array<ObjectAction>({
     {"s3:PutObjectLegalHold", false},
     {"s3:RestoreObject", false},
 });
-
-bool is_about_every_key(const Resource& resource) {
-  return resource.context != nullptr &&
-         std::ranges::count(*resource.context, identity::kEveryKeyBelow, &TextPairs::value_type::first) > 0;
-}
 
 /// Null unless the question is about one existing object. A folder marker does not stand for the keys below it.
 const ObjectAction* object_action(const Need& need) {
@@ -152,7 +148,9 @@ Decision explain_decision(const identity::Principal* principal, std::string_view
                           const BucketAccess* bucket, const policy::Context& context) {
   const Need need{action, resource};
   policy::Budget budget;
-  return decide_need(principal, need, target_of(need, principal, bucket), context, budget);
+  const Decision decision = decide_need(principal, need, target_of(need, principal, bucket), context, budget);
+  if (!decision.allowed || !has_system_tables(bucket)) return decision;
+  return protect_system_tables(principal, need, *bucket, context, budget).value_or(decision);
 }
 
 bool concerns_existing_object(std::string_view action) {
@@ -257,6 +255,14 @@ std::string_view RequestAccess::bucket_of(const Need& need) const {
 }
 
 RequestAccess::Evaluation RequestAccess::evaluate_on(const Need& need, const BucketAccess* bucket) const {
+  Evaluation result = evaluate_policies(need, bucket);
+  if (!result.decision.allowed || !has_system_tables(bucket)) return result;
+  const ConditionKeys keys(request_, arrival_, need, nullptr, bucket->owner_account());
+  const auto denial = protect_system_tables(request_.identity.principal.get(), need, *bucket, keys, budget_);
+  return denial ? Evaluation{*denial} : result;
+}
+
+RequestAccess::Evaluation RequestAccess::evaluate_policies(const Need& need, const BucketAccess* bucket) const {
   const identity::Principal* const principal = request_.identity.principal.get();
   identity::Target target = target_of(need, principal, bucket);
   if (table_is_unknown()) {
@@ -281,7 +287,7 @@ RequestAccess::Evaluation RequestAccess::evaluate_on(const Need& need, const Buc
   const Need plain{action_on_current(need), need.resource};
   const metadata::Object* const object = need.resource.object;
   if (plain.action.empty() || (object != nullptr && object->noncurrent_since_ms != 0)) return result;
-  const Evaluation current = evaluate_on(plain, bucket);
+  const Evaluation current = evaluate_policies(plain, bucket);
   result.depends_on_object |= current.decision.allowed || current.depends_on_object;
   // A MinIO policy has already decided on the version, which its conditions may exclude.
   const bool covers = current.decision.allowed && current.decision.dialect != policy::Dialect::minio;
@@ -353,14 +359,37 @@ bool RequestAccess::needs_late_keys(const Need& need) const {
 
 std::optional<Result<>> RequestAccess::decide_now(const Need& need) {
   if (asks_external(need) || table_is_unknown()) return std::nullopt;
+  trace::Span span = trace_ ? begin_span(need) : trace::Span();
   const auto result = evaluate(need);
-  if (!result || result->depends_on_object || result->missed_late_key) return std::nullopt;
-  return conclude(need, result->decision);
+  if (!result || result->depends_on_object || result->missed_late_key) {
+    span.discard();
+    return std::nullopt;
+  }
+  Result<> decided = conclude(need, result->decision);
+  span.note(decided);
+  return decided;
+}
+
+trace::Span RequestAccess::begin_span(const Need& need) {
+  constexpr unsigned kTracedDecisionsMax = 8;  // DeleteObjects decides each of its keys.
+  if (++traced_decisions_ > kTracedDecisionsMax) return {};
+  trace::Span span(trace_, "authorize");
+  span.set("firn.action", need.action);
+  return span;
 }
 
 Task<> RequestAccess::check(std::string_view action, Resource resource) { return require({action, resource}); }
 
-Task<> RequestAccess::require(Need need) {
+Task<> RequestAccess::require(Need need) { return trace_ ? decide_traced(need) : decide(need); }
+
+Task<> RequestAccess::decide_traced(Need need) {
+  trace::Span span = begin_span(need);
+  Result<> decided = co_await trace::within(span, decide(need));
+  span.note(decided);
+  co_return decided;
+}
+
+Task<> RequestAccess::decide(Need need) {
   const KnownBucket* bucket = nullptr;
   if (const std::string_view name = bucket_of(need); !name.empty()) bucket = co_await load_bucket(name);
   if (const auto& caller = request_.identity.principal; caller && caller->session.table && table_is_unknown()) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "auth/request_credentials.h"
+#include "firn/base/trace.h"
 #include "firn/gateway/audit.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/gateway/server.h"
@@ -42,6 +43,11 @@ class RequestAccess final : public Access {
 
   /// Before each request, and after it to release its memory.
   void reset(const Security& security);
+  /// The request's first decisions become children of this span.
+  void set_trace(trace::Context context) {
+    trace_ = std::move(context);
+    traced_decisions_ = 0;
+  }
   const Security& security() const { return security_; }
   RequestCredentials& credentials() { return credentials_; }
   Arrival& arrival() { return arrival_; }
@@ -118,6 +124,10 @@ class RequestAccess final : public Access {
   KnownBucket* find_noted(std::string_view name);
   Result<Evaluation> evaluate(const Need& need) const;
   Evaluation evaluate_on(const Need& need, const BucketAccess* bucket) const;
+  Evaluation evaluate_policies(const Need& need, const BucketAccess* bucket) const;
+  Task<> decide(Need need);
+  Task<> decide_traced(Need need);
+  trace::Span begin_span(const Need& need);
   Result<identity::Decision> decide_without_reading(const Need& need) const;
   Task<> ask_external(const Need& need);
   Result<> conclude(const Need& need, const identity::Decision& decision);
@@ -127,6 +137,8 @@ class RequestAccess final : public Access {
   RequestCredentials credentials_;
   Security security_;
   Arrival arrival_;
+  trace::Context trace_;
+  unsigned traced_decisions_ = 0;
   metadata::ReadToken read_token_;
   KnownBucket first_bucket_;  // Most requests name one bucket, which then needs no allocation.
   bool has_first_bucket_ = false;

@@ -9,6 +9,7 @@
 
 #include "backoff.h"
 #include "documents.h"
+#include "firn/gateway/system_tables.h"
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
@@ -212,6 +213,11 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
 Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name, bool purge) {
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
   Planner planning = state_->planner(caller);
+  if (!purge && name.levels.size() == 1) {
+    // No client could delete a system table's files later.
+    const std::string path = name.levels.front() + '/' + name.name;
+    CO_TRY_LET(purge, co_await gateway::is_system_table(state_->store, caller.warehouse.name, path));
+  }
   for (Backoff backoff;;) {
     metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
     if (purge) {

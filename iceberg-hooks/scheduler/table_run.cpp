@@ -9,6 +9,7 @@
 #include "due_times.h"
 #include "firn/base/log.h"
 #include "firn/base/sleep.h"
+#include "firn/base/trace.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
@@ -236,7 +237,12 @@ Task<> TableRun::begin_schedule(const OpenTable& table) {
 Task<> TableRun::run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings) {
   JobRecord record = new_record(kind.id);
   control_.begin(kind.id);
-  const Result<JobReport> report = co_await call_job(kind, table, settings);
+  trace::Span span = trace::Span::root(fmt::format("table {}", kind.name), trace::Kind::internal);
+  span.set("firn.table", table.access->name());
+  const Result<JobReport> report = co_await trace::within(span, call_job(kind, table, settings));
+  span.note(report);
+  if (report && !report->changed && !assignment_.request) span.discard();
+  span.end();
   if (kind.fills_trash && !report) note_unfinished(context_, schedule_);
   if (kind.fills_trash && report && report->changed) note_trash(context_, schedule_);
   if (report.code() == Errc::stale_attempt) {

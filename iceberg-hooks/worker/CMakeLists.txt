@@ -3,9 +3,11 @@ firn_library(iceberg_tasks
   SOURCES
     protocol/frame.cpp
     protocol/payload.cpp
+    protocol/row_encoding.cpp
     protocol/row_map.cpp
     protocol/varint.h
   HEADERS
+    protocol/include/firn/iceberg/row_encoding.h
     protocol/include/firn/iceberg/row_map.h
     protocol/include/firn/iceberg/worker_protocol.h
     protocol/include/firn/iceberg/worker_tasks.h

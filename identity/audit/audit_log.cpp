@@ -100,6 +100,7 @@ void append_record(std::string& out, const gateway::AuditRecord& record) {
 Result<std::unique_ptr<AuditLog>> AuditLog::open(boost::asio::io_context& io, metadata::Client& metadata,
                                                  Options options) {
   std::unique_ptr<AuditLog> log(new AuditLog);
+  log->table_ = options.table;
   if (!options.path.empty()) {
     TRY_LET(log->file_, gateway::LineLog::open({options.path, "audit log", kPendingBytesMax}, dropped_counter("file")));
   }
@@ -111,6 +112,8 @@ Result<std::unique_ptr<AuditLog>> AuditLog::open(boost::asio::io_context& io, me
 }
 
 void AuditLog::record(const gateway::AuditRecord& record) {
+  if (table_ != nullptr) table_->record(record);
+  if (!file_ && !forwarder_) return;
   thread_local std::string line;
   line.clear();
   append_record(line, record);

@@ -22,6 +22,8 @@ firn_library(minio_admin
     server/settings.h
     server/sites.cpp
     server/tiers.cpp
+    server/trace.cpp
+    server/trace.h
     service_accounts.cpp
     unserved.cpp
     users.cpp

@@ -134,6 +134,11 @@ class AdminService final : public gateway::Service {
   Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& found) override {
     if (request.identity.principal == nullptr) co_return Errc::access_denied;
     const Route& route = route_at(found.index);
+    if (route.stream != nullptr) {
+      const Call call{.http = request};
+      CO_TRY(co_await authorize(route, call, false, false));
+      co_return co_await route.stream(call, backend_);
+    }
     Reply reply = co_await execute(route, request);
     if (reply) co_return co_await respond(route, request, *reply);
     // For this route mc compares the whole message, to fall back to the caller's own keys.

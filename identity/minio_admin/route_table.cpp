@@ -8,6 +8,7 @@
 #include "firn/gateway/bucket_access.h"
 #include "firn/minio_admin/iam_import.h"
 #include "firn/objects/store.h"
+#include "server/trace.h"
 
 namespace firn::minio_admin {
 
@@ -191,6 +192,7 @@ constexpr Route kRoutes[]{
      .run = import_archive, .body = kRaw},
 
     {.operation = "MinioServerInfo", .method = "GET", .path = "info", .action = "admin:ServerInfo", .run = server_info},
+    {.operation = "MinioTrace", .method = "GET", .path = "trace", .action = "admin:ServerTrace", .stream = stream_trace},
     {.operation = "MinioGetConfig", .method = "GET", .path = "get-config-kv", .action = "admin:ConfigUpdate",
      .read = stored_settings, .seals_response = true, .format = Route::Format::text},
     {.operation = "MinioGetConfigHistory", .method = "GET", .path = "list-config-history-kv",

@@ -27,7 +27,7 @@ struct Backend {
 /// A response. Null stands for an empty body.
 using Reply = Result<json::value>;
 
-/// One request of MinIO's admin API. Exactly one of `read`, `edit` and `run` is set.
+/// One request of MinIO's admin API. Exactly one of `read`, `edit`, `run` and `stream` is set.
 struct Route {
   enum class Body : std::uint8_t { none, json, sealed_json, sealed_list, raw };
   /// For `lines` the reply is an array, which is sent as one JSON value on each line. For `text` it is a string.
@@ -49,6 +49,7 @@ struct Route {
   std::string_view other_action = {};  ///< Is accepted in place of `action`.
   /// Asks the LDAP server for the entry that the body names, which may not be stored yet.
   Task<> (*look_up)(Call&, ldap::Server&) = nullptr;
+  Task<gateway::ServiceResponse> (*stream)(const Call&, const Backend&) = nullptr;
 };
 
 const Route& route_at(std::size_t index);

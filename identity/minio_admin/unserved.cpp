@@ -45,7 +45,6 @@ constexpr Alternative kAlternatives[]{
     {"export-iam", "Use 'firn metadata backup'."},
     {"export-bucket-metadata", "Use 'firn metadata backup'."},
     {"import-bucket-metadata", "Use 'firn import', which also copies the settings of buckets."},
-    {"trace", "Use 'firnd --access-log' or 'firnd --audit-log' to record requests."},
     {"log", "The log is firnd's standard error. Use 'firn status' for problems."},
     {"metrics", "Use 'firn status' and 'firn jobs', or the Prometheus metrics."},
     {"scanner", "Firn has no scanner. Use 'firn jobs'."},

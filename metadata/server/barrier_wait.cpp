@@ -11,6 +11,7 @@
 
 #include "firn/base/metrics.h"
 #include "firn/base/runtime.h"
+#include "firn/base/trace.h"
 
 namespace firn::metadata {
 namespace {
@@ -78,8 +79,9 @@ void join_round(BarrierWaiter waiter, ReplicatedLog* log, ReplicatedLog* other) 
 }  // namespace
 
 Task<> await_read_barrier(ReplicatedLog& log, ReplicatedLog* other) {
-  return boost::asio::async_initiate<const boost::asio::use_awaitable_t<>, void(Result<>)>(
+  Task<> wait = boost::asio::async_initiate<const boost::asio::use_awaitable_t<>, void(Result<>)>(
       &join_round, boost::asio::use_awaitable, &log, other);
+  return trace::spanned("metadata barrier", std::move(wait));
 }
 
 }  // namespace firn::metadata

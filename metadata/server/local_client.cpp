@@ -8,6 +8,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/sleep.h"
+#include "firn/base/trace.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/metadata/versions.h"
 #include "rows/record.h"
@@ -97,6 +98,9 @@ Task<T> LocalClient::command(Operation operation, Grows grows, std::uint32_t lev
   if (!caught_up_) CO_TRY(co_await catch_up());
   std::string entry = encode(std::move(operation), level);
   if (entry.size() > kCommandBytesMax) co_return error(Errc::invalid_argument, "a command above the limit");
+  trace::Context traced;
+  CO_TRACE_CONTEXT(traced);
+  const trace::Span span(traced, "metadata commit");
   Answer answer = co_await propose(parts_.log, std::move(entry));
   if (!answer) co_return std::move(answer).error();
   FIRN_ASSERT(std::holds_alternative<T>(*answer));
@@ -110,6 +114,9 @@ auto LocalClient::read_cached(Work work, ReadToken token)
   const Gatekeeper::Pass pass(parts_.gatekeeper);
   if (!pass) co_return stopping();
   if (must_wait(token)) CO_TRY(co_await await_read_barrier(parts_.log));
+  trace::Context traced;
+  CO_TRACE_CONTEXT(traced);
+  const trace::Span span(traced, "metadata read");
   bool met_removals = false;
   {
     const auto use = parts_.store.use();
@@ -137,6 +144,9 @@ auto LocalClient::read_snapshot(Work work, ReadToken token)
   const Gatekeeper::Pass pass(parts_.gatekeeper);
   if (!pass) co_return stopping();
   if (must_wait(token)) CO_TRY(co_await await_read_barrier(parts_.log));
+  trace::Context traced;
+  CO_TRACE_CONTEXT(traced);
+  const trace::Span span(traced, "metadata read");
   const auto read = [&]() -> Result<T> {
     const auto use = parts_.store.use();
     if (!parts_.store.is_open()) return closed();

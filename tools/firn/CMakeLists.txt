@@ -55,6 +55,7 @@ firn_library(cli
     commands/table_settings.cpp
     commands/table_status.cpp
     commands/tier.cpp
+    commands/trace.cpp
     commands/usage.cpp
     commands/verify.cpp
     help.cpp

@@ -5,7 +5,7 @@
 namespace firn::cli {
 
 // Each is defined in a file under commands/.
-extern const Command kStatus, kUsage, kJobs, kScrub, kVerify, kFsck;
+extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
@@ -46,6 +46,7 @@ constexpr std::array kCommands{
     &kStatus,
     &kUsage,
     &kJobs,
+    &kTrace,
     &kScrub,
     &kVerify,
     &kFsck,
@@ -157,7 +158,7 @@ std::vector<const Command*> commands_in(std::string_view group) {
 
 std::vector<CommandTopic> command_topics() {
   return {
-      {"Health", {"status", "usage", "jobs", "support-bundle"}},
+      {"Health", {"status", "usage", "jobs", "trace", "support-bundle"}},
       {"Buckets", {"bucket", "quota", "lifecycle", "tier", "event-target", "kms"}},
       {"Tables", {"table", "catalog"}},
       {"Users and access", {"user", "grant", "revoke", "key", "group", "role", "policy", "account", "oidc", "ldap"}},

@@ -15,6 +15,8 @@ constexpr std::string_view kExamples[]{
     "firn usage",
     "firn usage lake",
     "firn jobs",
+    "firn trace --errors",
+    "firn trace --slower-than 250ms",
     "firn scrub --rate 50MiB",
     "firn verify",
     "firn fsck",

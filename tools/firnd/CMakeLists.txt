@@ -5,6 +5,8 @@ firn_library(server
     banner.h
     bucket_services.cpp
     bucket_services.h
+    checked_settings.cpp
+    checked_settings.h
     console_service.cpp
     console_service.h
     replication_services.cpp
@@ -13,11 +15,15 @@ firn_library(server
     security_services.h
     server.cpp
     server.h
-  DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_tiering
+    trace_service.cpp
+    trace_service.h
+  DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_system
+       iceberg_tiering tracing
        backup console audit changelog event_rules events federation iam_api identity import kms ldap lifecycle minio_admin push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
-set_source_files_properties(banner.cpp console_service.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
+set_source_files_properties(banner.cpp console_service.cpp trace_service.cpp
+  PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firnd
   SOURCES main.cpp

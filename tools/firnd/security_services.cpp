@@ -17,15 +17,6 @@
 namespace firn::server {
 namespace {
 
-/// Empty for an empty path.
-Result<std::string> read_certificates(const std::string& path, const std::string& flag) {
-  if (path.empty()) return std::string();
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  if (text.view().find("-----BEGIN ") != std::string_view::npos) return text.str();
-  return client_error(Errc::invalid_argument, flag + ": " + path + " is not a readable PEM file");
-}
-
 Result<std::unique_ptr<ldap::Server>> make_ldap_server(const config::Ldap& given) {
   using enum ldap::Options::Transport;
   ldap::Options options{.address = given.server,
@@ -51,6 +42,14 @@ Result<std::unique_ptr<ldap::Server>> make_ldap_server(const config::Ldap& given
 
 }  // namespace
 
+Result<std::string> read_certificates(const std::string& path, const std::string& flag) {
+  if (path.empty()) return std::string();
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  if (text.view().find("-----BEGIN ") != std::string_view::npos) return text.str();
+  return client_error(Errc::invalid_argument, flag + ": " + path + " is not a readable PEM file");
+}
+
 Result<> SecurityServices::open_keys() {
   const config::Config::Kms& given = config_.kms;
   kms::Options options{.master_keys = given.master_keys,
@@ -72,14 +71,16 @@ Result<> SecurityServices::open_keys() {
 }
 
 Result<> SecurityServices::start(gateway::Server& gateway, const config::Config::Credential& root,
-                                 gateway::AdminHandler& admin, const config::Services& services) {
+                                 gateway::AdminHandler& admin, const config::Services& services,
+                                 gateway::AuditSink* audit_table) {
   if (!config_.opa_url.empty()) {
     federation::OpaOptions options{.url = config_.opa_url, .token = config_.opa_token};
     TRY_LET(options.ca_pem, read_certificates(config_.opa_ca_path, "--opa-ca"));
     TRY_LET(opa_, federation::make_opa(node_.runtime(), std::move(options)));
   }
-  if (!config_.audit_log_path.empty() || !config_.audit_target.empty()) {
-    const audit::AuditLog::Options options{.path = config_.audit_log_path, .target = config_.audit_target};
+  if (!config_.audit_log_path.empty() || !config_.audit_target.empty() || audit_table != nullptr) {
+    const audit::AuditLog::Options options{
+        .path = config_.audit_log_path, .target = config_.audit_target, .table = audit_table};
     TRY_LET(audit_, audit::AuditLog::open(node_.runtime().io(0), node_.services().metadata, options));
   }
   std::vector<identity::OidcProvider> providers;

@@ -19,6 +19,9 @@ namespace firn::server {
 
 class Node;
 
+/// The contents of a PEM file. Empty for an empty path. `flag` is for the error message.
+Result<std::string> read_certificates(const std::string& path, const std::string& flag);
+
 /// Keys, identities and their APIs, the audit log and the events of reads. Must outlive the gateway's requests and the
 /// job runner's last step.
 ///
@@ -29,9 +32,9 @@ class SecurityServices {
 
   /// Once the node is open, and before anything reads a secret. Fails for an invalid setting.
   Result<> open_keys();
-  /// Before the gateway serves requests. MinIO's admin API calls `admin`.
+  /// Before the gateway serves requests. MinIO's admin API calls `admin`. `audit_table` may be null.
   Result<> start(gateway::Server& gateway, const config::Config::Credential& root, gateway::AdminHandler& admin,
-                 const config::Services& services);
+                 const config::Services& services, gateway::AuditSink* audit_table);
   void reopen_audit_log();
   /// Aborts the calls to other systems. After the gateway has stopped.
   void stop();

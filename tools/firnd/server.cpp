@@ -11,6 +11,7 @@
 
 #include "banner.h"
 #include "bucket_services.h"
+#include "checked_settings.h"
 #include "console_service.h"
 #include "firn/admin/admin_api.h"
 #include "firn/admin/cluster_probe.h"
@@ -29,6 +30,7 @@
 #include "firn/iceberg/remote_catalogs.h"
 #include "firn/iceberg/rest_service.h"
 #include "firn/iceberg/scheduler.h"
+#include "firn/iceberg/system_tables.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/local_machine.h"
 #include "firn/node/node.h"
@@ -41,6 +43,7 @@
 #include "firn/volume/index_cache.h"
 #include "replication_services.h"
 #include "security_services.h"
+#include "trace_service.h"
 
 namespace firn::server {
 namespace {
@@ -95,7 +98,7 @@ std::optional<Cluster::Options> cluster_options(const config::Config& config, co
                           .shard_response_bytes_max = resources.peer_response_bytes};
 }
 
-constexpr std::chrono::seconds kHandBackGrace{2};
+constexpr std::chrono::seconds kHandBackGrace{2}, kLastCommitGrace{5};
 
 /// Whether at least half of the known clocks, including this node's, agree with it as closely as signatures require.
 bool clock_is_right(const Cluster* cluster) {
@@ -182,7 +185,7 @@ class Process final : public Server {
         watch_(node_, metrics()) {}
   ~Process() override { stop(); }
 
-  Result<> open(const config::Services& services, backup::Settings backups);
+  Result<> open(const config::Services& services, CheckedSettings settings);
   std::uint16_t port() const override { return gateway_->port(); }
   void reopen_access_log() override {
     gateway_->reopen_access_log();
@@ -209,6 +212,7 @@ class Process final : public Server {
   void mount_catalog();
   void mount_minio_metrics();
   void say_started();
+  void await_stop(boost::asio::awaitable<void> work, std::chrono::seconds grace);
 
   const config::Config config_;
   const OpenFiles files_;
@@ -230,6 +234,8 @@ class Process final : public Server {
   std::optional<iceberg::RestService> catalog_service_;
   std::optional<iceberg::RemoteCatalogs> remotes_;
   std::optional<iceberg::Scheduler> scheduler_;
+  std::optional<iceberg::SystemTables> system_tables_;
+  std::optional<TraceService> traces_;
   std::optional<MinioMetricsService> minio_metrics_v2_, minio_metrics_v3_;
   std::optional<ConsoleService> console_;
   std::unique_ptr<gateway::Server> gateway_;
@@ -237,7 +243,7 @@ class Process final : public Server {
   bool stopped_ = false;
 };
 
-Result<> Process::open(const config::Services& services, backup::Settings backups) {
+Result<> Process::open(const config::Services& services, CheckedSettings settings) {
   runtime_.start();
   gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
@@ -256,12 +262,14 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
   if (config_.encrypt_by_default) TRY(encrypt_by_default());
   add_event_targets(services.event_targets);
   warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
-  if (auto secured = security_.start(*gateway_, root_, admin_, services); !secured) return secured;
+  system_tables_.emplace(runtime_, std::move(settings.system_tables));
+  TRY(security_.start(*gateway_, root_, admin_, services, system_tables_->audit_sink()));
+  if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
   create_buckets();
   start_replication();
   start_bucket_services();
   start_packing(services.pack_after);
-  start_backups(std::move(backups));
+  start_backups(std::move(settings.backups));
   mount_catalog();
   mount_minio_metrics();
   MountedServices mounted{*remotes_,
@@ -279,6 +287,7 @@ Result<> Process::open(const config::Services& services, backup::Settings backup
                           &watch_.traffic(),
                           &config_,
                           &*backups_};
+  mounted.system_tables = &*system_tables_;
   mounted.ldap = security_.ldap();
   mounted.has_well_known_root = has_well_known_root;
   mounted.health = &watch_.monitor(mounted);
@@ -385,7 +394,11 @@ void Process::mount_catalog() {
   remotes_.emplace(runtime_, node_.store());
   scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_,
                      scheduler_options(config_, table_workers_, deletion_->brake(), buckets_->mover()));
-  boost::asio::post(runtime_.io(0), [this] { scheduler_->start(node_.jobs().runner()); });
+  boost::asio::post(runtime_.io(0), [this] {
+    jobs::Runner& runner = node_.jobs().runner();
+    scheduler_->start(runner);
+    system_tables_->start({node_.store(), *catalog_, scheduler_->commands(), deletion_->brake(), runner});
+  });
 }
 
 void Process::mount_minio_metrics() {
@@ -414,6 +427,13 @@ void Process::say_started() {
   std::fflush(stdout);
 }
 
+/// After `grace`, the work must not wait for a leader that has stopped too.
+void Process::await_stop(boost::asio::awaitable<void> work, std::chrono::seconds grace) {
+  auto ended = begin_on(runtime_.io(0), std::move(work));
+  if (ended.wait_for(grace) != std::future_status::ready) node_.services().metadata_node.expect_stop();
+  ended.get();
+}
+
 void Process::stop() {
   if (std::exchange(stopped_, true)) return;
   if (scheduler_) scheduler_->begin_stop();
@@ -423,15 +443,12 @@ void Process::stop() {
   if (remotes_) remotes_->stop();
   if (replication_) replication_->stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
+  if (system_tables_) await_stop(system_tables_->stop(), kLastCommitGrace);
+  if (traces_) traces_->stop();
   security_.stop();
   if (buckets_) buckets_->stop();
   if (pins_) (void)wait_on(runtime_.io(0), pins_->stop());
-  if (scheduler_) {
-    // Jobs get a moment to hand their tables back. After that they must not wait for a leader that has stopped too.
-    auto ended = begin_on(runtime_.io(0), scheduler_->stop());
-    if (ended.wait_for(kHandBackGrace) != std::future_status::ready) node_.services().metadata_node.expect_stop();
-    ended.get();
-  }
+  if (scheduler_) await_stop(scheduler_->stop(), kHandBackGrace);  // Jobs hand their tables back.
   if (node_open_) {
     node_.close();
     // After the drives have stopped: that is what ends a scrub.
@@ -449,8 +466,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, const confi
   if (config.cluster) {
     if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
   }
-  auto backups = backup::check_settings(services.backup, config.drives);
-  if (!backups) return std::move(backups).error();
+  TRY_LET(CheckedSettings settings, check_settings(config, services));
   if (auto prepared = prepare_start(config); !prepared) return std::move(prepared).error();
   const auto resources = plan_resources(config);
   if (!resources) return resources.error();
@@ -462,7 +478,7 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, const confi
               config.connections_max, limit);
   }
   auto process = std::make_unique<Process>(std::move(config), *files, *resources, std::move(stopping));
-  if (auto opened = process->open(services, *std::move(backups)); !opened) return std::move(opened).error();
+  if (auto opened = process->open(services, std::move(settings)); !opened) return std::move(opened).error();
   return std::unique_ptr<Server>(std::move(process));
 }
 

@@ -20,6 +20,7 @@ PieceReader::PieceReader(std::shared_ptr<Core> core, std::vector<ExtentPart> par
     : core_(std::move(core)), parts_(std::move(parts)) {}
 
 Task<ByteView> PieceReader::next() {
+  CO_TRACE_CONTEXT(live_.traced());
   if (handed_over_) {
     ahead_bytes_ -= pieces_.front().piece.memory_bytes();
     pieces_.pop_front();

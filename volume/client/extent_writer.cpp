@@ -62,6 +62,7 @@ boost::asio::awaitable<Error> StripeWriter::give_up(Error reason) {
 
 Task<MutableBytes> StripeWriter::window() {
   if (complete()) co_return MutableBytes{};
+  CO_TRACE_CONTEXT(flight_->traced());
   if (auto reason = flight_->hopeless()) co_return co_await give_up(std::move(*reason));
   if (!in_stripe_) CO_TRY(co_await begin_stripe());
   if (!chunk_) CO_TRY(co_await begin_chunk());

@@ -8,6 +8,7 @@
 
 #include "firn/base/assert.h"
 #include "firn/base/spelled.h"
+#include "shard_span.h"
 
 namespace firn::volume {
 
@@ -33,19 +34,24 @@ Flight::Flight(std::shared_ptr<Core> core, std::shared_ptr<const View> start, co
   fenced_ = lost_;
 }
 
-void Flight::spawn(boost::asio::awaitable<void> child) {
+void Flight::spawn(boost::asio::awaitable<void> child, std::string_view span_name, DriveIndex drive) {
   ++under_way_;
-  boost::asio::co_spawn(core_->executor(), std::move(child), [self = shared_from_this()](std::exception_ptr thrown) {
-    if (thrown && !self->failure_) self->failure_ = error(Errc::internal, "exception during an append or sync");
-    --self->under_way_;
-    self->changed_.signal();
-  });
+  trace::Span span = traced_ ? shard_span(traced_, span_name, drive) : trace::Span();
+  const boost::asio::any_io_executor executor = executor_for(*core_, span);
+  boost::asio::co_spawn(executor, std::move(child),
+                        [self = shared_from_this(), span = std::move(span)](std::exception_ptr thrown) mutable {
+                          span.end();
+                          if (thrown && !self->failure_)
+                            self->failure_ = error(Errc::internal, "exception during an append or sync");
+                          --self->under_way_;
+                          self->changed_.signal();
+                        });
 }
 
 void Flight::start_append(std::shared_ptr<RecordMemory> record, RecordPlace place, After after) {
   if (lost_ & shard_bit(place.shard)) return let_go(std::move(record));
   appending_bytes_ += record->bytes.size();
-  spawn(append(shared_from_this(), std::move(record), place, after));
+  spawn(append(shared_from_this(), std::move(record), place, after), "shard write", drives_[place.shard]);
 }
 
 boost::asio::awaitable<void> Flight::append(std::shared_ptr<Flight> self, std::shared_ptr<RecordMemory> record,
@@ -159,7 +165,7 @@ void Flight::start_syncs(erasure::ShardMask shards) {
     for (const DriveIndex drive : sources) add(drive, start_->service(drive), shard);
     if (sources.empty()) lost_ |= shard_bit(shard);
   }
-  for (const Sync& of : syncs) spawn(sync(shared_from_this(), of.drive, of.service, of.shards));
+  for (const Sync& of : syncs) spawn(sync(shared_from_this(), of.drive, of.service, of.shards), "shard sync", of.drive);
 }
 
 boost::asio::awaitable<void> Flight::sync(std::shared_ptr<Flight> self, DriveIndex drive, DriveService* service,

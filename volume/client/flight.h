@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "core.h"
 #include "event.h"
 #include "extent.h"
 #include "firn/base/result.h"
+#include "firn/base/trace.h"
 #include "firn/volume/client.h"
 #include "record_memory.h"
 
@@ -30,6 +32,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
   Flight(std::shared_ptr<Core> core, std::shared_ptr<const View> start, const Extent& extent);
 
   const Extent& extent() const { return extent_; }
+  /// The parent of the spans of appends and syncs.
+  trace::Context& traced() { return traced_; }
   const erasure::Codec& codec() const { return start_->codec(extent_.shape); }
 
   /// Appends one record. Its header page is complete but for the epoch. Whoever else holds on to it may read its
@@ -97,7 +101,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
   }
   Verdict judge(const View& view);
 
-  void spawn(boost::asio::awaitable<void> child);
+  void spawn(boost::asio::awaitable<void> child, std::string_view span_name, DriveIndex drive);
   static boost::asio::awaitable<void> append(std::shared_ptr<Flight> self, std::shared_ptr<RecordMemory> record,
                                              RecordPlace place, After after);
   static boost::asio::awaitable<void> sync(std::shared_ptr<Flight> self, DriveIndex drive, DriveService* service,
@@ -114,6 +118,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
   // had not flushed.
   std::shared_ptr<const View> start_;
   Extent extent_;
+  trace::Context traced_;
   std::array<DriveIndex, kShardsMax> drives_{};
   std::array<std::optional<Onward>, kShardsMax> onward_{};
 

@@ -164,7 +164,7 @@ void Piece::ask(std::uint8_t shard, LiveReads& live, const std::shared_ptr<Event
   const RecordKey key{key_.extent, key_.stripe, shard};
   auto read = live.find(key, part);
   if (!read) {
-    read = ShardRead::start(core_, core_->view(), {.extent = extent_, .key = key, .blocks = part}, done);
+    read = ShardRead::start(core_, core_->view(), {.extent = extent_, .key = key, .blocks = part}, done, live.traced());
     live.add(read);
   }
   reads_.push_back(std::move(read));

@@ -30,10 +30,14 @@ class LiveReads {
   /// What is still expected of the same blocks of `key`'s stripe: one pass over the k others makes it all.
   Rebuilds rebuilds_beside(const RecordKey& key, ByteRange blocks) const;
 
+  /// The parent of the spans of new reads.
+  trace::Context& traced() { return traced_; }
+
  private:
   // Weak: both live as long as a piece needs them.
   std::vector<std::pair<RecordKey, std::weak_ptr<ShardRead>>> reads_;
   std::vector<std::weak_ptr<RebuiltBlocks>> rebuilds_;
+  trace::Context traced_;
 };
 
 /// A run of an extent's bytes within one chunk: read from its own shard, or rebuilt from any k others.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/assert.h"
+#include "shard_span.h"
 
 namespace firn::volume {
 
@@ -25,11 +26,15 @@ ShardRead::ShardRead(std::shared_ptr<Core> core, std::shared_ptr<const View> vie
       answer_(error(sources_.empty() ? Errc::drive_out : Errc::not_found, "absent")) {}
 
 std::shared_ptr<ShardRead> ShardRead::start(std::shared_ptr<Core> core, std::shared_ptr<const View> view,
-                                            const Request& request, std::shared_ptr<Event> done) {
+                                            const Request& request, std::shared_ptr<Event> done,
+                                            const trace::Context& traced) {
   const std::shared_ptr<ShardRead> read(new ShardRead(std::move(core), std::move(view), request, std::move(done)));
   read->core_->health().started();
-  boost::asio::co_spawn(read->core_->executor(), run(read), [read](std::exception_ptr thrown) {
+  if (traced) read->span_ = shard_span(traced, "shard read", read->drive_);
+  boost::asio::co_spawn(executor_for(*read->core_, read->span_), run(read), [read](std::exception_ptr thrown) {
     if (thrown) read->answer_ = error(Errc::internal, "exception during a read");
+    read->span_.note(read->answer_);
+    read->span_.end();
     read->state_ = State::unchecked;
     if (read->overdue_) read->core_->health().settled(read->drive_);
     read->done_->signal();

@@ -10,6 +10,7 @@
 #include "event.h"
 #include "extent.h"
 #include "firn/base/result.h"
+#include "firn/base/trace.h"
 #include "firn/volume/drive_service.h"
 
 namespace firn::volume {
@@ -33,7 +34,8 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   /// Starts reading from the drive that has the record's place in `view`, or had it before a move. `done` is signalled
   /// when it has answered.
   static std::shared_ptr<ShardRead> start(std::shared_ptr<Core> core, std::shared_ptr<const View> view,
-                                          const Request& request, std::shared_ptr<Event> done);
+                                          const Request& request, std::shared_ptr<Event> done,
+                                          const trace::Context& traced = {});
 
   /// Verifies an answer that has come, once: identity, geometry and every block. Tells the client's owner of damage.
   State check();
@@ -76,6 +78,7 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   std::shared_ptr<Event> done_;  // Shared with the reader, which may go first.
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
 
+  trace::Span span_;
   State state_ = State::pending;
   bool overdue_ = false;
   bool told_ = false;

@@ -21,6 +21,17 @@ Error unreachable(NodeId node, const std::string& why) {
   return error(Errc::drive_unreachable, "node " + std::to_string(node.value) + ": " + why);
 }
 
+/// Tells the peer the span of the next request. It owns itself, because that request may be withdrawn.
+class TraceFrame final : public wire::Outgoing {
+ public:
+  TraceFrame(const trace::Parent& parent, std::uint32_t request) {
+    frame.begin(wire::FrameKind::trace, wire::kTraceRequest);
+    frame.put(wire::TraceBody{.trace = parent.trace, .span = parent.span, .request = request, .zero = 0});
+    frame.seal();
+  }
+  void written() override { delete this; }
+};
+
 }  // namespace
 
 void Call::settle(Result<> outcome) {
@@ -109,8 +120,11 @@ asio::awaitable<void> Link::ask(Call& call) {
 void Link::begin(Call& call) {
   if (calls_.size() == 0) asked_ = std::chrono::steady_clock::now();
   call.stage_ = Call::Stage::queued;
-  call.frame.set_request(calls_.add(call));
+  const std::uint32_t request = calls_.add(call);
+  call.frame.set_request(request);
   call.frame.seal();
+  if (const auto parent = call.traced.as_parent())
+    writer_->push(*std::make_unique<TraceFrame>(*parent, request).release());
   writer_->push(call);
 }
 

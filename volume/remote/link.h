@@ -13,6 +13,7 @@
 
 #include "client/event.h"
 #include "firn/base/gate.h"
+#include "firn/base/trace.h"
 #include "firn/volume/remote_drives.h"
 #include "remote/dial.h"
 #include "wire/frame_reader.h"
@@ -34,6 +35,8 @@ class Call final : public wire::Outgoing {
   void begin_again();
 
   void written() override;
+
+  trace::Context traced;  ///< The span that the peer continues, if any.
 
  private:
   friend class Link;

@@ -28,6 +28,7 @@ PeerDrive::PeerDrive(std::shared_ptr<Peer> peer, const wire::ServedDrive& drive)
       turns_(std::make_shared<Admission>(peer_->runtime(), peer_->options().drive_bytes_max)) {}
 
 Task<> PeerDrive::ask(Call& call, std::uint64_t record_bytes) {
+  CO_TRACE_CONTEXT(call.traced);
   // Without a turn in time it goes all the same: the peer has a bound of its own.
   const auto turn = co_await turns_->take(wire::weight(record_bytes), kTurnPatience);
   for (auto pause = kRefusedPauseMin;; pause = std::min(2 * pause, kRefusedPauseMax)) {

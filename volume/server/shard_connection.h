@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "client/event.h"
 #include "firn/base/cluster_identity.h"
@@ -16,6 +17,7 @@
 #include "wire/channel.h"
 #include "wire/frame_reader.h"
 #include "wire/frame_writer.h"
+#include "wire/messages.h"
 
 namespace firn::volume {
 
@@ -76,7 +78,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   Task<> take_unknown(const wire::Frame& frame);
   Result<> take_plain(const wire::Frame& frame);
   /// Runs a request beside the others.
-  void start(boost::asio::awaitable<void> request);
+  void start(std::uint32_t request, boost::asio::awaitable<void> work);
   // Each does the work, then answers.
   static boost::asio::awaitable<void> carry_out(Self self, wire::FrameKind kind, std::uint32_t request, Task<> work);
   static boost::asio::awaitable<void> read(Self self, std::uint32_t request, Task<RecordBytes> work);
@@ -98,9 +100,10 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   bool asks_again_ = false;  ///< It bears to be refused by a busy drive.
   bool finishing_ = false;
   bool ended_ = false;
-  std::uint32_t peer_node_ = 0;  ///< What the peer says, until it has proven itself. 0: nothing yet.
-  std::size_t under_way_ = 0;    ///< Requests, until they are answered.
-  std::size_t answering_ = 0;    ///< Of these, with an answer that the peer has yet to take.
+  std::uint32_t peer_node_ = 0;               ///< What the peer says, until it has proven itself. 0: nothing yet.
+  std::size_t under_way_ = 0;                 ///< Requests, until they are answered.
+  std::size_t answering_ = 0;                 ///< Of these, with an answer that the peer has yet to take.
+  std::optional<wire::TraceBody> announced_;  ///< The span of the next request.
   Alive alive_;
   Event request_ended_;
   Event sender_ended_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/trace.h"
 #include "server/shard_connection.h"
 
 namespace firn::volume {
@@ -97,6 +98,9 @@ Task<> ShardConnection::take(const wire::Frame& frame) {
     case FrameKind::sync_index:
     case FrameKind::usage:
       co_return take_plain(frame);
+    case FrameKind::trace:
+      announced_ = wire::decode_trace(frame.body);
+      co_return announced_&& reader_.payload_left() == 0 ? Result<>() : broken();
     default:
       co_return co_await take_unknown(frame);
   }
@@ -115,7 +119,7 @@ Task<> ShardConnection::take_append(const wire::Frame& frame) {
   --under_way_;
   CO_TRY(received);
   const PeersDrives drives{shared_->drives, asks_again_};
-  start(carry_out(shared_from_this(), kind, request, append(drives, kind, *asked, std::move(record))));
+  start(request, carry_out(shared_from_this(), kind, request, append(drives, kind, *asked, std::move(record))));
   co_return Unit{};
 }
 
@@ -154,7 +158,7 @@ Result<> ShardConnection::take_plain(const wire::Frame& frame) {
       }
   }
   if (!work.valid()) return broken();
-  start(std::move(work));
+  start(request, std::move(work));
   return {};
 }
 
@@ -163,20 +167,26 @@ Task<> ShardConnection::take_unknown(const wire::Frame& frame) {
   const std::uint32_t request = frame.header.request;
   CO_TRY(co_await reader_.skip());
   const Error why = error(Errc::not_implemented, "request " + std::to_string(static_cast<int>(kind)) + " is not known");
-  start(answer(shared_from_this(), kind, request, why));
+  start(request, answer(shared_from_this(), kind, request, why));
   co_return Unit{};
 }
 
-void ShardConnection::start(asio::awaitable<void> request) {
+void ShardConnection::start(std::uint32_t request, asio::awaitable<void> work) {
   ++under_way_;
-  asio::co_spawn(io_, std::move(request), [self = shared_from_this()](const std::exception_ptr& thrown) {
-    if (thrown) {
-      log::error("exception handling a request from node {}", self->peer_node_);
-      self->channel_->cut();
-    }
-    --self->under_way_;
-    self->request_ended_.signal();
-  });
+  trace::Span span;
+  if (const auto announced = std::exchange(announced_, std::nullopt); announced && announced->request == request) {
+    span = trace::Span::root("shard request", trace::Kind::server, trace::Parent{announced->trace, announced->span});
+  }
+  asio::co_spawn(io_, std::move(work),
+                 [self = shared_from_this(), span = std::move(span)](const std::exception_ptr& thrown) mutable {
+                   span.end();
+                   if (thrown) {
+                     log::error("exception handling a request from node {}", self->peer_node_);
+                     self->channel_->cut();
+                   }
+                   --self->under_way_;
+                   self->request_ended_.signal();
+                 });
 }
 
 asio::awaitable<void> ShardConnection::carry_out(Self self, FrameKind kind, std::uint32_t request, Task<> work) {

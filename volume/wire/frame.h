@@ -37,6 +37,7 @@ enum class FrameKind : std::uint8_t {
   raise_epoch = 22,
   usage = 23,
   append_synced = 24,
+  trace = 25,
   alive = 32,
 };
 

@@ -28,6 +28,13 @@ std::optional<DriveRequest> decode_drive(ByteView body) {
   return target;
 }
 
+std::optional<TraceBody> decode_trace(ByteView body) {
+  BodyReader reader(body);
+  TraceBody found;
+  if (!reader.take(found) || !reader.at_end() || found.zero != 0) return std::nullopt;
+  return found;
+}
+
 std::optional<AppendRequest> decode_append(ByteView body) {
   BodyReader reader(body);
   AppendBody found;

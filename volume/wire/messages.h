@@ -25,6 +25,18 @@ constexpr std::uint64_t weight(std::uint64_t record_bytes) {
   return kRequestBytes + record_bytes;
 }
 
+/// The request number of a `trace` frame. No call has it, so the client skips the error of a node that knows no such
+/// frame.
+inline constexpr std::uint32_t kTraceRequest = 0xFFFF0000;
+
+struct TraceBody {
+  std::array<std::uint8_t, 16> trace;
+  std::uint64_t span;
+  std::uint32_t request;  ///< Of the frame that follows.
+  std::uint32_t zero;
+};
+std::optional<TraceBody> decode_trace(ByteView body);
+
 struct ExtentBody {
   std::uint64_t lease;
   std::uint64_t counter;

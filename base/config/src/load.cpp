@@ -71,6 +71,25 @@ Result<Backup> understand_backup(const Values& values) {
                 .staging = text_of(values, Key::backup_staging)};
 }
 
+Result<> understand_records(const Values& values, Services& services) {
+  constexpr std::uint64_t kRetentionSecondsMax = 36500ULL * 24 * 3600;
+  services.audit_table = text_of(values, Key::audit_table);
+  TRY_LET(const std::uint64_t retention, number_of(values, Key::audit_retention));
+  if (retention > kRetentionSecondsMax) return bad_value(values, Key::audit_retention, "write at most 36500d");
+  // "90" is meant as days, and would delete nearly all rows.
+  if (retention != 0 && text_of(values, Key::audit_retention).find_first_not_of("0123456789 ") == std::string::npos) {
+    return bad_value(values, Key::audit_retention, "write a unit, as in 90d");
+  }
+  services.audit_retention = std::chrono::seconds(retention);
+  TRY_LET(const std::uint64_t percent, number_of(values, Key::trace_percent));
+  if (percent > 100) return bad_value(values, Key::trace_percent, "write a number from 0 to 100");
+  services.tracing = {.url = text_of(values, Key::trace_url),
+                      .percent = static_cast<unsigned>(percent),
+                      .token = text_of(values, Key::trace_token),
+                      .ca_path = text_of(values, Key::trace_ca)};
+  return Unit{};
+}
+
 Result<Config> understand_settings(Result<Settings> settings, const LiteralSettings& literal, Services& services) {
   if (!settings) return std::move(settings).error();
   if (settings->server && !given(settings->values, Key::data) && !given(settings->values, Key::drives)) {
@@ -86,6 +105,7 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");
   services.pack_after = std::chrono::seconds(pack_after);
   TRY_LET(services.backup, understand_backup(settings->values));
+  TRY(understand_records(settings->values, services));
   TRY_LET(services.ldap, understand_ldap(settings->values, config->warnings));
   append_new(config->warnings, settings->warnings);
   append_new(config->unsupported, settings->unsupported);

@@ -32,8 +32,10 @@ constexpr Key kConsoleTopic[]{Key::console_address,
                               Key::console_oidc_role};
 constexpr Key kTableTopic[]{Key::table_maintenance, Key::table_delay,  Key::table_jobs,
                             Key::table_cpu,         Key::table_worker, Key::table_worker_memory};
-constexpr Key kLogTopic[]{Key::log_level, Key::log_json,     Key::quiet,          Key::anonymous,    Key::access_log,
-                          Key::audit_log, Key::audit_target, Key::metrics_public, Key::metrics_token};
+constexpr Key kLogTopic[]{Key::log_level,       Key::log_json,       Key::quiet,         Key::anonymous,
+                          Key::access_log,      Key::audit_log,      Key::audit_target,  Key::audit_table,
+                          Key::audit_retention, Key::trace_url,      Key::trace_percent, Key::trace_token,
+                          Key::trace_ca,        Key::metrics_public, Key::metrics_token};
 constexpr Key kResourceTopic[]{Key::write_memory, Key::metadata_cache, Key::body_cache,  Key::connections_max,
                                Key::io_threads,   Key::io_backend,     Key::opaque_etags};
 constexpr Key kRepairTopic[]{Key::scrub_period, Key::rebuild_after, Key::repair_rate,

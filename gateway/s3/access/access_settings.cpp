@@ -78,6 +78,7 @@ Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& sett
   TRY_LET(parsed.ownership_, decode_setting<StoredOwnership>(settings, kOwnershipSetting));
   TRY_LET(parsed.quota_, decode_setting<StoredQuota>(settings, kQuotaSetting));
   TRY_LET(parsed.block_, decode_setting<PublicAccessBlock>(settings, kPublicBlockSetting));
+  TRY_LET(parsed.system_tables_, decode_setting<SystemTableNames>(settings, kSystemTablesSetting));
   // A damaged configuration must not close the bucket.
   parsed.read_events_ = metadata::decode_value<events::Configuration>(settings.notification).value_or({});
   std::erase_if(parsed.read_events_.rules,

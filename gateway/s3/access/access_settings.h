@@ -9,6 +9,7 @@
 #include "firn/gateway/bucket_access.h"
 #include "s3/access/grants.h"
 #include "s3/request.h"
+#include "s3/system_tables/names.h"
 
 /// The bucket settings that decide access (docs/bucket-access.md). Members are stored by position (wire.h), and the
 /// numbers are on disk.
@@ -73,6 +74,7 @@ class AccessSettings final : public BucketAccess {
   bool is_public() const;
   /// The bucket's notification rules that select reads.
   const events::Configuration& read_events() const { return read_events_; }
+  const SystemTableNames& system_tables() const { return system_tables_; }
 
  private:
   StoredOwner owner_;
@@ -83,6 +85,7 @@ class AccessSettings final : public BucketAccess {
   policy::PolicyPtr policy_;
   bool has_public_policy_ = false;
   events::Configuration read_events_;
+  SystemTableNames system_tables_;
 };
 
 /// The settings that the request was authorised with. Errc::no_such_bucket.

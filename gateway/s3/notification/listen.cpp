@@ -32,33 +32,6 @@ constexpr std::size_t kPatternsMax = 40;
 
 std::atomic<int> open_watches;
 
-/// Null if the key is gone. Uses the directory as of the request's last barrier.
-Task<CredentialPtr> find_signer(const Request& request) {
-  const std::string* const in_query = request.query.find("X-Amz-Security-Token");
-  const std::string_view token =
-      in_query != nullptr ? std::string_view(*in_query) : request.header("x-amz-security-token");
-  return request.access->credentials().find_or_load(request.identity.access_key, std::string(token));
-}
-
-/// Decides the request as if it arrived now. `first` signed it, and is null for an anonymous request.
-Task<> authorize_again(Request& request, const CredentialPtr& first) {
-  RequestAccess& access = *request.access;
-  const Arrival arrival = access.arrival();
-  const Security security = access.security();
-  request.received_ms = system_clock_source().now_unix_ms();
-  access.reset(security);
-  access.arrival() = arrival;
-  const RequestAccess::KnownBucket* const known = co_await access.load_bucket(request.bucket);
-  request.found_bucket = &known->found;
-  if (first) {
-    CO_TRY_LET(const CredentialPtr signer, co_await find_signer(request));
-    if (!signer || signer->secret_key != first->secret_key) co_return Errc::access_denied;
-    assign_identity(request.identity, signer->access_key, signer->principal);
-  }
-  const Resource bucket{.bucket = request.bucket};
-  co_return co_await access.check(request.operation->action, bucket);
-}
-
 /// `mc watch` always asks for some events that a watch never gets, such as reads. They are ignored.
 Result<events::Rule> rule_of(const Query& query) {
   events::Rule rule;
@@ -102,7 +75,8 @@ class EventStream final : public OpenEndedBody {
     for (const metadata::Change& change : changes) CO_TRY(co_await append(change, shows_writer));
     if (lines_.empty() && SteadyClock::now() - sent_at_ < kPingInterval) co_return ByteView();
     // After the read, so that no change reaches a client whose rights ended before it.
-    CO_TRY(co_await authorize_again(request_, signer_));
+    const Resource watched{.bucket = request_.bucket};
+    CO_TRY(co_await authorize_again(request_, signer_, request_.operation->action, watched));
     CO_TRY_LET(const BucketId bucket, bucket_id(request_));
     if (bucket != bucket_) co_return Errc::no_such_bucket;
     sent_at_ = SteadyClock::now();

@@ -46,6 +46,11 @@ Result<> check_result(const CarryTask& task, const Carried& result, std::optiona
   return Unit{};
 }
 
+Result<> check_result(const WriteTask& task, const Written& result, std::optional<std::int64_t> stored_bytes) {
+  if (!result.file || result.file->record_count != task.rows) return invalid_result("the file lacks rows");
+  return check_file(*result.file, FileContent::data, task.output_path, stored_bytes);
+}
+
 Result<> check_result(const SampleTask&, const Quantiles&, std::optional<std::int64_t>) { return Unit{}; }
 
 Result<> check_result(const SortTask& task, const Sorted& result, std::optional<std::int64_t>) {

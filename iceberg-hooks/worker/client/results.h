@@ -16,6 +16,7 @@ Result<> check_result(const SampleTask& task, const Quantiles& result, std::opti
 Result<> check_result(const SortTask& task, const Sorted& result, std::optional<std::int64_t> stored_bytes);
 Result<> check_result(const MergeTask& task, const Merged& result, std::optional<std::int64_t> stored_bytes);
 Result<> check_result(const MatchTask& task, const Matched& result, std::optional<std::int64_t> stored_bytes);
+Result<> check_result(const WriteTask& task, const Written& result, std::optional<std::int64_t> stored_bytes);
 Result<> check_result(const ReferencesTask& task, const References& result, std::optional<std::int64_t> stored_bytes);
 
 }  // namespace firn::iceberg

@@ -177,6 +177,12 @@ Task<Matched> Worker::match(const MatchTask& task) {
   co_return co_await state_->run<Matched>(exchange, task);
 }
 
+Task<Written> Worker::write(const WriteTask& task, metadata::Encryption encryption) {
+  Exchange exchange(state_->job, Kind::write_rows, task.output_path);
+  exchange.output.encrypt_with(std::move(encryption));
+  co_return co_await state_->run<Written>(exchange, task);
+}
+
 Task<References> Worker::references(const ReferencesTask& task) {
   Exchange exchange(state_->job, Kind::references, "");
   for (const DataFile& file : task.deletes) exchange.files.allow(file);

@@ -71,6 +71,7 @@ arrow::Result<std::string> run_next_task() {
   if (header.kind == Kind::sort) return run(sort, std::move(payload));
   if (header.kind == Kind::merge) return run(merge, std::move(payload));
   if (header.kind == Kind::match) return run(match, std::move(payload));
+  if (header.kind == Kind::write_rows) return run(write_rows, std::move(payload));
   if (header.kind == Kind::carry) return run(carry, std::move(payload));
   if (header.kind == Kind::references) return run(list_references, std::move(payload));
   return arrow::Status::IOError("Unexpected message from firnd.");

@@ -13,5 +13,6 @@ arrow::Result<Quantiles> sample(const SampleTask& task, Host& host);
 arrow::Result<Sorted> sort(const SortTask& task, Host& host);
 arrow::Result<Merged> merge(const MergeTask& task, Host& host);
 arrow::Result<Matched> match(const MatchTask& task, Host& host);
+arrow::Result<Written> write_rows(const WriteTask& task, Host& host);
 
 }  // namespace firn::iceberg::worker

@@ -34,6 +34,7 @@ std::size_t payload_bytes_max(Kind kind) {
     case Kind::sort:
     case Kind::merge:
     case Kind::match:
+    case Kind::write_rows:
     case Kind::result:
       return 128 << 20;  // An output of a sort has a row map of up to 80 MB.
     case Kind::data:
@@ -61,7 +62,7 @@ Result<Header> decode_header(std::string_view bytes) {
   if (bytes.size() == sizeof wire) std::memcpy(&wire, bytes.data(), sizeof wire);
   if (wire.magic != kMagic) return client_error(Errc::corrupt, "not a frame");
   if (wire.version != kVersion) return client_error(Errc::not_implemented, "another protocol version");
-  if (wire.kind < static_cast<unsigned>(Kind::rewrite) || wire.kind > static_cast<unsigned>(Kind::match)) {
+  if (wire.kind < static_cast<unsigned>(Kind::rewrite) || wire.kind > static_cast<unsigned>(Kind::write_rows)) {
     return client_error(Errc::corrupt, "unknown message");
   }
   const auto kind = static_cast<Kind>(wire.kind);

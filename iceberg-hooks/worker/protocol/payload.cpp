@@ -63,6 +63,13 @@ void members(auto& io, Is<Carried> auto& result) {
   io.statistics = true;
   io(result.file, result.restores_rows);
 }
+void members(auto& io, Is<WriteTask> auto& task) {
+  io(task.table, task.spec_id, task.chunks, task.rows, task.output_path);
+}
+void members(auto& io, Is<Written> auto& result) {
+  io.statistics = true;
+  io(result.file);
+}
 void members(auto& io, Is<References> auto& result) { io(result.data_paths); }
 
 struct Writer {
@@ -221,5 +228,7 @@ FIRN_MESSAGE(MergeTask);
 FIRN_MESSAGE(Merged);
 FIRN_MESSAGE(MatchTask);
 FIRN_MESSAGE(Matched);
+FIRN_MESSAGE(WriteTask);
+FIRN_MESSAGE(Written);
 
 }  // namespace firn::iceberg::protocol

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/trace.h"
 #include "format.h"
 #include "range_stream.h"
 
@@ -59,7 +60,7 @@ class TierReader final : public objects::ObjectReader {
     if (at_ == slices_->size()) co_return ByteView{};
     if (!session_) CO_TRY(co_await start());
     TierSlice& slice = (*slices_)[at_];
-    const auto bytes = co_await fetch(slice);
+    const auto bytes = co_await trace::spanned("tier read", fetch(slice));
     if (!bytes || slice.length == 0) stream_.reset();
     if (!bytes) {
       Error failure = session_->report(bytes.error(), session_->key_of(slice.object));

@@ -11,6 +11,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
+#include "firn/base/trace.h"
 #include "firn/base/try.h"
 #include "object_upload.h"
 #include "probe.h"
@@ -201,8 +202,8 @@ Task<> RemoteTiers::upload(const TierUpload& upload) {
   CO_TRY_LET(const auto session, co_await state_->session(upload.tier));
   const std::string key = session->key_of(upload.object);
   ObjectUpload object(*session, upload, key);
-  Result<> done = co_await object.put(session->tier().record.checksum);
-  if (done) done = co_await object.read_back();
+  Result<> done = co_await trace::spanned("tier write", object.put(session->tier().record.checksum));
+  if (done) done = co_await trace::spanned("tier read", object.read_back());
   if (done) co_return done;
   if (std::optional<Error> failure = object.payload_failure()) {
     if (failure->code == Errc::not_found) failure->code = Errc::source_changed;

@@ -31,13 +31,13 @@ std::string_view kind_of_entry(std::string_view row) {
   return suffix.substr(0, suffix.find('\0'));
 }
 
-/// A bucket of returned writes keeps its owner, default encryption and locks. It loses its policy and ACL, and the
-/// ownership controls that would enable the ACLs of its objects.
+/// A bucket of returned writes keeps its owner, default encryption, locks and the protection of system tables. It loses
+/// its policy and ACL, and the ownership controls that would enable the ACLs of its objects.
 bool stays_in_returned_bucket(std::string_view row) {
   const std::string_view kind = kind_of_entry(row);
   const std::string_view suffix = ScopedRows::suffix_of(row);
   return kind == kVersioningKind || kind == kLocalOnlyKind || suffix == entry_suffix("s3-setting", "owner") ||
-         suffix == entry_suffix("s3-setting", "encryption");
+         suffix == entry_suffix("s3-setting", "encryption") || suffix == entry_suffix("s3-setting", "systemTables");
 }
 
 Result<> copy_local_entries(Context& context, const std::string& begin, const std::string& end, BucketId shadow) {

@@ -12,6 +12,7 @@ class Notifier;
 }
 namespace iceberg {
 class RemoteCatalogs;
+class SystemTables;
 class TableCommands;
 }  // namespace iceberg
 namespace identity {
@@ -67,6 +68,7 @@ struct MountedServices {
   const config::Config* config = nullptr;
   backup::Service* backups = nullptr;
   health::Monitor* health = nullptr;
+  iceberg::SystemTables* system_tables = nullptr;
   ldap::Server* ldap = nullptr;      ///< Null unless LDAP is configured.
   bool has_well_known_root = false;  ///< And no setting allows that.
 };

@@ -28,6 +28,7 @@ struct AuditRecord {
   std::string_view access_key;                     ///< Also after a wrong signature, if the key exists.
   std::string_view source_address, peer, user_agent;
   std::string_view operation, method, raw_path;
+  std::string_view bucket, key;                    ///< Decoded. Empty unless it is an S3 request that names them.
   std::span<const TextPairs::value_type> targets;  ///< From the query or the body. Names are literals.
   const AuditCheck* decisive = nullptr;  ///< The check that denied the request, or else the first. Null if none ran.
   std::span<const AuditCheck> checks;    ///< In order.
@@ -37,6 +38,15 @@ struct AuditRecord {
   std::uint64_t received_bytes = 0, sent_bytes = 0;
   std::chrono::nanoseconds duration{0};
 };
+
+/// Whether it is a successful probe, scrape or call of another site. These never stop, even while no
+/// client uses the store.
+inline bool is_routine(const AuditRecord& record) {
+  constexpr unsigned kErrorMin = 400;
+  const std::string_view name = record.operation;
+  if (record.status >= kErrorMin || !record.bucket.empty()) return false;
+  return name == "Health" || name == "Metrics" || name == "SiteCall";
+}
 
 class AuditSink {
  public:

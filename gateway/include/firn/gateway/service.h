@@ -56,6 +56,10 @@ struct ServiceRequest {
   Result<> authorize(std::string_view action, const Resource& resource) const;
 };
 
+/// The length of a response that lasts until the client leaves. The gateway checks the route's action again before it
+/// sends each piece.
+inline constexpr std::uint64_t kOpenEndedBytes = UINT64_MAX;
+
 /// The gateway adds Content-Length, Date and the request id. It drops the body for HEAD, 204 and 304.
 struct ServiceResponse {
   unsigned status = 200;

@@ -40,4 +40,5 @@ target_sources(firn-table-worker PRIVATE
   values.cpp
   values.h
   write_options.cpp
-  write_options.h)
+  write_options.h
+  write_rows.cpp)

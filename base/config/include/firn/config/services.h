@@ -15,6 +15,12 @@
 
 namespace firn::config {
 
+struct Tracing {
+  std::string url;  ///< Empty: tracing is off.
+  unsigned percent = 100;
+  std::string token, ca_path;
+};
+
 /// The settings that only firnd's own wiring uses, and that are therefore not part of Config.
 struct Services {
   std::optional<Console> console;      ///< Set if the settings ask for one.
@@ -24,6 +30,9 @@ struct Services {
   std::vector<OpenIdProvider> openid;
   std::optional<Ldap> ldap;
   std::vector<EventTarget> event_targets;
+  std::string audit_table;
+  std::chrono::seconds audit_retention{0};  ///< Zero: rows stay.
+  Tracing tracing;
 };
 
 /// As `load` in config.h.

@@ -18,8 +18,9 @@ namespace firn::audit {
 class AuditLog final : public gateway::AuditSink {
  public:
   struct Options {
-    std::string path;    ///< "-" is standard output. Empty: no file.
-    std::string target;  ///< The name of an event target. Empty: none.
+    std::string path;                     ///< "-" is standard output. Empty: no file.
+    std::string target;                   ///< The name of an event target. Empty: none.
+    gateway::AuditSink* table = nullptr;  ///< Also receives each record. Must outlive the log.
   };
   /// `io` must be running, and `metadata` open, until `stop` returns.
   static Result<std::unique_ptr<AuditLog>> open(boost::asio::io_context& io, metadata::Client& metadata,
@@ -34,6 +35,7 @@ class AuditLog final : public gateway::AuditSink {
  private:
   AuditLog() = default;
 
+  gateway::AuditSink* table_ = nullptr;
   std::unique_ptr<gateway::LineLog> file_;
   std::unique_ptr<events::Forwarder> forwarder_;
 };

@@ -35,6 +35,7 @@ class Worker {
   Task<Sorted> sort(const SortTask& task, ScratchFile& runs);
   Task<Merged> merge(const MergeTask& task, const std::deque<ScratchFile>& runs, metadata::Encryption encryption);
   Task<Matched> match(const MatchTask& task);
+  Task<Written> write(const WriteTask& task, metadata::Encryption encryption);
   /// Ends the idle processes.
   void stop();
 

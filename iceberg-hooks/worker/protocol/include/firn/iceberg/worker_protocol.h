@@ -12,7 +12,7 @@
 namespace firn::iceberg::protocol {
 
 /// Raise it with every change to a frame or a payload: an upgrade replaces the worker while firnd still runs.
-inline constexpr std::uint16_t kVersion = 2;
+inline constexpr std::uint16_t kVersion = 3;
 /// The worker's end of the socket pair.
 inline constexpr int kWorkerDescriptor = 3;
 inline constexpr std::size_t kHeaderBytes = 16;
@@ -39,6 +39,7 @@ enum class Kind : std::uint8_t {
   sort,
   merge,
   match,
+  write_rows,
 };
 
 struct Header {

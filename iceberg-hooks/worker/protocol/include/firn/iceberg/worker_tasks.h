@@ -124,6 +124,18 @@ struct Carried {
   bool restores_rows = false;    ///< `applied` deletes a row that `deletes` does not. No file is written then.
 };
 
+/// Writes new rows of one partition into one Parquet file.
+struct WriteTask {
+  std::string table;  ///< As in RewriteTask.
+  std::int32_t spec_id = 0;
+  std::vector<std::string> chunks = {};  ///< Whole rows, from RowEncoder.
+  std::int64_t rows = 0;
+  std::string output_path;
+};
+struct Written {
+  std::optional<DataFile> file;  ///< With statistics, and without a partition.
+};
+
 /// Lists the data files that position delete files name.
 struct ReferencesTask {
   std::vector<DataFile> deletes;

@@ -1,0 +1,40 @@
+#include "firn/gateway/journal.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/metadata/entry_value.h"
+
+namespace firn::gateway {
+
+std::string journal_namespace(std::string_view bucket) {
+  std::string name = "b_" + std::string(bucket);
+  std::ranges::replace(name, '.', '_');  // No bucket's name has an underscore.
+  return name;
+}
+
+metadata::EntryChange Journal::update() const {
+  return {.action = metadata::EntryChange::Action::put,
+          .kind = std::string(kJournalKind),
+          .value = metadata::encode_value(configuration),
+          .expected = revision};
+}
+
+Task<Journal> read_journal(metadata::Client& metadata, BucketId bucket) {
+  const metadata::GetEntry query{.scope = bucket, .kind = std::string(kJournalKind)};
+  CO_TRY_LET(const auto entry, co_await metadata.read(query));
+  Journal journal;
+  if (!entry) co_return journal;
+  CO_TRY_LET(journal.configuration, metadata::decode_value<JournalConfiguration>(entry->value));
+  journal.revision = entry->revision;
+  const metadata::ListConsumers consumers{.scope = bucket, .name_prefix = std::string(kJournalKind), .limit = 1};
+  CO_TRY_LET(auto page, co_await metadata.read(consumers));
+  if (page.rows.empty()) co_return journal;
+  journal.consumer = std::move(page.rows.front());
+  if (const std::string& state = journal.consumer->consumer.state; !state.empty()) {
+    CO_TRY_LET(journal.progress, metadata::decode_value<JournalProgress>(state));
+  }
+  co_return journal;
+}
+
+}  // namespace firn::gateway

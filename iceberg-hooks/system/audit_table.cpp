@@ -1,0 +1,205 @@
+#include "audit_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "audit_rows.h"
+#include "firn/base/log.h"
+#include "firn/base/numbers.h"
+#include "firn/base/random_bytes.h"
+#include "firn/base/sleep.h"
+#include "firn/jobs/records.h"
+#include "firn/objects/store.h"
+#include "row_expiry.h"
+
+namespace firn::iceberg::system {
+namespace {
+
+/// After a crash, the records of about this last period are lost without being counted.
+constexpr std::chrono::seconds kLedgerInterval{1};
+/// A commit pins up to 100 files with one command.
+constexpr std::size_t kStagedFilesMax = 64;
+
+}  // namespace
+
+AuditTable::AuditTable(const Context& context, AuditBuffer& buffer, const SystemTableName& name)
+    : context_(context),
+      buffer_(buffer),
+      name_(name),
+      source_(fmt::format("node-{}", context.options.node.value)),
+      writer_(context, audit_definition(name), source_),
+      ledger_{.process = to_string(random_uuid())} {}
+
+std::vector<jobs::Job> AuditTable::jobs() {
+  const std::chrono::milliseconds interval = context_.options.commit_interval;
+  return {{.name = kAuditJob,
+           .interval = interval,
+           .step = [this](jobs::Run&) { return write_step(); },
+           .retry_max = std::max<std::chrono::milliseconds>(interval / 2, std::chrono::seconds(1))},
+          {.name = "audit-count",
+           .interval = kLedgerInterval,
+           .step = [this](jobs::Run&) { return count_step(); },
+           .retry_max = kLedgerInterval}};
+}
+
+void AuditTable::note_loss(std::string_view cause, std::uint64_t records) {
+  auto loss = std::ranges::find(losses_, cause, &Loss::cause);
+  if (loss == losses_.end()) loss = losses_.insert(loss, {cause});
+  loss->records += records;
+}
+
+/// The mark is "ACCOUNTED/PROCESS/COMMIT". It is ahead of the ledger if a crash came between the two writes.
+Task<> AuditTable::recover() {
+  CO_TRY_LET(const AuditLedger earlier,
+             co_await jobs::load_record<AuditLedger>(context_.store.metadata(), "audit/" + source_));
+  if (!earlier.process.empty()) {
+    const std::string mark = writer_.mark();
+    const bool is_its_mark = mark.find(earlier.process) != std::string::npos;
+    const std::uint64_t accounted =
+        std::max(earlier.accounted, is_its_mark ? parse_leading_number(mark).value_or(0) : 0);
+    inherited_ = earlier.seen - std::min(accounted, earlier.seen);
+    if (inherited_ > 0 || !earlier.is_closed) {
+      log::warn("the audit table lacks {}{} records of the previous run", earlier.is_closed ? "" : "at least ",
+                inherited_);
+      buffer_.count_lost(inherited_);
+      note_loss(earlier.is_closed ? "Shutdown" : "Crash", inherited_);
+    }
+  }
+  is_recovered_ = true;
+  co_return co_await store_ledger();
+}
+
+Task<> AuditTable::store_ledger() {
+  ledger_.seen = inherited_ + buffer_.seen();
+  const AuditLedger ledger = ledger_;
+  if (!is_recovered_ || ledger == stored_ledger_) co_return Unit{};
+  CO_TRY(co_await jobs::store_record(context_.store.metadata(), "audit/" + source_, ledger));
+  stored_ledger_ = ledger;
+  co_return Unit{};
+}
+
+Task<jobs::Outcome> AuditTable::count_step() {
+  if (!ledger_.is_closed) CO_TRY(co_await store_ledger());
+  co_return jobs::Outcome{};
+}
+
+Task<> AuditTable::stage_rows() {
+  const std::size_t bytes = taken_.memory_bytes();
+  const std::uint64_t records = taken_.count();
+  const Result<> staged = co_await writer_.stage(taken_);
+  buffer_.release(bytes - taken_.memory_bytes());
+  staged_records_ += records - taken_.count();
+  co_return staged;
+}
+
+Task<> AuditTable::stage_losses() {
+  const UnixMs now = context_.clock.now_unix_ms();
+  Rows rows;
+  std::uint64_t records = 0;
+  for (const Loss& loss : losses_) {
+    std::string row;
+    append_loss_row(row, now, context_.options.node, loss.records, loss.cause);
+    rows.add(now, row);
+    records += loss.records;
+  }
+  CO_TRY(co_await writer_.stage(rows));
+  losses_.clear();
+  staged_records_ += records;
+  co_return Unit{};
+}
+
+Task<std::uint64_t> AuditTable::commit() {
+  const std::uint64_t accounted = ledger_.accounted + staged_records_;
+  const std::string mark = fmt::format("{}/{}/{}", accounted, ledger_.process, commits_);
+  is_in_doubt_ = true;
+  const Result<> committed = co_await writer_.commit(mark);
+  if (!committed && committed.code() != Errc::missing_table_file) co_return committed.error();
+  is_in_doubt_ = false;
+  ++commits_;
+  const std::uint64_t records = std::exchange(staged_records_, 0);
+  if (!committed) {
+    buffer_.count_lost(records);
+    note_loss("TableDropped", records);
+    CO_TRY(co_await writer_.discard());
+    co_return committed.error();
+  }
+  ledger_.accounted = accounted;
+  committed_at_ = context_.clock.steady_now();
+  co_return records;
+}
+
+Task<std::uint64_t> AuditTable::flush(bool commits) {
+  // While rows wait here, later ones stay in the buffer, where they fill their chunks.
+  if (taken_.chunks.empty()) {
+    if (const std::uint64_t dropped = buffer_.take(taken_); dropped > 0) note_loss("BufferFull", dropped);
+  }
+  const std::chrono::milliseconds retention = context_.options.audit_retention;
+  const Time now = context_.clock.steady_now();
+  const bool expires =
+      commits && retention.count() > 0 && (expired_at_ == Time() || now - expired_at_ > expiry_period(retention));
+  const bool has_rows = !taken_.chunks.empty() || !losses_.empty() || writer_.staged_files() > 0;
+  std::uint64_t records = 0;
+  if (is_recovered_ && !has_rows && !expires) co_return records;
+
+  CO_TRY(co_await writer_.open());
+  if (!is_recovered_) CO_TRY(co_await recover());
+  if (is_in_doubt_) {
+    CO_TRY_LET(records, co_await commit());
+  }
+  CO_TRY(co_await stage_rows());
+  if (!commits && writer_.staged_files() < kStagedFilesMax) co_return records;
+  CO_TRY(co_await stage_losses());
+  if (writer_.staged_files() > 0) {
+    CO_TRY_LET(const std::uint64_t more, co_await commit());
+    records += more;
+  }
+  if (expires && !ledger_.is_closed) {
+    CO_TRY(co_await writer_.expire(retention));
+    expired_at_ = now;
+  }
+  co_return records;
+}
+
+Task<jobs::Outcome> AuditTable::write_step() {
+  if (ledger_.is_closed) co_return jobs::Outcome{};
+  const Time now = context_.clock.steady_now();
+  const bool is_catching_up = !taken_.chunks.empty();
+  const std::uint64_t seen = buffer_.seen();
+  busy_since_ = now;
+  // A step that a full file has woken commits less often.
+  const Result<std::uint64_t> records = co_await flush(now - committed_at_ >= context_.options.commit_interval / 2);
+  busy_since_.reset();
+  // Starting the process costs as much as writing thousands of rows.
+  constexpr std::uint64_t kBusyRecordsMin = 10'000;
+  if (seen - std::exchange(seen_before_, seen) < kBusyRecordsMin) writer_.rest();
+  failures_ = records ? 0 : failures_ + 1;
+  if (!records) {
+    failure_ = describe(records.error());
+    co_return error(records.error().code, failure_);
+  }
+  if (*records == 0 && !is_catching_up) co_return jobs::Outcome{};
+  co_return jobs::Outcome{is_catching_up ? jobs::Outcome::Kind::more : jobs::Outcome::Kind::worked,
+                          fmt::format("committed {} records", *records)};
+}
+
+boost::asio::awaitable<void> AuditTable::close() {
+  ledger_.is_closed = true;
+  while (busy_since_) co_await async_sleep(std::chrono::milliseconds(10));
+  // The second round takes the records that waited behind those of a failed step.
+  Result<std::uint64_t> flushed = co_await flush(true);
+  if (flushed) flushed = co_await flush(true);
+  if (!flushed) log::warn("cannot commit the last audit records: {}", describe(flushed.error()));
+  writer_.rest();
+  (void)co_await store_ledger();
+}
+
+std::optional<SystemTables::Trouble> AuditTable::trouble() const {
+  // One failure is usual during an election.
+  if (failures_ > 1) return SystemTables::Trouble{name_.text(), failure_};
+  if (!busy_since_ || context_.clock.steady_now() - *busy_since_ < context_.lateness_max()) return std::nullopt;
+  return SystemTables::Trouble{name_.text(), "A write does not end"};
+}
+
+}  // namespace firn::iceberg::system

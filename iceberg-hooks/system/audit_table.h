@@ -1,0 +1,80 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "audit_buffer.h"
+#include "context.h"
+#include "firn/jobs/job.h"
+#include "table_writer.h"
+
+namespace firn::iceberg::system {
+
+/// How many audit records a process has had. The next start compares it with the table. Stored by position.
+struct AuditLedger {
+  std::string process;
+  std::uint64_t seen = 0;
+  std::uint64_t accounted = 0;  ///< In the table, as rows or in a row that counts lost records.
+  bool is_closed = false;       ///< The process stopped in order, so `seen` is final.
+  friend bool operator==(const AuditLedger&, const AuditLedger&) = default;
+};
+
+/// Moves this node's audit records into the table, and accounts for those that it loses.
+///
+/// Threads: io thread 0.
+class AuditTable {
+ public:
+  /// Both must outlive this object.
+  AuditTable(const Context& context, AuditBuffer& buffer, const SystemTableName& name);
+
+  std::vector<jobs::Job> jobs();
+  /// Commits what is left. The jobs do nothing afterwards.
+  boost::asio::awaitable<void> close();
+  std::optional<SystemTables::Trouble> trouble() const;
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+  /// Records that are in neither the table nor the buffer.
+  struct Loss {
+    std::string_view cause;
+    std::uint64_t records = 0;
+  };
+
+  Task<jobs::Outcome> write_step();
+  Task<jobs::Outcome> count_step();
+  Task<> recover();
+  Task<> store_ledger();
+  /// Returns the records that it has committed.
+  Task<std::uint64_t> flush(bool commits);
+  Task<> stage_rows();
+  Task<> stage_losses();
+  Task<std::uint64_t> commit();
+  void note_loss(std::string_view cause, std::uint64_t records);
+
+  const Context& context_;
+  AuditBuffer& buffer_;
+  const SystemTableName name_;
+  const std::string source_;
+  TableWriter writer_;
+  AuditLedger ledger_, stored_ledger_;
+  std::uint64_t inherited_ = 0;  // Lost by the previous process. They count as seen by this one.
+  bool is_recovered_ = false;
+
+  Rows taken_;
+  std::vector<Loss> losses_;
+  std::uint64_t staged_records_ = 0;  // Including those that staged rows count as lost.
+  std::uint64_t commits_ = 0;
+  std::uint64_t seen_before_ = 0;  // At the previous step.
+  bool is_in_doubt_ = false;       // A commit may have happened, so nothing more is staged until it is resolved.
+
+  Time committed_at_ = {}, expired_at_ = {};
+  std::optional<Time> busy_since_;
+  unsigned failures_ = 0;
+  std::string failure_;
+};
+
+}  // namespace firn::iceberg::system

@@ -1,0 +1,247 @@
+#include "journals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "firn/base/log.h"
+#include "firn/base/metrics.h"
+#include "firn/base/numbers.h"
+#include "firn/metadata/entry_value.h"
+#include "firn/objects/store.h"
+#include "journal_rows.h"
+#include "row_expiry.h"
+#include "table_writer.h"
+
+namespace firn::iceberg::system {
+namespace {
+
+using gateway::Journal;
+using metadata::Change;
+using metadata::ConsumerChange;
+using metadata::ConsumerStatus;
+
+constexpr std::size_t kFailureBytesMax = 1000;
+/// The health list shows a gap for this long.
+constexpr UnixMs kGapListedMs = kMillisecondsPerDay;
+
+Counter& missed_changes_counter() {
+  return metrics().counter("firn_journal_missed_changes_total", "Changes that were trimmed before a journal had them");
+}
+
+/// The newest change that a table has. A restore of the metadata repeats sequence numbers, but with later times.
+struct JournalMark {
+  std::uint64_t sequence = 0;
+  UnixMs time_ms = 0;
+
+  static JournalMark parse(std::string_view text) {
+    return {parse_leading_number(text).value_or(0), parse_number<UnixMs>(text.substr(text.find('/') + 1)).value_or(0)};
+  }
+  std::string text() const { return fmt::format("{}/{}", sequence, time_ms); }
+  bool covers(const Change& change) const { return change.position.sequence <= sequence && change.time_ms <= time_ms; }
+};
+
+/// The changes behind a journal's cursor.
+struct JournalBatch {
+  Rows rows;
+  JournalMark mark;
+  metadata::Position cursor;
+  bool is_cut = false;
+};
+
+Task<JournalBatch> read_batch(metadata::Client& metadata, const Journal& journal, JournalMark written) {
+  const ConsumerStatus& status = journal.consumer.value();
+  const std::uint64_t last = std::min(journal.configuration.last_sequence.value_or(UINT64_MAX), status.head.sequence);
+  CO_TRY_LET(const metadata::Bucket bucket, co_await metadata.find_bucket(journal.configuration.bucket));
+  JournalBatch batch{.cursor = status.consumer.cursor};
+  std::string row;
+  while (batch.cursor.sequence < last && !batch.is_cut) {
+    const auto limit = std::min<std::uint64_t>(last - batch.cursor.sequence, metadata::kPageRowsMax);
+    const metadata::ReadChanges query{status.consumer.bucket, batch.cursor.sequence, static_cast<std::uint32_t>(limit)};
+    CO_TRY_LET(const metadata::ChangePage page, co_await metadata.read(query));
+    if (page.changes.empty()) break;
+    for (const Change& change : page.changes) {
+      batch.cursor = change.position;
+      batch.mark = {change.position.sequence, std::max(batch.mark.time_ms, change.time_ms)};
+      if (!has_journal_row(change) || written.covers(change)) continue;
+      row.clear();
+      append_journal_row(row, bucket, change);
+      batch.rows.add(change.time_ms, row);
+    }
+    batch.is_cut = batch.cursor.sequence < last && batch.rows.memory_bytes() >= kFileRowBytes;
+  }
+  co_return batch;
+}
+
+Task<> commit_batch(TableWriter& writer, JournalBatch& batch) {
+  if (batch.rows.chunks.empty()) co_return Unit{};
+  const std::string mark = batch.mark.text();
+  Result<> done = co_await writer.stage(batch.rows);
+  if (done) done = co_await writer.commit(mark);
+  if (!done && done.code() != Errc::ambiguous) CO_TRY(co_await writer.discard());
+  co_return done;
+}
+
+Task<> store_progress(metadata::Client& metadata, Journal& journal, metadata::Position cursor,
+                      gateway::JournalProgress progress) {
+  metadata::Consumer& stored = journal.consumer.value().consumer;
+  if (cursor == stored.cursor && progress == journal.progress) co_return Unit{};
+  metadata::AdvanceConsumer command{stored.bucket, stored};
+  command.consumer.cursor = cursor;
+  command.consumer.state = metadata::encode_value(progress);
+  CO_TRY_LET(stored, co_await metadata.execute(std::move(command)));
+  journal.progress = std::move(progress);
+  co_return Unit{};
+}
+
+/// Removes the consumer, and the entry if there is one, unless a client has configured the journal again.
+Task<> end_journal(metadata::Client& metadata, BucketId bucket, const Journal& journal) {
+  metadata::ChangeConsumers command{.bucket = bucket};
+  command.consumers.push_back({.action = ConsumerChange::Action::remove, .name = std::string(gateway::kJournalKind)});
+  command.entries.push_back({.action = metadata::EntryChange::Action::remove,
+                             .kind = std::string(gateway::kJournalKind),
+                             .expected = journal.revision});
+  CO_TRY(co_await metadata.execute(std::move(command)));
+  co_return Unit{};
+}
+
+/// Continues at the head of the log, and records how many changes the table will never have.
+Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now) {
+  const ConsumerStatus& status = journal.consumer.value();
+  const std::uint64_t missed = status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
+  journal.configuration.missed_changes += std::max<std::uint64_t>(missed, 1);
+  journal.configuration.missed_ms = now;
+  metadata::ChangeConsumers command{.bucket = status.consumer.bucket};
+  command.consumers.push_back({.action = ConsumerChange::Action::restart,
+                               .name = status.consumer.name,
+                               .holds_bytes = true,
+                               .expected = status.consumer.revision});
+  command.entries.push_back(journal.update());
+  CO_TRY(co_await metadata.execute(std::move(command)));
+  missed_changes_counter().add(missed);
+  log::error("the journal of bucket {} lacks up to {} changes: the change log was trimmed",
+             journal.configuration.bucket, missed);
+  co_return Unit{};
+}
+
+Task<std::vector<ConsumerStatus>> list_journal_consumers(metadata::Client& metadata, metadata::GroupId group) {
+  metadata::ListConsumers query{.scope = metadata::group_scope(group),
+                                .name_prefix = std::string(gateway::kJournalKind)};
+  for (std::vector<ConsumerStatus> all;;) {
+    CO_TRY_LET(auto page, co_await metadata.read(query));
+    std::ranges::move(page.rows, std::back_inserter(all));
+    if (!page.truncated || page.rows.empty()) co_return all;
+    query.after_bucket = all.back().consumer.bucket;
+    query.after_name = all.back().consumer.name;
+  }
+}
+
+}  // namespace
+
+jobs::Job Journals::job() {
+  missed_changes_counter();
+  return {.name = "journal",
+          .scope = jobs::Scope::group_leader,
+          .interval = context_.options.commit_interval,
+          .step = [this](jobs::Run& run) { return step(run); },
+          .retry_max = std::chrono::seconds(5),
+          .fenced = false};
+}
+
+Task<jobs::Outcome> Journals::step(jobs::Run& run) {
+  CO_TRY_LET(const auto consumers, co_await list_journal_consumers(context_.store.metadata(), run.group()));
+  Memories& memories = memories_[run.group()];
+  Memories earlier = std::exchange(memories, {});
+  std::size_t written = 0;
+  bool is_more_left = false;
+  for (const ConsumerStatus& listed : consumers) {
+    if (run.stopping()) break;
+    Memory& memory = memories[listed.consumer.bucket] = earlier[listed.consumer.bucket];
+    // One bucket's failure is kept with its journal, and does not stop the others.
+    const Result<bool> more = co_await serve(listed, memory);
+    is_more_left |= more.value_or(false);
+    if (more && listed.consumer.cursor != listed.head) ++written;
+  }
+  if (written == 0 && !is_more_left) co_return jobs::Outcome{};
+  co_return jobs::Outcome{is_more_left ? jobs::Outcome::Kind::more : jobs::Outcome::Kind::worked,
+                          fmt::format("journals written: {}", written)};
+}
+
+Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
+  metadata::Client& metadata = context_.store.metadata();
+  const BucketId bucket = listed.consumer.bucket;
+  CO_TRY_LET(Journal journal, co_await gateway::read_journal(metadata, bucket));
+  const std::optional<std::uint64_t> last = journal.configuration.last_sequence;
+  if (!journal.consumer || (last && journal.consumer->consumer.cursor.sequence >= *last)) {
+    CO_TRY(co_await end_journal(metadata, bucket, journal));
+    co_return false;
+  }
+  if (journal.consumer->consumer.lost) {
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms()));
+    co_return true;
+  }
+  const Result<bool> more = co_await advance(journal, memory);
+  memory.failures = more ? 0 : memory.failures + 1;
+  // One failure is usual during an election.
+  if (memory.failures < 2) co_return more;
+  gateway::JournalProgress progress{journal.progress.has_table, describe(more.error()).substr(0, kFailureBytesMax)};
+  if (progress != journal.progress) {
+    log::warn("cannot write the journal of bucket {}: {}", journal.configuration.bucket, progress.failure);
+  }
+  CO_TRY(co_await store_progress(metadata, journal, journal.consumer->consumer.cursor, std::move(progress)));
+  co_return more;
+}
+
+Task<bool> Journals::advance(Journal& journal, Memory& memory) {
+  metadata::Client& metadata = context_.store.metadata();
+  const ConsumerStatus& status = journal.consumer.value();
+  const gateway::JournalProgress healthy{.has_table = true};
+  const std::chrono::milliseconds retention = journal.configuration.retention_days * context_.options.day;
+  const auto now = context_.clock.steady_now();
+  const bool expires = retention.count() > 0 &&
+                       (memory.expired_at == decltype(now)() || now - memory.expired_at > expiry_period(retention));
+  if (status.consumer.cursor == status.head && journal.progress == healthy && !expires) co_return false;
+
+  const std::string source = fmt::format("bucket-{:x}", status.consumer.bucket.value);
+  TableWriter writer(context_, journal_definition(journal.configuration), source);
+  CO_TRY(co_await writer.open());
+  CO_TRY_LET(JournalBatch batch, co_await read_batch(metadata, journal, JournalMark::parse(writer.mark())));
+  CO_TRY(co_await commit_batch(writer, batch));
+  CO_TRY(co_await store_progress(metadata, journal, batch.cursor, healthy));
+  if (expires) {
+    CO_TRY(co_await writer.expire(retention));
+    memory.expired_at = now;
+  }
+  co_return batch.is_cut;
+}
+
+Task<std::vector<SystemTables::Trouble>> Journals::list_troubles() const {
+  metadata::Client& metadata = context_.store.metadata();
+  const UnixMs now = context_.clock.now_unix_ms();
+  std::vector<SystemTables::Trouble> troubles;
+  for (std::uint16_t group = 0; group < metadata.groups(); ++group) {
+    CO_TRY_LET(const auto consumers, co_await list_journal_consumers(metadata, metadata::GroupId{group}));
+    for (const ConsumerStatus& status : consumers) {
+      const Result<Journal> journal = co_await gateway::read_journal(metadata, status.consumer.bucket);
+      if (journal.code() == Errc::no_such_bucket) continue;
+      if (!journal) co_return journal.error();
+      if (journal->revision == metadata::kAbsent) continue;
+      const gateway::JournalConfiguration& configuration = journal->configuration;
+      const std::string table = journal_definition(configuration).name.text();
+      if (!journal->progress.failure.empty()) {
+        troubles.push_back({table, journal->progress.failure});
+      } else if (status.oldest_ms != 0 && now - status.oldest_ms > context_.lateness_max().count()) {
+        troubles.push_back({table, fmt::format("It is {} seconds behind", (now - status.oldest_ms) / 1000)});
+      }
+      if (configuration.missed_changes > 0 && now - configuration.missed_ms < kGapListedMs) {
+        troubles.push_back({table, fmt::format("Up to {} changes are missing", configuration.missed_changes), true});
+      }
+    }
+  }
+  co_return troubles;
+}
+
+}  // namespace firn::iceberg::system

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "context.h"
+#include "firn/iceberg/manifest.h"
+#include "firn/iceberg/table_access.h"
+#include "rows.h"
+#include "table_definition.h"
+
+namespace firn::iceberg::system {
+
+/// Appends rows to a system table. Each commit also sets the *mark* of its source, a table property, so that the source
+/// can tell after any failure whether its rows arrived.
+///
+/// Threads: one coroutine on io thread 0. Other writers of the table may be on any node.
+class TableWriter {
+ public:
+  /// `context` must outlive this object.
+  TableWriter(const Context& context, TableDefinition definition, std::string_view source);
+  ~TableWriter();
+
+  /// Loads the table. Creates it and its warehouse if they are missing.
+  Task<> open();
+  /// The source's mark as of `open`. Empty if it has none.
+  std::string mark() const;
+
+  /// After `open`: stores the rows as data files that no snapshot names yet. Removes those that it stored from `rows`.
+  Task<> stage(Rows& rows);
+  std::size_t staged_files() const { return staged_.size(); }
+  /// After `open`: commits the staged files with the mark, unless the table has that mark already. After an error, open
+  /// the table and repeat the call. Errc::revision_mismatch: another writer has set another mark.
+  /// Errc::missing_table_file: the staged files are gone, or belong to a dropped table.
+  Task<> commit(const std::string& new_mark);
+  /// Deletes the staged files. Only if no commit may have named them.
+  Task<> discard();
+
+  /// After `open`: removes the rows that are older than `retention`, unless deletion is paused.
+  Task<> expire(std::chrono::milliseconds retention);
+  /// Ends the worker process.
+  void rest();
+
+ private:
+  class Session;
+  Task<metadata::Table> find_or_create(const metadata::Bucket& warehouse);
+  Task<> stage_file(Rows& rows);
+  Task<> try_commit(const std::string& new_mark, const ManifestFile& manifest);
+
+  const Context& context_;
+  const TableDefinition definition_;
+  const std::string mark_property_;
+  std::unique_ptr<Session> session_;
+  TableVersion version_;
+  std::vector<DataFile> staged_;
+};
+
+}  // namespace firn::iceberg::system
