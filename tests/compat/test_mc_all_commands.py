@@ -299,7 +299,7 @@ ERRORS = {
         *below("support proxy", "set, remove, show")],
     # mc closes these responses before it reads the code.
     "501 Not Implemented": below("admin",
-                                 "trace, scanner status, scanner trace, cluster iam export, cluster bucket export"),
+                                 "scanner status, scanner trace, cluster iam export, cluster bucket export"),
     # mc's own error, because Firn's sites have no deployment ids.
     "not part of cluster replication": below("admin replicate resync", "start, status, cancel"),
     "LDAP is not configured": ["idp ldap accesskey create-with-login"],

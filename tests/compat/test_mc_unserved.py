@@ -48,7 +48,7 @@ COMMANDS = {
             "top drive it", "top locks it", "top net it", "top rpc it")],
 }
 # mc closes these responses before it reads the message.
-UNREAD = ["admin trace it", "admin scanner trace it", "admin scanner status it", "admin cluster iam export it",
+UNREAD = ["admin scanner trace it", "admin scanner status it", "admin cluster iam export it",
           "admin cluster bucket export it"]
 
 

@@ -23,6 +23,7 @@ void check_same(ByteView body, Put put) {
 
 void check_requests(ByteView body) {
   if (const auto found = decode_drive(body)) check_same(body, [&](FrameBytes& out) { put_drive(out, *found); });
+  if (const auto found = decode_trace(body)) check_same(body, [&](FrameBytes& out) { out.put(*found); });
   if (const auto found = decode_append(body)) {
     check_same(body,
                [&](FrameBytes& out) { put_append(out, found->target.opening, found->target.drive, found->append); });

@@ -10,6 +10,7 @@
 #include "firn/base/percent_decoding.h"
 #include "firn/base/percent_encoding.h"
 #include "firn/base/time_formats.h"
+#include "firn/base/trace.h"
 
 namespace firn {
 namespace {
@@ -45,6 +46,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   firn::check_escapes(text, firn::PlusSign::space);
   firn::check_times(text);
   firn::check_numbers(text);
+  if (const auto parent = firn::trace::parse_traceparent(text)) {
+    FIRN_ASSERT(parent->span != 0 && firn::trace::to_string(parent->trace) == text.substr(3, 32));
+  }
   FIRN_ASSERT(firn::trimmed(text) == firn::trimmed(text, " \t"));
   FIRN_ASSERT(firn::equal_ignoring_case(text, firn::lower_case(text)));
   return 0;

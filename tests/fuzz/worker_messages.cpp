@@ -36,6 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip<Sorted>(bytes);
   round_trip<Merged>(bytes);
   round_trip<Matched>(bytes);
+  round_trip<Written>(bytes);
 
   const std::vector<TaskInput> inputs{{.file = {.record_count = 100}}, {.file = {.record_count = INT64_MAX}}};
   FIRN_ASSERT(mapped_rows(RowMap{std::string(bytes)}, inputs).value_or(0) >= 0);

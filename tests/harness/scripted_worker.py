@@ -20,7 +20,7 @@ def text(value: str) -> bytes:
 class ScriptedWorker:
     """Starts by receiving a rewrite task."""
 
-    def __init__(self, version: int = 2) -> None:
+    def __init__(self, version: int = 3) -> None:
         self.version = version
         self.hash = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
         self.hash.argtypes, self.hash.restype = [ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64], ctypes.c_uint64

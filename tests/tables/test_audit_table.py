@@ -1,0 +1,190 @@
+"""The audit table, and the protection that it shares with the journals."""
+
+import collections
+import time
+
+import pytest
+from pyiceberg.exceptions import ForbiddenError
+
+from harness import health
+from harness.catalog import Rest, oauth_settings, set_property, table_path
+from harness.events import eventually
+from harness.firn import Firn
+from harness.identities import allow, anonymous, document, error_code, make_user
+from harness.server import DidNotStart
+from harness.system_tables import AUDIT, FAST, await_key, await_rows, load, rows_of
+from harness.wire import md5_header
+
+FLAGS = [*FAST, "--audit-table", AUDIT]
+DROPPED = 'firn_audit_dropped_total{sink="table"}'
+PATH = table_path("audit", "firn")
+
+
+@pytest.fixture
+def store(make_server):
+    made = make_server(flags=FLAGS).start()
+    made.client().create_bucket(Bucket="raw")
+    return made
+
+
+def is_loss(row):
+    return row["operation"] == "AuditRecordsLost"
+
+
+def data_key(store):
+    """The key of one of the table's data files."""
+    await_rows(store, AUDIT, lambda row: True)
+    return next(iter(load(store, AUDIT).scan().plan_files())).file.file_path.removeprefix("s3://lake/")
+
+
+def test_a_row_has_typed_columns_and_text_stays_text(store):
+    user, key = make_user(store, allow("s3:*", Sid="All")), "a \"b\"\n\t'ü'\x01"
+    wire = user.wire()
+    response = wire.put(f"/raw/{key}", b"12345", headers={"user-agent": 'it\'s "me"\t\xfc'})
+    user.s3.delete_objects(Bucket="raw", Delete={"Objects": [{"Key": "x"}, {"Key": "y"}]})
+    rows = await_rows(store, AUDIT, lambda row: row["principal"] == user.arn, 2)
+    put, batch = sorted(rows, key=lambda row: row["operation"], reverse=True)
+    expected = {"request_id": response.headers["x-amz-request-id"], "access_key": user.access_key, "bucket": "raw",
+                "key": key, "user_agent": 'it\'s "me"\tü', "decision": "allow", "action": "s3:PutObject", "sid": "All",
+                "status": 200, "received_bytes": 5, "error_code": None, "lost_records": None, "node": 0}
+    assert {name: put[name] for name in expected} == expected
+    assert abs(put["time"].timestamp() - time.time()) < 300
+    assert [check["resource"] for check in batch["checks"][1:]] == ["arn:aws:s3:::raw/x", "arn:aws:s3:::raw/y"]
+    created = await_rows(store, AUDIT, lambda row: row["operation"] == "CreateUser")[0]
+    assert user.name in dict(created["target"]).values()
+    assert [str(field.transform) for field in load(store, AUDIT).spec().fields] == ["day"]
+
+
+def test_an_idle_server_stops_committing_even_under_probes(store):
+    store.client().put_object(Bucket="raw", Key="last")
+    await_key(store, AUDIT, "last")
+
+    def await_steps(count):
+        steps = 'firn_job_runs_total{job_name="audit-table"}'
+        start = store.metrics()[steps]
+        eventually(lambda: store.health("/firn/health/ready") and store.metrics()[steps] >= start + count)
+        return time.time() * 1000
+
+    quiet_from, quiet_until = await_steps(2), await_steps(3)
+    appends = [each.timestamp_ms for each in load(store, AUDIT).snapshots() if each.summary.operation.value == "append"]
+    assert appends and not [ms for ms in appends if quiet_from < ms < quiet_until]
+
+
+def test_a_stop_loses_nothing_and_a_crash_counts_what_it_lost(store):
+    store.client().put_object(Bucket="raw", Key="before the stop")
+    assert store.stop() == 0
+    store.flags[store.flags.index("1s")] = "20s"
+    store.start()
+    assert not any(map(is_loss, await_key(store, AUDIT, "before the stop")))
+
+    s3 = store.client()
+    for number in range(50):
+        s3.put_object(Bucket="raw", Key=f"k{number}")
+    steps = 'firn_job_runs_total{job_name="audit-count"}'
+    start = store.metrics()[steps]
+    eventually(lambda: store.metrics()[steps] >= start + 2)
+    store.kill()
+    store.start()
+    [loss] = await_rows(store, AUDIT, is_loss)
+    rows = rows_of(store, AUDIT)
+    kept = sum((row["key"] or "").startswith("k") for row in rows)
+    assert loss["error_code"] == "Crash" and kept + loss["lost_records"] >= 50
+    assert store.metrics()[DROPPED] == loss["lost_records"]
+    assert max(collections.Counter(row["request_id"] for row in rows).values()) == 1
+
+
+def test_a_stalled_table_is_listed_and_keeps_to_its_memory(store):
+    await_rows(store, AUDIT, lambda row: True)
+    firn, wire = Firn(store), store.wire()
+    firn.json("quota", "set", "lake", "1KiB")
+    assert "quota" in health.raised(store, "system_table_stalled", AUDIT)["message"]
+    # Each of these has a row of about 128 KiB, so 400 exceed the buffer.
+    body = "<Delete><Quiet>true</Quiet>" + f"<Object><Key>{'k' * 1000}</Key></Object>" * 130 + "</Delete>"
+    headers = {"content-md5": md5_header(body.encode())}
+    for _ in range(400):
+        assert wire.post("/raw", body.encode(), query=[("delete", "")], headers=headers).status == 200
+    dropped = store.metrics()[DROPPED]
+    assert 100 < dropped < 200
+    firn.json("quota", "clear", "lake")
+    health.cleared(store, "system_table_stalled")
+
+    def accounted():
+        rows = load(store, AUDIT).scan(selected_fields=("operation", "lost_records")).to_arrow().to_pylist()
+        return sum(row["operation"] == "DeleteObjects" or row["lost_records"] or 0 for row in rows)
+
+    eventually(lambda: accounted() >= 400)
+
+
+def test_old_rows_expire_and_compaction_keeps_the_others(make_server):
+    store = make_server(flags=FLAGS).start()
+    s3 = store.client()
+    s3.create_bucket(Bucket="raw")
+    for number in range(3):
+        s3.put_object(Bucket="raw", Key=f"k{number}")
+        await_key(store, AUDIT, f"k{number}")
+    Firn(store).json("table", "compact", AUDIT)
+    assert "replace" in [snapshot.summary.operation.value for snapshot in load(store, AUDIT).snapshots()]
+    assert sorted(row["key"] for row in rows_of(store, AUDIT) if row["bucket"] == "raw" and row["key"]) == ["k0", "k1", "k2"]
+    store.flags += ["--audit-retention", "2s"]
+    store.restart()
+    eventually(lambda: "delete" in [each.summary.operation.value for each in load(store, AUDIT).snapshots()])
+    eventually(lambda: not any(row["bucket"] == "raw" for row in rows_of(store, AUDIT)))
+
+
+def test_nobody_writes_the_table_not_even_the_root(store):
+    s3, rest, key = store.client(), Rest(store, "lake"), data_key(store)
+    assert rest.send("POST", PATH, set_property("a")).status_code == 403
+    rename = {"source": {"namespace": ["firn"], "name": "audit"}, "destination": {"namespace": ["firn"], "name": "mine"}}
+    assert rest.send("POST", "tables/rename", rename).status_code == 403
+    beside = key.rsplit("/", 1)[0] + "/forged.parquet"
+    for forged in (beside, f".firn-trash/{'0' * 32}/20260131T235959.999Z/{beside}"):
+        assert error_code(s3.put_object, Bucket="lake", Key=forged) == "AccessDenied"
+    assert error_code(s3.put_object_tagging, Bucket="lake", Key=key, Tagging={"TagSet": []}) == "AccessDenied"
+    assert error_code(s3.create_multipart_upload, Bucket="lake", Key=beside) == "AccessDenied"
+    s3.put_object(Bucket="lake", Key="ordinary")
+
+
+def test_reading_and_dropping_need_rights_of_their_own(store):
+    key, firn = data_key(store), Firn(store)
+    engine = make_user(store, allow(["s3:*", "s3tables:*"]))
+    assert error_code(engine.s3.get_object, Bucket="lake", Key=key) == "AccessDenied"
+    assert error_code(engine.s3.copy_object, Bucket="raw", Key="copy", CopySource=f"lake/{key}") == "AccessDenied"
+    for method in ("GET", "DELETE"):
+        assert Rest(store, "lake", engine).send(method, PATH).status_code == 403
+    public = allow("s3:GetObject", "arn:aws:s3:::lake/*", Principal="*")
+    store.client().put_bucket_policy(Bucket="lake", Policy=document(public))
+    assert error_code(anonymous(store).s3.get_object, Bucket="lake", Key=key) == "AccessDenied"
+
+    auditor = make_user(store)
+    settings = oauth_settings(store) | {"credential": f"{auditor.access_key}:{auditor.secret_key}"}
+    firn.json("grant", "admin", "lake", "--user", auditor.name)
+    with pytest.raises(ForbiddenError, match="firn:ReadSystemTable"):
+        load(store, AUDIT, settings)
+    firn.json("grant", "read", AUDIT, "--user", auditor.name)
+    assert load(store, AUDIT, settings).scan().to_arrow().num_rows > 0
+    assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 403
+
+    firn.json("grant", "admin", AUDIT, "--user", auditor.name)
+    assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 204
+    eventually(lambda: error_code(store.client().head_object, Bucket="lake", Key=key) == "404")
+    store.client().put_object(Bucket="raw", Key="after the drop")
+    await_key(store, AUDIT, "after the drop")
+
+
+def test_a_users_table_of_that_name_is_left_alone(make_server):
+    store = make_server(flags=FAST).start()
+    store.client().create_bucket(Bucket="lake")
+    rest = Rest(store, "lake")
+    rest.create_namespace("db")
+    rest.create_table("mine")
+    store.flags += ["--audit-table", "lake/db.mine"]
+    store.restart()
+    assert "did not create" in health.raised(store, "system_table_stalled")["message"]
+    assert Rest(store, "lake").send("POST", table_path("mine"), set_property("a")).status_code == 200
+
+
+@pytest.mark.parametrize("flags", [["--audit-table", "lake/audit"], ["--audit-table", "lake/a.b.c"],
+                                   ["--audit-retention", "90"]])
+def test_a_wrong_setting_stops_the_start(make_server, flags):
+    with pytest.raises(DidNotStart, match=flags[0]):
+        make_server(flags=flags).start()
