@@ -33,21 +33,25 @@ constexpr std::size_t kSampleRows = 20'000, kSampleBytes = 8 << 20;
 
 /// Whether a dictionary and its indexes are smaller than the plain values. Arrow's writer does not check that.
 bool dictionary_pays(std::span<const Batch> sample, std::size_t leaf) {
-  std::vector<std::pair<std::size_t, std::size_t>> values;  // Hash and size.
-  std::size_t plain_bytes = 0, dictionary_bytes = 0;
+  std::size_t count = 0, distinct = 0, plain_bytes = 0, dictionary_bytes = 0;
+  for (const Batch& batch : sample) count += batch.columns[leaf].values();
+  std::vector<std::size_t> hashes(std::bit_ceil(2 * count + 1));  // Open addressing. 0 is a free slot.
   for (const Batch& batch : sample) {
     const Column& column = batch.columns[leaf];
-    for (std::size_t i = 0, count = column.values(); i < count; ++i) {
+    for (std::size_t i = 0, values = column.values(); i < values; ++i) {
       const std::string_view value = column.value(i);
-      plain_bytes +=
-          values.emplace_back(std::hash<std::string_view>{}(value), value.size() + (column.width == 0 ? 4 : 0)).second;
+      const std::size_t size = value.size() + (column.width == 0 ? 4 : 0);
+      plain_bytes += size;
+      if (i > 0 && value == column.value(i - 1)) continue;
+      const std::size_t hash = std::max<std::size_t>(std::hash<std::string_view>{}(value), 1);
+      std::size_t slot = hash & (hashes.size() - 1);
+      while (hashes[slot] != 0 && hashes[slot] != hash) slot = (slot + 1) & (hashes.size() - 1);
+      if (std::exchange(hashes[slot], hash) != 0) continue;
+      ++distinct;
+      dictionary_bytes += size;
     }
   }
-  const std::size_t count = values.size();
-  std::ranges::sort(values);
-  values.erase(std::unique(values.begin(), values.end()), values.end());
-  for (const auto& [hash, size] : values) dictionary_bytes += size;
-  return dictionary_bytes + count * std::bit_width(values.size()) / 8 <= plain_bytes;
+  return dictionary_bytes + count * std::bit_width(distinct) / 8 <= plain_bytes;
 }
 
 template <class T>
