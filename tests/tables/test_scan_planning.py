@@ -198,6 +198,11 @@ def test_a_malformed_request_gets_the_standard_error(rest, request_body):
     assert failure(rest.send("POST", PLAN, request_body)) == (400, "IllegalArgumentException")
 
 
+def test_a_commit_report_may_come_before_the_table_exists(rest):
+    rest.create_table("t", **{"stage-create": True})
+    assert rest.send("POST", table_path("t") + "/metrics", {"report-type": "commit-report"}).status_code == 204
+
+
 @pytest.mark.parametrize("members", [*({"filter": each} for each in BAD_FILTERS.values()), {"metrics": []},
                                      {"metrics": {"total-file-size-in-bytes": {"value": -1}}}])
 def test_a_malformed_report_gets_the_standard_error(rest, members):

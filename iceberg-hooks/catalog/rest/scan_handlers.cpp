@@ -120,6 +120,8 @@ Task<Response> fetch_scan_tasks(Call& call) {
 }
 
 Task<Response> report_metrics(Call& call) {
+  // Java's client can report the first append of a staged table before the commit that creates it.
+  if (text(call.body, "report-type") == "commit-report") co_return no_content();
   const json::value* expression = find_member(call.body, "filter");
   if (text(call.body, "report-type") != "scan-report" || expression == nullptr) co_return co_await table_exists(call);
   CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, call.kind, call.name));
