@@ -48,7 +48,7 @@ inline constexpr CodeRow kCodes[]{
      "Run 'firn table policy TABLE --expire-older-than 7d', or keep the history with '--expire off'."},
     {"table_maintenance_failing", kWarning, "Remove the cause that 'firn table history' shows for the table."},
     {"system_table_stalled", kWarning, "Remove the cause. Rows wait for the table as long as there is room for them."},
-    {"journal_incomplete", kWarning, "Find out why the journal was stalled. The changes cannot be recovered."},
+    {"journal_incomplete", kWarning, "The server log has the cause. The changes cannot be recovered."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
     {"check_failed", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
 };

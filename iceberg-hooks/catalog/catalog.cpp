@@ -214,9 +214,12 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
   Planner planning = state_->planner(caller);
   if (!purge && name.levels.size() == 1) {
-    // No client could delete a system table's files later.
     const std::string path = name.levels.front() + '/' + name.name;
-    CO_TRY_LET(purge, co_await gateway::is_system_table(state_->store, caller.warehouse.name, path));
+    CO_TRY_LET(const bool is_system, co_await gateway::is_system_table(state_->store, caller.warehouse.name, path));
+    if (is_system) {
+      co_return client_error(Errc::invalid_argument,
+                             "A system table can only be dropped with a purge: nobody could delete its files later.");
+    }
   }
   for (Backoff backoff;;) {
     metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};

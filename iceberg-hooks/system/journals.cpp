@@ -108,22 +108,27 @@ Task<> end_journal(metadata::Client& metadata, BucketId bucket, const Journal& j
   co_return Unit{};
 }
 
-/// Continues at the head of the log, and records how many changes the table will never have.
+/// Records that the table will never have some changes. After a trimmed log it continues at the head.
 Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now) {
   const ConsumerStatus& status = journal.consumer.value();
-  const std::uint64_t missed = status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
-  journal.configuration.missed_changes += std::max<std::uint64_t>(missed, 1);
+  const bool is_lost = status.consumer.lost;
+  const std::uint64_t unread = status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
+  const std::uint64_t missed = std::max<std::uint64_t>(is_lost ? unread : 0, 1);
+  journal.configuration.missed_changes += missed;
+  journal.configuration.bucket_id = status.consumer.bucket;
   journal.configuration.missed_ms = now;
   metadata::ChangeConsumers command{.bucket = status.consumer.bucket};
-  command.consumers.push_back({.action = ConsumerChange::Action::restart,
-                               .name = status.consumer.name,
-                               .holds_bytes = true,
-                               .expected = status.consumer.revision});
+  if (is_lost) {
+    command.consumers.push_back({.action = ConsumerChange::Action::restart,
+                                 .name = status.consumer.name,
+                                 .holds_bytes = true,
+                                 .expected = status.consumer.revision});
+  }
   command.entries.push_back(journal.update());
   CO_TRY(co_await metadata.execute(std::move(command)));
   missed_changes_counter().add(missed);
-  log::error("the journal of bucket {} lacks up to {} changes: the change log was trimmed",
-             journal.configuration.bucket, missed);
+  log::error("the journal of bucket {} has a gap: {}", journal.configuration.bucket,
+             is_lost ? fmt::format("up to {} changes left the change log", missed) : "a resync replaced the bucket");
   co_return Unit{};
 }
 
@@ -179,7 +184,7 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
     CO_TRY(co_await end_journal(metadata, bucket, journal));
     co_return false;
   }
-  if (journal.consumer->consumer.lost) {
+  if (journal.consumer->consumer.lost || journal.configuration.bucket_id != bucket) {
     CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms()));
     co_return true;
   }
@@ -237,7 +242,7 @@ Task<std::vector<SystemTables::Trouble>> Journals::list_troubles() const {
         troubles.push_back({table, fmt::format("It is {} seconds behind", (now - status.oldest_ms) / 1000)});
       }
       if (configuration.missed_changes > 0 && now - configuration.missed_ms < kGapListedMs) {
-        troubles.push_back({table, fmt::format("Up to {} changes are missing", configuration.missed_changes), true});
+        troubles.push_back({table, "Changes are missing after a stall or a resync", true});
       }
     }
   }

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "firn/base/random_bytes.h"
-#include "firn/gateway/system_tables.h"
+#include "firn/metadata/system_prefix.h"
 
 namespace firn::iceberg::system {
 namespace {
@@ -45,7 +45,7 @@ json::object struct_type(std::span<const Column> columns, int& last_id) {
 }  // namespace
 
 std::string TableDefinition::key_prefix() const {
-  return fmt::format("{}{}/{}/", gateway::kSystemTablePrefix, name.name_space, name.table);
+  return fmt::format("{}{}/{}/", metadata::kSystemTablePrefix, name.name_space, name.table);
 }
 
 json::object creation_request(const TableDefinition& table) {
@@ -57,8 +57,8 @@ json::object creation_request(const TableDefinition& table) {
   const auto time_id = std::ranges::find(table.columns, table.time_column, &Column::name) - table.columns.begin() + 1;
   request["partition-spec"].emplace_object()["fields"].emplace_array().push_back(
       json::object{{"name", fmt::format("{}_day", table.time_column)}, {"transform", "day"}, {"source-id", time_id}});
-  request["properties"] = json::object{{"write.metadata.delete-after-commit.enabled", "true"},
-                                       {"write.metadata.previous-versions-max", "10"},
+  // Old metadata files become orphans. If commits deleted them, a restored backup would name one that is gone.
+  request["properties"] = json::object{{"write.metadata.previous-versions-max", "10"},
                                        {"write.parquet.compression-codec", "zstd"},
                                        {"write.parquet.compression-level", "1"}};
   return request;

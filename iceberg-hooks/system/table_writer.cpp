@@ -28,9 +28,10 @@ namespace {
 /// Every node commits to the audit table, and each lost attempt means that another has succeeded.
 constexpr int kCommitAttemptsMax = 30;
 
-/// A commit every few seconds must not leave its history for long. An administrator may change these.
+/// A commit every few seconds must not leave its history for long. The trash keeps the files that a recent metadata
+/// backup names. An administrator may change these.
 TableCommands::Settings initial_policy() {
-  return {{"expire_older_than", "1h"}, {"trash_retention", "1h"}, {"orphans", "on"}};
+  return {{"expire_older_than", "30m"}, {"orphans_older_than", "1d"}, {"trash_retention", "2d"}};
 }
 
 std::string description_for_worker(const TableMetadata& table) {

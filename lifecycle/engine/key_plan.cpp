@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/metadata/system_prefix.h"
+
 namespace firn::lifecycle {
 namespace {
 
@@ -36,11 +38,13 @@ KeyPlan::KeyPlan(const metadata::DueKey& due, DueQueue queue, const Evaluator& e
 
 void KeyPlan::plan_versions(const metadata::DueKey& due, bool transitions, const Evaluator& evaluator, UnixMs now_ms) {
   const bool only = !due.progress && !due.truncated && due.versions.size() == 1;
+  // A system table's file has no pin between its write and its commit.
+  const bool is_system_file = due.claim == TableClaim::located && key_.starts_with(metadata::kSystemTablePrefix);
   for (const metadata::KeyedVersion& found : due.versions) {
     const Version version{key_, found.object, found.latest, only, newer_noncurrent_at(progress_.seen++)};
     progress_.below_sequence = found.object.version.sequence;
     const auto action = transitions ? evaluator.transition(version, now_ms) : evaluator.expiry(version);
-    if (!action) continue;
+    if (!action || (is_system_file && found.latest && !found.object.delete_marker)) continue;
     if (action->due_ms > now_ms) {
       revisit_at(action->due_ms);
     } else if (transitions && found.latest && due.claim == TableClaim::located) {

@@ -9,9 +9,10 @@ from harness.catalog import catalog_uri, oauth_settings, pyiceberg_catalog
 from harness.firn import Firn
 from harness.identities import make_user
 from harness.server import REPOSITORY
-from harness.system_tables import AUDIT, add_journal, await_rows
+from harness.system_tables import add_journal, await_rows
 
 pytestmark = pytest.mark.engines
+AUDIT = "audit/firn.requests"
 
 
 def query_in(page):
@@ -23,6 +24,7 @@ def test_the_manuals_queries_find_the_reader_and_the_deletions_within_a_minute(m
     s3, firn = server.client(), Firn(server)
     journal = add_journal(s3, "raw")
     await_rows(server, AUDIT, lambda row: True)
+    s3.create_bucket(Bucket="lake")
     catalog = pyiceberg_catalog(server, "lake")
     catalog.create_namespace("sales")
     rows = pa.table({"id": [1, 2]})
@@ -37,7 +39,7 @@ def test_the_manuals_queries_find_the_reader_and_the_deletions_within_a_minute(m
     await_rows(server, journal, lambda row: row["record_type"] == "DELETE", 2, seconds=60)
     await_rows(server, AUDIT, lambda row: row["operation"] == "DeleteObjects", seconds=60)
 
-    for name, table in (("lake", AUDIT), ("journals", journal)):
+    for name, table in (("audit", AUDIT), ("journals", journal)):
         firn.json("grant", "read", table, "--user", auditor.name)
         trino_server.add_catalog(name, "iceberg", {
             "iceberg.catalog.type": "rest", "iceberg.rest-catalog.uri": catalog_uri(server),

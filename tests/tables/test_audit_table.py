@@ -6,11 +6,14 @@ import time
 import pytest
 from pyiceberg.exceptions import ForbiddenError
 
+from harness import bucket_replication as replication
 from harness import health
 from harness.catalog import Rest, oauth_settings, set_property, table_path
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, anonymous, document, error_code, make_user
+from harness.lifecycle_rules import PAST, put_rules, rule
+from harness.revocations import restore
 from harness.server import DidNotStart
 from harness.system_tables import AUDIT, FAST, await_key, await_rows, load, rows_of
 from harness.wire import md5_header
@@ -29,6 +32,10 @@ def store(make_server):
 
 def is_loss(row):
     return row["operation"] == "AuditRecordsLost"
+
+
+def metadata_key(store):
+    return load(store, AUDIT).metadata_location.removeprefix("s3://lake/")
 
 
 def data_key(store):
@@ -131,6 +138,40 @@ def test_old_rows_expire_and_compaction_keeps_the_others(make_server):
     eventually(lambda: not any(row["bucket"] == "raw" for row in rows_of(store, AUDIT)))
 
 
+def test_a_lifecycle_rule_of_the_warehouse_removes_no_record(make_server):
+    store = make_server(flags=[*FLAGS, "--lifecycle-day", "1s"]).start()
+    s3 = store.client()
+    await_rows(store, AUDIT, lambda row: True)
+    # It is like a data file that waits for its commit: in the table's location, and without a pin.
+    first = load(store, AUDIT).metadata.metadata_log[0].metadata_file.removeprefix("s3://lake/")
+    eventually(lambda: first not in str(load(store, AUDIT).metadata.metadata_log), 60)
+    put_rules(s3, "lake", rule("all", Expiration={"Date": PAST}))
+    for number in range(3):
+        s3.put_object(Bucket="lake", Key=f"k{number}")
+        eventually(lambda key=f"k{number}": error_code(s3.head_object, Bucket="lake", Key=key) == "404")
+    assert error_code(s3.head_object, Bucket="lake", Key=first) is None
+    assert not any(map(is_loss, await_key(store, AUDIT, "k2")))
+
+
+def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_server, tmp_path):
+    store = make_server(flags=[*FLAGS, "--reclaim-grace", "1s"]).start()
+    s3, firn = store.client(), Firn(store)
+    await_rows(store, AUDIT, lambda row: True)
+    # A small file would be part of the backup.
+    eventually(lambda: s3.head_object(Bucket="lake", Key=metadata_key(store))["ContentLength"] > 16384, 60)
+    s3.put_object(Bucket="lake", Key="before")
+    await_key(store, AUDIT, "before")
+    firn.json("metadata", "backup", tmp_path / "backup")
+    saved = metadata_key(store)
+    eventually(lambda: saved not in str(load(store, AUDIT).metadata.metadata_log) + metadata_key(store), 60)
+    firn.json("table", "compact", AUDIT)
+    firn.json("table", "expire", AUDIT, "--older-than", "0s")
+    s3.head_object(Bucket="lake", Key=saved)
+    restore(store, tmp_path / "backup")
+    store.start().client().put_object(Bucket="lake", Key="after")
+    assert "before" in [row["key"] for row in await_key(store, AUDIT, "after")]
+
+
 def test_nobody_writes_the_table_not_even_the_root(store):
     s3, rest, key = store.client(), Rest(store, "lake"), data_key(store)
     assert rest.send("POST", PATH, set_property("a")).status_code == 403
@@ -149,6 +190,9 @@ def test_reading_and_dropping_need_rights_of_their_own(store):
     engine = make_user(store, allow(["s3:*", "s3tables:*"]))
     assert error_code(engine.s3.get_object, Bucket="lake", Key=key) == "AccessDenied"
     assert error_code(engine.s3.copy_object, Bucket="raw", Key="copy", CopySource=f"lake/{key}") == "AccessDenied"
+    assert error_code(engine.s3.delete_object, Bucket="lake", Key=f"{key}.old") == "AccessDenied"
+    assert error_code(store.client().delete_object, Bucket="lake", Key=f"{key}.old") is None
+    assert error_code(store.client().delete_object, Bucket="lake", Key=key) is not None
     for method in ("GET", "DELETE"):
         assert Rest(store, "lake", engine).send(method, PATH).status_code == 403
     public = allow("s3:GetObject", "arn:aws:s3:::lake/*", Principal="*")
@@ -165,10 +209,26 @@ def test_reading_and_dropping_need_rights_of_their_own(store):
     assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 403
 
     firn.json("grant", "admin", AUDIT, "--user", auditor.name)
-    assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 204
+    assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 400
+    assert Rest(store, "lake", auditor).send("DELETE", f"{PATH}?purgeRequested=true").status_code == 204
     eventually(lambda: error_code(store.client().head_object, Bucket="lake", Key=key) == "404")
     store.client().put_object(Bucket="raw", Key="after the drop")
     await_key(store, AUDIT, "after the drop")
+
+
+def test_a_replication_rule_copies_none_of_its_files(store):
+    await_rows(store, AUDIT, lambda row: True)
+    user = make_user(store, allow(["s3:*", "firn:AddReplicationTarget"]))
+    user.s3.put_bucket_versioning(Bucket="lake", VersioningConfiguration={"Status": "Enabled"})
+    copy = replication.versioned_bucket(user.s3)
+    target = replication.admin(store, store).json("replication-target", "add", "self", "--url", store.endpoint,
+                                                  "--bucket", copy)
+    replication.put_rules(user.s3, "lake", replication.rule(target["arn"]))
+    for name in ("first", "second"):
+        user.s3.put_object(Bucket="lake", Key=name)
+        await_key(store, AUDIT, name)
+    eventually(lambda: error_code(user.s3.head_object, Bucket=copy, Key="second") is None)
+    assert user.s3.list_objects_v2(Bucket=copy, Prefix=".")["KeyCount"] == 0
 
 
 def test_a_users_table_of_that_name_is_left_alone(make_server):

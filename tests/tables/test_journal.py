@@ -5,9 +5,10 @@ import datetime
 import time
 
 import pytest
+from botocore.exceptions import ClientError
 
 from harness import health
-from harness.catalog import Rest, table_path
+from harness.catalog import SCHEMA, Rest, table_path
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_account, make_user
@@ -139,7 +140,7 @@ def test_changes_that_were_trimmed_are_counted(make_server):
     eventually(lambda: journal_status(s3, "raw")["TableStatus"] == "ACTIVE")
     firn.json("quota", "set", "aws-s3", "1KiB")
     s3.put_object(Bucket="raw", Key="lost")
-    assert "1 changes" in health.raised(store, "journal_incomplete", table)["message"]
+    health.raised(store, "journal_incomplete", table)
     firn.json("quota", "clear", "aws-s3")
     eventually(lambda: journal_status(s3, "raw").get("Error", {}).get("ErrorCode") == "ChangesMissed")
     assert store.metrics()["firn_journal_missed_changes_total"] == 1
@@ -160,3 +161,14 @@ def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make
     s3.create_bucket_metadata_configuration(Bucket="raw", MetadataConfiguration={"JournalTableConfiguration": expiring(7)})
     eventually(lambda: load(store, table).current_snapshot().summary["total-records"] == "0")
     assert rows_of(store, table) == []
+
+
+def test_a_users_table_is_never_taken_for_a_journal(make_server):
+    store = make_server(flags=FAST).start()
+    s3, rest = store.client(), Rest(store, "aws-s3")
+    for bucket in ("aws-s3", "raw"):
+        s3.create_bucket(Bucket=bucket)
+    rest.create_namespace("b_later")
+    rest.ok("POST", "namespaces/b_later/tables", {"name": "journal", "schema": SCHEMA})
+    with pytest.raises(ClientError, match=r"aws-s3/b_later\.journal"):
+        s3.create_bucket_metadata_configuration(Bucket="raw", MetadataConfiguration=KEEP_ALL)

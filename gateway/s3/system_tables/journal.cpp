@@ -13,6 +13,11 @@ std::string journal_namespace(std::string_view bucket) {
   return name;
 }
 
+bool Journal::awaits_changes() const {
+  if (!consumer || consumer->consumer.cursor.sequence >= consumer->head.sequence) return false;
+  return progress.failure.empty() || is_configured();
+}
+
 metadata::EntryChange Journal::update() const {
   return {.action = metadata::EntryChange::Action::put,
           .kind = std::string(kJournalKind),

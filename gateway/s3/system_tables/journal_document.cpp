@@ -66,8 +66,8 @@ void render_journal_status(XmlWriter& xml, const Journal& journal) {
   if (!has_failed && configuration.missed_changes == 0) return;
   xml.open("Error");
   xml.plain("ErrorCode", has_failed ? "InternalError" : "ChangesMissed");
-  const std::string missed = fmt::format("{} changes are missing from the table. The last gap ended at {}.",
-                                         configuration.missed_changes, iso8601_seconds(configuration.missed_ms));
+  const std::string missed = fmt::format("Changes are missing from the table. The last gap ended at {}.",
+                                         iso8601_seconds(configuration.missed_ms));
   xml.element("ErrorMessage", has_failed ? legible_in_xml(journal.progress.failure) : missed);
   xml.close("Error");
 }

@@ -76,6 +76,7 @@ Task<Reply> create_metadata_configuration(Request& request) {
   CO_TRY_LET(const Document document, co_await read_document(request, kJournalDocumentBytesMax));
   CO_TRY_LET(JournalConfiguration configuration, parse_metadata_configuration(document.text));
   configuration.bucket = request.bucket;
+  configuration.bucket_id = bucket;
   objects::Store& store = *request.store;
   CO_TRY_LET(Journal journal, co_await read_journal(store.metadata(), bucket));
   if (journal.is_configured()) co_return journal_error(kHasJournal, request);
@@ -133,13 +134,10 @@ Task<> await_journal(const Request& request) {
   metadata::Client& metadata = request.store->metadata();
   for (const auto deadline = std::chrono::steady_clock::now() + kJournalWaitMax;;) {
     CO_TRY_LET(const Journal journal, co_await read_journal(metadata, *bucket));
-    const std::optional<metadata::ConsumerStatus>& status = journal.consumer;
-    if (!status || status->consumer.cursor.sequence >= status->head.sequence) co_return Unit{};
-    const bool has_failed = !journal.progress.failure.empty();
-    if (has_failed && !journal.is_configured()) co_return Unit{};
+    if (!journal.awaits_changes()) co_return Unit{};
     CO_TRY_LET(const metadata::BucketUsage usage, co_await metadata.usage(*bucket));
     if (usage.objects + usage.noncurrent_versions + usage.delete_markers > 0) co_return Unit{};
-    if (has_failed || std::chrono::steady_clock::now() > deadline) {
+    if (!journal.progress.failure.empty() || std::chrono::steady_clock::now() > deadline) {
       co_return client_error(Errc::slow_down,
                              "The bucket's journal does not have its last changes yet. To discard them, delete the "
                              "bucket's metadata configuration.");

@@ -32,15 +32,28 @@ Task<metadata::Bucket> create_system_warehouse(metadata::Client& metadata, std::
   co_return created;
 }
 
-Task<> check_name_is_free(metadata::Client& metadata, const metadata::Bucket& bucket, const std::string& name) {
-  const std::size_t slash = name.find('/');
-  metadata::GetTable query{.bucket = bucket.id};
-  query.name.levels.push_back(name.substr(0, slash));
-  query.name.name = name.substr(slash + 1);
-  const auto table = co_await metadata.read(query);
-  if (table.code() == Errc::no_such_table) co_return Unit{};
-  if (!table) co_return table.error();
-  co_return client_error(Errc::unprocessable, "A table or view that Firn did not create has this name.");
+/// Firn would take such a table for its own, with the rows that a user has put there.
+Task<> check_names_are_free(metadata::Client& metadata, const metadata::Bucket& bucket, const std::string& pattern) {
+  SystemTableNames wanted;
+  wanted.patterns.push_back(pattern);
+  const std::string table_name = pattern.substr(pattern.find('/') + 1);
+  for (metadata::ListNamespaces namespaces{.bucket = bucket.id};;) {
+    CO_TRY_LET(const auto page, co_await metadata.read(namespaces));
+    for (const std::string& name_space : page.rows) {
+      if (!wanted.contains(fmt::format("{}/{}", name_space, table_name))) continue;
+      metadata::GetTable query{.bucket = bucket.id};
+      query.name.levels.push_back(name_space);
+      query.name.name = table_name;
+      const auto table = co_await metadata.read(query);
+      if (table.code() == Errc::no_such_table) continue;
+      if (!table) co_return table.error();
+      co_return client_error(Errc::unprocessable,
+                             fmt::format("The name {}/{}.{} belongs to a table or view that Firn did not create.",
+                                         bucket.name, name_space, table_name));
+    }
+    if (!page.truncated || page.rows.empty()) co_return Unit{};
+    namespaces.start_after = page.rows.back();
+  }
 }
 
 Task<metadata::Bucket> try_to_reserve(objects::Store& store, const std::string& bucket_name, const std::string& name) {
@@ -57,7 +70,7 @@ Task<metadata::Bucket> try_to_reserve(objects::Store& store, const std::string& 
   if (owner != identity::kDefaultAccount) {
     co_return client_error(Errc::unprocessable, fmt::format("The bucket {} belongs to another account.", bucket_name));
   }
-  CO_TRY(co_await check_name_is_free(metadata, *bucket, name));
+  CO_TRY(co_await check_names_are_free(metadata, *bucket, name));
   names.patterns.push_back(name);
   const metadata::Revision expected = setting ? setting->revision : metadata::kAbsent;
   CO_TRY(co_await write_setting(store, bucket->id, kSystemTablesSetting, metadata::encode_value(names), expected));

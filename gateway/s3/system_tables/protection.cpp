@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "firn/gateway/system_tables.h"
+#include "firn/metadata/system_prefix.h"
 #include "s3/access/access_settings.h"
 #include "s3/need_decision.h"
 
@@ -35,9 +36,11 @@ std::optional<SystemUse> use_in_catalog(const Need& need, const SystemTableNames
 }
 
 std::optional<SystemUse> use_of_key(const Need& need) {
-  const bool is_prefix = is_about_every_key(need.resource);
+  using metadata::kSystemTablePrefix;
   const std::string_view key = key_before_trash(need.resource.name);
-  const bool covers_all = is_prefix && kSystemTablePrefix.starts_with(need.resource.name);
+  const bool covers_all = is_about_every_key(need.resource) && kSystemTablePrefix.starts_with(need.resource.name);
+  // Only PutBucketReplication asks this, and its rules skip these files.
+  if (covers_all && need.action == "s3:GetObjectVersion") return std::nullopt;
   // The names of the files tell nothing.
   if ((!covers_all && !key.starts_with(kSystemTablePrefix)) || need.action == "s3:ListBucket") return std::nullopt;
 
@@ -46,9 +49,9 @@ std::optional<SystemUse> use_of_key(const Need& need) {
   const std::size_t second = first == std::string_view::npos ? first : table.find('/', first + 1);
   table = second == std::string_view::npos ? std::string_view() : table.substr(0, second);
   if (need.action.starts_with("s3:Get") || need.action == "s3:RestoreObject") return SystemUse{kReadSystemTable, table};
-  // Only the catalog asks this, before a purge.
-  const bool purges = is_prefix && !table.empty() && need.action == "s3:DeleteObject";
-  return SystemUse{purges ? kDropSystemTable : std::string_view(), table};
+  // Whoever may drop the table may delete its files. The guard keeps those that a snapshot needs.
+  const bool deletes = need.action == "s3:DeleteObject" || need.action == "s3:DeleteObjectVersion";
+  return SystemUse{deletes ? kDropSystemTable : std::string_view(), table};
 }
 
 bool has_system_right(const identity::Principal& caller, const SystemUse& use, std::string_view bucket,

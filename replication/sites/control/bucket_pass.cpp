@@ -8,6 +8,7 @@
 #include "control/consumers.h"
 #include "control/local_buckets.h"
 #include "firn/base/log.h"
+#include "firn/gateway/journal.h"
 
 namespace firn::replication {
 namespace {
@@ -47,6 +48,13 @@ void follow(const Membership& membership, const Views& views, const BoundBucket&
   }
 }
 
+/// A later pass tries again while the bucket's journal needs its change log.
+Task<> retire_replica(metadata::Client& client, BucketId bucket, const DeletedBucket& deleted) {
+  CO_TRY_LET(const gateway::Journal journal, co_await gateway::read_journal(client, bucket));
+  if (journal.awaits_changes()) co_return Unit{};
+  co_return co_await metadata::retire_deleted(client, bucket, deleted);
+}
+
 Task<> serve_replicas(const Services& services, const Membership& membership, const Views& views,
                       std::vector<BoundBucket> buckets, Followers& followers) {
   CO_TRY(co_await mark_incomplete(services.metadata, buckets));
@@ -55,7 +63,7 @@ Task<> serve_replicas(const Services& services, const Membership& membership, co
     if (is_shadow(own) || !membership.own().takes(own.binding.name)) continue;
     const DeletedBucket* deleted = valid_deletion(views, own.binding.uuid);
     if (deleted != nullptr && metadata::is_deleted_by(own, *deleted)) {
-      retirements.push_back(metadata::retire_deleted(services.metadata, own.binding.bucket, *deleted));
+      retirements.push_back(retire_replica(services.metadata, own.binding.bucket, *deleted));
     } else if (!is_writer(own)) {
       follow(membership, views, own, followers);
     }

@@ -27,6 +27,7 @@ struct JournalConfiguration {
   std::optional<std::uint64_t> last_sequence = {};
   std::uint64_t missed_changes = 0;  ///< Trimmed from the log before they were written.
   UnixMs missed_ms = 0;
+  BucketId bucket_id = {};  ///< A resync replaces the bucket, and copies this entry.
 };
 
 /// `Consumer::state`.
@@ -43,6 +44,8 @@ struct Journal {
   std::optional<metadata::ConsumerStatus> consumer = {};
 
   bool is_configured() const { return revision != metadata::kAbsent && !configuration.last_sequence; }
+  /// Whether the bucket must stay for changes that the table lacks. Deleting a failed journal gives them up.
+  bool awaits_changes() const;
   /// Stores `configuration`, if the entry has not changed since it was read.
   metadata::EntryChange update() const;
 };

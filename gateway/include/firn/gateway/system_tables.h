@@ -14,13 +14,11 @@ class Store;
 /// as "NAMESPACE/TABLE". Both parts consist of ASCII letters, digits, '-' and '_'.
 namespace firn::gateway {
 
-/// The files of a system table are below "PREFIX/NAMESPACE/TABLE/".
-inline constexpr std::string_view kSystemTablePrefix = ".firn-system/";
 inline constexpr std::string_view kReadSystemTable = "firn:ReadSystemTable", kDropSystemTable = "firn:DropSystemTable";
 
 /// Creates the bucket if it is missing, for this site alone, and protects the table's name in it. One '*' in the
 /// namespace stands for any text. Errc::feature_level_required; unprocessable if the bucket belongs to another account,
-/// or a user's table has the name.
+/// or a user's table has such a name.
 Task<metadata::Bucket> reserve_system_table(objects::Store& store, std::string bucket, std::string name);
 
 /// False if the bucket does not exist.
