@@ -3,6 +3,7 @@
 import pathlib
 import socket
 import subprocess
+from collections.abc import Mapping
 
 from engines import class_path, downloads, jars, jvm
 from harness.server import free_port
@@ -34,8 +35,8 @@ class HiveMetastore:
         self.log_path = folder / "metastore.log"
         self.process: subprocess.Popen[bytes] | None = None
 
-    def start(self, settings: str) -> None:
-        """`settings` are elements for metastore-site.xml. Returns when the server accepts connections."""
+    def start(self, settings: Mapping[str, str], xml: str) -> None:
+        """Both `settings` and `xml` go into metastore-site.xml. Returns when the server accepts connections."""
         properties = {
             "metastore.thrift.bind.host": "127.0.0.1",
             "metastore.thrift.port": str(self.port),
@@ -43,10 +44,11 @@ class HiveMetastore:
             # The defaults of these two name classes of the full Hive distribution.
             "metastore.task.threads.always": f"{PACKAGE}.events.EventCleanerTask",
             "metastore.expression.proxy": f"{PACKAGE}.DefaultPartitionExpressionProxy",
+            **settings,
         }
         elements = "".join(f"<property><name>{name}</name><value>{value}</value></property>"
                            for name, value in properties.items())
-        (self.folder / "metastore-site.xml").write_text(f"<configuration>{elements}{settings}</configuration>")
+        (self.folder / "metastore-site.xml").write_text(f"<configuration>{elements}{xml}</configuration>")
         self.launch("tools.schematool.MetastoreSchemaTool", "-dbType", "derby", "-initSchema")
         assert self.process.wait(SECONDS_MAX) == 0, self.log_tail()
         self.launch("HiveMetaStore")

@@ -78,7 +78,7 @@ def spark(page, tmp_path_factory):
         page.replacements |= {":9083": f":{metastore.port}", ":15002": f":{connect.port}"}
         paths = [*jars.fetch(SPARK_JARS), *class_path.resolve(DELTA)]
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            started = pool.submit(metastore.start, page.block("Metastore", "xml"))
+            started = pool.submit(metastore.start, page.properties("Metastore"), page.block("Metastore", "xml"))
             connect.start(paths, page.properties("Spark") | page.properties("Spark Connect"))
             started.result()
         connect.query("create database db")
