@@ -1,7 +1,7 @@
 """Measures the cost of the audit table and of tracing in a GET of 4 KiB.
 
 The servers take turns, and each figure is the CPU time of the whole run, with the table workers and the last commit.
-A second server without either feature shows the noise. bench/instructions.py can show the cost of tracing while it is off.
+A second server without either feature shows the noise. bench/instructions.py compares two builds.
 
   PYTHONPATH=bench:tests build/venv/bin/python bench/identity/audit_and_traces.py
 """

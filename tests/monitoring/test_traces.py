@@ -75,7 +75,8 @@ def test_a_job_that_works_is_a_trace_and_an_idle_one_is_not(traced, receiver):
     server.client().put_object(Bucket="raw", Key="k", Body=BODY)
     server.client().delete_object(Bucket="raw", Key="k")
     assert any(span["name"].startswith("metadata") for span in receiver.trace_with("job reclaim", None))
-    assert not {"job events", "job trace-export", "Health"} & {span["name"] for span in receiver.spans if "status" not in span}
+    succeeded = {span["name"] for span in receiver.spans if "status" not in span}
+    assert not {"job events", "job trace-export", "Health"} & succeeded
 
 
 def test_no_span_has_a_secret(traced, receiver):

@@ -131,7 +131,8 @@ def test_old_rows_expire_and_compaction_keeps_the_others(make_server):
         await_key(store, AUDIT, f"k{number}")
     Firn(store).json("table", "compact", AUDIT)
     assert "replace" in [snapshot.summary.operation.value for snapshot in load(store, AUDIT).snapshots()]
-    assert sorted(row["key"] for row in rows_of(store, AUDIT) if row["bucket"] == "raw" and row["key"]) == ["k0", "k1", "k2"]
+    keys = [row["key"] for row in rows_of(store, AUDIT) if row["bucket"] == "raw" and row["key"]]
+    assert sorted(keys) == ["k0", "k1", "k2"]
     store.flags += ["--audit-retention", "2s"]
     store.restart()
     eventually(lambda: "delete" in [each.summary.operation.value for each in load(store, AUDIT).snapshots()])
@@ -175,7 +176,8 @@ def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_s
 def test_nobody_writes_the_table_not_even_the_root(store):
     s3, rest, key = store.client(), Rest(store, "lake"), data_key(store)
     assert rest.send("POST", PATH, set_property("a")).status_code == 403
-    rename = {"source": {"namespace": ["firn"], "name": "audit"}, "destination": {"namespace": ["firn"], "name": "mine"}}
+    rename = {"source": {"namespace": ["firn"], "name": "audit"},
+              "destination": {"namespace": ["firn"], "name": "mine"}}
     assert rest.send("POST", "tables/rename", rename).status_code == 403
     beside = key.rsplit("/", 1)[0] + "/forged.parquet"
     for forged in (beside, f".firn-trash/{'0' * 32}/20260131T235959.999Z/{beside}"):

@@ -8,7 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from harness import health
-from harness.catalog import SCHEMA, Rest, table_path
+from harness.catalog import SCHEMA, Rest
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_account, make_user
@@ -105,14 +105,21 @@ def test_a_deleted_bucket_leaves_its_last_changes_in_the_table(store):
 
 
 def test_each_change_arrives_once_if_the_server_is_killed_as_it_commits(store):
-    """The table then has changes that are still behind the cursor."""
-    table, keys = add_journal(store.client(), "raw"), [f"k{number}" for number in range(6)]
+    """The metadata file is the last write before a commit. Some kills then come before the cursor has moved."""
+    table, keys = add_journal(store.client(), "raw"), [f"k{number}" for number in range(12)]
     eventually(lambda: journal_status(store.client(), "raw")["TableStatus"] == "ACTIVE")
-    for key in keys:
-        store.client().put_object(Bucket="raw", Key=key)
-        rest, deadline = Rest(store, "aws-s3"), time.monotonic() + 60
-        while f'"total-records":"{keys.index(key) + 1}"' not in rest.send("GET", table_path("journal", "b_raw")).text:
+    folder = load(store, table).location().removeprefix("s3://aws-s3/") + "/metadata/0"
+
+    def metadata_files(wire):
+        return wire.get("/aws-s3", query=[("list-type", "2"), ("prefix", folder)]).body.count(b"<Key>")
+
+    for number, key in enumerate(keys):
+        wire, deadline = store.wire(), time.monotonic() + 60
+        before = metadata_files(wire)
+        wire.put(f"/raw/{key}", b"")
+        while metadata_files(wire) == before:
             assert time.monotonic() < deadline
+        time.sleep(number % 4 / 2000)
         store.kill()
         store.start()
     counts = collections.Counter(row["key"] for row in await_key(store, table, keys[-1]))
@@ -158,7 +165,8 @@ def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make
     user.delete_bucket_metadata_configuration(Bucket="raw")
     assert error_code(user.create_bucket_metadata_configuration, Bucket="raw",
                       MetadataConfiguration={"JournalTableConfiguration": expiring(7)}) == "AccessDenied"
-    s3.create_bucket_metadata_configuration(Bucket="raw", MetadataConfiguration={"JournalTableConfiguration": expiring(7)})
+    s3.create_bucket_metadata_configuration(Bucket="raw",
+                                            MetadataConfiguration={"JournalTableConfiguration": expiring(7)})
     eventually(lambda: load(store, table).current_snapshot().summary["total-records"] == "0")
     assert rows_of(store, table) == []
 
