@@ -1,7 +1,7 @@
 """Measures the cost of the audit table and of tracing in a GET of 4 KiB.
 
 The servers take turns, and each figure is the CPU time of the whole run, with the table workers and the last commit.
-A second server without either feature shows the noise. bench/instructions.py compares two builds.
+The table is compacted once, at the end. A second server without either feature shows the noise.
 
   PYTHONPATH=bench:tests build/venv/bin/python bench/identity/audit_and_traces.py
 """
@@ -61,7 +61,7 @@ def main() -> None:
         receiver = stack.enter_context(contextlib.closing(SpanReceiver()))
         cpus = ",".join(map(str, sorted(os.sched_getaffinity(0))))
         reader = generator.Generator(generator.build(pathlib.Path(work)), cpus)
-        rows = {BASE: [], "neither, again": [], TABLE: ["--audit-table", AUDIT],
+        rows = {BASE: [], "neither, again": [], TABLE: ["--audit-table", AUDIT, "--table-maintenance", "manual"],
                 "1 % traced": ["--trace-url", receiver.url, "--trace-percent", "1"]}
         subjects = {name: Subject(pathlib.Path(work) / str(number), find_binary(), 0, reader)
                     for number, name in enumerate(rows)}

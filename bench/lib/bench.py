@@ -8,6 +8,8 @@ from .generator import LoadError
 from .measure import measured, wait_until_quiet
 from .servers import START_LIMIT_S
 
+START_RETRIES = 30  # A cluster answers 503 for a moment after its start, and after it was frozen.
+
 
 class Bench:
     """The servers, the generator and how often. `servers[0]` is the one that others are compared with."""
@@ -118,7 +120,7 @@ class Bench:
 
     def load_dataset(self, server, bucket, dataset):
         """A peer has a second attempt, which writes the same objects again."""
-        options = dict(dataset.load_options(), seed=workloads.DATASET_SEED)
+        options = dict(dataset.load_options(), seed=workloads.DATASET_SEED, retries=START_RETRIES)
         try:
             self.generator.must(server, bucket, **options)
         except LoadError as error:
@@ -156,7 +158,7 @@ class Bench:
         for options in (workloads.heating(row), workloads.warm_up(row, self.options(row, server, 0))):
             if options:
                 with self.alone(server, at_rest=False):
-                    load(server, bucket, **options)
+                    load(server, bucket, **{"retries": START_RETRIES, **options})
 
     def run_once(self, server, bucket, row, run):
         options = self.options(row, server, run)
