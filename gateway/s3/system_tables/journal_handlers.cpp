@@ -8,6 +8,7 @@
 
 #include "firn/base/sleep.h"
 #include "firn/gateway/system_tables.h"
+#include "firn/identity/principal.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/key_source.h"
 #include "firn/objects/store.h"
