@@ -3,6 +3,7 @@ firn_library(iceberg_system
   SOURCES
     audit_buffer.cpp
     audit_buffer.h
+    audit_ledger.h
     audit_rows.cpp
     audit_rows.h
     audit_table.cpp

@@ -8,20 +8,12 @@
 #include <vector>
 
 #include "audit_buffer.h"
+#include "audit_ledger.h"
 #include "context.h"
 #include "firn/jobs/job.h"
 #include "table_writer.h"
 
 namespace firn::iceberg::system {
-
-/// How many audit records a process has had. The next start compares it with the table. Stored by position.
-struct AuditLedger {
-  std::string process;
-  std::uint64_t seen = 0;
-  std::uint64_t accounted = 0;  ///< In the table, as rows or in a row that counts lost records.
-  bool is_closed = false;       ///< The process stopped in order, so `seen` is final.
-  friend bool operator==(const AuditLedger&, const AuditLedger&) = default;
-};
 
 /// Moves this node's audit records into the table, and accounts for those that it loses.
 ///

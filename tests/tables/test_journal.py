@@ -151,6 +151,8 @@ def test_changes_that_were_trimmed_are_counted(make_server):
     firn.json("quota", "clear", "aws-s3")
     eventually(lambda: journal_status(s3, "raw").get("Error", {}).get("ErrorCode") == "ChangesMissed")
     assert store.metrics()["firn_journal_missed_changes_total"] == 1
+    s3.delete_bucket_metadata_configuration(Bucket="raw")
+    health.cleared(store, "journal_incomplete")
 
 
 def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make_server):

@@ -123,7 +123,7 @@ FAULTS = {
     "reads too much": ("w.read(w.input_path, 0, 1 << 40)", "invalid range"),
     "writes after closing": ("w.write(1); w.close(); w.write(1)", "unexpected message"),
     "sends garbage": ("w.socket.sendall(bytes(16))", "not a frame"),
-    "announces 4 GiB": ("w.socket.sendall(HEADER.pack(b'FTWP', 2, RESULT, 2**32 - 1, 0))", "oversized"),
+    "announces 4 GiB": ("w.socket.sendall(HEADER.pack(b'FTWP', w.version, RESULT, 2**32 - 1, 0))", "oversized"),
     "reports another path": ("w.write(1); w.close(); w.succeed(w.input_path, 20, 1 << 20)", "the path is not"),
     "reports another size": ("w.write(1); w.close(); w.succeed(w.output_path, 20, 5)", "the size is not"),
     "reports an open output": ("w.write(9); w.succeed(w.output_path, 20, 9 << 20)", "the size is not"),
