@@ -317,6 +317,7 @@ FIELDS = {
     "a rule gets an id, as on AWS": (r"Configurations\.0\.Id", ["event add", "event add: default events"]),
     "no settings are stored": (r"^result", ["admin config get", "admin config history"]),
     "no dates": (r"updatedAt|(Create|Update)Date", ["ilm rule list", "ilm rule export", "admin policy info"]),
+    "sizes are of bodies, and no first byte is timed": (r"callStats\.(rx|timeToFirstByte)|size", ["admin trace"]),
     "a tier's credential is not shown": (r"(Access|Secret)Key", ["ilm tier list"]),
     "MinIO counts only when its scanner runs": (r"\.tiers\.", ["ilm tier info"]),
     "MinIO's own elements are left out": (RULE_FIELDS, ["replicate list", "replicate export"]),
