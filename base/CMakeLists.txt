@@ -82,6 +82,7 @@ firn_library(base
     include/firn/base/time_formats.h
     include/firn/base/trace.h
     include/firn/base/try.h
+    include/firn/base/varint.h
     include/firn/base/wait_on.h
   LINKS OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core
   PUBLIC_LINKS fmt::fmt

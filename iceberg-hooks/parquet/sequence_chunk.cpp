@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/varint.h"
 #include "firn/iceberg/parquet/fields.h"
 
 namespace firn::iceberg::parquet {
@@ -30,13 +31,13 @@ std::int64_t encoding_of(const Sequence& sequence) { return sequence.first ? kEn
 /// The definition levels as one run, and the values. All deltas equal the block's minimum, so miniblocks take no bits.
 std::string page_body(const Sequence& sequence, std::int64_t first_row, std::int64_t rows) {
   std::string levels;
-  thrift::append_varint(levels, static_cast<std::uint64_t>(rows) << 1);
+  append_varint(levels, static_cast<std::uint64_t>(rows) << 1);
   levels += sequence.first ? '\1' : '\0';
   std::string body = little_endian(std::ssize(levels), 4) + levels;
   if (!sequence.first) return body;
-  thrift::append_varint(body, kBlockValues);
-  thrift::append_varint(body, kMiniblocks);
-  thrift::append_varint(body, static_cast<std::uint64_t>(rows));
+  append_varint(body, kBlockValues);
+  append_varint(body, kMiniblocks);
+  append_varint(body, static_cast<std::uint64_t>(rows));
   thrift::append_zigzag(body, *sequence.first + first_row * sequence.step);
   for (std::int64_t deltas = rows - 1; deltas > 0; deltas -= kBlockValues) {
     thrift::append_zigzag(body, sequence.step);

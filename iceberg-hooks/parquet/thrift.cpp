@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/varint.h"
+
 namespace firn::iceberg::thrift {
 namespace {
 
@@ -228,11 +230,6 @@ std::string encode(const Value& record) {
   std::string out;
   append(out, record);
   return out;
-}
-
-void append_varint(std::string& out, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7) out += static_cast<char>(value | 0x80);
-  out += static_cast<char>(value);
 }
 
 void append_zigzag(std::string& out, std::int64_t value) {

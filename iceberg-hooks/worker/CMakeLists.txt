@@ -5,7 +5,6 @@ firn_library(iceberg_tasks
     protocol/payload.cpp
     protocol/row_encoding.cpp
     protocol/row_map.cpp
-    protocol/varint.h
   HEADERS
     protocol/include/firn/iceberg/row_encoding.h
     protocol/include/firn/iceberg/row_map.h

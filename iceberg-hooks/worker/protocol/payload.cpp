@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
+#include "firn/base/varint.h"
 #include "firn/iceberg/worker_protocol.h"
-#include "varint.h"
 
 namespace firn::iceberg::protocol {
 namespace {

@@ -3,7 +3,7 @@
 #include <array>
 #include <cstring>
 
-#include "varint.h"
+#include "firn/base/varint.h"
 
 namespace firn::iceberg {
 namespace {

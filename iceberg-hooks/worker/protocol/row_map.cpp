@@ -3,7 +3,7 @@
 #include <limits>
 #include <utility>
 
-#include "varint.h"
+#include "firn/base/varint.h"
 
 // A run is three unsigned varints: input, first row, count.
 namespace firn::iceberg {

@@ -50,8 +50,7 @@ Value packed(const Value& record);
 Result<Value> decode(std::string_view bytes, int levels);
 std::string encode(const Value& record);
 
-/// ULEB128, and its zigzag form. Parquet's pages use them too.
-void append_varint(std::string& out, std::uint64_t value);
+/// The zigzag form of ULEB128. Parquet's pages use it too.
 void append_zigzag(std::string& out, std::int64_t value);
 
 }  // namespace firn::iceberg::thrift

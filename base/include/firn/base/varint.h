@@ -6,7 +6,7 @@
 #include <string_view>
 
 /// Unsigned LEB128.
-namespace firn::iceberg {
+namespace firn {
 
 inline void append_varint(std::string& out, std::uint64_t value) {
   for (; value >= 0x80; value >>= 7) out.push_back(static_cast<char>(value | 0x80));
@@ -27,4 +27,4 @@ inline std::optional<std::uint64_t> take_varint(std::string_view& bytes) {
   return std::nullopt;
 }
 
-}  // namespace firn::iceberg
+}  // namespace firn
