@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/time_formats.h"
+#include "firn/config/quantities.h"
 #include "firn/gateway/request_feed.h"
 #include "firn/node/cluster.h"
 #include "route.h"
@@ -40,7 +41,7 @@ Task<boost::json::object> poll_requests(const RouteRequest& request, Cluster* cl
   if (watch.empty() || watch.size() > kWatchNameBytesMax) {
     co_return client_error(Errc::invalid_argument, "watch must be a random text of up to 64 bytes.");
   }
-  const auto duration_min = gateway::parse_go_duration(request.http.parameter("slower_than", "0"));
+  const auto duration_min = config::parse_go_duration(request.http.parameter("slower_than", "0"));
   if (!duration_min) co_return client_error(Errc::invalid_argument, "slower_than must be a duration such as 250ms.");
   const gateway::RequestFeed::Filter filter{.internal = request.http.parameter("internal") == "true",
                                             .only_errors = request.http.parameter("errors") == "true",

@@ -1,8 +1,6 @@
 #include "firn/gateway/request_feed.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <utility>
 
 #include "firn/base/printable_ascii.h"
@@ -42,29 +40,6 @@ LiveRequest live_request(const AuditRecord& record, std::string_view trace_id) {
 }
 
 }  // namespace
-
-std::optional<std::chrono::nanoseconds> parse_go_duration(std::string_view text) {
-  using Scale = std::pair<std::string_view, double>;
-  constexpr auto kScales = std::to_array<Scale>(
-      {{"ns", 1}, {"us", 1e3}, {"\xC2\xB5s", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"m", 60e9}, {"h", 3600e9}});
-  constexpr double kNanosecondsMax = 366 * 24 * 3600e9;
-  constexpr std::string_view kNumeric = "0123456789.";
-  if (text == "0") return std::chrono::nanoseconds(0);
-  double total = 0;
-  do {
-    const std::string_view digits = text.substr(0, text.find_first_not_of(kNumeric));
-    text.remove_prefix(digits.size());
-    const std::string_view unit = text.substr(0, text.find_first_of(kNumeric));
-    text.remove_prefix(unit.size());
-    double amount = 0;
-    const auto [end, failure] = std::from_chars(digits.begin(), digits.end(), amount);
-    const auto* const scale = std::ranges::find(kScales, unit, &Scale::first);
-    if (failure != std::errc() || end != digits.end() || scale == kScales.end()) return std::nullopt;
-    total += amount * scale->second;
-  } while (!text.empty());
-  if (total > kNanosecondsMax) return std::nullopt;
-  return std::chrono::nanoseconds(static_cast<std::int64_t>(total));
-}
 
 void RequestFeed::end_idle_watches() {
   const auto oldest = clock_.steady_now() - kWatchTimeout;

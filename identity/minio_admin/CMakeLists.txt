@@ -31,7 +31,7 @@ firn_library(minio_admin
   HEADERS
     include/firn/minio_admin/admin_service.h
     include/firn/minio_admin/iam_import.h
-  DEPS base gateway identity ldap lifecycle_rules metadata_client objects policy push_rules
+  DEPS base config gateway identity ldap lifecycle_rules metadata_client objects policy push_rules
   LINKS Argon2::argon2 OpenSSL::Crypto Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

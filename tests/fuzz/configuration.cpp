@@ -58,6 +58,7 @@ void check_single_value(const std::string& text) {
   if (const auto bytes = config::parse_size(text))
     FIRN_ASSERT(config::parse_size(std::to_string(*bytes) + "B") == bytes);
   if (const auto seconds = config::parse_duration(text)) FIRN_ASSERT(config::parse_duration(" " + text) == seconds);
+  if (const auto duration = config::parse_go_duration(text)) FIRN_ASSERT(duration->count() >= 0);
   if (const auto decoded = config::decode_text(text); accepted(decoded)) {
     FIRN_ASSERT(decoded->find_first_of(std::string_view("\r\0", 2)) == std::string::npos);
   }

@@ -1,10 +1,9 @@
-// The documents of a bucket's metadata configuration, and the threshold of a trace. An accepted value is in its range.
+// The documents of a bucket's metadata configuration. An accepted value is in its range.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
 #include "firn/base/assert.h"
-#include "firn/gateway/request_feed.h"
 #include "s3/system_tables/journal_document.h"
 #include "s3/xml_reader.h"
 
@@ -16,6 +15,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     FIRN_ASSERT(XmlDocument::parse(render_metadata_configuration({.configuration = *configuration})).has_value());
   }
   if (const auto days = parse_journal_update(text)) FIRN_ASSERT(*days == 0 || *days >= 7);
-  if (const auto duration = parse_go_duration(text)) FIRN_ASSERT(duration->count() >= 0);
   return 0;
 }

@@ -11,6 +11,7 @@
 #include "firn/base/printable_ascii.h"
 #include "firn/base/sleep.h"
 #include "firn/base/time_formats.h"
+#include "firn/config/quantities.h"
 #include "firn/gateway/request_feed.h"
 #include "firn/objects/store.h"
 
@@ -94,7 +95,7 @@ class TraceStream final : public objects::ObjectReader {
 
 Task<gateway::ServiceResponse> stream_trace(const Call& call, const Backend& backend) {
   const std::string threshold = call.parameter("threshold");
-  const auto duration_min = gateway::parse_go_duration(threshold.empty() ? "0" : threshold);
+  const auto duration_min = config::parse_go_duration(threshold.empty() ? "0" : threshold);
   if (!duration_min) co_return invalid("The threshold must be a duration such as 250ms.");
   const bool all = call.parameter("all") == "true";
   const RequestFeed::Filter filter{.clients = all || call.parameter("s3") == "true",

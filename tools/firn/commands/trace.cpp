@@ -16,6 +16,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/base/terminal_text.h"
 #include "firn/base/try.h"
+#include "firn/config/quantities.h"
 #include "firn/gateway/request_feed.h"
 #include "json_fields.h"
 #include "request.h"
@@ -141,7 +142,7 @@ class Tracer {
 };
 
 Result<boost::json::object> request_trace(const Arguments& arguments, const Environment& environment) {
-  if (const std::string& text = arguments.text("--slower-than"); !text.empty() && !gateway::parse_go_duration(text)) {
+  if (const std::string& text = arguments.text("--slower-than"); !text.empty() && !config::parse_go_duration(text)) {
     return usage("--slower-than must be a duration with a unit, such as 250ms or 2s");
   }
   TRY_LET(AdminClient server, connect(arguments, environment));

@@ -31,9 +31,6 @@ struct LiveRequest {
   bool is_internal = false;  ///< Administration, probes, metrics, and calls between sites.
 };
 
-/// Reads a duration as Go writes it: "250ms", "1.5s", "1m0s". Nothing if it is invalid or above a year.
-std::optional<std::chrono::nanoseconds> parse_go_duration(std::string_view text);
-
 /// Keeps this process's requests for those who watch them. A watch begins with its first poll, and ends when the polls
 /// stop.
 ///

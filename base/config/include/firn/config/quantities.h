@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -13,6 +14,9 @@ std::optional<std::uint64_t> parse_size(std::string_view text);
 
 /// Whole seconds: 600, 30s, 1h30m, 1.5h, 90d, "2 weeks".
 std::optional<std::uint64_t> parse_duration(std::string_view text);
+
+/// As Go writes it: 250ms, 1.5s, 1m0s. At most a year.
+std::optional<std::chrono::nanoseconds> parse_go_duration(std::string_view text);
 
 /// true, on, yes, 1, enabled and their opposites, in any letter case.
 std::optional<bool> parse_boolean(std::string_view text);
