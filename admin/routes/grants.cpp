@@ -251,9 +251,8 @@ JsonResult add_grant(const IdentityRequest& request, Transaction& transaction) {
 }  // namespace
 
 Task<json::object> grant_access(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
-  // An invalid request gets its error below.
-  const Result<bool> is_system = co_await names_system_table(route, directory, store);
-  IdentityEdit* const edit = is_system.value_or(false) ? add_grant<true> : add_grant<false>;
+  CO_TRY_LET(const bool is_system, co_await names_system_table(route, directory, store));
+  IdentityEdit* const edit = is_system ? add_grant<true> : add_grant<false>;
   CO_TRY_LET(json::object granted, co_await edit_identities(route, directory, edit));
   const std::string bucket(granted.at("bucket").as_string());
   const auto found = co_await store.find_bucket(bucket);
