@@ -63,17 +63,17 @@ class Transitions {
     CO_TRY_LET(std::vector<BucketQueue> queues, co_await list_due_queues(*services_, run, true));
     std::ranges::rotate(queues, std::ranges::upper_bound(queues, last_served_));
     std::erase_if(awaited_tiers_, [this](const auto& each) { return !is_busy(each.second); });
+    const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;  // It has the job's span.
     for (const BucketQueue queue : queues) {
       if (running_.size() >= kBatchesMax) break;
       if (awaited_tiers_.contains(queue) || backoff_.is_waiting(queue, run.context().clock)) continue;
       if (!running_.insert(queue).second) continue;
-      boost::asio::co_spawn(finished->get_executor(), run_batch(run, queue),
-                            [this, queue, finished](const std::exception_ptr& thrown) {
-                              logs_thrown("a lifecycle transition")(thrown);
-                              running_.erase(queue);
-                              ++batches_finished_;
-                              finished->cancel();
-                            });
+      boost::asio::co_spawn(executor, run_batch(run, queue), [this, queue, finished](const std::exception_ptr& thrown) {
+        logs_thrown("a lifecycle transition")(thrown);
+        running_.erase(queue);
+        ++batches_finished_;
+        finished->cancel();
+      });
     }
     co_return Unit{};
   }

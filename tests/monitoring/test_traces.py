@@ -9,7 +9,9 @@ from harness import health
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, assume_role, make_user
+from harness.lifecycle_rules import put_rules
 from harness.minio_admin import Mc, firn_as
+from harness.tiers import await_tiered, make_tier, transition_rule  # noqa: F401
 from harness.traces import CALLER, Lines, SpanReceiver, traceparent
 
 BODY = bytes(300_000)
@@ -94,6 +96,17 @@ def test_a_failing_collector_costs_only_spans(traced, receiver):
     receiver.status = 200
     eventually(lambda: server.wire().get("/raw/k") and server.metrics()["firn_trace_spans_exported_total"] > 0)
     health.healthy(server)
+
+
+def test_the_transfers_of_a_tier_are_spans_of_their_job_and_of_their_request(traced, receiver, make_tier):  # noqa: F811
+    server = traced()
+    make_tier().add(server)
+    server.client().put_object(Bucket="raw", Key="cold", Body=BODY)
+    put_rules(server.client(), "raw", transition_rule("COLD"))
+    await_tiered(server, "raw", 1)
+    assert "job lifecycle-transition" in [span["name"] for span in receiver.trace_with("tier write", None)]
+    assert server.wire().get("/raw/cold", headers=traceparent()).body == BODY
+    assert "GetObject" in [span["name"] for span in receiver.trace_with("tier read")]
 
 
 def test_firn_trace_filters_and_shows_no_secret(server, bucket):

@@ -1,11 +1,12 @@
 #include "concurrency.h"
 
 #include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <exception>
 #include <utility>
 
 #include "firn/base/gate.h"
-#include "firn/base/wait_on.h"
 
 namespace firn::tiers {
 namespace {
@@ -36,11 +37,12 @@ Task<> without_exceptions(Task<> task) {
 
 Task<> run_concurrently(Runtime& runtime, std::size_t count, std::size_t width,
                         std::function<Task<>(std::size_t)> task) {
-  boost::asio::io_context& io = runtime.io(Runtime::current());
+  // The caller's executor has its span.
+  const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
   ConcurrentTasks batch{.task = std::move(task), .count = count};
-  Gate gate(io.get_executor());
+  Gate gate(runtime.io(Runtime::current()).get_executor());
   for (std::size_t i = 0; i < std::min(count, width) && gate.enter(); ++i) {
-    spawn_quiet(io, take_tasks(&batch, Gate::Pass(gate)));
+    boost::asio::co_spawn(executor, take_tasks(&batch, Gate::Pass(gate)), boost::asio::detached);
   }
   co_await gate.close();
   co_return batch.result;

@@ -10,6 +10,7 @@
 
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
+#include "firn/base/trace.h"
 
 namespace firn {
 
@@ -40,10 +41,13 @@ boost::asio::awaitable<std::vector<Result<T>>> gather(Runtime& runtime, std::vec
                    std::move(tasks));
 }
 
-/// Runs `task` on `Runtime::next_worker`, and resumes on the caller's thread.
+/// Runs `task` on `Runtime::next_worker` within the caller's span, and resumes on the caller's thread.
 template <class T>
 Task<T> on_worker(Runtime& runtime, Task<T> task) {
-  return boost::asio::co_spawn(runtime.next_worker(), std::move(task), boost::asio::use_awaitable);
+  trace::Context context;
+  CO_TRACE_CONTEXT(context);
+  const boost::asio::any_io_executor worker = trace::with_context(runtime.next_worker().get_executor(), context);
+  co_return co_await boost::asio::co_spawn(worker, std::move(task), boost::asio::use_awaitable);
 }
 
 }  // namespace firn
