@@ -119,7 +119,7 @@ def write_control(root: pathlib.Path, components: list[Component], version: str,
 
 
 def build_package(build: pathlib.Path, destination: pathlib.Path, components: list[Component],
-                  xz_level: int = 2) -> pathlib.Path:
+                  xz_level: int | None = 2) -> pathlib.Path:
     time = source_time()
     version = package_version(build, time)
     architecture = output("dpkg", "--print-architecture").strip()
@@ -130,7 +130,8 @@ def build_package(build: pathlib.Path, destination: pathlib.Path, components: li
         install(build, root)
         write_reports(root, components, version, time)
         write_control(root, components, version, architecture)
-        subprocess.run(["dpkg-deb", "--root-owner-group", "-Zxz", f"-z{xz_level}", "--build", root, package],
+        compression = ["-Znone"] if xz_level is None else ["-Zxz", f"-z{xz_level}"]
+        subprocess.run(["dpkg-deb", "--root-owner-group", *compression, "--build", root, package],
                        check=True, stdout=sys.stderr,
                        env=os.environ | {"SOURCE_DATE_EPOCH": str(int(time.timestamp()))})
     return package
@@ -141,11 +142,13 @@ def main() -> None:
     parser.add_argument("--build", type=pathlib.Path, default=REPOSITORY / "build/release", help="the build directory")
     parser.add_argument("--output", type=pathlib.Path, default=REPOSITORY / "build/package",
                         help="the directory for the package")
+    parser.add_argument("--uncompressed", action="store_true", help="for tests: much faster, and several times larger")
     arguments = parser.parse_args()
     os.umask(0o022)
     try:
         build = arguments.build.resolve()
-        print(build_package(build, arguments.output.resolve(), find_components(build, PROGRAMS)))
+        print(build_package(build, arguments.output.resolve(), find_components(build, PROGRAMS),
+                            None if arguments.uncompressed else 2))
     except subprocess.CalledProcessError as failure:
         sys.exit(f"cannot build the package: {failure.cmd[0]} failed with status {failure.returncode}")
 

@@ -24,7 +24,7 @@ def build_directory():
 
 def build_package(directory):
     script = REPOSITORY / "deploy" / "debian" / "build_package.py"
-    printed = run(sys.executable, script, "--build", build_directory(), "--output", directory)
+    printed = run(sys.executable, script, "--build", build_directory(), "--output", directory, "--uncompressed")
     return pathlib.Path(printed.splitlines()[-1])
 
 

@@ -18,12 +18,8 @@ struct Seeds {
   const char* variable;    ///< Says how many are run.
   std::uint64_t in_tests;  ///< Without it.
 };
-#ifdef __SANITIZE_ADDRESS__
-constexpr Seeds kPlain{"FIRN_SIMULATION_SEEDS", 60};  // Each takes many times as long.
-#else
-/// One minute of a core.
-constexpr Seeds kPlain{"FIRN_SIMULATION_SEEDS", 400};
-#endif
+/// `./dev test full` runs 400.
+constexpr Seeds kPlain{"FIRN_SIMULATION_SEEDS", 60};
 /// Each takes ten times as long as a plain one, or longer.
 constexpr Seeds kGrowing{"FIRN_SIMULATION_GROWING_SEEDS", 2};
 

@@ -136,6 +136,7 @@ sanitize() {  # sanitize PRESET [NAME]
     run_unit_tests "$1" ${2:+-R "$2"}
     if [ "$1" = tsan ]; then
       ensure_venv "$venv" tests/requirements.txt
+      check build_preset release firn-table-worker
       TSAN_OPTIONS=suppressions=$root/tests/unit/tsan-suppressions.txt tested_preset=tsan \
         run_python_tests ${2:+-k "$2"} cluster/test_many_threads.py
     fi
@@ -160,6 +161,8 @@ test_full() {
   phase "console in a browser, fresh Debian system" run_python_tests "${side_by_side[@]}" --slow -m "not engines" \
     "${feature_folders[@]}" deploy
   test_dist
+  phase "build unit tests" check build_preset release
+  FIRN_SIMULATION_SEEDS=400 phase "simulation" run_cases simulation_test '*UnderFaults'
   phase "benchmark harness" run_unit_tests release -L slow
   phase "all engines, Helm" run_python_tests --engines -m engines
   phase "each source alone, without unity" check build_preset dev
