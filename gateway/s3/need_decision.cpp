@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "firn/metadata/table_claims.h"
+#include "firn/metadata/trash_keys.h"
 #include "firn/policy/minio_actions.h"
 #include "s3/other_names.h"
 #include "s3/system_tables/protection.h"
@@ -71,7 +72,7 @@ Decision decide_in_trash(const identity::Principal* principal, const Need& need,
                          const identity::Target& target) {
   const Decision own = decide_s3(principal, question, target);
   if (own.reason == Reason::explicit_deny) return own;
-  const std::string_view original = key_before_trash(need.resource.name);
+  const std::string_view original = metadata::key_before_trash(need.resource.name);
   const std::string arn = fmt::format("arn:aws:s3:::{}/{}", need.resource.bucket, original);
   question.resource = arn;
   question.all_below = original.empty();
@@ -128,16 +129,6 @@ std::string cause_of_denial(std::string_view action, const Decision& decision) {
 }
 
 }  // namespace
-
-std::string_view key_before_trash(std::string_view key) {
-  constexpr std::string_view kTime = "20260131T235959.999Z";
-  while (key.starts_with(metadata::kTrashRoot)) {
-    const std::size_t time = key.find('/', metadata::kTrashRoot.size());
-    if (time == std::string_view::npos || key.find('/', time + 1) != time + 1 + kTime.size()) return {};
-    key.remove_prefix(time + kTime.size() + 2);
-  }
-  return key;
-}
 
 bool is_about_every_key(const Resource& resource) {
   return resource.context != nullptr &&

@@ -14,8 +14,6 @@ namespace firn::gateway {
 identity::Decision decide_need(const identity::Principal* principal, const Need& need, const identity::Target& target,
                                const policy::Context& context, policy::Budget& budget);
 
-/// KEY of ".firn-trash/UUID/TIME/KEY". Empty for the trash's other keys, which may stand for any key.
-std::string_view key_before_trash(std::string_view key);
 /// Whether the resource's name is a prefix, and the question covers all keys below it.
 bool is_about_every_key(const Resource& resource);
 

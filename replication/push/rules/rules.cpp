@@ -7,6 +7,7 @@
 #include "firn/base/try.h"
 #include "firn/metadata/system_prefix.h"
 #include "firn/metadata/table_claims.h"
+#include "firn/metadata/trash_keys.h"
 
 namespace firn::push {
 namespace {
@@ -71,12 +72,6 @@ bool has_segment(std::string_view key, std::string_view name) {
   return false;
 }
 
-/// Reading these needs a right that the author of a rule may lack.
-bool is_system_file(std::string_view key) {
-  return key.starts_with(metadata::kSystemTablePrefix) ||
-         (key.starts_with(metadata::kTrashRoot) && has_segment(key, metadata::kSystemTablePrefix));
-}
-
 }  // namespace
 
 Result<> check_rules(std::span<const Rule> rules) {
@@ -90,7 +85,8 @@ Result<> check_rules(std::span<const Rule> rules) {
 
 const Rule* find_rule(std::span<const Rule> rules, std::string_view target, std::string_view key,
                       const metadata::NameValues& tags) {
-  if (is_system_file(key)) return nullptr;
+  // Reading a system table needs a right that the author of a rule may lack.
+  if (metadata::key_before_trash(key).starts_with(metadata::kSystemTablePrefix)) return nullptr;
   const Rule* best = nullptr;
   for (const Rule& rule : rules) {
     if (!rule.enabled || rule.target != target || !matches(rule, key, tags)) continue;
