@@ -93,7 +93,7 @@ Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
-Task<> retire_node(const RouteRequest&, Controller*);
+Task<> retire_node(const RouteRequest&, Controller*, iceberg::SystemTables*);
 Task<> raise_level(metadata::Node&, Cluster*);
 
 namespace {
@@ -109,12 +109,13 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    Cluster*, iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
-                   const config::Config&, health::Monitor&, backup::Service&, ldap::Server*>
+                   const config::Config&, health::Monitor&, backup::Service&, ldap::Server*, iceberg::SystemTables*>
       parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node,
             node.store(), node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(),
             node.cluster(), mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle,
             mounted.notifier, mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys,
-            node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups, mounted.ldap);
+            node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups, mounted.ldap,
+            mounted.system_tables);
   return handler(std::get<Parameters>(parts)...);
 }
 

@@ -1,5 +1,6 @@
 // Draining and retiring drives and nodes.
 #include "firn/base/refusal.h"
+#include "firn/iceberg/system_tables.h"
 #include "firn/node/controller.h"
 #include "route.h"
 
@@ -44,8 +45,10 @@ Task<> drain_node(const RouteRequest& request, Controller* controller) {
   return drain(request, controller, leaving_node_of(request));
 }
 
-Task<> retire_node(const RouteRequest& request, Controller* controller) {
-  return retire(request, controller, leaving_node_of(request));
+Task<> retire_node(const RouteRequest& request, Controller* controller, iceberg::SystemTables* tables) {
+  // A retired node can commit nothing.
+  if (controller != nullptr && tables != nullptr) CO_TRY(co_await tables->await_audit_records(NodeId{request.path.id}));
+  co_return co_await retire(request, controller, leaving_node_of(request));
 }
 
 }  // namespace firn::server

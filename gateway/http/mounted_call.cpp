@@ -21,6 +21,7 @@
 #include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
+#include "s3/system_tables/protection.h"
 
 namespace firn::gateway {
 namespace {
@@ -185,6 +186,10 @@ Task<metadata::Bucket> find_authorized_bucket(objects::Store& store, const Servi
   if (!decided->found) co_return decided->found.error();
   CO_TRY_LET(metadata::Bucket bucket, co_await store.find_bucket(route.bucket));
   if (bucket.id != decided->found->id) co_return Errc::no_such_bucket;
+  // The decision came before the body, which a client can delay.
+  if (!request.body.empty() || request.header("transfer-encoding") != nullptr) {
+    CO_TRY(co_await check_no_new_system_tables(store, bucket.id, decided->access));
+  }
   co_return bucket;
 }
 

@@ -9,7 +9,6 @@
 
 #include "backoff.h"
 #include "documents.h"
-#include "firn/gateway/system_tables.h"
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
@@ -100,7 +99,7 @@ struct Catalog::State {
         CO_TRY_LET(Plan plan, co_await planning.plan(request));
         plans.push_back(std::move(plan));
       }
-      Publisher publisher(store, pins, documents, caller);
+      Publisher publisher(runtime, store, pins, documents, caller);
       auto published = co_await publisher.publish(plans);
       maybe_applied |= publisher.maybe_applied();
       if (published.code() != Errc::revision_mismatch) co_return published;
@@ -213,14 +212,6 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
 Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name, bool purge) {
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
   Planner planning = state_->planner(caller);
-  if (!purge && name.levels.size() == 1) {
-    const std::string path = name.levels.front() + '/' + name.name;
-    CO_TRY_LET(const bool is_system, co_await gateway::is_system_table(state_->store, caller.warehouse.name, path));
-    if (is_system) {
-      co_return client_error(Errc::invalid_argument,
-                             "A system table can only be dropped with a purge: nobody could delete its files later.");
-    }
-  }
   for (Backoff backoff;;) {
     metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
     if (purge) {

@@ -1,6 +1,7 @@
 #include "locations.h"
 
 #include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
 #include <cctype>
 
 #include "firn/base/digest.h"
@@ -91,8 +92,9 @@ Result<MetadataFile> next_metadata_file(std::string_view warehouse, const Docume
   const std::string directory = custom ? as_directory(*custom) : fmt::format("{}/metadata/", document.location());
   TRY_LET(const std::string prefix, key_prefix(warehouse, directory));
   const std::uint32_t version = previous.empty() ? 0 : version_of(previous) + 1;
-  const std::string name = fmt::format("{:05}-{}.metadata.json", version, new_uuid());
-  return MetadataFile{directory + name, prefix + name};
+  const bool is_compressed = boost::iequals(document.property("write.metadata.compression-codec").value_or(""), "gzip");
+  const std::string name = fmt::format("{:05}-{}{}.metadata.json", version, new_uuid(), is_compressed ? ".gz" : "");
+  return MetadataFile{directory + name, prefix + name, is_compressed};
 }
 
 }  // namespace firn::iceberg

@@ -27,6 +27,7 @@ std::string default_location_stem(std::string_view warehouse, const metadata::Ta
 struct MetadataFile {
   std::string location;
   std::string key;
+  bool is_compressed = false;
 };
 
 /// A new, unique name for the metadata file that follows `previous`, which is empty for the first.

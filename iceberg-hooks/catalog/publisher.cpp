@@ -7,12 +7,15 @@
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/gateway/bucket_access.h"
+#include "firn/gateway/system_tables.h"
+#include "firn/iceberg/compression.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/metadata/system_prefix.h"
 #include "firn/objects/store.h"
 #include "firn/objects/text_body.h"
-#include "locations.h"
+#include "offload.h"
 #include "outcomes.h"
 
 namespace firn::iceberg {
@@ -73,6 +76,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   metadata::TableChange change{.id = plan.row ? plan.row->id : random_uuid(), .kind = plan.kind, .name = plan.name};
   if (plan.row) change.expected_version = plan.row->version;
   if (!plan.after) co_return change;
+  CO_TRY(co_await protect_system_table(plan));
 
   const std::string& warehouse = caller_.warehouse.name;
   const std::string previous = plan.row ? plan.row->pointer.metadata_location : std::string();
@@ -100,13 +104,33 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   if (plan.file) {
     change.pins.push_back(*plan.file);
   } else {
-    metadata::Attributes attributes;
-    attributes.content_type = "application/json";
-    CO_TRY_LET(metadata::PinnedFile written, co_await write(file.key, plan.after->text, std::move(attributes)));
+    CO_TRY_LET(metadata::PinnedFile written, co_await write_metadata(file, plan.after->text));
     change.pins.push_back(std::move(written));
   }
   if (const auto key = key_in(warehouse, previous); key && *key != file.key) change.unpin.emplace_back(*key);
   co_return change;
+}
+
+/// A user's request may have been allowed before the name was reserved, and have waited until the table existed.
+Task<> Publisher::protect_system_table(const Plan& plan) {
+  const bool is_request = caller_.authorize && !caller_.fence;
+  if (!is_request || !plan.row || !plan.row->pointer.location ||
+      !plan.row->pointer.location->starts_with(metadata::kSystemTablePrefix)) {
+    co_return Unit{};
+  }
+  const std::string name = plan.name.levels.front() + '/' + plan.name.name;
+  CO_TRY_LET(const bool is_system, co_await gateway::is_system_table(store_, caller_.warehouse.name, name));
+  if (is_system) co_return client_error(Errc::access_denied, "Only Firn writes a system table.");
+  co_return Unit{};
+}
+
+Task<metadata::PinnedFile> Publisher::write_metadata(const MetadataFile& file, const std::string& text) {
+  metadata::Attributes attributes;
+  attributes.content_type = file.is_compressed ? "application/gzip" : "application/json";
+  if (!file.is_compressed) co_return co_await write(file.key, text, std::move(attributes));
+  const auto pack = [&text] { return gzip(text); };
+  CO_TRY_LET(const std::string packed, co_await offload<std::string>(runtime_, text.size(), pack));
+  co_return co_await write(file.key, packed, std::move(attributes));
 }
 
 Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {

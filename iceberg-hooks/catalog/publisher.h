@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "documents.h"
+#include "firn/base/runtime.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/metadata/encryption.h"
+#include "locations.h"
 
 namespace firn::iceberg {
 
@@ -36,8 +38,8 @@ struct Plan {
 /// Makes one attempt to store plans atomically: pins the new files, writes the metadata files, and swaps the pointers.
 class Publisher {
  public:
-  Publisher(objects::Store& store, Pins& pins, Documents& documents, const Caller& caller)
-      : store_(store), pins_(pins), documents_(documents), caller_(caller) {}
+  Publisher(Runtime& runtime, objects::Store& store, Pins& pins, Documents& documents, const Caller& caller)
+      : runtime_(runtime), store_(store), pins_(pins), documents_(documents), caller_(caller) {}
 
   /// Errc::revision_mismatch if a table or a name changed since it was read: plan again.
   Task<std::vector<Loaded>> publish(const std::vector<Plan>& plans);
@@ -47,6 +49,8 @@ class Publisher {
  private:
   Task<metadata::Revision> write_and_swap(const std::vector<Plan>& plans);
   Task<metadata::TableChange> prepare(const Plan& plan);
+  Task<> protect_system_table(const Plan& plan);
+  Task<metadata::PinnedFile> write_metadata(const MetadataFile& file, const std::string& text);
   Task<> pin_files(const Plan& plan, metadata::TableChange& change);
   Task<bool> may_pin(const Plan& plan, std::string_view location, const metadata::PinnedFile& file);
   Task<> write_new_files(const Plan& plan);
@@ -57,6 +61,7 @@ class Publisher {
   Task<> discard_written();
   Task<> remove(const std::vector<std::string>& keys);
 
+  Runtime& runtime_;
   objects::Store& store_;
   Pins& pins_;
   Documents& documents_;

@@ -103,10 +103,9 @@ Result<> unzstd(ZSTD_DCtx* context, std::string_view input, std::size_t bytes_ma
   return Unit{};
 }
 
-Result<std::string> deflate_block(std::string_view plain) {
+Result<std::string> deflate_block(std::string_view plain, int level, int window) {
   z_stream stream{};
-  if (plain.size() > kZlibBytesMax ||
-      deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kRawDeflateWindow, 8, Z_DEFAULT_STRATEGY) != Z_OK) {
+  if (plain.size() > kZlibBytesMax || deflateInit2(&stream, level, Z_DEFLATED, window, 8, Z_DEFAULT_STRATEGY) != Z_OK) {
     return error(Errc::internal, "cannot initialise zlib");
   }
   std::string out(deflateBound(&stream, plain.size()), '\0');
@@ -155,13 +154,15 @@ Result<> Decompressor::run(std::string_view compressed, std::size_t plain_bytes_
 }
 
 Result<std::string> compress(Codec codec, std::string_view plain) {
-  if (codec == Codec::deflate) return deflate_block(plain);
+  if (codec == Codec::deflate) return deflate_block(plain, Z_DEFAULT_COMPRESSION, kRawDeflateWindow);
   if (codec == Codec::zstandard) return zstd_block(plain);
   if (codec == Codec::null) return std::string(plain);
   std::string out;
   snappy::Compress(plain.data(), plain.size(), &out);
   return out + big_endian_crc(plain);
 }
+
+Result<std::string> gzip(std::string_view plain) { return deflate_block(plain, Z_BEST_SPEED, kGzipWindow); }
 
 Result<std::string> gunzip(std::string_view compressed, std::size_t plain_bytes_max) {
   Inflater inflater(kGzipWindow);

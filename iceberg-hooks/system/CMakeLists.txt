@@ -6,6 +6,8 @@ firn_library(iceberg_system
     audit_ledger.h
     audit_rows.cpp
     audit_rows.h
+    audit_spool.cpp
+    audit_spool.h
     audit_table.cpp
     audit_table.h
     context.h

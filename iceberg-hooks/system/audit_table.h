@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,7 +25,7 @@ class AuditTable {
   AuditTable(const Context& context, AuditBuffer& buffer, const SystemTableName& name);
 
   std::vector<jobs::Job> jobs();
-  /// Commits what is left. The jobs do nothing afterwards.
+  /// Commits what is left, or else leaves it on a drive. The jobs do nothing afterwards.
   boost::asio::awaitable<void> close();
   std::optional<SystemTables::Trouble> trouble() const;
 
@@ -33,28 +34,36 @@ class AuditTable {
   /// Records that are in neither the table nor the buffer.
   struct Loss {
     std::string_view cause;
+    NodeId node;
     std::uint64_t records = 0;
   };
 
   Task<jobs::Outcome> write_step();
   Task<jobs::Outcome> count_step();
   Task<> recover();
+  Task<> recover_retired_nodes();
+  /// The records of `earlier` that the table lacks.
+  std::uint64_t unaccounted(const AuditLedger& earlier, NodeId node) const;
+  void inherit_loss(const AuditLedger& earlier, NodeId node, std::uint64_t records);
+  std::string next_mark() const;
   Task<> store_ledger();
   /// Returns the records that it has committed.
   Task<std::uint64_t> flush(bool commits);
+  void take_rows();
   Task<> stage_rows();
   Task<> stage_losses();
   Task<std::uint64_t> commit();
-  void note_loss(std::string_view cause, std::uint64_t records);
+  void note_loss(std::string_view cause, NodeId node, std::uint64_t records);
 
   const Context& context_;
   AuditBuffer& buffer_;
   const SystemTableName name_;
-  const std::string source_;
+  const std::string ledger_name_;
   TableWriter writer_;
   AuditLedger ledger_, stored_ledger_;
-  std::uint64_t inherited_ = 0;  // Lost by the previous process. They count as seen by this one.
+  std::uint64_t inherited_ = 0;  // Lost or left by other processes. They count as seen by this one.
   bool is_recovered_ = false;
+  std::map<NodeId, bool> retired_;  // Whether the node's ledger is settled.
 
   Rows taken_;
   std::vector<Loss> losses_;
@@ -63,10 +72,13 @@ class AuditTable {
   std::uint64_t seen_before_ = 0;  // At the previous step.
   bool is_in_doubt_ = false;       // A commit may have happened, so nothing more is staged until it is resolved.
 
-  Time committed_at_ = {}, expired_at_ = {};
+  Time committed_at_ = {}, expired_at_ = {}, retired_checked_at_ = {};
   std::optional<Time> busy_since_;
   unsigned failures_ = 0;
   std::string failure_;
 };
+
+/// See SystemTables::await_audit_records.
+Task<> await_audit_commit(const Context& context, NodeId node);
 
 }  // namespace firn::iceberg::system

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "firn/base/log.h"
-#include "firn/base/metrics.h"
 #include "firn/base/numbers.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/objects/store.h"
@@ -25,12 +24,6 @@ using metadata::ConsumerChange;
 using metadata::ConsumerStatus;
 
 constexpr std::size_t kFailureBytesMax = 1000;
-/// The health list shows a gap for this long.
-constexpr UnixMs kGapListedMs = kMillisecondsPerDay;
-
-Counter& missed_changes_counter() {
-  return metrics().counter("firn_journal_missed_changes_total", "Changes that were trimmed before a journal had them");
-}
 
 /// The newest change that a table has. A restore of the metadata repeats sequence numbers, but with later times.
 struct JournalMark {
@@ -108,12 +101,13 @@ Task<> end_journal(metadata::Client& metadata, BucketId bucket, const Journal& j
   co_return Unit{};
 }
 
-/// Records that the table will never have some changes. After a trimmed log it continues at the head.
-Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now) {
+/// Records that the table will never have some changes. After a trimmed log it continues at the head. `undone` changes
+/// were in the table before a recovery of its metadata group.
+Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, std::uint64_t undone = 0) {
   const ConsumerStatus& status = journal.consumer.value();
   const bool is_lost = status.consumer.lost;
   const std::uint64_t unread = status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
-  const std::uint64_t missed = std::max<std::uint64_t>(is_lost ? unread : 0, 1);
+  const std::uint64_t missed = std::max<std::uint64_t>(is_lost ? unread : undone, 1);
   journal.configuration.missed_changes += missed;
   journal.configuration.bucket_id = status.consumer.bucket;
   journal.configuration.missed_ms = now;
@@ -126,9 +120,9 @@ Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now) {
   }
   command.entries.push_back(journal.update());
   CO_TRY(co_await metadata.execute(std::move(command)));
-  missed_changes_counter().add(missed);
-  log::error("the journal of bucket {} has a gap: {}", journal.configuration.bucket,
-             is_lost ? fmt::format("up to {} changes left the change log", missed) : "a resync replaced the bucket");
+  gateway::missed_journal_changes().add(missed);
+  const char* const cause = is_lost ? "a stall" : undone > 0 ? "a recovery of the metadata" : "a resync";
+  log::error("the journal of bucket {} has a gap after {}", journal.configuration.bucket, cause);
   co_return Unit{};
 }
 
@@ -144,10 +138,32 @@ Task<std::vector<ConsumerStatus>> list_journal_consumers(metadata::Client& metad
   }
 }
 
+/// The gaps of deleted buckets. One page is enough for the health list, and the others follow as these expire.
+Task<std::vector<metadata::Entry>> list_final_gaps(metadata::Client& metadata, metadata::GroupId group) {
+  const metadata::ListEntries query{.scope = metadata::group_scope(group),
+                                    .kind = std::string(gateway::kJournalGapKind),
+                                    .limit = metadata::kEntryChangesMax};
+  CO_TRY_LET(auto page, co_await metadata.read(query));
+  co_return std::move(page.rows);
+}
+
+Task<> forget_final_gaps(metadata::Client& metadata, metadata::GroupId group, UnixMs before) {
+  metadata::ChangeEntries command{.scope = metadata::group_scope(group)};
+  CO_TRY_LET(const auto gaps, co_await list_final_gaps(metadata, group));
+  for (const metadata::Entry& gap : gaps) {
+    if (gap.modified_ms >= before) continue;
+    command.changes.push_back({.action = metadata::EntryChange::Action::remove,
+                               .kind = std::string(gateway::kJournalGapKind),
+                               .key = gap.key});
+  }
+  if (!command.changes.empty()) CO_TRY(co_await metadata.execute(std::move(command)));
+  co_return Unit{};
+}
+
 }  // namespace
 
 jobs::Job Journals::job() {
-  missed_changes_counter();
+  gateway::missed_journal_changes();
   return {.name = "journal",
           .scope = jobs::Scope::group_leader,
           .interval = context_.options.commit_interval,
@@ -170,6 +186,8 @@ Task<jobs::Outcome> Journals::step(jobs::Run& run) {
     is_more_left |= more.value_or(false);
     if (more && listed.consumer.cursor != listed.head) ++written;
   }
+  const UnixMs listed_since = context_.clock.now_unix_ms() - context_.options.day.count();
+  CO_TRY(co_await forget_final_gaps(context_.store.metadata(), run.group(), listed_since));
   if (written == 0 && !is_more_left) co_return jobs::Outcome{};
   co_return jobs::Outcome{is_more_left ? jobs::Outcome::Kind::more : jobs::Outcome::Kind::worked,
                           fmt::format("journals written: {}", written)};
@@ -192,7 +210,8 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
   memory.failures = more ? 0 : memory.failures + 1;
   // One failure is usual during an election.
   if (memory.failures < 2) co_return more;
-  gateway::JournalProgress progress{journal.progress.has_table, describe(more.error()).substr(0, kFailureBytesMax)};
+  gateway::JournalProgress progress = journal.progress;
+  progress.failure = describe(more.error()).substr(0, kFailureBytesMax);
   if (progress != journal.progress) {
     log::warn("cannot write the journal of bucket {}: {}", journal.configuration.bucket, progress.failure);
   }
@@ -203,7 +222,7 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
 Task<bool> Journals::advance(Journal& journal, Memory& memory) {
   metadata::Client& metadata = context_.store.metadata();
   const ConsumerStatus& status = journal.consumer.value();
-  const gateway::JournalProgress healthy{.has_table = true};
+  gateway::JournalProgress healthy{.has_table = true, .committed = journal.progress.committed};
   const std::chrono::milliseconds retention = journal.configuration.retention_days * context_.options.day;
   const auto now = context_.clock.steady_now();
   const bool expires = retention.count() > 0 &&
@@ -213,7 +232,17 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
   const std::string source = fmt::format("bucket-{:x}", status.consumer.bucket.value);
   TableWriter writer(context_, journal_definition(journal.configuration), source);
   CO_TRY(co_await writer.open());
-  CO_TRY_LET(JournalBatch batch, co_await read_batch(metadata, journal, JournalMark::parse(writer.mark())));
+  const JournalMark written = JournalMark::parse(writer.mark());
+  // A recovery can put the table's metadata group further back than the bucket's. A dropped table's successor has no
+  // mark.
+  if (written.sequence != 0 && written.sequence < healthy.committed) {
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), healthy.committed - written.sequence));
+    healthy.committed = written.sequence;
+    CO_TRY(co_await store_progress(metadata, journal, status.consumer.cursor, healthy));
+    co_return true;
+  }
+  CO_TRY_LET(JournalBatch batch, co_await read_batch(metadata, journal, written));
+  if (!batch.rows.chunks.empty()) healthy.committed = batch.mark.sequence;
   CO_TRY(co_await commit_batch(writer, batch));
   CO_TRY(co_await store_progress(metadata, journal, batch.cursor, healthy));
   if (expires) {
@@ -241,9 +270,15 @@ Task<std::vector<SystemTables::Trouble>> Journals::list_troubles() const {
       } else if (status.oldest_ms != 0 && now - status.oldest_ms > context_.lateness_max().count()) {
         troubles.push_back({table, fmt::format("It is {} seconds behind", (now - status.oldest_ms) / 1000)});
       }
-      if (configuration.missed_changes > 0 && now - configuration.missed_ms < kGapListedMs) {
-        troubles.push_back({table, "Changes are missing after a stall or a resync", true});
+      if (configuration.missed_changes > 0 && now - configuration.missed_ms < context_.options.day.count()) {
+        troubles.push_back({table, "Changes are missing after a stall, a resync or a recovery", true});
       }
+    }
+    CO_TRY_LET(const auto gaps, co_await list_final_gaps(metadata, metadata::GroupId{group}));
+    for (const metadata::Entry& gap : gaps) {
+      CO_TRY_LET(const auto ended, metadata::decode_value<gateway::JournalConfiguration>(gap.value));
+      troubles.push_back(
+          {journal_definition(ended).name.text(), "The deleted bucket's last changes are missing", true});
     }
   }
   co_return troubles;

@@ -50,7 +50,7 @@ Task<> keep_live_entries(std::vector<ManifestEntry>& live, std::vector<ManifestE
 Task<> remove_old_files(const TableJob& job, const TableMetadata& table, UnixMs cutoff,
                         metadata::Encryption encryption) {
   const auto time_column = static_cast<std::int32_t>(number(day_partition_field(table), "source-id"));
-  NewSnapshot snapshot{.id = random_snapshot_id()};
+  NewSnapshot snapshot{.id = random_snapshot_id(), .time_ms = job.clock.now_unix_ms()};
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, table));
   std::vector<std::string> written;
   for (ManifestFile& manifest : snapshot.manifests) {

@@ -18,7 +18,7 @@ inline constexpr std::size_t kFileRowBytes = 8 << 20;
 /// Encoded rows (row_encoding.h) in chunks, so that adding one never moves the others.
 struct Rows {
   static constexpr std::size_t kChunkBytes = 64 << 10;
-  /// Rows of one partition.
+  /// Rows of one partition. Stored by position in an AuditSpool.
   struct Chunk {
     std::int64_t day = 0, rows = 0;
     std::string bytes = {};

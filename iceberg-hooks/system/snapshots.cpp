@@ -78,7 +78,8 @@ json::object snapshot_summary(const TableMetadata& table, const NewSnapshot& sna
 }
 
 json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snapshot, const ManifestListOptions& list,
-                             const std::string& list_path, UnixMs now) {
+                             const std::string& list_path) {
+  const UnixMs now = snapshot.time_ms;
   // Time must not run backwards behind a node whose clock is a little ahead.
   constexpr UnixMs kAheadMaxMs = 30'000;
   const UnixMs head_ms = optional_number(head_snapshot(table), "timestamp-ms").value_or(0);
@@ -153,7 +154,7 @@ Task<TableVersion> commit_snapshot(const TableJob& job, const TableMetadata& tab
   if (options.parent_snapshot_id) head["snapshot-id"] = *options.parent_snapshot_id;
   json::array requirements;
   requirements.push_back(std::move(head));
-  const json::array updates = snapshot_updates(table, snapshot, options, path, job.clock.now_unix_ms());
+  const json::array updates = snapshot_updates(table, snapshot, options, path);
   Result<TableVersion> committed = co_await job.table.commit(requirements, updates);
   if (!committed && committed.code() != Errc::ambiguous) {
     std::vector<std::string> unused(1, path);

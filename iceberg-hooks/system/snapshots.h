@@ -17,6 +17,7 @@ namespace firn::iceberg::system {
 /// A snapshot that follows the table's current one.
 struct NewSnapshot {
   std::int64_t id = 0;
+  UnixMs time_ms = 0;
   std::vector<ManifestFile> manifests = {};
   std::vector<DataFile> added = {}, removed = {};  ///< For the summary. Only one of them has files.
   boost::json::object properties = {};             ///< Set by the same commit.

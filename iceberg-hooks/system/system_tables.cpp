@@ -74,6 +74,11 @@ boost::asio::awaitable<void> SystemTables::stop() {
   if (state_->audit) co_await state_->audit->close();
 }
 
+Task<> SystemTables::await_audit_records(NodeId node) {
+  if (state_->context && state_->audit) co_return co_await system::await_audit_commit(*state_->context, node);
+  co_return Unit{};
+}
+
 Task<std::vector<SystemTables::Trouble>> SystemTables::list_troubles() {
   std::vector<Trouble> troubles;
   if (state_->journals) {

@@ -44,14 +44,14 @@ json::object struct_type(std::span<const Column> columns, int& last_id) {
 
 }  // namespace
 
-std::string TableDefinition::key_prefix() const {
-  return fmt::format("{}{}/{}/", metadata::kSystemTablePrefix, name.name_space, name.table);
+std::string TableDefinition::key_prefix(std::string_view token) const {
+  return fmt::format("{}{}/{}/{}", metadata::kSystemTablePrefix, name.name_space, name.table, token);
 }
 
-json::object creation_request(const TableDefinition& table) {
-  json::object request{
-      {"name", table.name.table},
-      {"location", fmt::format("s3://{}/{}{}", table.name.warehouse, table.key_prefix(), to_string(random_uuid()))}};
+json::object creation_request(const TableDefinition& table, std::string_view token) {
+  json::object request{{"name", table.name.table},
+                       {"location", fmt::format("s3://{}/{}{}", table.name.warehouse, table.key_prefix(token),
+                                                to_string(random_uuid()))}};
   int last_id = 0;
   request["schema"] = struct_type(table.columns, last_id);
   const auto time_id = std::ranges::find(table.columns, table.time_column, &Column::name) - table.columns.begin() + 1;
@@ -59,6 +59,7 @@ json::object creation_request(const TableDefinition& table) {
       json::object{{"name", fmt::format("{}_day", table.time_column)}, {"transform", "day"}, {"source-id", time_id}});
   // Old metadata files become orphans. If commits deleted them, a restored backup would name one that is gone.
   request["properties"] = json::object{{"write.metadata.previous-versions-max", "10"},
+                                       {"write.metadata.compression-codec", "gzip"},
                                        {"write.parquet.compression-codec", "zstd"},
                                        {"write.parquet.compression-level", "1"}};
   return request;

@@ -26,11 +26,11 @@ struct TableDefinition {
   std::string_view time_column;  ///< The table is partitioned by its day.
   metadata::Encryption encryption = {};
 
-  /// The start of the keys of all tables that have had this name.
-  std::string key_prefix() const;
+  /// The start of the keys of all tables that Firn has created with this name. `token` is the warehouse's.
+  std::string key_prefix(std::string_view token) const;
 };
 
 /// A CreateTableRequest, with a new location.
-boost::json::object creation_request(const TableDefinition& table);
+boost::json::object creation_request(const TableDefinition& table, std::string_view token);
 
 }  // namespace firn::iceberg::system

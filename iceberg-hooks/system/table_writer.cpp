@@ -10,7 +10,6 @@
 #include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/gateway/bucket_access.h"
-#include "firn/gateway/system_tables.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
@@ -28,11 +27,11 @@ namespace {
 /// Every node commits to the audit table, and each lost attempt means that another has succeeded.
 constexpr int kCommitAttemptsMax = 30;
 
-/// A commit every few seconds must not leave its history for long. The trash keeps the files that a recent metadata
-/// backup names. An administrator may change these.
-TableCommands::Settings initial_policy() {
-  return {{"expire_older_than", "30m"}, {"orphans_older_than", "1d"}, {"trash_retention", "2d"}};
-}
+/// A commit every few seconds must not leave its history for long. The trash has its default, which keeps the files
+/// that the scheduled metadata backups name. An administrator may change these.
+TableCommands::Settings initial_policy() { return {{"expire_older_than", "30m"}, {"orphans_older_than", "1d"}}; }
+
+std::string mark_property(std::string_view source) { return fmt::format("firn.mark.{}", source); }
 
 std::string description_for_worker(const TableMetadata& table) {
   json::object description;
@@ -97,12 +96,12 @@ class TableWriter::Session final : public TableAccess, public JobControl {
 };
 
 TableWriter::TableWriter(const Context& context, TableDefinition definition, std::string_view source)
-    : context_(context), definition_(std::move(definition)), mark_property_(fmt::format("firn.mark.{}", source)) {}
+    : context_(context), definition_(std::move(definition)), source_(source) {}
 
 TableWriter::~TableWriter() = default;
 
-Task<metadata::Table> TableWriter::find_or_create(const metadata::Bucket& warehouse) {
-  const Caller caller{.warehouse = warehouse};
+Task<metadata::Table> TableWriter::find_or_create(const gateway::SystemWarehouse& warehouse) {
+  const Caller caller{.warehouse = warehouse.bucket};
   TableCreation creation;
   creation.name.levels.push_back(definition_.name.name_space);
   creation.name.name = definition_.name.table;
@@ -112,7 +111,7 @@ Task<metadata::Table> TableWriter::find_or_create(const metadata::Bucket& wareho
   const Properties none;
   const Result<> made = co_await create_namespace(context_.store.metadata(), caller, creation.name.levels, none);
   if (!made && made.code() != Errc::already_exists) co_return made.error();
-  const json::object request = creation_request(definition_);
+  const json::object request = creation_request(definition_, warehouse.token);
   creation.request = &request;
   const Result<Loaded> created = co_await context_.catalog.create(caller, creation);
   if (!created && created.code() != Errc::already_exists) co_return created.error();
@@ -121,10 +120,10 @@ Task<metadata::Table> TableWriter::find_or_create(const metadata::Bucket& wareho
 
 Task<> TableWriter::open() {
   const SystemTableName& name = definition_.name;
-  CO_TRY_LET(const metadata::Bucket warehouse,
+  CO_TRY_LET(const gateway::SystemWarehouse warehouse,
              co_await gateway::reserve_system_table(context_.store, name.warehouse, definition_.reserved_name));
   CO_TRY_LET(const metadata::Table row, co_await find_or_create(warehouse));
-  if (!row.pointer.location || !row.pointer.location->starts_with(definition_.key_prefix())) {
+  if (!row.pointer.location || !row.pointer.location->starts_with(definition_.key_prefix(warehouse.token))) {
     co_return client_error(Errc::unprocessable, "A table that Firn did not create has this name.");
   }
   if (row.policy.empty()) {
@@ -132,12 +131,14 @@ Task<> TableWriter::open() {
     CO_TRY(co_await std::move(setting));
   }
   if (!session_ || session_->id() != row.id)
-    session_ = std::make_unique<Session>(context_, warehouse, row, name.text());
+    session_ = std::make_unique<Session>(context_, warehouse.bucket, row, name.text());
   CO_TRY_LET(version_, co_await session_->load());
   co_return Unit{};
 }
 
-std::string TableWriter::mark() const { return std::string(version_.metadata->property(mark_property_).value_or("")); }
+std::string TableWriter::mark_of(std::string_view source) const {
+  return std::string(version_.metadata->property(mark_property(source)).value_or(""));
+}
 
 Task<> TableWriter::stage(Rows& rows) {
   while (!rows.chunks.empty()) CO_TRY(co_await stage_file(rows));
@@ -173,8 +174,13 @@ Task<> TableWriter::stage_file(Rows& rows) {
 
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
   const TableJob& job = session_->job();
-  NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(), .added = staged_};
-  snapshot.properties[mark_property_] = new_mark;
+  // A snapshot from the future would stop the expiry of all later ones, and nobody else may repair the table.
+  const jobs::Brake& brake = context_.brake;
+  const UnixMs doubtful_ms = brake.trusts_clock() ? 0 : std::max<UnixMs>(brake.clock_gap().count(), 0);
+  NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(),
+                       .time_ms = context_.clock.now_unix_ms() - doubtful_ms,
+                       .added = staged_};
+  snapshot.properties[mark_property(source_)] = new_mark;
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, *version_.metadata));
   snapshot.manifests.insert(snapshot.manifests.begin(), manifest);
   CO_TRY_LET(version_, co_await commit_snapshot(job, *version_.metadata, snapshot, definition_.encryption));

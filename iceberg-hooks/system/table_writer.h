@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "context.h"
+#include "firn/gateway/system_tables.h"
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/table_access.h"
 #include "rows.h"
@@ -28,7 +29,8 @@ class TableWriter {
   /// Loads the table. Creates it and its warehouse if they are missing.
   Task<> open();
   /// The source's mark as of `open`. Empty if it has none.
-  std::string mark() const;
+  std::string mark() const { return mark_of(source_); }
+  std::string mark_of(std::string_view source) const;
 
   /// After `open`: stores the rows as data files that no snapshot names yet. Removes those that it stored from `rows`.
   Task<> stage(Rows& rows);
@@ -47,13 +49,13 @@ class TableWriter {
 
  private:
   class Session;
-  Task<metadata::Table> find_or_create(const metadata::Bucket& warehouse);
+  Task<metadata::Table> find_or_create(const gateway::SystemWarehouse& warehouse);
   Task<> stage_file(Rows& rows);
   Task<> try_commit(const std::string& new_mark, const ManifestFile& manifest);
 
   const Context& context_;
   const TableDefinition definition_;
-  const std::string mark_property_;
+  const std::string source_;
   std::unique_ptr<Session> session_;
   TableVersion version_;
   std::vector<DataFile> staged_;

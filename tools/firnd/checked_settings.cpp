@@ -16,7 +16,8 @@ Result<CheckedSettings> check_settings(const config::Config& config, const confi
       .audit_retention = services.audit_retention,
       .commit_interval = std::clamp<std::chrono::milliseconds>(tables.delay, kCommitIntervalMin, kCommitIntervalMax),
       .day = config.lifecycle_day,
-      .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes}};
+      .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes},
+      .drives = config.drives};
   if (!services.audit_table.empty()) {
     const auto name = iceberg::SystemTableName::parse(services.audit_table);
     if (!name) return client_error(Errc::invalid_argument, "--audit-table: " + name.error().message);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/log.h"
 #include "firn/metadata/entry_value.h"
 
 namespace firn::gateway {
@@ -23,6 +24,27 @@ metadata::EntryChange Journal::update() const {
           .kind = std::string(kJournalKind),
           .value = metadata::encode_value(configuration),
           .expected = revision};
+}
+
+Counter& missed_journal_changes() {
+  return metrics().counter("firn_journal_missed_changes_total", "Changes that a journal will never have");
+}
+
+Task<> report_missed_end(metadata::Client& metadata, JournalConfiguration journal, std::uint64_t missed) {
+  journal.missed_changes += missed;
+  metadata::ChangeEntries command{.scope = metadata::group_scope(metadata::group_of(journal.bucket_id))};
+  command.changes.push_back({.action = metadata::EntryChange::Action::put,
+                             .kind = std::string(kJournalGapKind),
+                             .key = std::to_string(journal.bucket_id.value),
+                             .value = metadata::encode_value(journal),
+                             .expected = metadata::kAbsent});
+  const auto stored = co_await metadata::change_entries(metadata, std::move(command));
+  if (stored.code() == Errc::revision_mismatch) co_return Unit{};
+  if (!stored) co_return stored.error();
+  missed_journal_changes().add(missed);
+  log::error("the journal of bucket {} has a gap: its writer deleted it with {} changes that this site lacks",
+             journal.bucket, missed);
+  co_return Unit{};
 }
 
 Task<Journal> read_journal(metadata::Client& metadata, BucketId bucket) {

@@ -83,7 +83,8 @@ Task<Reply> create_metadata_configuration(Request& request) {
   if (journal.is_configured()) co_return journal_error(kHasJournal, request);
 
   auto reservation = reserve_system_table(store, std::string(kJournalWarehouse), std::string(kJournalTables));
-  CO_TRY_LET(const metadata::Bucket warehouse, co_await std::move(reservation));
+  CO_TRY_LET(const SystemWarehouse reserved, co_await std::move(reservation));
+  const metadata::Bucket& warehouse = reserved.bucket;
   if (configuration.encryption.is_on()) {
     if (store.key_source() == nullptr) co_return Errc::kms_not_configured;
     CO_TRY(co_await store.key_source()->current(warehouse.id, configuration.encryption.kms_key));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/random_bytes.h"
 #include "firn/base/retry.h"
 #include "firn/gateway/system_tables.h"
 #include "firn/metadata/catalog.h"
@@ -56,15 +57,15 @@ Task<> check_names_are_free(metadata::Client& metadata, const metadata::Bucket& 
   }
 }
 
-Task<metadata::Bucket> try_to_reserve(objects::Store& store, const std::string& bucket_name, const std::string& name) {
+Task<SystemWarehouse> try_to_reserve(objects::Store& store, const std::string& bucket_name, const std::string& name) {
   metadata::Client& metadata = store.metadata();
   Result<metadata::Bucket> bucket = co_await store.find_bucket(bucket_name);
   if (bucket.code() == Errc::no_such_bucket) bucket = co_await create_system_warehouse(metadata, bucket_name);
-  if (!bucket) co_return bucket;
+  if (!bucket) co_return bucket.error();
   CO_TRY(co_await metadata::check_writable(metadata, *bucket));
   CO_TRY_LET(const auto setting, co_await read_setting(store, bucket->id, kSystemTablesSetting));
   CO_TRY_LET(SystemTableNames names, system_names_in(setting));
-  if (names.contains(name)) co_return bucket;
+  if (names.contains(name)) co_return SystemWarehouse{*bucket, names.token};
 
   CO_TRY_LET(const std::string owner, co_await read_owner(store, bucket->id));
   if (owner != identity::kDefaultAccount) {
@@ -72,9 +73,11 @@ Task<metadata::Bucket> try_to_reserve(objects::Store& store, const std::string& 
   }
   CO_TRY(co_await check_names_are_free(metadata, *bucket, name));
   names.patterns.push_back(name);
+  constexpr std::size_t kTokenDigits = 16;
+  if (!setting) names.token = to_string(random_uuid()).substr(0, kTokenDigits);
   const metadata::Revision expected = setting ? setting->revision : metadata::kAbsent;
   CO_TRY(co_await write_setting(store, bucket->id, kSystemTablesSetting, metadata::encode_value(names), expected));
-  co_return bucket;
+  co_return SystemWarehouse{*bucket, names.token};
 }
 
 }  // namespace
@@ -87,7 +90,12 @@ bool SystemTableNames::contains(std::string_view name) const {
   });
 }
 
-Task<metadata::Bucket> reserve_system_table(objects::Store& store, std::string bucket, std::string name) {
+Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket) {
+  CO_TRY_LET(const auto setting, co_await read_setting(store, bucket, kSystemTablesSetting));
+  co_return system_names_in(setting);
+}
+
+Task<SystemWarehouse> reserve_system_table(objects::Store& store, std::string bucket, std::string name) {
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await store.metadata().read(query));
   if (level < kLevelOfSystemTables) {
@@ -103,8 +111,7 @@ Task<bool> is_system_table(objects::Store& store, std::string bucket, std::strin
   const auto found = co_await store.metadata().find_bucket(bucket);
   if (found.code() == Errc::no_such_bucket) co_return false;
   if (!found) co_return found.error();
-  CO_TRY_LET(const auto setting, co_await read_setting(store, found->id, kSystemTablesSetting));
-  CO_TRY_LET(const SystemTableNames names, system_names_in(setting));
+  CO_TRY_LET(const SystemTableNames names, co_await read_system_names(store, found->id));
   co_return names.contains(name);
 }
 

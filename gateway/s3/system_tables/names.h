@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/gateway/system_tables.h"
+
 namespace firn::gateway {
 
 inline constexpr std::string_view kSystemTablesSetting = "systemTables";
@@ -11,9 +13,12 @@ inline constexpr std::string_view kSystemTablesSetting = "systemTables";
 /// The value of that setting. Members are stored by position (wire.h).
 struct SystemTableNames {
   std::vector<std::string> patterns;
+  std::string token = {};  ///< See SystemWarehouse.
 
   /// `name` is "NAMESPACE/TABLE".
   bool contains(std::string_view name) const;
 };
+
+Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket);
 
 }  // namespace firn::gateway

@@ -9,6 +9,7 @@
 
 #include "firn/gateway/system_tables.h"
 #include "firn/metadata/system_prefix.h"
+#include "firn/metadata/trash_keys.h"
 #include "s3/access/access_settings.h"
 #include "s3/need_decision.h"
 
@@ -37,7 +38,7 @@ std::optional<SystemUse> use_in_catalog(const Need& need, const SystemTableNames
 
 std::optional<SystemUse> use_of_key(const Need& need) {
   using metadata::kSystemTablePrefix;
-  const std::string_view key = key_before_trash(need.resource.name);
+  const std::string_view key = metadata::key_before_trash(need.resource.name);
   const bool covers_all = is_about_every_key(need.resource) && kSystemTablePrefix.starts_with(need.resource.name);
   // Only PutBucketReplication asks this, and its rules skip these files.
   if (covers_all && need.action == "s3:GetObjectVersion") return std::nullopt;
@@ -71,6 +72,12 @@ bool has_system_right(const identity::Principal& caller, const SystemUse& use, s
 
 bool has_system_tables(const BucketAccess* bucket) {
   return bucket != nullptr && !system_names_of(*bucket).patterns.empty();
+}
+
+Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided) {
+  CO_TRY_LET(const SystemTableNames names, co_await read_system_names(store, bucket));
+  if (names.patterns.size() == (decided == nullptr ? 0 : system_names_of(*decided).patterns.size())) co_return Unit{};
+  co_return client_error(Errc::slow_down, "The warehouse got a system table during this request. Send it again.");
 }
 
 std::optional<identity::Decision> protect_system_tables(const identity::Principal* principal, const Need& need,

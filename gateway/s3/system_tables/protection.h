@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "firn/gateway/bucket_access.h"
+#include "firn/gateway/system_tables.h"
 #include "firn/identity/decision.h"
 #include "s3/condition_keys.h"
 
@@ -13,6 +14,9 @@ inline constexpr std::string_view kSystemTableRule = "the protection of system t
 
 /// Whether the bucket has any. `bucket` may be null.
 bool has_system_tables(const BucketAccess* bucket);
+
+/// Errc::slow_down if the bucket has reserved a name since a request read `decided`, which may be null.
+Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided);
 
 /// For an action that the policies allow: its denial if it would change a system table, or read or drop one without
 /// the right to that. Pure.

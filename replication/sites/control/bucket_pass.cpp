@@ -49,9 +49,16 @@ void follow(const Membership& membership, const Views& views, const BoundBucket&
 }
 
 /// A later pass tries again while the bucket's journal needs its change log.
-Task<> retire_replica(metadata::Client& client, BucketId bucket, const DeletedBucket& deleted) {
-  CO_TRY_LET(const gateway::Journal journal, co_await gateway::read_journal(client, bucket));
+Task<> retire_replica(metadata::Client& client, const BoundBucket& own, const DeletedBucket& deleted) {
+  const BucketId bucket = own.binding.bucket;
+  CO_TRY_LET(gateway::Journal journal, co_await gateway::read_journal(client, bucket));
   if (journal.awaits_changes()) co_return Unit{};
+  // The log of a deleted bucket is gone, so a replica that is behind never gets the rest.
+  if (journal.is_configured() && own.head != deleted.last) {
+    journal.configuration.bucket_id = bucket;
+    const std::uint64_t missed = std::max(deleted.last.sequence, own.head.sequence + 1) - own.head.sequence;
+    CO_TRY(co_await gateway::report_missed_end(client, journal.configuration, missed));
+  }
   co_return co_await metadata::retire_deleted(client, bucket, deleted);
 }
 
@@ -63,7 +70,7 @@ Task<> serve_replicas(const Services& services, const Membership& membership, co
     if (is_shadow(own) || !membership.own().takes(own.binding.name)) continue;
     const DeletedBucket* deleted = valid_deletion(views, own.binding.uuid);
     if (deleted != nullptr && metadata::is_deleted_by(own, *deleted)) {
-      retirements.push_back(retire_replica(services.metadata, own.binding.bucket, *deleted));
+      retirements.push_back(retire_replica(services.metadata, own, *deleted));
     } else if (!is_writer(own)) {
       follow(membership, views, own, followers);
     }

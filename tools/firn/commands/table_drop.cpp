@@ -3,6 +3,7 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/try.h"
+#include "firn/metadata/system_prefix.h"
 #include "json_fields.h"
 #include "rest_table.h"
 
@@ -53,7 +54,8 @@ Report render_drop(const Json& result, const Arguments&) {
   }
   if (purge) return {fmt::format("Dropped {}. A purge of its {} runs in the background.\n", table, files)};
   std::string out = fmt::format("Dropped {}. Its {} stay, and are no longer guarded.\n", table, files);
-  if (!metadata.empty()) out += "To get the table back, register " + metadata + "\n";
+  const bool is_system = location.find(metadata::kSystemTablePrefix) != std::string::npos;
+  if (!metadata.empty() && !is_system) out += "To get the table back, register " + metadata + "\n";
   return {out};
 }
 

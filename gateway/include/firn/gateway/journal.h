@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/metrics.h"
 #include "firn/base/result.h"
 #include "firn/metadata/changes.h"
 
@@ -14,6 +15,8 @@ namespace firn::gateway {
 
 /// The kind of the bucket's entry, and the name of its consumer of the change log.
 inline constexpr std::string_view kJournalKind = "journal";
+/// The kind of a group's entry that keeps the JournalConfiguration of a deleted bucket, to report its gap.
+inline constexpr std::string_view kJournalGapKind = "journal-gap";
 /// As on AWS, the journal of the bucket "raw" is "aws-s3/b_raw.journal".
 inline constexpr std::string_view kJournalWarehouse = "aws-s3", kJournalTable = "journal";
 inline constexpr std::string_view kJournalTables = "b_*/journal";
@@ -33,7 +36,8 @@ struct JournalConfiguration {
 /// `Consumer::state`.
 struct JournalProgress {
   bool has_table = false;
-  std::string failure = {};  ///< Empty unless the last attempts failed.
+  std::string failure = {};     ///< Empty unless the last attempts failed.
+  std::uint64_t committed = 0;  ///< The sequence number in the mark of the last commit.
   friend bool operator==(const JournalProgress&, const JournalProgress&) = default;
 };
 
@@ -49,6 +53,11 @@ struct Journal {
   /// Stores `configuration`, if the entry has not changed since it was read.
   metadata::EntryChange update() const;
 };
+
+Counter& missed_journal_changes();
+
+/// Reports that a bucket ends without its last `missed` changes. May be repeated.
+Task<> report_missed_end(metadata::Client& metadata, JournalConfiguration journal, std::uint64_t missed);
 
 /// `revision` is kAbsent if the bucket has no journal. Errc::no_such_bucket.
 Task<Journal> read_journal(metadata::Client& metadata, BucketId bucket);

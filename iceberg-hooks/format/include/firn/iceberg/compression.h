@@ -34,6 +34,7 @@ class Decompressor {
 
 Result<std::string> compress(Codec codec, std::string_view plain);
 
+Result<std::string> gzip(std::string_view plain);
 /// Decompresses a gzip file. The errors are those of Decompressor::run.
 Result<std::string> gunzip(std::string_view compressed, std::size_t plain_bytes_max);
 

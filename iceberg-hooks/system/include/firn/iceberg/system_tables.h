@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,8 +44,10 @@ struct SystemTableOptions {
   std::optional<SystemTableName> audit_table;
   std::chrono::seconds audit_retention{0};  ///< Zero: rows stay.
   std::chrono::milliseconds commit_interval{20'000};
-  std::chrono::milliseconds day = std::chrono::hours(24);  ///< Of a journal's retention.
+  /// Of a journal's retention, and of a gap in the health list.
+  std::chrono::milliseconds day = std::chrono::hours(24);
   WorkerOptions worker;
+  std::vector<std::filesystem::path> drives = {};  ///< For audit records that a stop cannot commit.
 };
 
 /// Writes the audit table and the buckets' journal tables. See docs/decisions/0080.
@@ -77,6 +80,9 @@ class SystemTables {
   /// Commits the last audit records. Call it after the gateway has stopped.
   boost::asio::awaitable<void> stop();
   Task<std::vector<Trouble>> list_troubles();
+  /// Waits until the table has the records that a node has now, or for a little longer than a commit's interval. From
+  /// any io thread.
+  Task<> await_audit_records(NodeId node);
 
  private:
   struct State;

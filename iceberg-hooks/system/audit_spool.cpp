@@ -1,0 +1,88 @@
+#include "audit_spool.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <fstream>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "audit_buffer.h"
+#include "firn/base/digest.h"
+#include "firn/base/log.h"
+#include "firn/base/synced_files.h"
+#include "firn/base/try.h"
+#include "firn/metadata/entry_value.h"
+
+namespace firn::iceberg::system {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kSpoolPrefix = "firn.audit-";
+constexpr std::size_t kSpoolDigestBytes = 32;
+/// A buffer, and the spools that its process took over.
+constexpr std::size_t kSpoolBytesMax = 8 * AuditBuffer::kBytesMax;
+
+Result<> write_private_file(const fs::path& path, std::string_view bytes) {
+  const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  if (descriptor < 0) return failed_file("create", path, errno);
+  for (ssize_t written = 0; !bytes.empty() && (written = ::write(descriptor, bytes.data(), bytes.size())) > 0;) {
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  const int failure = bytes.empty() && ::fsync(descriptor) == 0 ? 0 : errno;
+  ::close(descriptor);
+  if (failure != 0 || !bytes.empty()) return failed_file("write", path, failure);
+  return sync_folder(path.parent_path());
+}
+
+Result<AuditSpool> take_spool(const fs::path& path) {
+  std::error_code failure;
+  const std::uintmax_t size = fs::file_size(path, failure);
+  std::string bytes(failure || size > kSpoolBytesMax ? 0 : size, '\0');
+  if (!std::ifstream(path, std::ios::binary).read(bytes.data(), std::ssize(bytes))) {
+    return failed_file("read", path, errno);
+  }
+  TRY(remove_path(path));
+  const std::string_view value = std::string_view(bytes).substr(std::min(bytes.size(), kSpoolDigestBytes));
+  if (!bytes.starts_with(sha256(as_bytes(value)))) return error(Errc::corrupt, "its checksum is wrong");
+  return metadata::decode_value<AuditSpool>(value);
+}
+
+}  // namespace
+
+Result<> write_spool(std::span<const fs::path> drives, const AuditSpool& spool) {
+  std::string bytes = metadata::encode_value(spool);
+  bytes.insert(0, sha256(as_bytes(bytes)));
+  Result<> written = error(Errc::io_error, "no drive is present");
+  for (const fs::path& drive : drives) {
+    // A file in an empty directory would keep it from becoming a drive.
+    if (!is_present(drive / "firn.drive")) continue;
+    const fs::path path = drive / (std::string(kSpoolPrefix) + spool.ledger.process);
+    written = write_private_file(path, bytes);
+    // A second copy would repeat the rows.
+    if (written || !remove_path(path)) break;
+  }
+  return written;
+}
+
+std::vector<AuditSpool> take_spools(std::span<const fs::path> drives) {
+  std::vector<AuditSpool> spools;
+  for (const fs::path& drive : drives) {
+    std::error_code failure;
+    for (fs::directory_iterator entry(drive, failure), end; !failure && entry != end; entry.increment(failure)) {
+      if (!entry->path().filename().string().starts_with(kSpoolPrefix)) continue;
+      if (Result<AuditSpool> spool = take_spool(entry->path())) {
+        spools.push_back(*std::move(spool));
+      } else {
+        log::warn("cannot use the audit records in {}: {}", entry->path().string(), spool.error().detail);
+      }
+    }
+  }
+  return spools;
+}
+
+}  // namespace firn::iceberg::system

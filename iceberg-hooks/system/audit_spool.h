@@ -1,0 +1,29 @@
+#pragma once
+
+#include <filesystem>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "audit_ledger.h"
+#include "firn/base/result.h"
+#include "rows.h"
+
+/// A node of a stopping cluster may have no quorum for its last commit. It leaves the rows on one of its drives for its
+/// next start: docs/formats/system-tables.md. All functions block.
+namespace firn::iceberg::system {
+
+/// Stored by position.
+struct AuditSpool {
+  AuditLedger ledger;
+  std::string mark = {};  ///< Of a commit that may have added the rows. Empty if none was sent.
+  std::vector<Rows::Chunk> chunks = {};
+};
+
+/// Durable on return. Uses the first drive that takes it.
+Result<> write_spool(std::span<const std::filesystem::path> drives, const AuditSpool& spool);
+
+/// Returns only the spools that it has durably removed, so no later process gets them again. Logs the others.
+std::vector<AuditSpool> take_spools(std::span<const std::filesystem::path> drives);
+
+}  // namespace firn::iceberg::system
