@@ -28,6 +28,20 @@ def test_a_replica_of_a_deleted_bucket_stays_until_its_journal_is_complete(sites
     east.s3.delete_bucket(Bucket="raw")
     eventually(lambda: "raw" not in [bucket["Name"] for bucket in west.s3.list_buckets()["Buckets"]])
     await_rows(west.server, JOURNAL, lambda row: row["record_type"] == "DELETE", seconds=15)
+    assert health.problems(west.server, "journal_incomplete") == []
+
+
+def test_a_replica_that_missed_the_end_of_its_bucket_reports_a_gap(sites):
+    east, west = sites
+    west.server.stop()
+    east.s3.delete_object(Bucket="raw", Key="both")
+    east.s3.delete_bucket(Bucket="raw")
+    west.server.start()
+    assert "deleted bucket" in health.raised(west.server, "journal_incomplete", JOURNAL)["message"]
+    eventually(lambda: "raw" not in [bucket["Name"] for bucket in west.s3.list_buckets()["Buckets"]])
+    west.server.stop()
+    west.server.flags += ["--lifecycle-day", "1s"]
+    health.cleared(west.server.start(), "journal_incomplete")
 
 
 def test_a_resync_is_reported_as_a_gap(sites):

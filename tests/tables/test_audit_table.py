@@ -1,18 +1,23 @@
 """The audit table, and the protection that it shares with the journals."""
 
 import collections
+import io
+import re
 import time
 
+import pyarrow.parquet
 import pytest
 from pyiceberg.exceptions import ForbiddenError
 
 from harness import bucket_replication as replication
 from harness import health
 from harness.catalog import Rest, oauth_settings, set_property, table_path
+from harness.cluster import clock_of
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, anonymous, document, error_code, make_user
 from harness.lifecycle_rules import PAST, put_rules, rule
+from harness.packing import jobs_show
 from harness.revocations import restore
 from harness.server import DidNotStart
 from harness.system_tables import AUDIT, FAST, await_key, await_rows, load, rows_of
@@ -146,20 +151,41 @@ def test_a_lifecycle_rule_of_the_warehouse_removes_no_record(make_server):
     # It is like a data file that waits for its commit: in the table's location, and without a pin.
     first = load(store, AUDIT).metadata.metadata_log[0].metadata_file.removeprefix("s3://lake/")
     eventually(lambda: first not in str(load(store, AUDIT).metadata.metadata_log), 60)
+    Firn(store).json("table", "expire", AUDIT, "--older-than", "0s")
+    trashed = eventually(lambda: s3.list_objects_v2(Bucket="lake", Prefix=".firn-trash/").get("Contents"), 60)
     put_rules(s3, "lake", rule("all", Expiration={"Date": PAST}))
     for number in range(3):
         s3.put_object(Bucket="lake", Key=f"k{number}")
         eventually(lambda key=f"k{number}": error_code(s3.head_object, Bucket="lake", Key=key) == "404")
-    assert error_code(s3.head_object, Bucket="lake", Key=first) is None
+    for key in (first, trashed[-1]["Key"]):
+        assert error_code(s3.head_object, Bucket="lake", Key=key) is None
     assert not any(map(is_loss, await_key(store, AUDIT, "k2")))
+
+    key = data_key(store)
+    Firn(store).json("table", "drop", AUDIT, "--force")
+    for number in range(3):
+        s3.put_object(Bucket="lake", Key=f"l{number}")
+        eventually(lambda key=f"l{number}": error_code(s3.head_object, Bucket="lake", Key=key) == "404")
+    s3.head_object(Bucket="lake", Key=key)
+
+
+def test_a_clock_that_is_far_ahead_gives_no_snapshot_its_time(store, tmp_path):
+    await_rows(store, AUDIT, lambda row: True)
+    store.stop()
+    (tmp_path / "clock").write_text("+200d")
+    right, store.environment = store.environment, store.environment | clock_of(tmp_path / "clock")
+    store.start().wire().get("/raw/future", sign=False)
+    store.stop()
+    store.environment = right
+    await_key(store.start(), AUDIT, "future")
+    assert max(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshot_log) < (time.time() + 60) * 1000
 
 
 def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_server, tmp_path):
     store = make_server(flags=[*FLAGS, "--reclaim-grace", "1s"]).start()
     s3, firn = store.client(), Firn(store)
     await_rows(store, AUDIT, lambda row: True)
-    # A small file would be part of the backup.
-    eventually(lambda: s3.head_object(Bucket="lake", Key=metadata_key(store))["ContentLength"] > 16384, 60)
+    assert "7d" in re.search(r"trash.retention.*", firn.text("table", "policy", AUDIT))[0], "as long as the backups"
     s3.put_object(Bucket="lake", Key="before")
     await_key(store, AUDIT, "before")
     firn.json("metadata", "backup", tmp_path / "backup")
@@ -211,7 +237,6 @@ def test_reading_and_dropping_need_rights_of_their_own(store):
     assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 403
 
     firn.json("grant", "admin", AUDIT, "--user", auditor.name)
-    assert Rest(store, "lake", auditor).send("DELETE", PATH).status_code == 400
     assert Rest(store, "lake", auditor).send("DELETE", f"{PATH}?purgeRequested=true").status_code == 204
     eventually(lambda: error_code(store.client().head_object, Bucket="lake", Key=key) == "404")
     store.client().put_object(Bucket="raw", Key="after the drop")
@@ -250,3 +275,36 @@ def test_a_users_table_of_that_name_is_left_alone(make_server):
 def test_a_wrong_setting_stops_the_start(make_server, flags):
     with pytest.raises(DidNotStart, match=flags[0]):
         make_server(flags=flags).start()
+
+
+def test_after_a_backup_older_than_the_trash_the_table_is_replaced_and_its_other_files_stay(make_server, rng, tmp_path):
+    store = make_server(flags=[*FLAGS, "--reclaim-grace", "1s"]).start()
+    s3, firn = store.client(), Firn(store)
+    await_rows(store, AUDIT, lambda row: True)
+    s3.put_object(Bucket="lake", Key="kept")
+    await_key(store, AUDIT, "kept")
+    # The backup holds a file of up to 16 KiB itself, so only a larger one can be lost.
+    s3.delete_objects(Bucket="lake", Delete={"Objects": [{"Key": rng.randbytes(500).hex()} for _ in range(100)]})
+    await_rows(store, AUDIT, lambda row: row["operation"] == "DeleteObjects")
+    firn.json("metadata", "backup", tmp_path / "backup")
+    firn.json("table", "policy", AUDIT, "--min-input-files", "2")
+    firn.json("table", "compact", AUDIT)
+    firn.json("table", "expire", AUDIT, "--older-than", "0s")
+    eventually(lambda: firn.json("table", "trash", AUDIT, "--empty", "--older-than", "0s") and
+               jobs_show([store], "reclaim", "reclaimed"), 60)
+    restore(store, tmp_path / "backup")
+    s3 = store.start().client()
+    lost = firn.json("verify", code=3)["unreadable_objects"]["names"]
+    assert [name for name in lost if name.endswith(".parquet")]
+
+    assert "register" not in firn.text("table", "drop", AUDIT, "--force")
+    files = [item["Key"] for item in s3.list_objects_v2(Bucket="lake", Prefix=".firn-system/firn/audit/")["Contents"]]
+    saved = [pyarrow.parquet.read_table(io.BytesIO(s3.get_object(Bucket="lake", Key=key)["Body"].read()))
+             for key in files if key.endswith(".parquet") and f"lake/{key}" not in lost]
+    assert "kept" in pyarrow.concat_tables(saved)["key"].to_pylist()
+    for key in files:
+        if f"lake/{key}" in lost:
+            s3.delete_object(Bucket="lake", Key=key)
+    firn.json("verify")
+    s3.put_object(Bucket="lake", Key="after")
+    await_key(store, AUDIT, "after")

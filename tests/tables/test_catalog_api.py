@@ -169,6 +169,16 @@ def test_early_format_1_is_registered_from_gzip(rest, s3):
     assert "x" not in rest.ok("POST", "namespaces/db/register", request | {"overwrite": True})["metadata"]["properties"]
 
 
+def test_metadata_files_are_compressed_on_request(rest, s3):
+    rest.create_table("t", properties={"write.metadata.compression-codec": "gzip"})
+    location = rest.ok("POST", table_path("t"), set_property("x"))["metadata-location"]
+    assert location.endswith(".gz.metadata.json")
+    body = s3.get_object(Bucket=rest.warehouse, Key=location.split("/", 3)[3])["Body"].read()
+    assert json.loads(gzip.decompress(body))["properties"]["x"] == "1"
+    plain = rest.ok("POST", table_path("t"), set_property("write.metadata.compression-codec", "none"))
+    assert ".gz" not in plain["metadata-location"] and "/00002-" in plain["metadata-location"]
+
+
 def test_views_share_their_names_with_tables(rest):
     rest.create_table("t")
     view = {"schema": SCHEMA, "view-version": VIEW_VERSION, "properties": {}}
