@@ -1,11 +1,16 @@
 """Mixed requests on 16 I/O threads. `./dev sanitize tsan` runs this under ThreadSanitizer."""
 
+import contextlib
+import json
 import random
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.server import lose
+from harness.server import REPOSITORY, lose
+from harness.system_tables import AUDIT, FAST, add_journal, await_rows
+from harness.traces import SpanReceiver
 
 FLAGS = ["--io-threads", "16", "--body-cache", "8MiB"]
 CLIENTS, ROUNDS = 24, 6
@@ -80,3 +85,22 @@ def test_three_nodes_serve_through_an_outage(make_cluster):
     run_clients(cluster.nodes, "returned")
     cluster.wait_until_whole(300)
     stop_without_reports(cluster.nodes)
+
+
+def test_the_audit_table_the_journal_and_the_traces_see_every_thread(make_cluster):
+    # Arrow is not built with the sanitizer, so the worker is the ordinary one.
+    worker = REPOSITORY / "build/release/lib/firn/firn-table-worker"
+    flags = [*FLAGS, *FAST, "--audit-table", AUDIT, "--table-worker", str(worker)]
+    with contextlib.closing(SpanReceiver()) as receiver, ThreadPoolExecutor(1) as pool:
+        cluster = make_cluster(nodes=3, flags=[*flags, "--trace-url", receiver.url]).start(300)
+        first = cluster.nodes[0]
+        journal = add_journal(first.client(retries=10), BUCKET)
+        clients, watched = pool.submit(run_clients, cluster.nodes, "traced"), []
+        while not clients.done():
+            watched += json.loads(first.wire().get("/firn/admin/v1/trace", query=[("watch", "test")]).body)["requests"]
+            time.sleep(0.2)
+        clients.result()
+        assert watched and receiver.trace_with("GetObject", None)
+        for table, column, value in ((AUDIT, "operation", "PutObject"), (journal, "record_type", "CREATE")):
+            await_rows(first, table, lambda row, c=column, v=value: row[c] == v, CLIENTS * ROUNDS, 300)
+        stop_without_reports(cluster.nodes)
