@@ -1,8 +1,11 @@
 """A cluster is upgraded node by node while applications go on, and taken back the same way: no request fails."""
 
+import contextlib
+
 from harness.encryption import master_keys
 from harness.server import find_binary
 from harness.steady_clients import SteadyClients
+from harness.traces import SpanReceiver
 from upgrade.level_2_clients import Level2Clients
 from upgrade.test_feature_level import level
 
@@ -40,9 +43,14 @@ def test_no_request_fails_while_nodes_are_upgraded_and_taken_back(make_cluster, 
     for node in cluster.nodes:
         node.binary = earlier
         node.environment |= master_keys() | {"FIRN_TABLE_MAINTENANCE": "manual"}
-    cluster.start()
-    assert [level(node) for node in cluster.nodes] == [2] * 4, f"{earlier} is too old: run ./dev earlier"
-    upgrade_and_roll_back(Level2Clients(cluster, seed), earlier, rng)
+    # The upgraded nodes send trace frames, which the others do not know.
+    with contextlib.closing(SpanReceiver()) as receiver:
+        for node in cluster.nodes:
+            node.environment |= {"FIRN_TRACE_URL": receiver.url}
+        cluster.start()
+        assert [level(node) for node in cluster.nodes] == [2] * 4, f"{earlier} is too old: run ./dev earlier"
+        upgrade_and_roll_back(Level2Clients(cluster, seed), earlier, rng)
+        assert receiver.trace_with("shard request", None)
 
 
 def test_no_request_fails_while_nodes_of_0_1_0_are_upgraded_and_taken_back(make_cluster, firnd_0_1_0, seed, rng):
