@@ -37,16 +37,11 @@ SMOKE = {
     "console isolation": "console/test_console_security.py::test_uploaded_documents_never_run_in_the_consoles_origin",
     "console cookie": "console/test_console_security.py::test_a_page_on_the_s3_port_cannot_act_with_the_cookie",
 }
-# A test is slow if its name begins with one of these, or if it uses one of these fixtures.
-SLOW_PREFIXES = (
-    "fault/", "cluster/", "engines/",
-    "compat/test_command_line_clients.py::test_awscli",
-    "identity/test_ldap_minio.py",
-    "s3/test_full_volume.py",
-    "sites/test_site_full_replica.py",
-    "tables/test_model.py",
-)
+# A test is slow if it is in one of these folders, uses one of these fixtures, or is in that list.
+SLOW_FOLDERS = ("fault/", "cluster/", "engines/")
 SLOW_FIXTURES = {"browser", "debian_system", "other_stores"}
+LONG_TESTS = [line for line in pathlib.Path(__file__).with_name("long_tests.txt").read_text().splitlines()
+              if not line.startswith("#")]
 
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
@@ -67,7 +62,8 @@ def matches(item, name):
 
 
 def is_left_out_of_smoke(item):
-    slow = item.nodeid.startswith(SLOW_PREFIXES) or not SLOW_FIXTURES.isdisjoint(item.fixturenames)
+    slow = item.nodeid.startswith(SLOW_FOLDERS) or not SLOW_FIXTURES.isdisjoint(item.fixturenames)
+    slow = slow or any(matches(item, name) for name in LONG_TESTS)
     return slow and not any(matches(item, name) for name in SMOKE.values())
 
 

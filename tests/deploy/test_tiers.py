@@ -40,6 +40,12 @@ def test_a_renamed_smoke_test_is_an_error(tmp_path):
     assert "the smoke test for 'kill -9' does not exist" in result.stderr
 
 
+def test_every_listed_long_test_exists():
+    for name in tiers.LONG_TESTS:
+        file, _, test = name.partition("::")
+        assert (f"def {test}(" if test else "def test_") in (REPOSITORY / "tests" / file).read_text(), name
+
+
 def test_smoke_and_slow_divide_the_tests_between_them(tmp_path):
     source = ("import pytest\n@pytest.fixture\ndef browser(): pass\n@pytest.fixture\ndef page(browser): pass\n"
               "def test_page(page): pass\ndef test_api(): pass\n")
