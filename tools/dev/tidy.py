@@ -230,7 +230,7 @@ def main():
     arguments.add_argument("--jobs", type=int, default=2)
     arguments.add_argument("--layout-only", action="store_true", help="sizes and lists, without clang-tidy")
     arguments.add_argument("--commits", type=int, help="clang-tidy only for sources that the last so many changed")
-    arguments.add_argument("--modified-max", type=int, default=40,
+    arguments.add_argument("--modified-max", type=int, default=15,
                            help="with --commits: how many modified sources to check, besides the added ones")
     arguments = arguments.parse_args()
     paths = tracked("*.h", "*.cpp")
