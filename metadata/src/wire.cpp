@@ -1,5 +1,7 @@
 #include "firn/metadata/wire.h"
 
+#include "firn/base/varint.h"
+
 namespace firn::metadata::wire {
 namespace {
 
@@ -7,11 +9,6 @@ constexpr unsigned kTypeBits = 3;
 constexpr std::uint64_t kVarint = 0, kLengthDelimited = 2;
 constexpr unsigned kDigitBits = 7;
 constexpr std::uint64_t kMore = 1U << kDigitBits;
-
-void append_varint(std::string& out, std::uint64_t number) {
-  for (; number >= kMore; number >>= kDigitBits) out.push_back(static_cast<char>(number | kMore));
-  out.push_back(static_cast<char>(number));
-}
 
 bool take_varint(std::string_view& in, std::uint64_t& number) {
   number = 0;
