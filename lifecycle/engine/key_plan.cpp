@@ -39,8 +39,8 @@ KeyPlan::KeyPlan(const metadata::DueKey& due, DueQueue queue, const Evaluator& e
 
 void KeyPlan::plan_versions(const metadata::DueKey& due, bool transitions, const Evaluator& evaluator, UnixMs now_ms) {
   const bool only = !due.progress && !due.truncated && due.versions.size() == 1;
-  // A system table's file has no pin between its write and its commit. Backups need its trash, and the files
-  // of a dropped table are the only copy of its rows.
+  // A system table's file has no pin between its write and its commit. Backups need the files in its trash.
+  // After a drop, the table's files are the only copy of its rows.
   const bool is_system_file = metadata::key_before_trash(key_).starts_with(metadata::kSystemTablePrefix);
   for (const metadata::KeyedVersion& found : due.versions) {
     const Version version{key_, found.object, found.latest, only, newer_noncurrent_at(progress_.seen++)};

@@ -44,7 +44,7 @@ struct SystemTableOptions {
   std::optional<SystemTableName> audit_table;
   std::chrono::seconds audit_retention{0};  ///< Zero: rows stay.
   std::chrono::milliseconds commit_interval{20'000};
-  /// Of a journal's retention, and of a gap in the health list.
+  /// The length of a day. Journal retention counts in these days, and the health list shows a gap for one.
   std::chrono::milliseconds day = std::chrono::hours(24);
   WorkerOptions worker;
   std::vector<std::filesystem::path> drives = {};  ///< For audit records that a stop cannot commit.
