@@ -3,10 +3,10 @@
 import json
 import pathlib
 import shutil
-import subprocess
 
 import pytest
 
+from compat import npm_projects
 from harness import client_comparison
 from harness.client_comparison import (
     EVENT_FIELDS,
@@ -22,11 +22,9 @@ from harness.client_comparison import (
 )
 from harness.client_store import PUBLIC, QUEUE
 from harness.programs import find_program
-from harness.server import REPOSITORY
 
 pytestmark = pytest.mark.engines
 stores = client_comparison.stores
-VERSION = "8.0.7"
 LAKE, DATA = "call('lake')", "call('lake', 'data.csv')"
 GET = "{method: 'GET', bucketName: 'lake', objectName: 'data.csv'}"
 EMPTY_SHA256 = "'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'"
@@ -152,16 +150,11 @@ COMPARISON = Comparison(CASES, ERRORS, fields=FIELDS)
 
 
 @pytest.fixture(scope="module")
-def run():
-    """Installs the package once."""
-    node, npm = find_program("node"), find_program("npm")
-    assert node and npm, "node and npm are not installed: ./dev test installs them"
-    folder = REPOSITORY / "build" / "minio-js" / VERSION
-    folder.mkdir(parents=True, exist_ok=True)
-    if not (folder / "complete").exists():
-        (folder / "package.json").write_text(json.dumps({"type": "module", "dependencies": {"minio": VERSION}}))
-        subprocess.run([npm, "install", "--no-audit", "--no-fund"], cwd=folder, timeout=300, check=True)
-        (folder / "complete").touch()
+def run(tmp_path_factory):
+    node = find_program("node")
+    assert node, "node is not installed: ./dev test installs it"
+    folder = tmp_path_factory.mktemp("minio-js")
+    npm_projects.install("minio-js", folder)
     driver = shutil.copy(pathlib.Path(__file__).with_name("minio_js.mjs"), folder)
     return lambda store, case: run_driver([node, driver], store,
                                           {"method": case.method, "call": fill(case.call, store)})

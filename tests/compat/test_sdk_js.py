@@ -1,16 +1,10 @@
 """AWS SDK for JavaScript v3, installed by npm."""
 
-import json
 import re
 import subprocess
 
-import pytest
-
+from compat import npm_projects
 from harness.programs import find_program, run
-from harness.server import REPOSITORY
-
-# The newest that runs on each Node.js: 18 is Debian 12's.
-SDK_VERSIONS = {18: "3.758.0", 20: "3.1169.0"}
 
 PROGRAM = """
 import { S3Client, CreateBucketCommand, PutObjectCommand, GetObjectCommand, HeadObjectCommand, DeleteObjectsCommand,
@@ -46,24 +40,11 @@ console.log('all passed');
 """
 
 
-@pytest.fixture(scope="module")
-def project():
-    """A folder with the program and the SDK beside it, which is downloaded once."""
-    node, npm = find_program("node"), find_program("npm")
-    assert node and npm, "node and npm are not installed: ./dev test installs them"
+def test_the_sdk_for_javascript(server, bucket, tmp_path):
+    node = find_program("node")
+    assert node, "node is not installed: ./dev test installs it"
     major = int(re.match(r"v(\d+)", subprocess.run([node, "--version"], capture_output=True, text=True).stdout)[1])
-    version = SDK_VERSIONS[max(known for known in SDK_VERSIONS if known <= major)]
-    folder = REPOSITORY / "build" / "sdk-js" / version
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / "program.mjs").write_text(PROGRAM)
-    if not (folder / "complete").exists():
-        (folder / "package.json").write_text(json.dumps({"type": "module", "dependencies": {
-            "@aws-sdk/client-s3": version, "@aws-sdk/lib-storage": version}}))
-        installed = subprocess.run([npm, "install", "--no-audit", "--no-fund"], cwd=folder, capture_output=True, text=True, timeout=300)
-        assert installed.returncode == 0, installed.stderr[-3000:]
-        (folder / "complete").touch()
-    return folder
-
-
-def test_the_sdk_for_javascript(server, project, bucket):
-    assert "all passed" in run(server, [find_program("node"), "program.mjs", f"{bucket}-js"], project)
+    # Debian 12 has Node.js 18, which the newer SDK does not support.
+    npm_projects.install("aws-sdk-node20" if major >= 20 else "aws-sdk-node18", tmp_path)
+    (tmp_path / "program.mjs").write_text(PROGRAM)
+    assert "all passed" in run(server, [node, "program.mjs", f"{bucket}-js"], tmp_path)
