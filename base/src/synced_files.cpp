@@ -36,6 +36,22 @@ Result<> make_file(const fs::path& path) {
   return sync_folder(path.parent_path());
 }
 
+Result<> write_private_file(const fs::path& path, std::string_view bytes) {
+  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (file < 0) return failed_file("cannot write", path, errno);
+  int code = 0;
+  while (code == 0 && !bytes.empty()) {
+    const ssize_t written = write(file, bytes.data(), bytes.size());
+    if (written >= 0) bytes.remove_prefix(static_cast<std::size_t>(written));
+    if (written < 0 && errno != EINTR) code = errno;
+  }
+  if (code == 0 && fsync(file) != 0) code = errno;
+  if (close(file) != 0 && code == 0) code = errno;
+  if (code == 0) return {};
+  unlink(path.c_str());
+  return failed_file("cannot write", path, code);
+}
+
 Result<> remove_path(const fs::path& path) {
   if (!is_present(path)) return {};
   std::error_code code;

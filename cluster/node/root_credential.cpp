@@ -1,6 +1,5 @@
 #include "firn/node/root_credential.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +9,8 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/synced_files.h"
+#include "firn/base/try.h"
 #include "firn/metadata/sealed.h"
 #include "firn/node/offline/access.h"
 
@@ -28,20 +29,6 @@ constexpr std::size_t kPasswordChars = 40;
 
 constexpr std::string_view kVersionLine = "firn root 1\n";
 constexpr std::string_view kSealedLine = "firn sealed root 1\n";
-
-Error file_error(const std::filesystem::path& path) {
-  return error(Errc::io_error, path.string() + ": " + std::strerror(errno));
-}
-
-Result<> write_all(int file, std::string_view text) {
-  while (!text.empty()) {
-    const auto written = write(file, text.data(), text.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return Errc::io_error;
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return fsync(file) == 0 ? Result<>{} : Result<>(Errc::io_error);
-}
 
 Task<std::string> stored_form(metadata::Client& metadata, Credential pair, bool seal) {
   if (!seal) co_return encode_root(pair);
@@ -129,17 +116,9 @@ bool RootComparison::heard(NodeId node, std::uint16_t digest) {
 
 Result<> write_root_file(const std::filesystem::path& path, const Credential& pair) {
   // A file left by a start that was interrupted names a pair that was never stored.
-  if (unlink(path.c_str()) != 0 && errno != ENOENT) return file_error(path);
-  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (file < 0) return file_error(path);
-  const auto written = write_all(file, root_file_text(pair));
-  if (!written) {
-    auto failure = file_error(path);
-    close(file);
-    return failure;
-  }
-  close(file);
-  return {};
+  if (unlink(path.c_str()) != 0 && errno != ENOENT) return failed_file("cannot write", path, errno);
+  TRY(write_private_file(path, root_file_text(pair)));
+  return sync_folder(path.parent_path());
 }
 
 }  // namespace firn::server

@@ -3,7 +3,10 @@ firn_library(iceberg_system
   SOURCES
     audit_buffer.cpp
     audit_buffer.h
+    audit_ledger.cpp
     audit_ledger.h
+    audit_recovery.cpp
+    audit_recovery.h
     audit_rows.cpp
     audit_rows.h
     audit_spool.cpp

@@ -1,9 +1,15 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
+#include "context.h"
+
 namespace firn::iceberg::system {
+
+/// After a crash, the records of about this last period are lost without being counted.
+inline constexpr std::chrono::seconds kLedgerInterval{1};
 
 /// How many audit records a process has had. The next start compares it with the table. Stored by position.
 struct AuditLedger {
@@ -13,5 +19,15 @@ struct AuditLedger {
   bool is_closed = false;       ///< The process stopped in order, so `seen` is final.
   friend bool operator==(const AuditLedger&, const AuditLedger&) = default;
 };
+
+/// The name under which the table has the node's mark.
+std::string audit_source(NodeId node);
+
+/// Empty if the node has stored none.
+Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node);
+Task<> store_audit_ledger(const Context& context, AuditLedger ledger);
+
+/// See SystemTables::await_audit_records.
+Task<> await_audit_commit(const Context& context, NodeId node);
 
 }  // namespace firn::iceberg::system

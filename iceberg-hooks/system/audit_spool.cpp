@@ -1,8 +1,5 @@
 #include "audit_spool.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
@@ -26,18 +23,6 @@ constexpr std::string_view kSpoolPrefix = "firn.audit-";
 constexpr std::size_t kSpoolDigestBytes = 32;
 /// A buffer, and the spools that its process took over.
 constexpr std::size_t kSpoolBytesMax = 8 * AuditBuffer::kBytesMax;
-
-Result<> write_private_file(const fs::path& path, std::string_view bytes) {
-  const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
-  if (descriptor < 0) return failed_file("create", path, errno);
-  for (ssize_t written = 0; !bytes.empty() && (written = ::write(descriptor, bytes.data(), bytes.size())) > 0;) {
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  const int failure = bytes.empty() && ::fsync(descriptor) == 0 ? 0 : errno;
-  ::close(descriptor);
-  if (failure != 0 || !bytes.empty()) return failed_file("write", path, failure);
-  return sync_folder(path.parent_path());
-}
 
 Result<AuditSpool> take_spool(const fs::path& path) {
   std::error_code failure;
@@ -63,6 +48,7 @@ Result<> write_spool(std::span<const fs::path> drives, const AuditSpool& spool) 
     if (!is_present(drive / "firn.drive")) continue;
     const fs::path path = drive / (std::string(kSpoolPrefix) + spool.ledger.process);
     written = write_private_file(path, bytes);
+    if (written) written = sync_folder(drive);
     // A second copy would repeat the rows.
     if (written || !remove_path(path)) break;
   }

@@ -2,14 +2,14 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "audit_buffer.h"
 #include "audit_ledger.h"
+#include "audit_recovery.h"
+#include "audit_spool.h"
 #include "context.h"
 #include "firn/jobs/job.h"
 #include "table_writer.h"
@@ -31,20 +31,12 @@ class AuditTable {
 
  private:
   using Time = std::chrono::steady_clock::time_point;
-  /// Records that are in neither the table nor the buffer.
-  struct Loss {
-    std::string_view cause;
-    NodeId node;
-    std::uint64_t records = 0;
-  };
 
   Task<jobs::Outcome> write_step();
   Task<jobs::Outcome> count_step();
-  Task<> recover();
-  Task<> recover_retired_nodes();
-  /// The records of `earlier` that the table lacks.
-  std::uint64_t unaccounted(const AuditLedger& earlier, NodeId node) const;
-  void inherit_loss(const AuditLedger& earlier, NodeId node, std::uint64_t records);
+  /// Opens the writer. The first success takes over from earlier processes.
+  Task<> open();
+  void inherit(AuditLeftovers left);
   std::string next_mark() const;
   Task<> store_ledger();
   /// Returns the records that it has committed.
@@ -53,32 +45,30 @@ class AuditTable {
   Task<> stage_rows();
   Task<> stage_losses();
   Task<std::uint64_t> commit();
-  void note_loss(std::string_view cause, NodeId node, std::uint64_t records);
+  void note_loss(const AuditLoss& loss);
+  /// On failure, `spool` has the rows that the table may lack.
+  Task<> commit_last_rows(AuditSpool& spool);
 
   const Context& context_;
   AuditBuffer& buffer_;
   const SystemTableName name_;
-  const std::string ledger_name_;
   TableWriter writer_;
+  AuditRecovery recovery_;
   AuditLedger ledger_, stored_ledger_;
   std::uint64_t inherited_ = 0;  // Lost or left by other processes. They count as seen by this one.
   bool is_recovered_ = false;
-  std::map<NodeId, bool> retired_;  // Whether the node's ledger is settled.
 
   Rows taken_;
-  std::vector<Loss> losses_;
+  std::vector<AuditLoss> losses_;
   std::uint64_t staged_records_ = 0;  // Including those that staged rows count as lost.
   std::uint64_t commits_ = 0;
   std::uint64_t seen_before_ = 0;  // At the previous step.
   bool is_in_doubt_ = false;       // A commit may have happened, so nothing more is staged until it is resolved.
 
-  Time committed_at_ = {}, expired_at_ = {}, retired_checked_at_ = {};
+  Time committed_at_ = {}, expired_at_ = {};
   std::optional<Time> busy_since_;
   unsigned failures_ = 0;
   std::string failure_;
 };
-
-/// See SystemTables::await_audit_records.
-Task<> await_audit_commit(const Context& context, NodeId node);
 
 }  // namespace firn::iceberg::system

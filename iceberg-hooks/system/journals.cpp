@@ -101,18 +101,14 @@ Task<> end_journal(metadata::Client& metadata, BucketId bucket, const Journal& j
   co_return Unit{};
 }
 
-/// Records that the table will never have some changes. After a trimmed log it continues at the head. `undone` changes
-/// were in the table before a recovery of its metadata group.
-Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, std::uint64_t undone = 0) {
+/// Records that the table will never have `missed` changes. After a trimmed log it continues at the head.
+Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, const char* cause, std::uint64_t missed) {
   const ConsumerStatus& status = journal.consumer.value();
-  const bool is_lost = status.consumer.lost;
-  const std::uint64_t unread = status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
-  const std::uint64_t missed = std::max<std::uint64_t>(is_lost ? unread : undone, 1);
   journal.configuration.missed_changes += missed;
   journal.configuration.bucket_id = status.consumer.bucket;
   journal.configuration.missed_ms = now;
   metadata::ChangeConsumers command{.bucket = status.consumer.bucket};
-  if (is_lost) {
+  if (status.consumer.lost) {
     command.consumers.push_back({.action = ConsumerChange::Action::restart,
                                  .name = status.consumer.name,
                                  .holds_bytes = true,
@@ -121,8 +117,8 @@ Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, std::u
   command.entries.push_back(journal.update());
   CO_TRY(co_await metadata.execute(std::move(command)));
   gateway::missed_journal_changes().add(missed);
-  const char* const cause = is_lost ? "a stall" : undone > 0 ? "a recovery of the metadata" : "a resync";
-  log::error("the journal of bucket {} has a gap after {}", journal.configuration.bucket, cause);
+  log::error("the journal of bucket {} has a gap after {}, counted as {} changes", journal.configuration.bucket, cause,
+             missed);
   co_return Unit{};
 }
 
@@ -202,8 +198,15 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
     CO_TRY(co_await end_journal(metadata, bucket, journal));
     co_return false;
   }
-  if (journal.consumer->consumer.lost || journal.configuration.bucket_id != bucket) {
-    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms()));
+  if (const ConsumerStatus& status = *journal.consumer; status.consumer.lost) {
+    const std::uint64_t head = status.head.sequence, read = status.consumer.cursor.sequence;
+    CO_TRY(
+        co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a stall", head > read ? head - read : 1));
+    co_return true;
+  }
+  if (journal.configuration.bucket_id != bucket) {
+    // The number of changes is unknown.
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a resync", 1));
     co_return true;
   }
   const Result<bool> more = co_await advance(journal, memory);
@@ -236,7 +239,8 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
   // A recovery can put the table's metadata group further back than the bucket's. A dropped table's successor has no
   // mark.
   if (written.sequence != 0 && written.sequence < healthy.committed) {
-    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), healthy.committed - written.sequence));
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a recovery of the metadata",
+                             healthy.committed - written.sequence));
     healthy.committed = written.sequence;
     CO_TRY(co_await store_progress(metadata, journal, status.consumer.cursor, healthy));
     co_return true;

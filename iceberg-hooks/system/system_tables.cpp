@@ -4,6 +4,7 @@
 #include <cctype>
 #include <utility>
 
+#include "audit_ledger.h"
 #include "audit_table.h"
 #include "firn/base/runtime.h"
 #include "firn/jobs/runner.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "firn/metadata/system_prefix.h"
-#include "firn/metadata/trash_keys.h"
 
 namespace firn::lifecycle {
 namespace {
@@ -41,7 +40,7 @@ void KeyPlan::plan_versions(const metadata::DueKey& due, bool transitions, const
   const bool only = !due.progress && !due.truncated && due.versions.size() == 1;
   // A system table's file has no pin between its write and its commit. Backups need the files in its trash.
   // After a drop, the table's files are the only copy of its rows.
-  const bool is_system_file = metadata::key_before_trash(key_).starts_with(metadata::kSystemTablePrefix);
+  const bool is_system_file = metadata::is_system_table_file(key_);
   for (const metadata::KeyedVersion& found : due.versions) {
     const Version version{key_, found.object, found.latest, only, newer_noncurrent_at(progress_.seen++)};
     progress_.below_sequence = found.object.version.sequence;

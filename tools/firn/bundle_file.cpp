@@ -1,16 +1,13 @@
 #include "bundle_file.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 #include <zip.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <memory>
-#include <system_error>
 
 #include "firn/base/ascii.h"
+#include "firn/base/synced_files.h"
 #include "firn/base/try.h"
 
 namespace firn::cli {
@@ -65,16 +62,6 @@ Result<std::string> zip_in_memory(const std::map<std::string, std::string>& file
   return bytes;
 }
 
-/// Returns errno, or 0.
-int write_all(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = write(descriptor, bytes.data(), bytes.size());
-    if (written < 0) return errno;
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return 0;
-}
-
 }  // namespace
 
 std::string redact_urls(std::string_view text) {
@@ -93,17 +80,9 @@ std::string redact_urls(std::string_view text) {
 }
 
 Result<std::uint64_t> write_private_zip(const std::string& path, const std::map<std::string, std::string>& files) {
-  const auto cannot_write = [&path](int code) {
-    return client_error(Errc::io_error, "cannot write " + path + ": " + std::generic_category().message(code));
-  };
   TRY_LET(const std::string bytes, zip_in_memory(files));
-  const int descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kOwnerOnly);
-  if (descriptor < 0) return cannot_write(errno);
-  int code = write_all(descriptor, bytes);
-  if (close(descriptor) != 0 && code == 0) code = errno;
-  if (code == 0) return std::uint64_t{bytes.size()};
-  unlink(path.c_str());
-  return cannot_write(code);
+  TRY(write_private_file(path, bytes));
+  return std::uint64_t{bytes.size()};
 }
 
 }  // namespace firn::cli

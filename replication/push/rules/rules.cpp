@@ -7,7 +7,6 @@
 #include "firn/base/try.h"
 #include "firn/metadata/system_prefix.h"
 #include "firn/metadata/table_claims.h"
-#include "firn/metadata/trash_keys.h"
 
 namespace firn::push {
 namespace {
@@ -86,7 +85,7 @@ Result<> check_rules(std::span<const Rule> rules) {
 const Rule* find_rule(std::span<const Rule> rules, std::string_view target, std::string_view key,
                       const metadata::NameValues& tags) {
   // Reading a system table needs a right that the author of a rule may lack.
-  if (metadata::key_before_trash(key).starts_with(metadata::kSystemTablePrefix)) return nullptr;
+  if (metadata::is_system_table_file(key)) return nullptr;
   const Rule* best = nullptr;
   for (const Rule& rule : rules) {
     if (!rule.enabled || rule.target != target || !matches(rule, key, tags)) continue;

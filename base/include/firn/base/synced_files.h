@@ -1,6 +1,7 @@
 #pragma once
 
 #include <filesystem>
+#include <string_view>
 
 #include "firn/base/result.h"
 
@@ -16,6 +17,10 @@ Result<> make_file(const std::filesystem::path& path);
 /// With all that is in it. Not there: nothing to do.
 Result<> remove_path(const std::filesystem::path& path);
 Result<> sync_folder(const std::filesystem::path& path);
+
+/// Creates a file that only its owner can read, and syncs its content but not its folder. Fails if the path exists, and
+/// leaves no partial file.
+Result<> write_private_file(const std::filesystem::path& path, std::string_view bytes);
 
 Error failed_file(const char* doing, const std::filesystem::path& path, int code);
 

@@ -1,0 +1,41 @@
+#include "audit_ledger.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "firn/base/sleep.h"
+#include "firn/jobs/records.h"
+#include "firn/objects/store.h"
+
+namespace firn::iceberg::system {
+namespace {
+
+std::string audit_ledger_name(NodeId node) { return "audit/" + audit_source(node); }
+
+}  // namespace
+
+std::string audit_source(NodeId node) { return fmt::format("node-{}", node.value); }
+
+Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node) {
+  const std::string name = audit_ledger_name(node);
+  co_return co_await jobs::load_record<AuditLedger>(context.store.metadata(), name);
+}
+
+Task<> store_audit_ledger(const Context& context, AuditLedger ledger) {
+  const std::string name = audit_ledger_name(context.options.node);
+  co_return co_await jobs::store_record(context.store.metadata(), name, ledger);
+}
+
+Task<> await_audit_commit(const Context& context, NodeId node) {
+  const auto deadline = context.clock.steady_now() + context.options.commit_interval + 10 * kLedgerInterval;
+  co_await async_sleep(2 * kLedgerInterval);
+  for (std::optional<std::uint64_t> wanted;;) {
+    CO_TRY_LET(const AuditLedger ledger, co_await load_audit_ledger(context, node));
+    if (!wanted) wanted = ledger.seen;
+    if (ledger.accounted >= *wanted || ledger.is_closed || context.clock.steady_now() > deadline) co_return Unit{};
+    co_await async_sleep(kLedgerInterval);
+  }
+}
+
+}  // namespace firn::iceberg::system
