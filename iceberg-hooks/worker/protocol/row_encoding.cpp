@@ -3,8 +3,6 @@
 #include <array>
 #include <cstring>
 
-#include "firn/base/varint.h"
-
 namespace firn::iceberg {
 namespace {
 
@@ -34,19 +32,5 @@ void RowEncoder::text(std::string_view value) {
 void RowEncoder::boolean(bool value) { append_fixed(out_, value); }
 void RowEncoder::int32(std::int32_t value) { append_fixed(out_, value); }
 void RowEncoder::int64(std::int64_t value) { append_fixed(out_, value); }
-
-std::optional<std::size_t> RowDecoder::count() {
-  const std::optional<std::uint64_t> value = failed_ ? std::nullopt : take_varint(rest_);
-  // Each column, item and byte takes at least one byte.
-  failed_ = !value || (*value > 0 && *value - 1 > rest_.size());
-  if (failed_ || *value == 0) return std::nullopt;
-  return *value - 1;
-}
-
-std::string_view RowDecoder::bytes(std::size_t length) {
-  const std::string_view taken = rest_.substr(0, length);
-  rest_.remove_prefix(taken.size());
-  return taken;
-}
 
 }  // namespace firn::iceberg

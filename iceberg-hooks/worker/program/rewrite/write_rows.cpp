@@ -43,13 +43,21 @@ class RowShredder {
   /// False if the row does not fit the schema.
   bool add_row(RowDecoder& in) {
     const std::size_t given = in.count().value_or(0);
-    const std::vector<Field>& fields = table_.root.children;
-    std::size_t leaf = 0;
-    for (std::size_t i = 0; i < fields.size(); ++i) {
-      leaf = i < given ? add_value(in, fields[i], leaf, {}) : add_null(fields[i], leaf, {});
+    std::size_t leaf = 0, index = 0;
+    for (const Field& field : table_.root.children) {
+      const std::optional<std::size_t> count = index++ < given ? in.count() : std::nullopt;
+      if (!field.children.empty()) {
+        leaf = add_value(in, count, field, leaf, {});
+        continue;
+      }
+      // Most columns are flat, and need no recursion.
+      Column& column = batch_.columns[leaf++];
+      if (count) add_primitive(field, column, in.bytes(*count));
+      fits_ &= count || !field.required;
+      column.definitions.push_back(count && !field.required ? 1 : 0);
     }
     batch_.origins.push_back(0);
-    return fits_ && given <= fields.size() && !in.failed();
+    return fits_ && given <= index && !in.failed();
   }
 
   std::size_t rows() const { return batch_.rows(); }
@@ -57,6 +65,12 @@ class RowShredder {
   Batch take() {
     Batch next;
     for (const rewriting::Leaf& leaf : table_.leaves) next.columns.push_back(Column::of(leaf));
+    // The next batch is probably like this one.
+    for (std::size_t i = 0; i < batch_.columns.size(); ++i) {
+      next.columns[i].definitions.reserve(batch_.columns[i].definitions.size());
+      next.columns[i].bytes.reserve(batch_.columns[i].bytes.size());
+      next.columns[i].ends.reserve(batch_.columns[i].ends.size());
+    }
     return std::exchange(batch_, std::move(next));
   }
 
@@ -77,14 +91,10 @@ class RowShredder {
     return leaf + 1;
   }
 
-  std::size_t add_null(const Field& field, std::size_t leaf, Levels levels) {
-    fits_ &= !field.required;
-    return add_levels(field, leaf, levels);
-  }
-
-  std::size_t add_value(RowDecoder& in, const Field& field, std::size_t leaf, Levels levels) {
-    const std::optional<std::size_t> count = in.count();
-    if (!count) return add_null(field, leaf, levels);
+  std::size_t add_value(RowDecoder& in, std::optional<std::size_t> count, const Field& field, std::size_t leaf,
+                        Levels levels) {
+    fits_ &= count || !field.required;
+    if (!count) return add_levels(field, leaf, levels);
     if (!field.required) ++levels.definition;
     if (field.children.empty()) {
       add_primitive(field, batch_.columns.at(leaf), in.bytes(*count));
@@ -102,7 +112,7 @@ class RowShredder {
   }
 
   std::size_t add_children(RowDecoder& in, const Field& field, std::size_t leaf, Levels levels) {
-    for (const Field& child : field.children) leaf = add_value(in, child, leaf, levels);
+    for (const Field& child : field.children) leaf = add_value(in, in.count(), child, leaf, levels);
     return leaf;
   }
 

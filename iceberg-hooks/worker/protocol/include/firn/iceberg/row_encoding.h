@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/varint.h"
+
 /// Rows for WriteTask: docs/formats/worker-protocol.md#rows.
 namespace firn::iceberg {
 
@@ -43,8 +45,18 @@ class RowDecoder {
   /// Once set, all values are null.
   bool failed() const { return failed_; }
   /// The columns of a row, the items of a list or map, or the length of a primitive. Nothing for null.
-  std::optional<std::size_t> count();
-  std::string_view bytes(std::size_t length);
+  std::optional<std::size_t> count() {
+    const std::optional<std::uint64_t> value = failed_ ? std::nullopt : take_varint(rest_);
+    // Each column, item and byte takes at least one byte.
+    failed_ = !value || (*value > 0 && *value - 1 > rest_.size());
+    if (failed_ || *value == 0) return std::nullopt;
+    return *value - 1;
+  }
+  std::string_view bytes(std::size_t length) {
+    const std::string_view taken = rest_.substr(0, length);
+    rest_.remove_prefix(taken.size());
+    return taken;
+  }
 
  private:
   std::string_view rest_;
