@@ -24,6 +24,7 @@ using metadata::ConsumerChange;
 using metadata::ConsumerStatus;
 
 constexpr std::size_t kFailureBytesMax = 1000;
+constexpr std::chrono::milliseconds kGapCheckInterval = std::chrono::hours(1);
 
 /// The newest change that a table has. A restore of the metadata repeats sequence numbers, but with later times.
 struct JournalMark {
@@ -205,7 +206,9 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
     co_return true;
   }
   if (journal.configuration.bucket_id != bucket) {
-    // The number of changes is unknown.
+    // The new bucket has a mark of its own, and the number of missed changes is unknown.
+    const gateway::JournalProgress fresh{.has_table = true};
+    CO_TRY(co_await store_progress(metadata, journal, journal.consumer->consumer.cursor, fresh));
     CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a resync", 1));
     co_return true;
   }
@@ -228,18 +231,17 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
   gateway::JournalProgress healthy{.has_table = true, .committed = journal.progress.committed};
   const std::chrono::milliseconds retention = journal.configuration.retention_days * context_.options.day;
   const auto now = context_.clock.steady_now();
-  const bool expires = retention.count() > 0 &&
-                       (memory.expired_at == decltype(now)() || now - memory.expired_at > expiry_period(retention));
-  if (status.consumer.cursor == status.head && journal.progress == healthy && !expires) co_return false;
+  const auto period = retention.count() > 0 ? expiry_period(retention) : kGapCheckInterval;
+  const bool is_due = memory.checked_at == decltype(now)() || now - memory.checked_at > period;
+  if (status.consumer.cursor == status.head && journal.progress == healthy && !is_due) co_return false;
 
   const std::string source = fmt::format("bucket-{:x}", status.consumer.bucket.value);
   TableWriter writer(context_, journal_definition(journal.configuration), source);
   CO_TRY(co_await writer.open());
   const JournalMark written = JournalMark::parse(writer.mark());
-  // A recovery can put the table's metadata group further back than the bucket's. A dropped table's successor has no
-  // mark.
-  if (written.sequence != 0 && written.sequence < healthy.committed) {
-    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a recovery of the metadata",
+  // A recovery can put the table's metadata group further back than the bucket's, even to before the table existed.
+  if (written.sequence < healthy.committed) {
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a recovery or a drop of its table",
                              healthy.committed - written.sequence));
     healthy.committed = written.sequence;
     CO_TRY(co_await store_progress(metadata, journal, status.consumer.cursor, healthy));
@@ -249,9 +251,9 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
   if (!batch.rows.chunks.empty()) healthy.committed = batch.mark.sequence;
   CO_TRY(co_await commit_batch(writer, batch));
   CO_TRY(co_await store_progress(metadata, journal, batch.cursor, healthy));
-  if (expires) {
-    CO_TRY(co_await writer.expire(retention));
-    memory.expired_at = now;
+  if (is_due) {
+    if (retention.count() > 0) CO_TRY(co_await writer.expire(retention));
+    memory.checked_at = now;
   }
   co_return batch.is_cut;
 }
@@ -275,7 +277,7 @@ Task<std::vector<SystemTables::Trouble>> Journals::list_troubles() const {
         troubles.push_back({table, fmt::format("It is {} seconds behind", (now - status.oldest_ms) / 1000)});
       }
       if (configuration.missed_changes > 0 && now - configuration.missed_ms < context_.options.day.count()) {
-        troubles.push_back({table, "Changes are missing after a stall, a resync or a recovery", true});
+        troubles.push_back({table, "Changes are missing after a stall, a resync, a recovery or a drop", true});
       }
     }
     CO_TRY_LET(const auto gaps, co_await list_final_gaps(metadata, metadata::GroupId{group}));

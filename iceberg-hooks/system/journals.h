@@ -25,7 +25,7 @@ class Journals {
  private:
   struct Memory {
     unsigned failures = 0;
-    std::chrono::steady_clock::time_point expired_at = {};
+    std::chrono::steady_clock::time_point checked_at = {};  // For a gap, and for rows to expire.
   };
   using Memories = std::map<BucketId, Memory>;
 

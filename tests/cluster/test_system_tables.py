@@ -9,7 +9,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from harness import health
 from harness.firn import Firn
-from harness.system_tables import AUDIT, FAST, add_journal, await_key, await_rows
+from harness.system_tables import AUDIT, FAST, KEEP_ALL, add_journal, await_key, await_rows, journal_of
 
 
 def test_no_row_is_repeated_and_no_change_is_lost_when_leaders_are_killed(make_cluster, rng):
@@ -114,27 +114,38 @@ def test_a_node_commits_its_records_before_it_is_retired(make_cluster):
     await_rows(cluster.nodes[0], AUDIT, lambda row: row["bucket"] == "last", 5, seconds=5)
 
 
-def test_a_journal_whose_group_went_back_further_than_its_bucket_reports_the_gap(make_cluster):
+@pytest.mark.parametrize("kept", [["first"], []], ids=["to a commit", "to before the table"])
+def test_a_journal_whose_group_went_back_further_than_its_bucket_reports_the_gap(make_cluster, kept):
     cluster = make_cluster(nodes=3, flags=[*FAST, "--metadata-groups", "2"]).start()
-    node = cluster.nodes[0]
+    node, journal = cluster.nodes[0], journal_of("raw")
     groups = [drive / "meta/group-1" for each in cluster.nodes for drive in each.drives]
-    journal = add_journal(node.client(retries=5), "raw")  # The bucket is in group 0, and its warehouse in group 1.
+    s3 = node.client(retries=5)
+    for bucket in ("raw", "aws-s3"):  # In group 0 and group 1.
+        s3.create_bucket(Bucket=bucket)
+
+    def configure():
+        s3.create_bucket_metadata_configuration(Bucket="raw", MetadataConfiguration=KEEP_ALL)
 
     def write(key):
-        node.client(retries=5).put_object(Bucket="raw", Key=key)
+        s3.put_object(Bucket="raw", Key=key)
         return [row["key"] for row in await_key(node, journal, key)]
 
-    write("first")
+    if kept:
+        configure()
+        write("first")
     cluster.stop()
     for group in groups:
         shutil.copytree(group, group.parents[2] / f"{group.parents[1].name}-saved")
     cluster.start()
+    if not kept:
+        configure()
     write("undone")
     write("second")
     cluster.stop()
     for group in groups:
         shutil.rmtree(group)
         (group.parents[2] / f"{group.parents[1].name}-saved").rename(group)
-    cluster.start().nodes[0].client(retries=5).head_object(Bucket="raw", Key="undone")
-    assert sorted(write("last")) == ["first", "last"]
-    health.raised(node, "journal_incomplete", journal)
+    cluster.start()
+    s3.head_object(Bucket="raw", Key="undone")
+    health.raised(node, "journal_incomplete", journal)  # Before the bucket's next change.
+    assert sorted(write("last")) == [*kept, "last"]

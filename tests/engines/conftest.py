@@ -27,12 +27,8 @@ def no_instance_metadata():
 
 @pytest.fixture(scope="session")
 def trino_server(tmp_path_factory):
-    server = TrinoServer(tmp_path_factory.mktemp("trino"))
-    try:
-        server.start()
+    with TrinoServer(tmp_path_factory.mktemp("trino")).running() as server:
         yield server
-    finally:
-        server.kill()
 
 
 @pytest.fixture(scope="session")

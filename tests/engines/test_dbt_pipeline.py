@@ -15,7 +15,7 @@ import pytest
 from engines import programs
 from engines.airflow_server import AirflowServer
 from engines.pipelines import copy_project, granted_user, stored_objects
-from engines.trino_server import catalog_properties
+from engines.trino_server import TrinoServer, catalog_properties
 from harness import example_stack
 from harness.catalog import pyiceberg_catalog
 from harness.firn import Firn
@@ -121,6 +121,13 @@ class Shop:
     def compact(self, table):
         result = self.admin.compact(f"lake/{table}")
         assert result["outcome"] == "changed", result
+
+
+@pytest.fixture(scope="module")
+def trino_server(tmp_path_factory):
+    """SQLMesh queries every catalog, and the shared Trino keeps some whose servers have ended."""
+    with TrinoServer(tmp_path_factory.mktemp("trino")).running() as server:
+        yield server
 
 
 @pytest.fixture

@@ -47,6 +47,7 @@ def test_the_manuals_queries_find_the_reader_and_the_deletions_within_a_minute(m
             "iceberg.rest-catalog.oauth2.credential": f"{auditor.access_key}:{auditor.secret_key}",
             "iceberg.rest-catalog.vended-credentials-enabled": "true", "fs.native-s3.enabled": "true",
             "s3.endpoint": server.endpoint, "s3.region": "us-east-1", "s3.path-style-access": "true"})
+        trino_server.catalogs.append(name)
     try:
         yesterday = query_in("operations/audit.md")
         assert trino_server.query(yesterday) == []

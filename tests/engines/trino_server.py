@@ -1,5 +1,6 @@
 """A single-node Trino server on the loopback interface. Tests create their catalogs by SQL."""
 
+import contextlib
 import shutil
 import subprocess
 import time
@@ -79,6 +80,14 @@ class TrinoServer:
             assert self.process.poll() is None, f"Trino exited with {self.process.returncode}:\n{self.log_tail()}"
             assert time.monotonic() < deadline, f"Trino did not start:\n{self.log_tail()}"
             time.sleep(0.5)
+
+    @contextlib.contextmanager
+    def running(self):
+        try:
+            self.start()
+            yield self
+        finally:
+            self.kill()
 
     def properties(self, home):
         return {

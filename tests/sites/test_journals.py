@@ -59,3 +59,4 @@ def test_a_resync_is_reported_as_a_gap(sites):
     assert journal_status(east.s3, "raw")["Error"]["ErrorCode"] == "ChangesMissed"
     west.s3.put_object(Bucket="raw", Key="last")
     await_key(east.server, JOURNAL, "last")
+    assert east.server.log_text().count("the journal of bucket raw has a gap") == 1

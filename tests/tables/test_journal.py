@@ -155,6 +155,19 @@ def test_changes_that_were_trimmed_are_counted(make_server):
     health.cleared(store, "journal_incomplete")
 
 
+def test_the_successor_of_a_dropped_table_reports_the_gap(make_server):
+    store = make_server(flags=FAST).start()
+    s3 = store.client()
+    table = add_journal(s3, "raw")
+    for key in ("a", "b"):
+        s3.put_object(Bucket="raw", Key=key)
+        await_key(store, table, key)
+    Firn(store).json("table", "drop", table, "--force")
+    s3.put_object(Bucket="raw", Key="c")
+    assert [row["key"] for row in await_key(store, table, "c")] == ["c"]
+    assert journal_status(s3, "raw")["Error"]["ErrorCode"] == "ChangesMissed"
+
+
 def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make_server):
     store = make_server(flags=[*FAST, "--lifecycle-day", "1s"]).start()
     s3 = store.client()
