@@ -6,6 +6,7 @@
 
 #include "document.h"
 #include "firn/base/try.h"
+#include "firn/iceberg/snapshot_index.h"
 #include "partitioning.h"
 #include "table_document.h"
 
@@ -23,6 +24,18 @@ bool changes_layout(std::string_view action) {
 
 void remove_by_id(json::array& list, std::string_view id_name, const std::set<std::int64_t>& ids) {
   remove_items(list, [&](const json::object& item) { return ids.contains(number(item, id_name)); });
+}
+
+/// On request. Java needs a sorted log, so one entry from a clock that was ahead gives all later ones its time. That
+/// hides them from time travel and from expiry.
+void repair_future_times(json::object& table, UnixMs now) {
+  json::value* const properties = table.if_contains("properties");
+  if (properties == nullptr || properties->as_object().erase(kRepairTimesProperty) == 0) return;
+  for (const std::string_view list : {"snapshots", "snapshot-log"}) {
+    for (json::value& item : list_in(table, list)) {
+      if (number(item.as_object(), "timestamp-ms") > now + kClockSkewMaxMs) item.as_object()["timestamp-ms"] = now;
+    }
+  }
 }
 
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
@@ -112,6 +125,7 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
+  repair_future_times(table_, now_);
   TRY(log_main_branch());
   derive_members(table_);
   return {};
