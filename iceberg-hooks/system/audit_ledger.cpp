@@ -22,8 +22,8 @@ Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node) {
   co_return co_await jobs::load_record<AuditLedger>(context.store.metadata(), name);
 }
 
-Task<> store_audit_ledger(const Context& context, AuditLedger ledger) {
-  const std::string name = audit_ledger_name(context.options.node);
+Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledger) {
+  const std::string name = audit_ledger_name(node);
   co_return co_await jobs::store_record(context.store.metadata(), name, ledger);
 }
 

@@ -25,7 +25,7 @@ std::string audit_source(NodeId node);
 
 /// Empty if the node has stored none.
 Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node);
-Task<> store_audit_ledger(const Context& context, AuditLedger ledger);
+Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledger);
 
 /// See SystemTables::await_audit_records.
 Task<> await_audit_commit(const Context& context, NodeId node);

@@ -3,13 +3,14 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
-#include "audit_ledger.h"
+#include "audit_buffer.h"
 #include "context.h"
 #include "rows.h"
-#include "table_writer.h"
 
 namespace firn::iceberg::system {
 
@@ -20,34 +21,36 @@ struct AuditLoss {
   std::uint64_t records = 0;
 };
 
-/// What other processes have left. No later call or other node finds it again, so the caller must account for it.
+/// What this node's earlier processes have left. Nobody finds it again, so the caller must account for it.
 struct AuditLeftovers {
   Rows rows;
-  std::vector<AuditLoss> losses;
+  std::optional<AuditLoss> loss;
 };
 
-/// Finds the audit records that this node's earlier processes and retired nodes did not commit.
+/// Call it once, before this process stores its ledger. `mark` is this node's in the table.
+Task<AuditLeftovers> take_audit_leftovers(const Context& context, std::string mark);
+
+/// Reports the losses of retired nodes, which have no next process. Every node does this: a loss row is committed under
+/// the retired node's mark, so the table gets it once.
 ///
 /// Threads: io thread 0.
-class AuditRecovery {
+class RetiredAuditSources {
  public:
-  /// Both must outlive this object.
-  AuditRecovery(const Context& context, TableWriter& writer) : context_(context), writer_(writer) {}
+  /// `context` and `buffer` must outlive this object.
+  RetiredAuditSources(const Context& context, AuditBuffer& buffer, SystemTableName table)
+      : context_(context), buffer_(buffer), table_(std::move(table)) {}
 
-  /// Call it once, with the writer open, before this process stores its ledger.
-  Task<AuditLeftovers> of_earlier_processes();
-  /// Settles at most one node in each call.
-  Task<AuditLeftovers> of_retired_node();
+  /// Looks at most once in three commit intervals.
+  Task<> report_losses();
 
  private:
-  /// `kept` records of `earlier` were found on a drive.
-  std::vector<AuditLoss> losses_of(const AuditLedger& earlier, NodeId node, std::uint64_t kept) const;
-  Task<AuditLeftovers> settle(NodeId node);
+  Task<> report_loss(NodeId node);
 
   const Context& context_;
-  TableWriter& writer_;
+  AuditBuffer& buffer_;
+  const SystemTableName table_;
   std::map<NodeId, bool> retired_;  // Whether the node's ledger is settled.
-  std::chrono::steady_clock::time_point retired_checked_at_ = {};
+  std::chrono::steady_clock::time_point checked_at_ = {};
 };
 
 }  // namespace firn::iceberg::system

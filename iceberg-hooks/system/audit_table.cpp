@@ -27,7 +27,7 @@ AuditTable::AuditTable(const Context& context, AuditBuffer& buffer, const System
       buffer_(buffer),
       name_(name),
       writer_(context, audit_definition(name), audit_source(context.options.node)),
-      recovery_(context, writer_),
+      retired_(context, buffer, name),
       ledger_{.process = to_string(random_uuid())} {}
 
 std::vector<jobs::Job> AuditTable::jobs() {
@@ -53,22 +53,18 @@ std::string AuditTable::next_mark() const {
   return fmt::format("{}/{}/{}", ledger_.accounted + staged_records_, ledger_.process, commits_);
 }
 
-void AuditTable::inherit(AuditLeftovers left) {
-  inherited_ += left.rows.count();
-  buffer_.adopt(left.rows);
-  std::ranges::move(left.rows.chunks, std::back_inserter(taken_.chunks));
-  for (const AuditLoss& loss : left.losses) {
-    inherited_ += loss.records;
-    buffer_.count_lost(loss.records);
-    note_loss(loss);
-  }
-}
-
 Task<> AuditTable::open() {
   CO_TRY(co_await writer_.open());
   if (is_recovered_) co_return Unit{};
-  CO_TRY_LET(AuditLeftovers left, co_await recovery_.of_earlier_processes());
-  inherit(std::move(left));
+  CO_TRY_LET(AuditLeftovers left, co_await take_audit_leftovers(context_, writer_.mark()));
+  inherited_ = left.rows.count();
+  buffer_.adopt(left.rows);
+  std::ranges::move(left.rows.chunks, std::back_inserter(taken_.chunks));
+  if (left.loss) {
+    inherited_ += left.loss->records;
+    buffer_.count_lost(left.loss->records);
+    note_loss(*left.loss);
+  }
   is_recovered_ = true;
   co_return co_await store_ledger();
 }
@@ -77,7 +73,7 @@ Task<> AuditTable::store_ledger() {
   ledger_.seen = inherited_ + buffer_.seen();
   const AuditLedger ledger = ledger_;
   if (!is_recovered_ || ledger == stored_ledger_) co_return Unit{};
-  CO_TRY(co_await store_audit_ledger(context_, ledger));
+  CO_TRY(co_await store_audit_ledger(context_, context_.options.node, ledger));
   stored_ledger_ = ledger;
   co_return Unit{};
 }
@@ -175,12 +171,7 @@ Task<jobs::Outcome> AuditTable::write_step() {
   // A step that a full file has woken commits less often.
   Result<std::uint64_t> records = co_await flush(now - committed_at_ >= context_.options.commit_interval / 2);
   if (records) {
-    Result<AuditLeftovers> left = co_await recovery_.of_retired_node();
-    if (left) {
-      inherit(*std::move(left));
-    } else {
-      records = left.error();
-    }
+    if (const Result<> reported = co_await retired_.report_losses(); !reported) records = reported.error();
   }
   busy_since_.reset();
   // Starting the process costs as much as writing thousands of rows.

@@ -36,7 +36,6 @@ class AuditTable {
   Task<jobs::Outcome> count_step();
   /// Opens the writer. The first success takes over from earlier processes.
   Task<> open();
-  void inherit(AuditLeftovers left);
   std::string next_mark() const;
   Task<> store_ledger();
   /// Returns the records that it has committed.
@@ -53,9 +52,9 @@ class AuditTable {
   AuditBuffer& buffer_;
   const SystemTableName name_;
   TableWriter writer_;
-  AuditRecovery recovery_;
+  RetiredAuditSources retired_;
   AuditLedger ledger_, stored_ledger_;
-  std::uint64_t inherited_ = 0;  // Lost or left by other processes. They count as seen by this one.
+  std::uint64_t inherited_ = 0;  // Lost or left by earlier processes. They count as seen by this one.
   bool is_recovered_ = false;
 
   Rows taken_;

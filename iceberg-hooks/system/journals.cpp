@@ -70,15 +70,6 @@ Task<JournalBatch> read_batch(metadata::Client& metadata, const Journal& journal
   co_return batch;
 }
 
-Task<> commit_batch(TableWriter& writer, JournalBatch& batch) {
-  if (batch.rows.chunks.empty()) co_return Unit{};
-  const std::string mark = batch.mark.text();
-  Result<> done = co_await writer.stage(batch.rows);
-  if (done) done = co_await writer.commit(mark);
-  if (!done && done.code() != Errc::ambiguous) CO_TRY(co_await writer.discard());
-  co_return done;
-}
-
 Task<> store_progress(metadata::Client& metadata, Journal& journal, metadata::Position cursor,
                       gateway::JournalProgress progress) {
   metadata::Consumer& stored = journal.consumer.value().consumer;
@@ -248,8 +239,11 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
     co_return true;
   }
   CO_TRY_LET(JournalBatch batch, co_await read_batch(metadata, journal, written));
-  if (!batch.rows.chunks.empty()) healthy.committed = batch.mark.sequence;
-  CO_TRY(co_await commit_batch(writer, batch));
+  if (!batch.rows.chunks.empty()) {
+    const std::string mark = batch.mark.text();
+    CO_TRY(co_await writer.append(batch.rows, mark));
+    healthy.committed = batch.mark.sequence;
+  }
   CO_TRY(co_await store_progress(metadata, journal, batch.cursor, healthy));
   if (is_due) {
     if (retention.count() > 0) CO_TRY(co_await writer.expire(retention));

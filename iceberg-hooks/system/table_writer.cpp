@@ -13,6 +13,7 @@
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/iceberg/snapshot_index.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/iceberg/worker.h"
@@ -136,8 +137,8 @@ Task<> TableWriter::open() {
   co_return Unit{};
 }
 
-std::string TableWriter::mark_of(std::string_view source) const {
-  return std::string(version_.metadata->property(mark_property(source)).value_or(""));
+std::string TableWriter::mark() const {
+  return std::string(version_.metadata->property(mark_property(source_)).value_or(""));
 }
 
 Task<> TableWriter::stage(Rows& rows) {
@@ -174,13 +175,14 @@ Task<> TableWriter::stage_file(Rows& rows) {
 
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
   const TableJob& job = session_->job();
-  // A snapshot from the future would stop the expiry of all later ones, and nobody else may repair the table.
-  const jobs::Brake& brake = context_.brake;
-  const UnixMs doubtful_ms = brake.trusts_clock() ? 0 : std::max<UnixMs>(brake.clock_gap().count(), 0);
+  const bool is_clock_shared = context_.brake.clock_agrees();
+  const UnixMs doubtful_ms = is_clock_shared ? 0 : std::max<UnixMs>(context_.brake.clock_gap().count(), 0);
   NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(),
                        .time_ms = context_.clock.now_unix_ms() - doubtful_ms,
                        .added = staged_};
   snapshot.properties[mark_property(source_)] = new_mark;
+  // Nobody else may commit to the table after a wrong clock.
+  if (is_clock_shared) snapshot.properties[kRepairTimesProperty] = "true";
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, *version_.metadata));
   snapshot.manifests.insert(snapshot.manifests.begin(), manifest);
   CO_TRY_LET(version_, co_await commit_snapshot(job, *version_.metadata, snapshot, definition_.encryption));
@@ -215,6 +217,13 @@ Task<> TableWriter::commit(const std::string& new_mark) {
     }
   }
   if (done) staged_.clear();
+  co_return done;
+}
+
+Task<> TableWriter::append(Rows& rows, const std::string& new_mark) {
+  Result<> done = co_await stage(rows);
+  if (done) done = co_await commit(new_mark);
+  if (!done && done.code() != Errc::ambiguous) CO_TRY(co_await discard());
   co_return done;
 }
 

@@ -29,8 +29,7 @@ class TableWriter {
   /// Loads the table. Creates it and its warehouse if they are missing.
   Task<> open();
   /// The source's mark as of `open`. Empty if it has none.
-  std::string mark() const { return mark_of(source_); }
-  std::string mark_of(std::string_view source) const;
+  std::string mark() const;
 
   /// After `open`: stores the rows as data files that no snapshot names yet. Removes those that it stored from `rows`.
   Task<> stage(Rows& rows);
@@ -39,6 +38,8 @@ class TableWriter {
   /// the table and repeat the call. Errc::revision_mismatch: another writer has set another mark.
   /// Errc::missing_table_file: the staged files are gone, or belong to a dropped table.
   Task<> commit(const std::string& new_mark);
+  /// `stage` and `commit`, for a writer that is not used again after an error.
+  Task<> append(Rows& rows, const std::string& new_mark);
   /// Deletes the staged files. Only if no commit may have named them.
   Task<> discard();
 

@@ -90,7 +90,7 @@ def test_the_crash_of_a_node_that_is_retired_is_reported_once(make_cluster):
     cluster.leader()
     cluster.wait_until(lambda: Firn(first).run("drain-node", last.number, "--wait", seconds=150).returncode == 0, 180)
     cluster.wait_until(lambda: Firn(first).run("retire-node", last.number).returncode == 0, 60)
-    await_rows(first, AUDIT, lambda row: row["error_code"] == "Crash")
+    await_rows(first, AUDIT, lambda row: row["error_code"] == "Retired")
     cluster.stop()
     for node in cluster.nodes[:-1]:
         node.launch()
@@ -99,7 +99,8 @@ def test_the_crash_of_a_node_that_is_retired_is_reported_once(make_cluster):
     for turn in range(10):
         send_requests(first, f"turn{turn}")
         await_rows(first, AUDIT, lambda row, turn=turn: row["bucket"] == f"turn{turn}")
-    assert [row["node"] for row in await_rows(first, AUDIT, lambda row: row["error_code"] == "Crash")] == [last.number]
+    losses = await_rows(first, AUDIT, lambda row: row["error_code"] in ("Retired", "Crash"))
+    assert [row["node"] for row in losses] == [last.number]
 
 
 def test_a_node_commits_its_records_before_it_is_retired(make_cluster):

@@ -169,16 +169,22 @@ def test_a_lifecycle_rule_of_the_warehouse_removes_no_record(make_server):
     s3.head_object(Bucket="lake", Key=key)
 
 
-def test_a_clock_that_is_far_ahead_gives_no_snapshot_its_time(store, tmp_path):
+@pytest.mark.parametrize("offset", ["+6h", "+200d"])
+def test_snapshots_from_a_clock_that_was_ahead_are_repaired(store, tmp_path, offset):
     await_rows(store, AUDIT, lambda row: True)
     store.stop()
-    (tmp_path / "clock").write_text("+200d")
+    (tmp_path / "clock").write_text(offset)
     right, store.environment = store.environment, store.environment | clock_of(tmp_path / "clock")
     store.start().wire().get("/raw/future", sign=False)
     store.stop()
     store.environment = right
-    await_key(store.start(), AUDIT, "future")
-    assert max(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshot_log) < (time.time() + 60) * 1000
+    store.start().wire().get("/raw/later", sign=False)
+    await_key(store, AUDIT, "later")
+    table = load(store, AUDIT)
+    soon = int(time.time() + 61) * 1000
+    assert max(each.timestamp_ms for each in [*table.metadata.snapshots, *table.metadata.snapshot_log]) < soon
+    keys = table.scan(snapshot_id=table.snapshot_as_of_timestamp(soon).snapshot_id).to_arrow()["key"].to_pylist()
+    assert {"future", "later"} <= set(keys)
 
 
 def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_server, tmp_path):
