@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "context.h"
 #include "firn/base/sleep.h"
 #include "firn/jobs/records.h"
 #include "firn/objects/store.h"

@@ -4,9 +4,12 @@
 #include <cstdint>
 #include <string>
 
-#include "context.h"
+#include "firn/base/ids.h"
+#include "firn/base/result.h"
 
 namespace firn::iceberg::system {
+
+struct Context;
 
 /// After a crash, the records of about this last period are lost without being counted.
 inline constexpr std::chrono::seconds kLedgerInterval{1};
