@@ -27,14 +27,16 @@ void remove_by_id(json::array& list, std::string_view id_name, const std::set<st
 }
 
 /// On request. Java needs a sorted log, so one entry from a clock that was ahead gives all later ones its time. That
-/// hides them from time travel and from expiry.
+/// hides them from time travel and from expiry, and Java's writers refuse the table.
 void repair_future_times(json::object& table, UnixMs now) {
   json::value* const properties = table.if_contains("properties");
   if (properties == nullptr || properties->as_object().erase(kRepairTimesProperty) == 0) return;
-  for (const std::string_view list : {"snapshots", "snapshot-log"}) {
-    for (json::value& item : list_in(table, list)) {
-      if (number(item.as_object(), "timestamp-ms") > now + kClockSkewMaxMs) item.as_object()["timestamp-ms"] = now;
-    }
+  const auto repair = [now](json::object& item, std::string_view name) {
+    if (number(item, name) > now + kClockSkewMaxMs) item[name] = now;
+  };
+  repair(table, "last-updated-ms");
+  for (const std::string_view list : {"snapshots", "snapshot-log", "metadata-log"}) {
+    for (json::value& item : list_in(table, list)) repair(item.as_object(), "timestamp-ms");
   }
 }
 

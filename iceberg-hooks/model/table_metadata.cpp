@@ -189,11 +189,11 @@ Result<> TableMetadata::check(const TableMetadata* table, const json::array& req
 
 Result<std::optional<TableMetadata>> TableMetadata::apply(const json::array& updates, std::string_view own_file,
                                                           UnixMs now) const {
-  const UnixMs written = number(document_, "last-updated-ms");
   json::object next = document_;
   TRY(TableEditor(next, now).apply(updates));
   if (next == document_) return std::optional<TableMetadata>();
-  next["last-updated-ms"] = std::max(now, written);  // The clocks of two nodes may differ.
+  const UnixMs written = number(next, "last-updated-ms");  // The editor may have repaired it.
+  next["last-updated-ms"] = std::max(now, written);        // The clocks of two nodes may differ.
   log_previous_file(next, own_file, written);
   return std::optional(TableMetadata(std::move(next)));
 }
