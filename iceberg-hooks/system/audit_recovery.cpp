@@ -85,7 +85,7 @@ Task<> RetiredAuditSources::report_loss(NodeId node) {
     buffer_.count_lost(*missing);
     log::warn("the audit table lacks at least {} records of the retired node {}", *missing, node.value);
   }
-  // The mark would end with a dropped table.
+  // Closing the ledger prevents a second loss row if the table is dropped with its marks.
   ledger.accounted = ledger.seen;
   ledger.is_closed = true;
   co_return co_await store_audit_ledger(context_, node, ledger);

@@ -21,7 +21,7 @@ struct AuditLoss {
   std::uint64_t records = 0;
 };
 
-/// What this node's earlier processes have left. Nobody finds it again, so the caller must account for it.
+/// The uncommitted rows and the loss of this node's earlier processes. A second call would not return the rows again.
 struct AuditLeftovers {
   Rows rows;
   std::optional<AuditLoss> loss;

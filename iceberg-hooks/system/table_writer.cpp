@@ -181,7 +181,7 @@ Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& 
                        .time_ms = context_.clock.now_unix_ms() - doubtful_ms,
                        .added = staged_};
   snapshot.properties[mark_property(source_)] = new_mark;
-  // Nobody else may commit to the table after a wrong clock.
+  // Users cannot commit to a system table, so Firn itself repairs the times from a wrong clock.
   if (is_clock_shared) snapshot.properties[kRepairTimesProperty] = "true";
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, *version_.metadata));
   snapshot.manifests.insert(snapshot.manifests.begin(), manifest);
