@@ -3,6 +3,7 @@ firn_library(iceberg_model
   SOURCES
     document.cpp
     document.h
+    future_times.cpp
     json_shape.cpp
     metadata_file.cpp
     partitioning.cpp
@@ -18,6 +19,7 @@ firn_library(iceberg_model
     table_metadata.cpp
     view_metadata.cpp
   HEADERS
+    include/firn/iceberg/future_times.h
     include/firn/iceberg/json_shape.h
     include/firn/iceberg/metadata_file.h
     include/firn/iceberg/primitive_columns.h

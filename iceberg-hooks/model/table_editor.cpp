@@ -6,15 +6,13 @@
 
 #include "document.h"
 #include "firn/base/try.h"
-#include "firn/iceberg/snapshot_index.h"
+#include "firn/iceberg/future_times.h"
 #include "partitioning.h"
 #include "table_document.h"
 
 namespace firn::iceberg {
 namespace {
 
-/// Java rejects metadata whose logs run backwards by more than this.
-constexpr UnixMs kClockSkewMaxMs = 60'000;
 /// Each of these updates reads a whole schema or all partition specs.
 constexpr std::size_t kLayoutUpdatesMax = 256;
 
@@ -26,18 +24,9 @@ void remove_by_id(json::array& list, std::string_view id_name, const std::set<st
   remove_items(list, [&](const json::object& item) { return ids.contains(number(item, id_name)); });
 }
 
-/// On request. Java needs a sorted log, so one entry from a clock that was ahead gives all later ones its time. That
-/// hides them from time travel and from expiry, and Java's writers refuse the table.
-void repair_future_times(json::object& table, UnixMs now) {
+bool take_property(json::object& table, std::string_view name) {
   json::value* const properties = table.if_contains("properties");
-  if (properties == nullptr || properties->as_object().erase(kRepairTimesProperty) == 0) return;
-  const auto repair = [now](json::object& item, std::string_view name) {
-    if (number(item, name) > now + kClockSkewMaxMs) item[name] = now;
-  };
-  repair(table, "last-updated-ms");
-  for (const std::string_view list : {"snapshots", "snapshot-log", "metadata-log"}) {
-    for (json::value& item : list_in(table, list)) repair(item.as_object(), "timestamp-ms");
-  }
+  return properties != nullptr && properties->as_object().erase(name) > 0;
 }
 
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
@@ -127,7 +116,9 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
-  repair_future_times(table_, now_);
+  if (take_property(table_, kRepairTimesProperty) || has_own_future_times(table_, now_)) {
+    repair_future_times(table_, now_);
+  }
   TRY(log_main_branch());
   derive_members(table_);
   return {};
@@ -177,9 +168,10 @@ Result<> TableEditor::log_main_branch() {
       return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
     }
   }
+  date_compactions_before(table_, time);
   json::array& log = list_in(table_, "snapshot-log");
   const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
-  if (time < previous - kClockSkewMaxMs) time = previous;
+  if (time < previous - kClockSkewMaxMs) time = time_after(previous);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};
 }

@@ -12,6 +12,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_files.h"
 
@@ -85,7 +86,7 @@ json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snap
   const UnixMs head_ms = optional_number(head_snapshot(table), "timestamp-ms").value_or(0);
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
-                     {"timestamp-ms", std::clamp(head_ms, now, now + kAheadMaxMs)},
+                     {"timestamp-ms", std::clamp(time_after(head_ms), now, now + kAheadMaxMs)},
                      {"manifest-list", list_path},
                      {"schema-id", number(table.json(), "current-schema-id")}};
   if (list.parent_snapshot_id) added["parent-snapshot-id"] = *list.parent_snapshot_id;

@@ -1,4 +1,4 @@
-"""The repair of docs/operations/deletion-pause.md, as Spark sees it."""
+"""The repairs of docs/operations/deletion-pause.md, as Spark and Trino see them."""
 
 import datetime
 import re
@@ -9,28 +9,64 @@ import pytest
 
 from engines.rest_catalog import firn_catalog
 from harness.catalog import pyiceberg_catalog
-from harness.cluster import clock_of
+from harness.clocks import CPU_FOR_AN_OFFSET, restart_with_offset
+from harness.compaction import new_table, rows, small_files
 from harness.server import REPOSITORY
+from harness.table_admin import TableAdmin
 
 pytestmark = pytest.mark.engines
 AHEAD_SECONDS = 800  # Signatures allow 900.
 
 
-def test_writes_and_time_travel_work_after_the_repair(make_server, spark_sql, tmp_path):
-    (tmp_path / "clock").write_text(f"+{AHEAD_SECONDS}s")
-    server = make_server()
-    right, server.environment = server.environment, server.environment | clock_of(tmp_path / "clock")
-    server.start().client().create_bucket(Bucket="lake")
-    writer, rows, now = pyiceberg_catalog(server, "lake"), pyarrow.table({"id": [1]}), time.time
+def count_as_of_now(spark_sql, trino_server, table):
+    soon = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=1)).strftime("%F %T.%f")
+    time.sleep(1)  # Trino rejects a time in the future.
+    counted = spark_sql.query(f"select count(*) from {table} timestamp as of '{soon}Z'")
+    assert trino_server.query(f"select count(*) from {table} for timestamp as of timestamp '{soon} UTC'") == counted
+    return counted[0][0]
+
+
+def attach(server, warehouse, *engines):
+    catalog = firn_catalog(server, warehouse)
+    for engine in engines:
+        engine.attach(catalog)
+    return catalog.name
+
+
+def test_a_compaction_under_a_clock_that_was_ahead_needs_no_repair(make_server, spark_sql, trino_server, tmp_path):
+    server = make_server(flags=CPU_FOR_AN_OFFSET).start()
+    writer = new_table(server)
+    writer.commit(small_files(writer, 3))
+    restart_with_offset(server, tmp_path / "clock", AHEAD_SECONDS)
+    assert TableAdmin(server).compact(writer.full_name)["outcome"] == "changed"
+    restart_with_offset(server, tmp_path / "clock", 0)
+    table = attach(server, writer.warehouse, spark_sql, trino_server) + ".db.t"
+    spark_sql.query(f"insert into {table} values (30, 'a', 'new')")
+    assert count_as_of_now(spark_sql, trino_server, table) == 31
+
+
+def test_time_travel_finds_an_append_that_was_dated_before_a_compaction(server, spark_sql, trino_server):
+    writer = new_table(server)
+    writer.commit(small_files(writer, 3))
+    stale, made, dated = writer.metadata, writer.new_snapshot, {"timestamp-ms": int(time.time() * 1000)}
+    assert TableAdmin(server).compact(writer.full_name)["outcome"] == "changed"
+    writer.new_snapshot = lambda *given: made(*given) | dated
+    writer.append(rows([30]), base=stale)
+    table = attach(server, writer.warehouse, spark_sql, trino_server) + ".db.t"
+    assert count_as_of_now(spark_sql, trino_server, table) == 31
+
+
+def test_a_writer_whose_clock_was_ahead_needs_the_repair(make_server, spark_sql, trino_server, tmp_path):
+    server = restart_with_offset(make_server().start(), tmp_path / "clock", AHEAD_SECONDS)
+    server.client().create_bucket(Bucket="lake")
+    writer, row, now = pyiceberg_catalog(server, "lake"), pyarrow.table({"id": [1]}), time.time
     writer.create_namespace("sales")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(time, "time", lambda: now() + AHEAD_SECONDS)
-        writer.create_table("sales.orders", rows.schema).append(rows)
-    server.stop()
-    server.environment = right
-    catalog = firn_catalog(server.start(), "lake")
-    spark_sql.attach(catalog)
-    table = f"{catalog.name}.sales.orders"
+        writer.create_table("sales.orders", row.schema).append(row)
+        writer.load_table("sales.orders").append(row)
+    restart_with_offset(server, tmp_path / "clock", 0)
+    table = attach(server, "lake", spark_sql, trino_server) + ".sales.orders"
     with pytest.raises(Exception, match="Expected sorted snapshot log entries"):
         spark_sql.query(f"insert into {table} values (2)")
 
@@ -38,6 +74,6 @@ def test_writes_and_time_travel_work_after_the_repair(make_server, spark_sql, tm
     [repair] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     exec(repair, {"catalog": pyiceberg_catalog(server, "lake")})
     spark_sql.query(f"refresh table {table}")
+    assert count_as_of_now(spark_sql, trino_server, table) == 2
     spark_sql.query(f"insert into {table} values (2)")
-    soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=1)
-    assert spark_sql.query(f"select count(*) from {table} timestamp as of '{soon.isoformat()}'") == [(2,)]
+    assert count_as_of_now(spark_sql, trino_server, table) == 3

@@ -3,9 +3,12 @@
 import email.utils
 import time
 
+from harness.cluster import clock_of
 from harness.sites import eventually
 
 MINUTE, HOUR, DAY = 60, 3600, 86_400
+# libfaketime also shifts a worker's CPU clock, so a compaction is charged the offset and waits for that much budget.
+CPU_FOR_AN_OFFSET = ("--table-cpu", "6400")
 
 
 def offset_of(server):
@@ -20,3 +23,11 @@ def move_clock(file, seconds, *servers):
     new.write_text(f"{seconds:+d}s")
     new.replace(file)  # A server must not read the file while it is empty.
     eventually(lambda: all(abs(offset_of(server) - seconds) < MINUTE for server in servers))
+
+
+def restart_with_offset(server, file, seconds):
+    """Restarts one server with a clock that is `seconds` ahead."""
+    server.stop()
+    file.write_text(f"{seconds:+d}s")
+    server.environment = server.environment | clock_of(file)
+    return server.start()

@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import time
 
 import pyarrow
 import pyarrow.parquet
@@ -57,6 +58,12 @@ def test_a_repeated_add_files_is_rejected_after_a_compaction(lake, later_compact
     with pytest.raises(BadRequestError, match="a compaction has copied its rows"):
         table.refresh().add_files([lake.put(id=99), paths[1]])
     assert ids(table) == list(range(2 + later_compactions))
+
+
+def test_a_repeated_add_files_is_rejected_for_a_writer_whose_clock_is_behind(lake, monkeypatch):
+    now = time.time
+    monkeypatch.setattr(time, "time", lambda: now() - 600)
+    test_a_repeated_add_files_is_rejected_after_a_compaction(lake, later_compactions=5)
 
 
 def test_files_can_be_added_again_once_their_partition_is_deleted(lake):

@@ -56,7 +56,7 @@ def test_an_append_follows_the_compactions(server, format_version, partition_by)
     parent = table.snapshot(head["parent-snapshot-id"])
     assert (head["snapshot-id"], head["summary"]) == (snapshot_id, {"operation": "append", "batch": "7"})
     assert (parent["summary"]["firn.job"], head["sequence-number"]) == ("compact", parent["sequence-number"] + 1)
-    assert head["timestamp-ms"] >= parent["timestamp-ms"]
+    assert head["timestamp-ms"] > parent["timestamp-ms"]
     assert ids(table) == list(range(53))
     added = [file for file in table.files() if file.snapshot_id == snapshot_id]
     assert len(table.files()) == 1 + len(added)

@@ -1,4 +1,4 @@
 firn_test(iceberg_model_test
-  SOURCES table_metadata_test.cpp view_metadata_test.cpp json_text.h
+  SOURCES future_times_test.cpp table_metadata_test.cpp view_metadata_test.cpp json_text.h
   DEPS iceberg_model
   LINKS ZLIB::ZLIB)

@@ -221,19 +221,6 @@ TEST(TableUpdates, KeepTheSnapshotLogFreeOfGapsAndIntermediateSnapshots) {
   EXPECT_THAT(base.statistics_files(), ElementsAre());
 }
 
-TEST(TableUpdates, RepairTimesFromTheFutureOnlyOnRequest) {
-  const TableMetadata base = commit(table(), append(1));
-  const auto times_after = [&](std::string_view property) {
-    const std::string update = fmt::format(R"({{"action":"set-properties","updates":{{"{}":"true"}}}})", property);
-    const TableMetadata next = base.apply(list_of(update), "own.json", kNow - 61'000).value().value();
-    EXPECT_FALSE(next.property("firn.repair-future-times"));
-    return std::pair(number(items(next.json(), "snapshots").at(0).as_object(), "timestamp-ms"),
-                     number(items(next.json(), "snapshot-log").at(0).as_object(), "timestamp-ms"));
-  };
-  EXPECT_EQ(times_after("other"), std::pair(kNow, kNow));
-  EXPECT_EQ(times_after("firn.repair-future-times"), std::pair(kNow - 61'000, kNow - 61'000));
-}
-
 TEST(TableUpdates, RejectASnapshotFromTheFuture) {
   EXPECT_THAT(outcome(table().apply(list_of(append(1)), "own.json", kNow - 61'000)), invalid_with("61 s ahead"));
 }

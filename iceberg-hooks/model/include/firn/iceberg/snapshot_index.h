@@ -15,8 +15,6 @@ namespace firn::iceberg {
 /// A key in the summary of a compaction: the highest sequence number of the equality deletes that it has replaced by
 /// position deletes.
 inline constexpr std::string_view kConvertedSequenceKey = "firn.converted-sequence-number";
-/// A commit that sets this table property gives the snapshots from the future the current time. It is not stored.
-inline constexpr std::string_view kRepairTimesProperty = "firn.repair-future-times";
 
 using SnapshotsById = std::unordered_map<std::int64_t, const boost::json::object*>;
 SnapshotsById snapshots_by_id(const TableMetadata& table);
