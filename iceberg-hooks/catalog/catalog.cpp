@@ -9,7 +9,6 @@
 
 #include "backoff.h"
 #include "documents.h"
-#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
@@ -121,14 +120,6 @@ struct Catalog::State {
     co_return Loaded{row.id, row.version, std::move(row.pointer.metadata_location), std::move(document)};
   }
 
-  /// An empty commit corrects the times. Java's writers cannot send one, because they refuse such a table.
-  Task<Loaded> repair_times(Caller caller, const TableName& name, metadata::TableId id) {
-    caller.idempotency = {};
-    const json::array none;
-    const TableCommit commit{.name = name, .requirements = &none, .updates = &none, .id = id};
-    co_return co_await change_one(caller, commit);
-  }
-
   Runtime& runtime;
   objects::Store& store;
   Pins& pins;
@@ -151,13 +142,7 @@ Task<metadata::Table> Catalog::find(const Caller& caller, TableKind kind, const 
 
 Task<Loaded> Catalog::load(const Caller& caller, TableKind kind, const TableName& name) {
   CO_TRY_LET(metadata::Table row, co_await find(caller, kind, name));
-  CO_TRY_LET(Loaded loaded, co_await state_->load(caller, std::move(row)));
-  const auto& table = loaded.document->table;
-  if (table && has_own_future_times(table->json(), system_clock_source().now_unix_ms())) {
-    // A replica or a full store rejects the commit, but can still be read.
-    if (auto repaired = co_await state_->repair_times(caller, name, loaded.id)) co_return repaired;
-  }
-  co_return loaded;
+  co_return co_await state_->load(caller, std::move(row));
 }
 
 Task<Loaded> Catalog::load(const Caller& caller, metadata::TableId id) {
@@ -230,8 +215,7 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
   for (Backoff backoff;;) {
     metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
     if (purge) {
-      CO_TRY_LET(metadata::Table row, co_await planning.find(kind, name));
-      CO_TRY_LET(const Loaded loaded, co_await state_->load(caller, std::move(row)));
+      CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
       CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
       const KeyUse deletion{.action = "s3:DeleteObject", .key = prefix, .is_prefix = true, .table = &name};
       CO_TRY(co_await caller.may(deletion));

@@ -1,5 +1,6 @@
 """Engines that start once per run, when a test first needs them."""
 
+import contextlib
 import uuid
 
 import pytest
@@ -29,6 +30,13 @@ def no_instance_metadata():
 def trino_server(tmp_path_factory):
     with TrinoServer(tmp_path_factory.mktemp("trino")).running() as server:
         yield server
+
+
+@pytest.fixture(autouse=True)
+def trino_catalogs(request):
+    uses_trino = "trino_server" in request.fixturenames
+    with request.getfixturevalue("trino_server").scope() if uses_trino else contextlib.nullcontext():
+        yield
 
 
 @pytest.fixture(scope="session")

@@ -61,7 +61,6 @@ class Pipeline:
 
         properties = self.page.properties("Trino")
         self.trino.add_catalog(CATALOG, properties.pop("connector.name"), properties)
-        self.cleanup.callback(self.trino.query, f"drop catalog {CATALOG}")
 
     def wait_until(self, condition):
         def poll():

@@ -77,7 +77,6 @@ class Shop:
             "s3.aws-access-key": user.access_key, "s3.aws-secret-key": user.secret_key}
         for name, connector, properties in [("lake", "iceberg", lake), ("landing", "hive", landing)]:
             self.trino.add_catalog(name, connector, properties)
-            self.trino.catalogs.append(name)
         self.s3.put_object(Bucket="landing", Key="inbox/")
         self.trino.query("create schema landing.files")
         self.trino.query(f"create table landing.files.orders ({', '.join(f'{name} varchar' for name in Order._fields)})"
@@ -132,10 +131,7 @@ def trino_server(tmp_path_factory):
 
 @pytest.fixture
 def shop(default_server, trino_server, tmp_path):
-    try:
-        yield Shop(default_server, trino_server, tmp_path)
-    finally:
-        trino_server.drop_catalogs()
+    yield Shop(default_server, trino_server, tmp_path)
     assert " error " not in default_server.log_text(), default_server.log_tail()
 
 

@@ -42,9 +42,6 @@ def test_trino_reads_the_table_that_spark_wrote(make_server, trino_server, tmp_p
     run_spark_sql(tmp_path, server.endpoint, credential)
 
     trino_server.add_catalog("lake", "iceberg", example_stack.trino_catalog(server.endpoint, "lake", credential))
-    try:
-        rows = trino_server.query(example_stack.readme_command(r'trino --execute "(.*)"'))
-    finally:
-        trino_server.query("drop catalog lake")
+    rows = trino_server.query(example_stack.readme_command(r'trino --execute "(.*)"'))
     assert rows == [("east", 165), ("west", 80)]
     assert "".join(f'"{region}","{total}"\n' for region, total in rows) in example_stack.README

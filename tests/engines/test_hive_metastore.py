@@ -88,11 +88,10 @@ def spark(page, tmp_path_factory):
 @pytest.fixture(scope="module")
 def trino(trino_server, page, spark):
     """Each catalog has the name of its connector."""
-    with contextlib.ExitStack() as cleanup:
+    with trino_server.scope():
         for connector, own in {"hive": {}, "iceberg": page.properties("Delta Lake as Iceberg"),
                                "delta_lake": {}}.items():
             trino_server.add_catalog(connector, connector, page.properties("Trino") | own)
-            cleanup.callback(trino_server.query, f"drop catalog {connector}")
         yield trino_server
 
 

@@ -33,4 +33,3 @@ def test_trino_reads_and_writes_iceberg_and_delta_tables_at_a_promoted_replica(t
         assert_rows(trino_server, table, expected_rows(range(100, 2000)))
         trino_server.query(f"insert into {table} {select_rows(range(2000, 3000))}")
         assert_rows(trino_server, table, expected_rows(range(100, 3000)))
-    trino_server.drop_catalogs()

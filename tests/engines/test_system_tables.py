@@ -47,12 +47,8 @@ def test_the_manuals_queries_find_the_reader_and_the_deletions_within_a_minute(m
             "iceberg.rest-catalog.oauth2.credential": f"{auditor.access_key}:{auditor.secret_key}",
             "iceberg.rest-catalog.vended-credentials-enabled": "true", "fs.native-s3.enabled": "true",
             "s3.endpoint": server.endpoint, "s3.region": "us-east-1", "s3.path-style-access": "true"})
-        trino_server.catalogs.append(name)
-    try:
-        yesterday = query_in("operations/audit.md")
-        assert trino_server.query(yesterday) == []
-        today = yesterday.replace("current_date", "(current_date + INTERVAL '1' DAY)")
-        assert reader.arn in [row[0] for row in trino_server.query(today)]
-        assert [row[:2] for row in trino_server.query(query_in("journal.md"))] == [("logs/2026/a", server.access_key)]
-    finally:
-        trino_server.drop_catalogs()
+    yesterday = query_in("operations/audit.md")
+    assert trino_server.query(yesterday) == []
+    today = yesterday.replace("current_date", "(current_date + INTERVAL '1' DAY)")
+    assert reader.arn in [row[0] for row in trino_server.query(today)]
+    assert [row[:2] for row in trino_server.query(query_in("journal.md"))] == [("logs/2026/a", server.access_key)]

@@ -25,4 +25,3 @@ def test_trino_reads_the_head_without_the_tier_and_travels_in_time_through_it(tr
         assert trino_server.query(query) == before[-1] and tier.requests(server) == requests
         assert [trino_server.query(each) for each in queries] == before
         assert tier.requests(server) > requests
-        trino_server.query(f"drop catalog {catalog.name}")

@@ -19,8 +19,7 @@ CONNECTORS = list(PARTITIONING)
 
 @pytest.fixture
 def trino(trino_server):
-    yield trino_server
-    trino_server.drop_catalogs()
+    return trino_server
 
 
 def select_rows(ids):

@@ -134,17 +134,24 @@ class TrinoServer:
         """Returns the name of a new catalog that reaches `bucket` through `server`."""
         name = f"{connector}_{server.port}"
         self.add_catalog(name, connector, catalog_properties(connector, server, bucket))
-        self.catalogs.append(name)
         return name
 
     def attach(self, catalog):
         """Adds a RestCatalog under its name, until the server ends."""
         self.add_catalog(catalog.name, "iceberg", catalog.trino_properties())
+        self.catalogs.pop()
 
     def add_catalog(self, name, connector, properties):
         assignments = ", ".join(f"\"{key}\" = '{value}'" for key, value in properties.items())
         self.query(f"create catalog {name} using {connector} with ({assignments})")
+        self.catalogs.append(name)
 
-    def drop_catalogs(self):
-        while self.catalogs:
-            self.query(f"drop catalog {self.catalogs.pop()}")
+    @contextlib.contextmanager
+    def scope(self):
+        """Drops the catalogs that the block adds. Each test has a scope."""
+        before = len(self.catalogs)
+        try:
+            yield self
+        finally:
+            while len(self.catalogs) > before:
+                self.query(f"drop catalog {self.catalogs.pop()}")

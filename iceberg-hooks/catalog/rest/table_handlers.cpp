@@ -3,7 +3,6 @@
 #include <boost/json/serialize.hpp>
 
 #include "firn/base/try.h"
-#include "firn/iceberg/future_times.h"
 #include "offload.h"
 #include "rest/handlers.h"
 
@@ -104,8 +103,7 @@ Task<Response> load_table(Call& call) {
   if (const std::string* known = call.request.header("if-none-match"); known && delegation != Delegation::credentials) {
     CO_TRY_LET(const metadata::Table row, co_await call.catalog.find(call.caller, call.kind, call.name));
     const std::string tag = entity_tag(call, row.id, row.version, refs_only);
-    const bool may_need_repair = row.modified_ms > system_clock_source().now_unix_ms() + kClockSkewMaxMs;
-    if (!may_need_repair && (*known == "*" || known->find(tag) != std::string::npos)) {
+    if (*known == "*" || known->find(tag) != std::string::npos) {
       Response unchanged{.status = 304};
       unchanged.headers.emplace_back("ETag", tag);
       co_return unchanged;

@@ -97,7 +97,7 @@ class Catalog {
 
   /// The row alone. Errc::no_such_table or no_such_view.
   Task<metadata::Table> find(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name);
-  /// Errc::no_such_key if the metadata file is gone. A load by name first corrects Firn's own times in the future.
+  /// Errc::no_such_key if the metadata file is gone.
   Task<Loaded> load(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name);
   Task<Loaded> load(const Caller& caller, metadata::TableId id);
 
