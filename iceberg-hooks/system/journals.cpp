@@ -238,6 +238,7 @@ Task<bool> Journals::advance(Journal& journal, Memory& memory) {
     CO_TRY(co_await store_progress(metadata, journal, status.consumer.cursor, healthy));
     co_return true;
   }
+  healthy.committed = written.sequence;  // The table may have rows from an earlier configuration.
   CO_TRY_LET(JournalBatch batch, co_await read_batch(metadata, journal, written));
   if (!batch.rows.chunks.empty()) {
     const std::string mark = batch.mark.text();

@@ -155,13 +155,19 @@ def test_changes_that_were_trimmed_are_counted(make_server):
     health.cleared(store, "journal_incomplete")
 
 
-def test_the_successor_of_a_dropped_table_reports_the_gap(make_server):
+@pytest.mark.parametrize("is_configured_again", [False, True])
+def test_the_successor_of_a_dropped_table_reports_the_gap(make_server, is_configured_again):
     store = make_server(flags=FAST).start()
     s3 = store.client()
     table = add_journal(s3, "raw")
     for key in ("a", "b"):
         s3.put_object(Bucket="raw", Key=key)
         await_key(store, table, key)
+    if is_configured_again:
+        s3.delete_bucket_metadata_configuration(Bucket="raw")
+        time.sleep(3)  # For the old journal to end.
+        add_journal(s3, "raw")
+        eventually(lambda: journal_status(s3, "raw")["TableStatus"] == "ACTIVE")
     Firn(store).json("table", "drop", table, "--force")
     s3.put_object(Bucket="raw", Key="c")
     assert [row["key"] for row in await_key(store, table, "c")] == ["c"]
