@@ -80,7 +80,9 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
   if (!refreshed || std::ranges::count(pauses, jobs::PauseReason::promotion, &jobs::Pause::reason) > 0) {
     CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
   }
-  if (is_paused) CO_TRY(co_await watch.resume());
+  // This also confirms a clock that was set back, so that system tables repair their times.
+  const bool was_set_back = watch.brake().clock_agrees() && watch.brake().clock_gap().count() < 0;
+  if (is_paused || was_set_back) CO_TRY(co_await watch.resume());
   co_return result;
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "firn/base/try.h"
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "table_scope.h"
 
@@ -86,7 +87,9 @@ class Retention {
   Retention(const TableMetadata& table, Limits limits, UnixMs now) : table_(table.json()), limits_(limits), now_(now) {
     for (const json::value& item : items(table_, "snapshots")) {
       const json::object& snapshot = item.as_object();
-      snapshots_[number(snapshot, "snapshot-id")] = {.time = number(snapshot, "timestamp-ms"),
+      // A compaction that was moved before a commit from a slow clock keeps its age.
+      const UnixMs time = number(snapshot, "timestamp-ms"), original = original_time(snapshot).value_or(time);
+      snapshots_[number(snapshot, "snapshot-id")] = {.time = original <= now ? std::max(time, original) : time,
                                                      .parent = optional_number(snapshot, "parent-snapshot-id"),
                                                      .summary = &child(snapshot, "summary")};
     }

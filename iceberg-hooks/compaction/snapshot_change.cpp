@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "writers.h"
@@ -141,11 +142,11 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
   }
   const std::vector<std::string> branches = moved_branches(table);
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";
-  // Time must not run backwards behind a writer whose clock is a little ahead.
-  constexpr UnixMs kSkewMaxMs = 30'000;
+  // Not before the last commit, which may have changed the schema.
+  const UnixMs time = next_snapshot_time(table.json(), table_time(table.json(), now));
   json::object snapshot{{"snapshot-id", change.snapshot_id},
                         {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
-                        {"timestamp-ms", std::clamp(number(*view.head(), "timestamp-ms"), now, now + kSkewMaxMs)},
+                        {"timestamp-ms", time},
                         {"manifest-list", change.manifest_list},
                         {"schema-id", number(table.json(), "current-schema-id")}};
   snapshot["summary"] = std::move(fields);

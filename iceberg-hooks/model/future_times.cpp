@@ -5,13 +5,16 @@
 #include <set>
 #include <span>
 #include <string>
-#include <utility>
 
 #include "document.h"
+#include "firn/base/numbers.h"
 #include "firn/iceberg/table_metadata.h"
+#include "table_document.h"
 
 namespace firn::iceberg {
 namespace {
+
+constexpr std::string_view kOriginalTimeKey = "firn.original-timestamp-ms";
 
 UnixMs time_of(const json::value& item) { return number(item.as_object(), "timestamp-ms"); }
 std::int64_t id_of(const json::value& item) { return number(item.as_object(), "snapshot-id"); }
@@ -20,24 +23,6 @@ std::int64_t id_of(const json::value& item) { return number(item.as_object(), "s
 std::size_t count_late(const json::array& log, UnixMs limit) {
   const auto is_early = [limit](const json::value& entry) { return time_of(entry) < limit; };
   return static_cast<std::size_t>(std::find_if(log.rbegin(), log.rend(), is_early) - log.rbegin());
-}
-
-/// A compaction changes no row, so time travel gives the same results with any time between those of its neighbours.
-bool only_compactions_are_late(const json::object& table, UnixMs limit) {
-  const json::array& log = items(table, "snapshot-log");
-  const std::size_t late = count_late(log, limit);
-  if (late == 0) return true;
-  if (late == log.size()) return false;  // The earlier neighbour has expired.
-  // With the time, because a rollback to a compaction does change rows.
-  std::set<std::pair<std::int64_t, UnixMs>> compactions;
-  for (const json::value& snapshot : items(table, "snapshots")) {
-    if (time_of(snapshot) >= limit && is_own_compaction(snapshot.as_object())) {
-      compactions.emplace(id_of(snapshot), time_of(snapshot));
-    }
-  }
-  return std::ranges::all_of(std::span(log).last(late), [&](const json::value& entry) {
-    return compactions.contains({id_of(entry), time_of(entry)});
-  });
 }
 
 /// Each gets a time of its own: see `time_after`.
@@ -65,14 +50,31 @@ void move_late_snapshots(json::object& table, UnixMs limit) {
 
 }  // namespace
 
-bool has_own_future_times(const json::object& table, UnixMs now) {
-  const UnixMs future = now + kClockSkewMaxMs;
-  const auto is_of_writer = [future](const json::value& snapshot) {
-    return time_of(snapshot) > future && !is_own_compaction(snapshot.as_object());
-  };
-  // If a writer's time is in the future too, this clock may be behind.
-  return number(table, "last-updated-ms") > future && only_compactions_are_late(table, now) &&
-         std::ranges::none_of(items(table, "snapshots"), is_of_writer);
+UnixMs table_time(const json::object& table, UnixMs now) {
+  return std::clamp(number(table, "last-updated-ms"), now, std::numeric_limits<UnixMs>::max() / 2);
+}
+
+UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
+  const auto id = ref_snapshot_id(table, kMainBranch);
+  const json::object* head = id ? find_by_id(items(table, "snapshots"), "snapshot-id", *id) : nullptr;
+  if (head == nullptr) return now;
+  return std::clamp(time_after(number(*head, "timestamp-ms")), now, table_time(table, now) + kClockSkewMaxMs / 2);
+}
+
+std::optional<UnixMs> original_time(const json::object& snapshot) {
+  return parse_number<UnixMs>(optional_text(child(snapshot, "summary"), kOriginalTimeKey).value_or(""));
+}
+
+void move_own_times_before(json::object& table, UnixMs time) {
+  const json::array& log = items(table, "snapshot-log");
+  const auto late = std::span(log).last(count_late(log, time));
+  if (late.empty()) return;
+  std::set<std::int64_t> writers;
+  for (const json::value& snapshot : items(table, "snapshots")) {
+    if (time_of(snapshot) >= time && !is_own_compaction(snapshot.as_object())) writers.insert(id_of(snapshot));
+  }
+  const auto is_writers = [&writers](const json::value& entry) { return writers.contains(id_of(entry)); };
+  if (std::ranges::none_of(late, is_writers)) move_late_snapshots(table, time);
 }
 
 void repair_future_times(json::object& table, UnixMs now) {
@@ -85,10 +87,6 @@ void repair_future_times(json::object& table, UnixMs now) {
   for (const std::string_view list : {"snapshots", "snapshot-log", "metadata-log"}) {
     for (json::value& item : list_in(table, list)) repair(item.as_object(), "timestamp-ms");
   }
-}
-
-void date_compactions_before(json::object& table, UnixMs time) {
-  if (only_compactions_are_late(table, time)) move_late_snapshots(table, time);
 }
 
 }  // namespace firn::iceberg

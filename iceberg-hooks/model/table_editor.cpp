@@ -116,9 +116,7 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
-  if (take_property(table_, kRepairTimesProperty) || has_own_future_times(table_, now_)) {
-    repair_future_times(table_, now_);
-  }
+  if (take_property(table_, kRepairTimesProperty)) repair_future_times(table_, now_);
   TRY(log_main_branch());
   derive_members(table_);
   return {};
@@ -163,12 +161,16 @@ Result<> TableEditor::log_main_branch() {
   if (!current || current == main_before_) return {};
   UnixMs time = now_;
   if (added_.contains(*current)) {
-    time = number(*find_by_id(items(table_, "snapshots"), "snapshot-id", *current), "timestamp-ms");
-    if (time > now_ + kClockSkewMaxMs) {
+    const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
+    time = number(snapshot, "timestamp-ms");
+    // Firn's own snapshots follow the table's times even if this clock is behind them.
+    const bool is_own = optional_text(child(snapshot, "summary"), "engine-name") == "firn";
+    const UnixMs latest = is_own ? table_time(table_, now_) : now_;
+    if (time > latest + kClockSkewMaxMs) {
       return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
     }
   }
-  date_compactions_before(table_, time);
+  move_own_times_before(table_, time);
   json::array& log = list_in(table_, "snapshot-log");
   const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);

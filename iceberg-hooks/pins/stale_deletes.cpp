@@ -44,13 +44,11 @@ class History {
       const json::object& summary = child(described[i].as_object(), "summary");
       const bool replaces = optional_text(summary, "operation") == "replace";
       const std::int64_t id = snapshots[i].id;
-      const auto stated = [&](std::string_view key) {
-        return parse_number<std::int64_t>(optional_text(summary, key).value_or(""));
-      };
       // The time is compared with those of objects, so it must be that of Firn's clock.
-      const UnixMs time = stated(kOriginalTimeKey).value_or(number(described[i].as_object(), "timestamp-ms"));
-      nodes_[id] = {std::move(snapshots[i]), replaces, summary.contains("firn.job"), time,
-                    stated(kConvertedSequenceKey).value_or(0)};
+      const json::object& snapshot = described[i].as_object();
+      nodes_[id] = {std::move(snapshots[i]), replaces, summary.contains("firn.job"),
+                    original_time(snapshot).value_or(number(snapshot, "timestamp-ms")),
+                    parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or("")).value_or(0)};
     }
   }
 

@@ -80,13 +80,11 @@ json::object snapshot_summary(const TableMetadata& table, const NewSnapshot& sna
 
 json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snapshot, const ManifestListOptions& list,
                              const std::string& list_path) {
-  const UnixMs now = snapshot.time_ms;
-  // Time must not run backwards behind a node whose clock is a little ahead.
-  constexpr UnixMs kAheadMaxMs = 30'000;
-  const UnixMs head_ms = optional_number(head_snapshot(table), "timestamp-ms").value_or(0);
+  const UnixMs now = snapshot.time_ms, next = next_snapshot_time(table.json(), now);
+  const bool repairs_head = snapshot.properties.contains(kRepairTimesProperty) && next - 1 > now + kClockSkewMaxMs;
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
-                     {"timestamp-ms", std::clamp(time_after(head_ms), now, now + kAheadMaxMs)},
+                     {"timestamp-ms", repairs_head ? now : next},
                      {"manifest-list", list_path},
                      {"schema-id", number(table.json(), "current-schema-id")}};
   if (list.parent_snapshot_id) added["parent-snapshot-id"] = *list.parent_snapshot_id;

@@ -175,14 +175,14 @@ Task<> TableWriter::stage_file(Rows& rows) {
 
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
   const TableJob& job = session_->job();
-  const bool is_clock_shared = context_.brake.clock_agrees();
-  const UnixMs doubtful_ms = is_clock_shared ? 0 : std::max<UnixMs>(context_.brake.clock_gap().count(), 0);
+  const UnixMs gap_ms = context_.brake.clock_gap().count();
+  const UnixMs doubtful_ms = context_.brake.clock_agrees() ? 0 : std::max<UnixMs>(gap_ms, 0);
   NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(),
                        .time_ms = context_.clock.now_unix_ms() - doubtful_ms,
                        .added = staged_};
   snapshot.properties[mark_property(source_)] = new_mark;
-  // Users cannot commit to a system table, so Firn itself repairs the times from a wrong clock.
-  if (is_clock_shared) snapshot.properties[kRepairTimesProperty] = "true";
+  // Users cannot commit to a system table, so Firn itself repairs it, unless it is this clock that may be behind.
+  if (context_.brake.trusts_clock() && gap_ms >= -kClockSkewMaxMs) snapshot.properties[kRepairTimesProperty] = "true";
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, *version_.metadata));
   snapshot.manifests.insert(snapshot.manifests.begin(), manifest);
   CO_TRY_LET(version_, co_await commit_snapshot(job, *version_.metadata, snapshot, definition_.encryption));

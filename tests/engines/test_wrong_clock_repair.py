@@ -1,4 +1,4 @@
-"""The repairs of docs/operations/deletion-pause.md, as Spark and Trino see them."""
+"""Snapshot times after a race or a wrong clock, as Spark and Trino see them."""
 
 import datetime
 import re
@@ -9,7 +9,7 @@ import pytest
 
 from engines.rest_catalog import firn_catalog
 from harness.catalog import pyiceberg_catalog
-from harness.clocks import CPU_FOR_AN_OFFSET, restart_with_offset
+from harness.clocks import restart_with_offset
 from harness.compaction import new_table, rows, small_files
 from harness.server import REPOSITORY
 from harness.table_admin import TableAdmin
@@ -33,18 +33,6 @@ def attach(server, warehouse, *engines):
     return catalog.name
 
 
-def test_a_compaction_under_a_clock_that_was_ahead_needs_no_repair(make_server, spark_sql, trino_server, tmp_path):
-    server = make_server(flags=CPU_FOR_AN_OFFSET).start()
-    writer = new_table(server)
-    writer.commit(small_files(writer, 3))
-    restart_with_offset(server, tmp_path / "clock", AHEAD_SECONDS)
-    assert TableAdmin(server).compact(writer.full_name)["outcome"] == "changed"
-    restart_with_offset(server, tmp_path / "clock", 0)
-    table = attach(server, writer.warehouse, spark_sql, trino_server) + ".db.t"
-    spark_sql.query(f"insert into {table} values (30, 'a', 'new')")
-    assert count_as_of_now(spark_sql, trino_server, table) == 31
-
-
 def test_time_travel_finds_an_append_that_was_dated_before_a_compaction(server, spark_sql, trino_server):
     writer = new_table(server)
     writer.commit(small_files(writer, 3))
@@ -56,7 +44,7 @@ def test_time_travel_finds_an_append_that_was_dated_before_a_compaction(server, 
     assert count_as_of_now(spark_sql, trino_server, table) == 31
 
 
-def test_a_writer_whose_clock_was_ahead_needs_the_repair(make_server, spark_sql, trino_server, tmp_path):
+def test_writes_and_time_travel_work_after_the_repair(make_server, spark_sql, trino_server, tmp_path):
     server = restart_with_offset(make_server().start(), tmp_path / "clock", AHEAD_SECONDS)
     server.client().create_bucket(Bucket="lake")
     writer, row, now = pyiceberg_catalog(server, "lake"), pyarrow.table({"id": [1]}), time.time

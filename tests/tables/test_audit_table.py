@@ -12,7 +12,7 @@ from pyiceberg.exceptions import ForbiddenError
 from harness import bucket_replication as replication
 from harness import health
 from harness.catalog import Rest, oauth_settings, set_property, table_path
-from harness.cluster import clock_of
+from harness.clocks import DAY, HOUR, restart_with_offset
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, anonymous, document, error_code, make_user
@@ -169,22 +169,35 @@ def test_a_lifecycle_rule_of_the_warehouse_removes_no_record(make_server):
     s3.head_object(Bucket="lake", Key=key)
 
 
-@pytest.mark.parametrize("offset", ["+6h", "+200d"])
-def test_snapshots_from_a_clock_that_was_ahead_are_repaired(store, tmp_path, offset):
+def log_under_offset(store, clock, seconds, key):
+    restart_with_offset(store, clock, seconds).wire().get(f"/raw/{key}", sign=False)
+
+
+@pytest.mark.parametrize(("offset", "is_confirmed"), [(6 * HOUR, True), (200 * DAY, False)])
+def test_snapshots_from_a_clock_that_was_ahead_are_repaired(store, tmp_path, offset, is_confirmed):
     await_rows(store, AUDIT, lambda row: True)
-    store.stop()
-    (tmp_path / "clock").write_text(offset)
-    right, store.environment = store.environment, store.environment | clock_of(tmp_path / "clock")
-    store.start().wire().get("/raw/future", sign=False)
-    store.stop()
-    store.environment = right
-    store.start().wire().get("/raw/later", sign=False)
+    log_under_offset(store, tmp_path / "clock", offset, "future")
+    log_under_offset(store, tmp_path / "clock", 0, "later")
+    if is_confirmed:
+        Firn(store).text("deletion", "resume")
     await_key(store, AUDIT, "later")
-    table = load(store, AUDIT)
-    soon = int(time.time() + 61) * 1000
-    assert max(each.timestamp_ms for each in [*table.metadata.snapshots, *table.metadata.snapshot_log]) < soon
-    keys = table.scan(snapshot_id=table.snapshot_as_of_timestamp(soon).snapshot_id).to_arrow()["key"].to_pylist()
-    assert {"future", "later"} <= set(keys)
+
+    def repaired():
+        table, now = load(store, AUDIT), int(time.time() * 1000)
+        times = [each.timestamp_ms for each in [*table.metadata.snapshots, *table.metadata.snapshot_log]]
+        return max(times) <= now and table.scan(snapshot_id=table.snapshot_as_of_timestamp(now).snapshot_id)
+
+    assert {"future", "later"} <= set(eventually(repaired, 20).to_arrow()["key"].to_pylist())
+
+
+def test_a_clock_that_is_behind_backdates_no_snapshot(store, tmp_path):
+    await_rows(store, AUDIT, lambda row: True)
+    first = min(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshots)
+    log_under_offset(store, tmp_path / "clock", -800, "past")
+    await_key(store, AUDIT, "past")
+    store.wire().get("/raw/later", sign=False)
+    await_key(store, AUDIT, "later")
+    assert min(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshots) == first
 
 
 def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_server, tmp_path):

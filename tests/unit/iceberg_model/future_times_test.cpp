@@ -34,7 +34,9 @@ class FutureTimes : public testing::Test {
   }
 
   void append(UnixMs time, UnixMs clock) { add(R"({"operation":"append"})", time, clock); }
-  void compact(UnixMs time) { add(R"({"operation":"replace","firn.job":"compact"})", time, time); }
+  void compact(UnixMs time, UnixMs clock) {
+    add(R"({"operation":"replace","firn.job":"compact","engine-name":"firn"})", time, clock);
+  }
 
   void set(std::string_view property, UnixMs clock) {
     commit(fmt::format(R"({{"action":"set-properties","updates":{{"{}":"true"}}}})", property), clock);
@@ -48,79 +50,69 @@ class FutureTimes : public testing::Test {
     return all;
   }
 
-  bool is_repairable(UnixMs clock) const { return has_own_future_times(table_.json(), kNow + clock); }
-
   TableMetadata table_ = *TableMetadata::create(object_of(R"({"schema":{"type":"struct","fields":[]}})"), creation());
   int snapshots_ = 0;
 };
 
-TEST_F(FutureTimes, AnEmptyCommitCorrectsCompactionsAndTheMetadataLog) {
+TEST_F(FutureTimes, CompactionsMoveBeforeTheNextSnapshotOfAWriter) {
   append(10, 10);
-  compact(kHour);
-  compact(2 * kHour);
-  EXPECT_FALSE(is_repairable(2 * kHour - kClockSkewMaxMs));
-  ASSERT_TRUE(is_repairable(100));
-  commit("", 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 98, 99));
-  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100));
-  EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
-  EXPECT_FALSE(is_repairable(100));
-}
-
-TEST_F(FutureTimes, ACommitWithoutASnapshotIsCorrectedToo) {
-  append(10, 10);
-  set("any", kHour);
-  commit("", 100);
-  EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10));
-}
-
-TEST_F(FutureTimes, AWritersSnapshotKeepsItsTimeAfterALaterCompaction) {
-  append(10, 10);
-  compact(kHour);
-  append(50, kHour + 1);
-  compact(kHour + 2);
-  append(kHour + 2, kHour + 3);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 49, 50, kHour + 1, kHour + 2));
+  compact(kHour, kHour);
+  compact(2 * kHour, 2 * kHour);
+  append(50, 100);
+  compact(3 * kHour, 3 * kHour);
+  append(3 * kHour, 3 * kHour);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 48, 49, 50, 3 * kHour - 1, 3 * kHour));
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-  const json::object& summary = child(items(table_.json(), "snapshots").at(1).as_object(), "summary");
-  EXPECT_EQ(optional_text(summary, kOriginalTimeKey), std::to_string(kNow + kHour));
+  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + kHour);
 }
 
-TEST_F(FutureTimes, AClockThatIsBehindAWriterChangesNoTime) {
-  append(kHour, kHour);
-  compact(2 * kHour);
-  EXPECT_FALSE(is_repairable(100));
+TEST_F(FutureTimes, ACompactionMovesAfterItsParentHasExpired) {
+  append(10, 10);
+  compact(kHour, kHour);
+  commit(R"({"action":"remove-snapshots","snapshot-ids":[1]})", kHour);
+  append(50, 50);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(49, 50));
+}
+
+TEST_F(FutureTimes, ARollbackMovesWithoutItsSnapshot) {
+  append(10, 10);
+  compact(20, 20);
+  append(30, 30);
+  commit(move_main(2), kHour);
+  append(50, 50);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 20, 30, 49, 50));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 20, 30, 50));
+}
+
+TEST_F(FutureTimes, TheClockAloneMovesNothing) {
+  append(10, 10);
+  compact(kHour, kHour);
   set("any", 100);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(kHour, 2 * kHour));
-  commit(R"({"action":"remove-snapshots","snapshot-ids":[1]})", 2 * kHour);
-  set("other", 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(2 * kHour));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour));
 }
 
 TEST_F(FutureTimes, AWriterFarBehindAnotherIsLoggedAfterIt) {
   append(kHour, kHour);
-  append(10, kHour);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(kHour, kHour + 1));
+  compact(kHour + 5, kHour + 5);
+  append(10, kHour + 5);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(kHour, kHour + 5, kHour + 6));
 }
 
-TEST_F(FutureTimes, ARollbackToACompactionKeepsItsTime) {
-  append(10, 10);
-  compact(20);
-  append(30, 30);
-  commit(move_main(2), kHour);
-  set("any", 100);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 20, 30, kHour));
+TEST_F(FutureTimes, FirnsSnapshotFollowsTheHeadUnderAClockThatIsBehind) {
+  append(kHour, kHour);
+  compact(next_snapshot_time(table_.json(), kNow) - kNow, 0);
+  EXPECT_THAT(times("snapshots"), ElementsAre(kHour, kHour + 1));
 }
 
-TEST_F(FutureTimes, ThePropertyGivesEachSnapshotOfAWriterItsOwnTime) {
+TEST_F(FutureTimes, ThePropertyGivesEachSnapshotItsOwnTime) {
   append(10, 10);
   append(kHour, kHour);
-  append(kHour + 1, kHour + 1);
+  compact(kHour + 1, kHour + 1);
   set(kRepairTimesProperty, 100);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
   EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 98, 99));
+  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100));
+  EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
   EXPECT_FALSE(table_.property(kRepairTimesProperty));
 }
 
