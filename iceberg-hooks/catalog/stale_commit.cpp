@@ -8,6 +8,7 @@
 
 #include "firn/base/assert.h"
 #include "firn/base/numbers.h"
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 
 namespace firn::iceberg {
@@ -165,6 +166,7 @@ void SnapshotMover::move_next(const std::string& manifest_list, std::int64_t add
   const json::object& parent = moved_.empty() ? *stale_.head : moved_.back();
   json::object snapshot = *stale_.added.at(moved_.size());
   snapshot["parent-snapshot-id"] = number(parent, "snapshot-id");
+  snapshot["timestamp-ms"] = std::max(number(snapshot, "timestamp-ms"), time_after(number(parent, "timestamp-ms")));
   snapshot["manifest-list"] = manifest_list;
   correct_totals(snapshot["summary"].as_object(), stale_);
   if (format_version_ >= 2) snapshot["sequence-number"] = sequence_number_ = list.sequence_number;

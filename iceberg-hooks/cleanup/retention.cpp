@@ -88,8 +88,8 @@ class Retention {
     for (const json::value& item : items(table_, "snapshots")) {
       const json::object& snapshot = item.as_object();
       // A compaction that was moved before a commit from a slow clock keeps its age.
-      const UnixMs time = number(snapshot, "timestamp-ms"), original = original_time(snapshot).value_or(time);
-      snapshots_[number(snapshot, "snapshot-id")] = {.time = original <= now ? std::max(time, original) : time,
+      const UnixMs time = original_time(snapshot) <= now ? original_time(snapshot) : number(snapshot, "timestamp-ms");
+      snapshots_[number(snapshot, "snapshot-id")] = {.time = time,
                                                      .parent = optional_number(snapshot, "parent-snapshot-id"),
                                                      .summary = &child(snapshot, "summary")};
     }

@@ -170,7 +170,6 @@ Result<> TableEditor::log_main_branch() {
       return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
     }
   }
-  move_own_times_before(table_, time);
   json::array& log = list_in(table_, "snapshot-log");
   const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);
@@ -264,6 +263,7 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   const std::int64_t id = number(snapshot, "snapshot-id");
   if (snapshots_.contains(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
+  if (added_.empty()) move_compactions_before(table_, snapshot);
   list_in(table_, "snapshots").push_back(std::move(snapshot));
   snapshots_.insert(id);
   added_.insert(id);

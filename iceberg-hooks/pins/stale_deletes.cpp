@@ -45,9 +45,8 @@ class History {
       const bool replaces = optional_text(summary, "operation") == "replace";
       const std::int64_t id = snapshots[i].id;
       // The time is compared with those of objects, so it must be that of Firn's clock.
-      const json::object& snapshot = described[i].as_object();
       nodes_[id] = {std::move(snapshots[i]), replaces, summary.contains("firn.job"),
-                    original_time(snapshot).value_or(number(snapshot, "timestamp-ms")),
+                    original_time(described[i].as_object()),
                     parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or("")).value_or(0)};
     }
   }

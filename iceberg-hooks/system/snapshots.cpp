@@ -80,11 +80,9 @@ json::object snapshot_summary(const TableMetadata& table, const NewSnapshot& sna
 
 json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snapshot, const ManifestListOptions& list,
                              const std::string& list_path) {
-  const UnixMs now = snapshot.time_ms, next = next_snapshot_time(table.json(), now);
-  const bool repairs_head = snapshot.properties.contains(kRepairTimesProperty) && next - 1 > now + kClockSkewMaxMs;
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
-                     {"timestamp-ms", repairs_head ? now : next},
+                     {"timestamp-ms", next_snapshot_time(table.json(), snapshot.time_ms)},
                      {"manifest-list", list_path},
                      {"schema-id", number(table.json(), "current-schema-id")}};
   if (list.parent_snapshot_id) added["parent-snapshot-id"] = *list.parent_snapshot_id;

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 
 namespace firn::iceberg::tiering {
@@ -28,11 +29,11 @@ TimesById times_of(const TableMetadata& table) {
   TimesById times;
   const json::array& snapshots = items(table.json(), "snapshots");
   for (const json::value& item : snapshots) {
-    times[number(item.as_object(), "snapshot-id")].created_ms = number(item.as_object(), "timestamp-ms");
+    times[number(item.as_object(), "snapshot-id")].created_ms = original_time(item.as_object());
   }
   for (const json::value& item : snapshots) {
     const auto parent = optional_number(item.as_object(), "parent-snapshot-id");
-    if (parent) note_replacement(times, *parent, number(item.as_object(), "timestamp-ms"));
+    if (parent) note_replacement(times, *parent, original_time(item.as_object()));
   }
   const json::array& log = items(table.json(), "snapshot-log");
   for (std::size_t i = 1; i < log.size(); ++i) {

@@ -26,16 +26,14 @@ def compact(server, table):
     assert TableAdmin(server).compact(table.full_name)["outcome"] == "changed"
 
 
-@pytest.mark.parametrize("is_stale", [False, True])
-def test_a_compaction_under_a_clock_that_is_ahead_hides_no_later_append(make_server, tmp_path, is_stale):
+def test_a_compaction_under_a_clock_that_is_ahead_hides_no_later_append(make_server, tmp_path):
     server = make_server(flags=CPU_FOR_AN_OFFSET).start()
     table = new_table(server)
     table.commit(small_files(table, 3))
-    before = table.metadata
     compact(restart_with_offset(server, tmp_path / "clock", AHEAD_SECONDS), table)
     table.connect(server)
     assert table.refresh().snapshot()["timestamp-ms"] > (time.time() + 60) * 1000
-    table.append(rows([30]), base=before if is_stale else None)
+    table.append(rows([30]))
     log = [entry["timestamp-ms"] for entry in table.metadata["snapshot-log"]]
     assert log[0] < log[1] < log[2] == table.snapshot()["timestamp-ms"] <= time.time() * 1000
 
@@ -43,6 +41,17 @@ def test_a_compaction_under_a_clock_that_is_ahead_hides_no_later_append(make_ser
     TableAdmin(server).expire(table.full_name, older_than="0s")
     assert len(table.refresh().metadata["snapshots"]) == 1
     assert ids(table) == list(range(31))
+
+
+def test_a_rebased_append_is_dated_after_the_compaction(server):
+    table = new_table(server)
+    date_snapshots(table, -30)
+    table.commit(small_files(table, 3))
+    stale = table.metadata
+    compact(server, table)
+    compacted = table.refresh().snapshot()["timestamp-ms"]
+    table.append(rows([30]), base=stale)
+    assert [each["timestamp-ms"] for each in table.metadata["snapshots"][1:]] == [compacted, compacted + 1]
 
 
 def test_a_compaction_under_a_clock_that_is_behind_is_dated_after_the_last_commit(make_server, tmp_path):

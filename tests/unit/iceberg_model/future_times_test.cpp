@@ -21,15 +21,15 @@ class FutureTimes : public testing::Test {
     if (*next) table_ = **std::move(next);
   }
 
-  static std::string move_main(int id) {
-    return fmt::format(R"({{"action":"set-snapshot-ref","ref-name":"main","snapshot-id":{},"type":"branch"}})", id);
+  static std::string set_ref(std::string_view name, int id) {
+    return fmt::format(R"({{"action":"set-snapshot-ref","ref-name":"{}","snapshot-id":{},"type":"branch"}})", name, id);
   }
 
   void add(std::string_view summary, UnixMs time, UnixMs clock) {
     const int id = ++snapshots_;
     commit(fmt::format(R"({{"action":"add-snapshot","snapshot":{{"snapshot-id":{0},"sequence-number":{0},
-             "timestamp-ms":{1},"manifest-list":"list","summary":{2}}}}},{3})",
-                       id, kNow + time, summary, move_main(id)),
+             "parent-snapshot-id":{4},"timestamp-ms":{1},"manifest-list":"list","summary":{2}}}}},{3})",
+                       id, kNow + time, summary, is_staged_ ? set_ref("stage", id) : set_ref("main", id), id - 1),
            clock);
   }
 
@@ -52,6 +52,7 @@ class FutureTimes : public testing::Test {
 
   TableMetadata table_ = *TableMetadata::create(object_of(R"({"schema":{"type":"struct","fields":[]}})"), creation());
   int snapshots_ = 0;
+  bool is_staged_ = false;
 };
 
 TEST_F(FutureTimes, CompactionsMoveBeforeTheNextSnapshotOfAWriter) {
@@ -74,21 +75,31 @@ TEST_F(FutureTimes, ACompactionMovesAfterItsParentHasExpired) {
   EXPECT_THAT(times("snapshot-log"), ElementsAre(49, 50));
 }
 
-TEST_F(FutureTimes, ARollbackMovesWithoutItsSnapshot) {
+TEST_F(FutureTimes, ACompactionMovesBeforeItsChildOnAnotherBranch) {
+  append(10, 10);
+  compact(kHour, kHour);
+  is_staged_ = true;
+  append(50, 50);
+  commit(set_ref("main", 3), 60);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49, 60));
+}
+
+TEST_F(FutureTimes, ARollbackToACompactionKeepsItsTime) {
   append(10, 10);
   compact(20, 20);
-  append(30, 30);
-  commit(move_main(2), kHour);
-  append(50, 50);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 20, 30, 49, 50));
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 20, 30, 50));
+  commit(set_ref("main", 1), 30);
+  commit(set_ref("main", 2), 100);
+  append(50, 100);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 20, 30, 100, 50));
 }
 
 TEST_F(FutureTimes, TheClockAloneMovesNothing) {
   append(10, 10);
   compact(kHour, kHour);
   set("any", 100);
+  commit(set_ref("main", 1), 100);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour, kHour + 1));
 }
 
 TEST_F(FutureTimes, AWriterFarBehindAnotherIsLoggedAfterIt) {
@@ -104,14 +115,18 @@ TEST_F(FutureTimes, FirnsSnapshotFollowsTheHeadUnderAClockThatIsBehind) {
   EXPECT_THAT(times("snapshots"), ElementsAre(kHour, kHour + 1));
 }
 
-TEST_F(FutureTimes, ThePropertyGivesEachSnapshotItsOwnTime) {
+TEST_F(FutureTimes, ThePropertyKeepsTheOrderOfSnapshotsAndLogEntries) {
   append(10, 10);
+  is_staged_ = true;
   append(kHour, kHour);
-  compact(kHour + 1, kHour + 1);
+  is_staged_ = false;
+  append(kHour + 1, kHour + 1);
+  commit(set_ref("main", 1), kHour + 2);
+  append(20, 20);
   set(kRepairTimesProperty, 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 98, 99));
-  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 94, 95, 97));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 95, 96, 97));
+  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100, 100, 100));
   EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
   EXPECT_FALSE(table_.property(kRepairTimesProperty));
 }

@@ -100,6 +100,14 @@ TEST(SnapshotAges, FollowFromChildrenRollbacksAndLaterCommits) {
               ElementsAre(Pair(3, kNever), Pair(6, 900), Pair(5, 600), Pair(1, 300), Pair(2, 300)));
 }
 
+TEST(SnapshotAges, UseTheOriginalTimeOfAMovedCompaction) {
+  const TableMetadata table = table_with(R"("partition-specs": [{"spec-id": 0, "fields": []}], "current-snapshot-id": 2,
+      "snapshots": [{"snapshot-id": 1, "timestamp-ms": 100, "manifest-list": "l"},
+                    {"snapshot-id": 2, "timestamp-ms": 200, "manifest-list": "l", "parent-snapshot-id": 1,
+                     "summary": {"operation": "replace", "firn.original-timestamp-ms": "900"}}])");
+  EXPECT_THAT(ages(table, {}), ElementsAre(Pair(2, kNever), Pair(1, 900)));
+}
+
 TEST(SnapshotAges, RememberWhenABranchWasDeleted) {
   TieringState state;
   note_heads(branched_table(R"(, "b": {"type": "branch", "snapshot-id": 1})"), 1'000, {}, state);

@@ -2,7 +2,6 @@
 
 #include <boost/json/object.hpp>
 #include <limits>
-#include <optional>
 #include <string_view>
 
 #include "firn/base/clock.h"
@@ -23,12 +22,12 @@ constexpr UnixMs time_after(UnixMs time) { return time == std::numeric_limits<Un
 UnixMs table_time(const boost::json::object& table, UnixMs now);
 /// The time for a snapshot that Firn adds to main: `now`, or just after the head if that is later.
 UnixMs next_snapshot_time(const boost::json::object& table, UnixMs now);
-/// The time that a compaction had before it was moved.
-std::optional<UnixMs> original_time(const boost::json::object& snapshot);
+/// The snapshot's time. For a compaction that was moved back, the time that it had first.
+UnixMs original_time(const boost::json::object& snapshot);
 
-/// Moves the entries at the end of the snapshot log that Firn dated to just before `time`, unless a writer's snapshot
-/// is later too. These are compactions, rollbacks and fast-forwards.
-void move_own_times_before(boost::json::object& table, UnixMs time);
+/// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
+/// changes no row, so any time between those of its neighbours gives the same results.
+void move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
 /// Moves all times in the future to just before `now`. Only for a caller that knows that the clock is right.
 void repair_future_times(boost::json::object& table, UnixMs now);
 
