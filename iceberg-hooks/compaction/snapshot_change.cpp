@@ -142,8 +142,9 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
   }
   const std::vector<std::string> branches = moved_branches(table);
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";
-  // Not before the last commit, which may have changed the schema.
-  const UnixMs time = next_snapshot_time(table.json(), table_time(table.json(), now));
+  // Time travel uses a snapshot's schema, so a clock that is behind must not date a new schema before its commit.
+  const bool has_new_schema = optional_number(*view.head(), "schema-id") != number(table.json(), "current-schema-id");
+  const UnixMs time = next_snapshot_time(table.json(), has_new_schema ? table_time(table.json(), now) : now);
   json::object snapshot{{"snapshot-id", change.snapshot_id},
                         {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
                         {"timestamp-ms", time},

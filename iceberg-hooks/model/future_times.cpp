@@ -1,9 +1,12 @@
 #include "firn/iceberg/future_times.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <ranges>
 #include <span>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "document.h"
@@ -19,13 +22,7 @@ constexpr std::string_view kOriginalTimeKey = "firn.original-timestamp-ms";
 UnixMs time_of(const json::value& item) { return number(item.as_object(), "timestamp-ms"); }
 std::int64_t id_of(const json::value& item) { return number(item.as_object(), "snapshot-id"); }
 void set_time(json::value& item, UnixMs time) { item.as_object()["timestamp-ms"] = time; }
-
-void move_snapshot(json::value& snapshot, UnixMs time) {
-  if (is_own_compaction(snapshot.as_object())) {
-    map_in(snapshot.as_object(), "summary").emplace(kOriginalTimeKey, std::to_string(time_of(snapshot)));
-  }
-  set_time(snapshot, time);
-}
+UnixMs time_before(UnixMs time) { return std::max<UnixMs>(time - 1, 0); }
 
 /// The entries at the end of the snapshot log that are not before `limit`.
 std::span<json::value> late_entries(json::array& log, UnixMs limit) {
@@ -33,37 +30,48 @@ std::span<json::value> late_entries(json::array& log, UnixMs limit) {
   return {std::find_if(log.rbegin(), log.rend(), is_early).base(), log.end()};
 }
 
-/// Gives the snapshots from `now` on, their descendants and their log entries consecutive times before `now`. Readers
-/// need a child to be later than its parent: a rollback to a time takes the latest ancestor.
-void move_late_snapshots(json::object& table, UnixMs now) {
-  std::vector<json::value*> late;  // In the order of their commits.
-  std::map<std::int64_t, std::size_t> positions;
-  UnixMs next = 0;
-  for (json::value& snapshot : list_in(table, "snapshots")) {
-    const auto parent = optional_number(snapshot.as_object(), "parent-snapshot-id");
-    if (time_of(snapshot) >= now || (parent && positions.contains(*parent))) {
-      positions[id_of(snapshot)] = late.size();
-      late.push_back(&snapshot);
-    } else {
-      next = std::max(next, time_of(snapshot) + 1);
-    }
-  }
+/// Moves each log entry from `now` on to just before the next one. An entry that only followed such an entry gets the
+/// time of its snapshot back.
+void move_late_entries(json::object& table, UnixMs now) {
+  std::map<std::int64_t, UnixMs> unlogged;
+  for (const json::value& snapshot : items(table, "snapshots")) unlogged[id_of(snapshot)] = time_of(snapshot);
   json::array& log = list_in(table, "snapshot-log");
-  const std::span<json::value> entries = late_entries(log, now);
-  if (entries.size() < log.size()) next = std::max(next, time_of(log[log.size() - entries.size() - 1]) + 1);
-  next = std::max(next, now - std::ssize(late) - std::ssize(entries));
-
-  std::size_t done = 0;
-  for (json::value& entry : entries) {
-    const auto found = positions.find(id_of(entry));
-    if (found == positions.end() || found->second < done) {
-      set_time(entry, next++);
-      continue;
-    }
-    while (done <= found->second) move_snapshot(*late[done++], next++);
-    set_time(entry, next - 1);
+  UnixMs previous = 0, last_correct = 0;
+  for (json::value& entry : log) {
+    const UnixMs time = time_of(entry);
+    const auto own = unlogged.extract(id_of(entry));
+    const bool has_followed = previous >= now && (time == previous || time == time_after(previous));
+    if (has_followed && own && own.mapped() > last_correct && own.mapped() < now) set_time(entry, own.mapped());
+    if (time_of(entry) < now) last_correct = time_of(entry);
+    previous = time;
   }
-  while (done < late.size()) move_snapshot(*late[done++], next++);
+  UnixMs next = now;
+  for (json::value& entry : std::views::reverse(log)) {
+    if (time_of(entry) >= now) set_time(entry, time_before(next));
+    next = time_of(entry);
+  }
+}
+
+/// Moves each snapshot from `now` on to its log entry, and before its children: a rollback to a time takes the latest
+/// ancestor.
+void move_late_snapshots(json::object& table, UnixMs now) {
+  std::map<std::int64_t, UnixMs> limits;
+  const auto limit = [&](std::int64_t id, UnixMs time) {
+    UnixMs& known = limits.try_emplace(id, time).first->second;
+    return known = std::min(known, time);
+  };
+  for (const json::value& entry : items(table, "snapshot-log")) limit(id_of(entry), time_of(entry));
+  std::vector<json::value*> children_first;
+  for (json::value& snapshot : list_in(table, "snapshots")) children_first.push_back(&snapshot);
+  std::ranges::sort(children_first, std::greater(), [now](const json::value* each) {
+    const std::int64_t sequence = optional_number(each->as_object(), "sequence-number").value_or(0);
+    return std::tuple(time_of(*each) < now, sequence, time_of(*each));
+  });
+  for (json::value* snapshot : children_first) {
+    if (time_of(*snapshot) >= now) set_time(*snapshot, limit(id_of(*snapshot), time_before(now)));
+    const auto parent = optional_number(snapshot->as_object(), "parent-snapshot-id");
+    if (parent) limit(*parent, time_before(time_of(*snapshot)));
+  }
 }
 
 }  // namespace
@@ -105,8 +113,10 @@ void move_compactions_before(json::object& table, const json::object& snapshot) 
   const UnixMs earliest = entries.size() == log.size() ? 0 : time_of(log[log.size() - entries.size() - 1]);
   UnixMs next = limit - std::ssize(entries);
   for (json::value& entry : entries) {
+    json::value& compaction = *compactions.at(id_of(entry));
+    map_in(compaction.as_object(), "summary").emplace(kOriginalTimeKey, std::to_string(time_of(compaction)));
     set_time(entry, std::max(next++, earliest));
-    move_snapshot(*compactions.at(id_of(entry)), time_of(entry));
+    set_time(compaction, time_of(entry));
   }
 }
 
@@ -116,13 +126,16 @@ void repair_future_times(json::object& table, UnixMs now) {
     return std::ranges::any_of(items(table, list),
                                [future](const json::value& item) { return time_of(item) > future; });
   };
-  if (has_future_time("snapshots") || has_future_time("snapshot-log")) move_late_snapshots(table, now);
-  const auto repair = [&](json::object& item, std::string_view name) {
-    if (number(item, name) > future) item[name] = now;
-  };
-  repair(table, "last-updated-ms");
-  for (const std::string_view list : {"snapshot-log", "metadata-log"}) {
-    for (json::value& item : list_in(table, list)) repair(item.as_object(), "timestamp-ms");
+  if (has_future_time("snapshots") || has_future_time("snapshot-log")) {
+    move_late_entries(table, now);
+    move_late_snapshots(table, now);
+  }
+  for (json::value& snapshot : list_in(table, "snapshots")) {
+    if (original_time(snapshot.as_object()) > future) map_in(snapshot.as_object(), "summary").erase(kOriginalTimeKey);
+  }
+  if (number(table, "last-updated-ms") > future) table["last-updated-ms"] = now;
+  for (json::value& entry : list_in(table, "metadata-log")) {
+    if (time_of(entry) > future) set_time(entry, now);
   }
 }
 

@@ -116,8 +116,8 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
-  if (take_property(table_, kRepairTimesProperty)) repair_future_times(table_, now_);
   TRY(log_main_branch());
+  if (take_property(table_, kRepairTimesProperty)) repair_future_times(table_, now_);
   derive_members(table_);
   return {};
 }

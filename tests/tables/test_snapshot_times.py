@@ -5,7 +5,6 @@ import time
 
 import pytest
 
-from harness.catalog import set_property
 from harness.catalog_proxy import CatalogProxy, Connection
 from harness.clocks import CPU_FOR_AN_OFFSET, restart_with_offset
 from harness.compaction import ids, new_table, rows, small_files
@@ -54,16 +53,19 @@ def test_a_rebased_append_is_dated_after_the_compaction(server):
     assert [each["timestamp-ms"] for each in table.metadata["snapshots"][1:]] == [compacted, compacted + 1]
 
 
-def test_a_compaction_under_a_clock_that_is_behind_is_dated_after_the_last_commit(make_server, tmp_path):
+@pytest.mark.parametrize("drops", [False, True])
+def test_a_compaction_under_a_clock_that_is_behind_follows_the_head_and_the_schema(make_server, tmp_path, drops):
     server = make_server().start()
     table = new_table(server)
     table.commit(small_files(table, 3))
-    time.sleep(0.01)
-    table.update(set_property("changed")["updates"][0])
+    earliest = table.snapshot()["timestamp-ms"] + 1
+    if drops:
+        time.sleep(0.01)
+        table.set_columns(table.schema["fields"][:2])
+        earliest = table.metadata["last-updated-ms"]
     compact(restart_with_offset(server, tmp_path / "clock", -800), table)
-    changed = table.metadata["last-updated-ms"]
     table.connect(server)
-    assert table.refresh().snapshot()["timestamp-ms"] >= changed
+    assert table.refresh().snapshot()["timestamp-ms"] == earliest
 
 
 def test_a_compaction_that_moved_before_a_slow_writers_snapshot_keeps_its_age(server):

@@ -115,17 +115,33 @@ TEST_F(FutureTimes, FirnsSnapshotFollowsTheHeadUnderAClockThatIsBehind) {
   EXPECT_THAT(times("snapshots"), ElementsAre(kHour, kHour + 1));
 }
 
-TEST_F(FutureTimes, ThePropertyKeepsTheOrderOfSnapshotsAndLogEntries) {
-  append(10, 10);
+TEST_F(FutureTimes, ThePropertyMovesAnUnloggedParentBeforeItsChild) {
   is_staged_ = true;
   append(kHour, kHour);
   is_staged_ = false;
-  append(kHour + 1, kHour + 1);
-  commit(set_ref("main", 1), kHour + 2);
-  append(20, 20);
+  append(kHour, kHour);
   set(kRepairTimesProperty, 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 94, 95, 97));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 95, 96, 97));
+  EXPECT_THAT(times("snapshots"), ElementsAre(98, 99));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(99));
+}
+
+TEST_F(FutureTimes, ThePropertyForgetsAnOriginalTimeInTheFuture) {
+  append(10, 10);
+  compact(kHour, kHour);
+  append(50, 50);
+  set(kRepairTimesProperty, 100);
+  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + 49);
+}
+
+TEST_F(FutureTimes, ThePropertyKeepsTheCorrectTimesOfLaterCommits) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(30, 30);
+  append(40, 40);
+  commit(set_ref("main", 3), 50);
+  set(kRepairTimesProperty, 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 29, 30, 40));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 29, 30, 40, 99));
   EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100, 100, 100));
   EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
   EXPECT_FALSE(table_.property(kRepairTimesProperty));

@@ -28,7 +28,8 @@ UnixMs original_time(const boost::json::object& snapshot);
 /// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
 /// changes no row, so any time between those of its neighbours gives the same results.
 void move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
-/// Moves all times in the future to just before `now`. Only for a caller that knows that the clock is right.
+/// Moves each time in the future to just before the next correct one, or `now`. The caller must know that `now` is
+/// right.
 void repair_future_times(boost::json::object& table, UnixMs now);
 
 }  // namespace firn::iceberg
