@@ -35,8 +35,6 @@ class AuditBuffer final : public gateway::AuditSink {
   std::uint64_t take(Rows& rows);
   /// `bytes` of the taken rows have been freed.
   void release(std::size_t bytes) { used_bytes_ -= bytes; }
-  /// Rows from elsewhere now count as taken.
-  void adopt(const Rows& rows) { used_bytes_ += rows.memory_bytes(); }
   /// All records so far, including the dropped ones.
   std::uint64_t seen();
   /// Adds to the metric.

@@ -1,8 +1,10 @@
 #include "audit_recovery.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
-#include <iterator>
+#include <span>
 #include <vector>
 
 #include "audit_ledger.h"
@@ -11,12 +13,15 @@
 #include "firn/base/log.h"
 #include "firn/base/numbers.h"
 #include "firn/base/runtime.h"
+#include "firn/base/synced_files.h"
 #include "firn/metadata/client.h"
 #include "firn/objects/store.h"
 #include "table_writer.h"
 
 namespace firn::iceberg::system {
 namespace {
+
+namespace fs = std::filesystem;
 
 /// Nothing if the process stopped in order and the table or a spool has all its records. `kept` were in a spool.
 std::optional<std::uint64_t> missing_records(const AuditLedger& earlier, std::string_view mark, std::uint64_t kept) {
@@ -28,30 +33,78 @@ std::optional<std::uint64_t> missing_records(const AuditLedger& earlier, std::st
   return records;
 }
 
+/// Blocks. Logs why a spool is unusable, and removes it if it is damaged.
+std::optional<AuditSpool> usable_spool(const fs::path& path) {
+  Result<AuditSpool> spool = read_spool(path);
+  if (spool) return *std::move(spool);
+  log::warn("cannot use the audit records in {}: {}", path.string(), spool.error().detail);
+  if (spool.code() == Errc::corrupt) (void)remove_path(path);
+  return std::nullopt;
+}
+
+/// Blocks. Removes the spools whose rows the table has, and makes the others due. Returns the number of due rows of the
+/// previous process, and replaces its ledger `earlier` by the final one.
+std::uint64_t settle_spools(std::span<const fs::path> drives, std::string_view mark, AuditLedger& earlier,
+                            std::vector<fs::path>& due_spools) {
+  std::uint64_t kept = 0;
+  for (const fs::path& path : list_spools(drives)) {
+    std::optional<AuditSpool> spool = usable_spool(path);
+    if (!spool) continue;
+    // Only the previous process's commit is still the source's mark.
+    const bool is_previous = spool->ledger.process == earlier.process;
+    if (is_previous) earlier = spool->ledger;
+    if (!is_due_spool(path) && !spool->mark.empty() && (!is_previous || spool->mark == mark)) {
+      (void)remove_path(path);
+    } else if (const Result<fs::path> due = make_spool_due(path)) {
+      due_spools.push_back(*due);
+      if (is_previous) kept = Rows{std::move(spool->chunks)}.count();
+    } else {
+      log::warn("cannot use the audit records in {}: {}", path.string(), due.error().detail);
+    }
+  }
+  return kept;
+}
+
+/// The mark for spools lists the last ones that were committed, in case their files could not be removed.
+std::string with_spool(std::string_view mark, std::string_view process) {
+  constexpr std::size_t kListedMax = 16;
+  const std::size_t kept = std::min(mark.size(), (kListedMax - 1) * (process.size() + 1));
+  return fmt::format("{}{} ", mark.substr(mark.size() - kept), process);
+}
+
 }  // namespace
 
-Task<AuditLeftovers> take_audit_leftovers(const Context& context, std::string mark) {
+Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string mark) {
   CO_TRY_LET(AuditLedger earlier, co_await load_audit_ledger(context, context.options.node));
-  using Spools = std::vector<AuditSpool>;
-  const std::function<Result<Spools>()> take = [&context] { return take_spools(context.options.drives); };
-  CO_TRY_LET(Spools spools, co_await run_blocking<Spools>(context.runtime, take));
   AuditLeftovers left;
-  std::uint64_t kept = 0;  // Of the previous process.
-  for (AuditSpool& spool : spools) {
-    // Only the previous process's commit is still the source's mark.
-    const bool is_previous = spool.ledger.process == earlier.process;
-    if (is_previous) earlier = spool.ledger;
-    if (!spool.mark.empty() && (!is_previous || spool.mark == mark)) continue;
-    Rows rows{std::move(spool.chunks)};
-    if (is_previous) kept = rows.count();
-    std::ranges::move(rows.chunks, std::back_inserter(left.rows.chunks));
-  }
+  const std::function<Result<std::uint64_t>()> settle = [&] {
+    return settle_spools(context.options.drives, mark, earlier, left.due_spools);
+  };
+  CO_TRY_LET(const std::uint64_t kept, co_await run_blocking<std::uint64_t>(context.runtime, settle));
   if (const std::optional<std::uint64_t> missing = missing_records(earlier, mark, kept)) {
     log::warn("the audit table lacks {}{} records of the last run of this node", earlier.is_closed ? "" : "at least ",
               *missing);
     left.loss = AuditLoss{earlier.is_closed ? "Shutdown" : "Crash", context.options.node, *missing};
   }
   co_return left;
+}
+
+Task<> commit_spool(const Context& context, const SystemTableName& table, fs::path path) {
+  using Spool = std::optional<AuditSpool>;
+  const std::function<Result<Spool>()> read = [&path] { return usable_spool(path); };
+  CO_TRY_LET(Spool spool, co_await run_blocking<Spool>(context.runtime, read));
+  if (!spool) co_return Unit{};
+  TableWriter writer(context, audit_definition(table), "spools-" + audit_source(context.options.node));
+  CO_TRY(co_await writer.open());
+  Rows rows{std::move(spool->chunks)};
+  if (!rows.chunks.empty() && writer.mark().find(spool->ledger.process) == std::string::npos) {
+    const std::string mark = with_spool(writer.mark(), spool->ledger.process);
+    CO_TRY(co_await writer.append(rows, mark));
+  }
+  const std::function<Result<>()> remove = [&path] { return remove_path(path); };
+  const Result<> removed = co_await run_blocking<Unit>(context.runtime, remove);
+  if (!removed) log::warn("cannot remove committed audit records: {}", removed.error().detail);
+  co_return Unit{};
 }
 
 Task<> RetiredAuditSources::report_losses() {

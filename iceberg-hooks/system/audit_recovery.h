@@ -2,15 +2,16 @@
 
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "audit_buffer.h"
 #include "context.h"
-#include "rows.h"
 
 namespace firn::iceberg::system {
 
@@ -21,14 +22,17 @@ struct AuditLoss {
   std::uint64_t records = 0;
 };
 
-/// The uncommitted rows and the loss of this node's earlier processes. A second call would not return the rows again.
+/// What this node's earlier processes have left and lost.
 struct AuditLeftovers {
-  Rows rows;
+  std::vector<std::filesystem::path> due_spools;
   std::optional<AuditLoss> loss;
 };
 
-/// Call it once, before this process stores its ledger. `mark` is this node's in the table.
-Task<AuditLeftovers> take_audit_leftovers(const Context& context, std::string mark);
+/// Call it before this process stores its ledger or commits. `mark` is this node's in the table.
+Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string mark);
+/// Adds the rows of a due spool to the table, unless it has them, and removes the file. Call it after this process has
+/// stored its ledger: until then, the file tells the next process that the rows are not lost.
+Task<> commit_spool(const Context& context, const SystemTableName& table, std::filesystem::path path);
 
 /// Reports the losses of retired nodes, which have no next process. Every node does this: a loss row is committed under
 /// the retired node's mark, so the table gets it once.

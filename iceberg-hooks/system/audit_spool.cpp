@@ -5,11 +5,9 @@
 #include <fstream>
 #include <string_view>
 #include <system_error>
-#include <utility>
 
 #include "audit_buffer.h"
 #include "firn/base/digest.h"
-#include "firn/base/log.h"
 #include "firn/base/synced_files.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
@@ -19,23 +17,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kSpoolPrefix = "firn.audit-";
+constexpr std::string_view kSpoolPrefix = "firn.audit-", kDueExtension = ".due";
 constexpr std::size_t kSpoolDigestBytes = 32;
-/// A buffer, and the spools that its process took over.
+/// A buffer, with room for spools that also have the rows of earlier ones.
 constexpr std::size_t kSpoolBytesMax = 8 * AuditBuffer::kBytesMax;
-
-Result<AuditSpool> take_spool(const fs::path& path) {
-  std::error_code failure;
-  const std::uintmax_t size = fs::file_size(path, failure);
-  std::string bytes(failure || size > kSpoolBytesMax ? 0 : size, '\0');
-  if (!std::ifstream(path, std::ios::binary).read(bytes.data(), std::ssize(bytes))) {
-    return failed_file("read", path, errno);
-  }
-  TRY(remove_path(path));
-  const std::string_view value = std::string_view(bytes).substr(std::min(bytes.size(), kSpoolDigestBytes));
-  if (!bytes.starts_with(sha256(as_bytes(value)))) return error(Errc::corrupt, "its checksum is wrong");
-  return metadata::decode_value<AuditSpool>(value);
-}
 
 }  // namespace
 
@@ -55,20 +40,39 @@ Result<> write_spool(std::span<const fs::path> drives, const AuditSpool& spool) 
   return written;
 }
 
-std::vector<AuditSpool> take_spools(std::span<const fs::path> drives) {
-  std::vector<AuditSpool> spools;
+std::vector<fs::path> list_spools(std::span<const fs::path> drives) {
+  std::vector<fs::path> paths;
   for (const fs::path& drive : drives) {
     std::error_code failure;
     for (fs::directory_iterator entry(drive, failure), end; !failure && entry != end; entry.increment(failure)) {
-      if (!entry->path().filename().string().starts_with(kSpoolPrefix)) continue;
-      if (Result<AuditSpool> spool = take_spool(entry->path())) {
-        spools.push_back(*std::move(spool));
-      } else {
-        log::warn("cannot use the audit records in {}: {}", entry->path().string(), spool.error().detail);
-      }
+      if (entry->path().filename().string().starts_with(kSpoolPrefix)) paths.push_back(entry->path());
     }
   }
-  return spools;
+  return paths;
+}
+
+Result<AuditSpool> read_spool(const fs::path& path) {
+  std::error_code failure;
+  const std::uintmax_t size = fs::file_size(path, failure);
+  std::string bytes(failure || size > kSpoolBytesMax ? 0 : size, '\0');
+  if (!std::ifstream(path, std::ios::binary).read(bytes.data(), std::ssize(bytes))) {
+    return failed_file("read", path, errno);
+  }
+  const std::string_view value = std::string_view(bytes).substr(std::min(bytes.size(), kSpoolDigestBytes));
+  if (!bytes.starts_with(sha256(as_bytes(value)))) return error(Errc::corrupt, "its checksum is wrong");
+  return metadata::decode_value<AuditSpool>(value);
+}
+
+bool is_due_spool(const fs::path& path) { return path.extension() == kDueExtension; }
+
+Result<fs::path> make_spool_due(const fs::path& path) {
+  fs::path due = path;
+  if (!is_due_spool(path)) due += kDueExtension;
+  std::error_code failure;
+  fs::rename(path, due, failure);
+  if (failure) return failed_file("rename", path, failure.value());
+  TRY(sync_folder(path.parent_path()));
+  return due;
 }
 
 }  // namespace firn::iceberg::system

@@ -23,7 +23,13 @@ struct AuditSpool {
 /// Durable on return. Uses the first drive that takes it.
 Result<> write_spool(std::span<const std::filesystem::path> drives, const AuditSpool& spool);
 
-/// Returns only the spools that it has durably removed, so no later process gets them again. Logs the others.
-std::vector<AuditSpool> take_spools(std::span<const std::filesystem::path> drives);
+std::vector<std::filesystem::path> list_spools(std::span<const std::filesystem::path> drives);
+/// Errc::corrupt if the file is damaged.
+Result<AuditSpool> read_spool(const std::filesystem::path& path);
+
+/// A *due* spool is one whose rows were found missing from the table, whatever its mark says.
+bool is_due_spool(const std::filesystem::path& path);
+/// Durable on return. Returns the new path.
+Result<std::filesystem::path> make_spool_due(const std::filesystem::path& path);
 
 }  // namespace firn::iceberg::system

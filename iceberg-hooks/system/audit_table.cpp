@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
 #include "audit_rows.h"
@@ -56,12 +55,10 @@ std::string AuditTable::next_mark() const {
 Task<> AuditTable::open() {
   CO_TRY(co_await writer_.open());
   if (is_recovered_) co_return Unit{};
-  CO_TRY_LET(AuditLeftovers left, co_await take_audit_leftovers(context_, writer_.mark()));
-  inherited_ = left.rows.count();
-  buffer_.adopt(left.rows);
-  std::ranges::move(left.rows.chunks, std::back_inserter(taken_.chunks));
+  CO_TRY_LET(AuditLeftovers left, co_await find_audit_leftovers(context_, writer_.mark()));
+  due_spools_ = std::move(left.due_spools);
   if (left.loss) {
-    inherited_ += left.loss->records;
+    inherited_ = left.loss->records;
     buffer_.count_lost(left.loss->records);
     note_loss(*left.loss);
   }
@@ -162,6 +159,14 @@ Task<std::uint64_t> AuditTable::flush(bool commits) {
   co_return records;
 }
 
+Task<> AuditTable::commit_leftovers() {
+  for (; !due_spools_.empty() && !ledger_.is_closed; due_spools_.pop_back()) {
+    CO_TRY(co_await store_ledger());
+    CO_TRY(co_await commit_spool(context_, name_, due_spools_.back()));
+  }
+  co_return co_await retired_.report_losses();
+}
+
 Task<jobs::Outcome> AuditTable::write_step() {
   if (ledger_.is_closed) co_return jobs::Outcome{};
   const Time now = context_.clock.steady_now();
@@ -171,7 +176,7 @@ Task<jobs::Outcome> AuditTable::write_step() {
   // A step that a full file has woken commits less often.
   Result<std::uint64_t> records = co_await flush(now - committed_at_ >= context_.options.commit_interval / 2);
   if (records) {
-    if (const Result<> reported = co_await retired_.report_losses(); !reported) records = reported.error();
+    if (const Result<> committed = co_await commit_leftovers(); !committed) records = committed.error();
   }
   busy_since_.reset();
   // Starting the process costs as much as writing thousands of rows.
@@ -188,12 +193,8 @@ Task<jobs::Outcome> AuditTable::write_step() {
 }
 
 Task<> AuditTable::commit_last_rows(AuditSpool& spool) {
-  // The spool must know which rows the last commit has, so the earlier spools are taken first.
-  Result<> opened;
-  if (!is_recovered_) opened = co_await open();
   take_rows();
   spool.chunks = taken_.chunks;
-  CO_TRY(opened);
   if (const auto flushed = co_await flush(true); !flushed) {
     if (taken_.chunks.empty() && is_in_doubt_) spool.mark = next_mark();
     co_return flushed.error();

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,8 @@ class AuditTable {
   Task<> store_ledger();
   /// Returns the records that it has committed.
   Task<std::uint64_t> flush(bool commits);
+  /// The rows and losses of other processes.
+  Task<> commit_leftovers();
   void take_rows();
   Task<> stage_rows();
   Task<> stage_losses();
@@ -54,8 +57,9 @@ class AuditTable {
   TableWriter writer_;
   RetiredAuditSources retired_;
   AuditLedger ledger_, stored_ledger_;
-  std::uint64_t inherited_ = 0;  // Lost or left by earlier processes. They count as seen by this one.
+  std::uint64_t inherited_ = 0;  // Lost by earlier processes. They count as seen by this one.
   bool is_recovered_ = false;
+  std::vector<std::filesystem::path> due_spools_;
 
   Rows taken_;
   std::vector<AuditLoss> losses_;

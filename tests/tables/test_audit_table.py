@@ -105,6 +105,30 @@ def test_a_stop_loses_nothing_and_a_crash_counts_what_it_lost(store):
     assert max(collections.Counter(row["request_id"] for row in rows).values()) == 1
 
 
+def spools(store):
+    return [path for drive in store.drives for path in drive.glob("firn.audit-*")]
+
+
+def test_records_that_a_stop_kept_survive_crashes_and_arrive_once(store):
+    await_rows(store, AUDIT, lambda row: True)
+    Firn(store).json("quota", "set", "lake", "1KiB")
+    store.client().put_object(Bucket="raw", Key="kept")
+    assert store.stop() == 0
+    health.raised(store.start(), "system_table_stalled", AUDIT)
+    store.kill()
+    [spool] = spools(store)
+    saved = spool.read_bytes()
+    Firn(store.start()).json("quota", "clear", "lake")
+    await_key(store, AUDIT, "kept")
+    eventually(lambda: not spools(store))
+
+    store.kill()
+    spool.write_bytes(saved)  # As after a crash between the commit and the removal.
+    store.start()
+    eventually(lambda: not spools(store))
+    assert [row["key"] for row in rows_of(store, AUDIT)].count("kept") == 1
+
+
 def test_a_stalled_table_is_listed_and_keeps_to_its_memory(store):
     await_rows(store, AUDIT, lambda row: True)
     firn, wire = Firn(store), store.wire()
