@@ -47,6 +47,9 @@ inline constexpr CodeRow kCodes[]{
     {"table_history_large", kWarning,
      "Run 'firn table policy TABLE --expire-older-than 7d', or keep the history with '--expire off'."},
     {"table_maintenance_failing", kWarning, "Remove the cause that 'firn table history' shows for the table."},
+    {"table_times_ahead", kWarning,
+     "Correct the clock if it is behind. If it is right, run 'firn deletion resume' for a system table, or set the "
+     "property firn.repair-future-times on another."},
     {"system_table_stalled", kWarning, "Remove the cause. Rows wait for the table as long as there is room for them."},
     {"journal_incomplete", kWarning, "The server log has the cause. The changes cannot be recovered."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},

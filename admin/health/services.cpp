@@ -67,6 +67,13 @@ void check_deliveries(Code code, const std::vector<TargetStatus>& targets, Findi
   }
 }
 
+std::string describe_period(std::chrono::milliseconds period) {
+  const auto count = [period](auto unit) { return static_cast<std::uint64_t>(period / unit); };
+  if (period >= std::chrono::days(2)) return count_of(count(std::chrono::days(1)), "day");
+  if (period >= std::chrono::hours(2)) return count_of(count(std::chrono::hours(1)), "hour");
+  return count_of(count(std::chrono::minutes(1)), "minute");
+}
+
 bool is_failing(const jobs::Status& job) {
   const bool is_own = job.state != jobs::State::standby && job.state != jobs::State::stopped;
   if (!is_own || !job.last || job.last->result != jobs::StepResult::failed) return false;
@@ -129,10 +136,16 @@ Task<> check_event_targets(const Context& context, Findings& findings) {
 
 Task<> check_tables(const Context& context, Findings& findings) {
   CO_TRY_LET(const auto troubles, co_await context.mounted.tables.list_troubles());
-  for (const auto& [table, failure, history_bytes] : troubles) {
+  for (const auto& [table, failure, history_bytes, future_ms] : troubles) {
     if (failure) {
       findings.add("table_maintenance_failing", table,
                    fmt::format("Maintenance of table {} fails: {}", table, *failure));
+    }
+    if (future_ms) {
+      const auto ahead = std::chrono::milliseconds(*future_ms - system_clock_source().now_unix_ms());
+      findings.add("table_times_ahead", table,
+                   fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits.", table,
+                               describe_period(ahead)));
     }
     if (history_bytes == 0) continue;
     findings.add(

@@ -6,6 +6,7 @@
 #include "firn/admin/deletion_watch.h"
 #include "firn/base/time_formats.h"
 #include "firn/config/config.h"
+#include "firn/iceberg/table_commands.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/changes.h"
 #include "firn/replication/failover.h"
@@ -55,9 +56,17 @@ Task<std::uint64_t> count_old_logs(metadata::Client& client, UnixMs oldest_allow
   co_return count;
 }
 
+Task<> add_system_times(iceberg::TableCommands& tables, bool repairs, boost::json::object& result) {
+  CO_TRY_LET(const auto times, co_await tables.check_system_times(repairs));
+  result["misdated_tables"] = boost::json::array(times.misdated.begin(), times.misdated.end());
+  result["table_errors"] = boost::json::array(times.errors.begin(), times.errors.end());
+  co_return Unit{};
+}
+
 }  // namespace
 
-Task<boost::json::object> get_deletion(DeletionWatch& watch, metadata::Client& client, const config::Config& config) {
+Task<boost::json::object> get_deletion(DeletionWatch& watch, metadata::Client& client, const config::Config& config,
+                                       iceberg::TableCommands& tables) {
   CO_TRY(co_await watch.refresh());
   const UnixMs age_max_ms = std::chrono::milliseconds(config.change_log_age_max).count();
   boost::json::object result;
@@ -67,10 +76,12 @@ Task<boost::json::object> get_deletion(DeletionWatch& watch, metadata::Client& c
   CO_TRY_LET(const std::uint64_t logs,
              co_await count_old_logs(client, system_clock_source().now_unix_ms() - age_max_ms));
   result["old_change_logs"] = logs;
+  CO_TRY(co_await add_system_times(tables, false, result));
   co_return result;
 }
 
-Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replication::Services& sites) {
+Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replication::Services& sites,
+                                          iceberg::TableCommands& tables) {
   boost::json::object result;
   // A damaged record must not prevent its replacement.
   const Result<> refreshed = co_await watch.refresh();
@@ -80,9 +91,10 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
   if (!refreshed || std::ranges::count(pauses, jobs::PauseReason::promotion, &jobs::Pause::reason) > 0) {
     CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
   }
-  // This also confirms a clock that was set back, so that system tables repair their times.
+  // The request also confirms the clock.
   const bool was_set_back = watch.brake().clock_agrees() && watch.brake().clock_gap().count() < 0;
   if (is_paused || was_set_back) CO_TRY(co_await watch.resume());
+  CO_TRY(co_await add_system_times(tables, watch.brake().clock_agrees(), result));
   co_return result;
 }
 

@@ -88,7 +88,8 @@ class Retention {
     for (const json::value& item : items(table_, "snapshots")) {
       const json::object& snapshot = item.as_object();
       // A compaction that was moved before a commit from a slow clock keeps its age.
-      const UnixMs time = original_time(snapshot) <= now ? original_time(snapshot) : number(snapshot, "timestamp-ms");
+      const UnixMs original = original_time(snapshot);
+      const UnixMs time = original <= now ? original : number(snapshot, "timestamp-ms");
       snapshots_[number(snapshot, "snapshot-id")] = {.time = time,
                                                      .parent = optional_number(snapshot, "parent-snapshot-id"),
                                                      .summary = &child(snapshot, "summary")};

@@ -24,6 +24,20 @@ std::int64_t id_of(const json::value& item) { return number(item.as_object(), "s
 void set_time(json::value& item, UnixMs time) { item.as_object()["timestamp-ms"] = time; }
 UnixMs time_before(UnixMs time) { return std::max<UnixMs>(time - 1, 0); }
 
+UnixMs stated_time(const json::object& snapshot, std::string_view key) {
+  return parse_number<UnixMs>(optional_text(child(snapshot, "summary"), key).value_or("")).value_or(0);
+}
+
+/// Gives each snapshot from `now` on the time of the clock at its commit, if it has one that fits the table's order.
+void restore_clock_times(json::object& table, UnixMs now) {
+  UnixMs last_correct = 0;
+  for (json::value& snapshot : list_in(table, "snapshots")) {
+    const UnixMs stated = stated_time(snapshot.as_object(), kClockTimeKey);
+    if (time_of(snapshot) >= now && stated > last_correct && stated < now) set_time(snapshot, stated);
+    if (time_of(snapshot) < now) last_correct = std::max(last_correct, time_of(snapshot));
+  }
+}
+
 /// The entries at the end of the snapshot log that are not before `limit`.
 std::span<json::value> late_entries(json::array& log, UnixMs limit) {
   const auto is_early = [limit](const json::value& entry) { return time_of(entry) < limit; };
@@ -80,6 +94,14 @@ UnixMs table_time(const json::object& table, UnixMs now) {
   return std::clamp(number(table, "last-updated-ms"), now, std::numeric_limits<UnixMs>::max() / 2);
 }
 
+UnixMs latest_time(const json::object& table) {
+  UnixMs latest = number(table, "last-updated-ms");
+  for (const std::string_view list : {"snapshots", "snapshot-log", "metadata-log"}) {
+    for (const json::value& item : items(table, list)) latest = std::max(latest, time_of(item));
+  }
+  return latest;
+}
+
 UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
   const auto id = ref_snapshot_id(table, kMainBranch);
   const json::object* head = id ? find_by_id(items(table, "snapshots"), "snapshot-id", *id) : nullptr;
@@ -88,8 +110,7 @@ UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
 }
 
 UnixMs original_time(const json::object& snapshot) {
-  const auto stated = parse_number<UnixMs>(optional_text(child(snapshot, "summary"), kOriginalTimeKey).value_or(""));
-  return std::max(stated.value_or(0), number(snapshot, "timestamp-ms"));
+  return std::max(stated_time(snapshot, kOriginalTimeKey), number(snapshot, "timestamp-ms"));
 }
 
 void move_compactions_before(json::object& table, const json::object& snapshot) {
@@ -120,22 +141,27 @@ void move_compactions_before(json::object& table, const json::object& snapshot) 
   }
 }
 
+json::array repair_updates() {
+  json::object update{{"action", "set-properties"}};
+  update["updates"].emplace_object()[kRepairTimesProperty] = "true";
+  return json::array(1, std::move(update));
+}
+
 void repair_future_times(json::object& table, UnixMs now) {
-  const UnixMs future = now + kClockSkewMaxMs;
-  const auto has_future_time = [&](std::string_view list) {
-    return std::ranges::any_of(items(table, list),
-                               [future](const json::value& item) { return time_of(item) > future; });
-  };
-  if (has_future_time("snapshots") || has_future_time("snapshot-log")) {
+  const auto is_misdated = [now](const json::value& item) { return is_future(time_of(item), now); };
+  if (std::ranges::any_of(items(table, "snapshots"), is_misdated) ||
+      std::ranges::any_of(items(table, "snapshot-log"), is_misdated)) {
+    restore_clock_times(table, now);
     move_late_entries(table, now);
     move_late_snapshots(table, now);
   }
   for (json::value& snapshot : list_in(table, "snapshots")) {
-    if (original_time(snapshot.as_object()) > future) map_in(snapshot.as_object(), "summary").erase(kOriginalTimeKey);
+    json::object& members = snapshot.as_object();
+    if (is_future(original_time(members), now)) map_in(members, "summary").erase(kOriginalTimeKey);
   }
-  if (number(table, "last-updated-ms") > future) table["last-updated-ms"] = now;
+  if (is_future(number(table, "last-updated-ms"), now)) table["last-updated-ms"] = now;
   for (json::value& entry : list_in(table, "metadata-log")) {
-    if (time_of(entry) > future) set_time(entry, now);
+    if (is_misdated(entry)) set_time(entry, now);
   }
 }
 

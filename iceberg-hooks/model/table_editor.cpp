@@ -116,8 +116,9 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
-  TRY(log_main_branch());
-  if (take_property(table_, kRepairTimesProperty)) repair_future_times(table_, now_);
+  const bool repairs = take_property(table_, kRepairTimesProperty);
+  TRY(log_main_branch(repairs));
+  if (repairs) repair_future_times(table_, now_);
   derive_members(table_);
   return {};
 }
@@ -156,9 +157,12 @@ Result<> TableEditor::finish_removals() {
 }
 
 /// Logs only where the commit leaves the main branch: no reader saw the snapshots in between.
-Result<> TableEditor::log_main_branch() {
+Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const auto current = ref_snapshot_id(table_, kMainBranch);
   if (!current || current == main_before_) return {};
+  json::array& log = list_in(table_, "snapshot-log");
+  const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
+  const UnixMs last_commit = std::max(previous, table_time(table_, now_));
   UnixMs time = now_;
   if (added_.contains(*current)) {
     const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
@@ -166,12 +170,16 @@ Result<> TableEditor::log_main_branch() {
     // Firn's own snapshots follow the table's times even if this clock is behind them.
     const bool is_own = optional_text(child(snapshot, "summary"), "engine-name") == "firn";
     const UnixMs latest = is_own ? table_time(table_, now_) : now_;
-    if (time > latest + kClockSkewMaxMs) {
+    if (is_future(time, latest)) {
       return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
     }
+  } else if (is_future(last_commit, now_) && !is_clock_confirmed) {
+    // Only the clock can date a rollback or a fast-forward. Either it or the table is wrong, and so would be any date.
+    return invalid(
+        "Cannot move main: the table's last commit is dated {} s ahead of the catalog's clock. Correct that clock. If "
+        "it is right, set the table property {}",
+        (last_commit - now_) / 1000, kRepairTimesProperty);
   }
-  json::array& log = list_in(table_, "snapshot-log");
-  const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};

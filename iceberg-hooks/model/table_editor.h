@@ -24,7 +24,7 @@ class TableEditor {
   Result<> finish();
   Result<> check_defaults();
   Result<> finish_removals();
-  Result<> log_main_branch();
+  Result<> log_main_branch(bool is_clock_confirmed);
   Result<const Schema*> current_schema();
 
   Result<> upgrade_format_version(const json::object& update);

@@ -42,6 +42,7 @@ firn_library(iceberg_scheduler
     tables.cpp
     tables.h
     commands/failing.cpp
+    commands/system_times.cpp
   HEADERS
     include/firn/iceberg/scheduler.h
     include/firn/iceberg/table_commands.h

@@ -10,6 +10,7 @@
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/base/wait_on.h"
+#include "firn/iceberg/future_times.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
 
@@ -131,7 +132,7 @@ void Dispatcher::note_due(BucketId scope, const std::vector<Entry>& entries, boo
     Candidate candidate{.scope = scope};
     std::tie(candidate.due_ms, candidate.table) = split_timed_key(entry.key);
     // A commit that was dated by a wrong clock must not keep its table waiting.
-    const bool misdated = context_.is_misdated(candidate.due_ms);
+    const bool misdated = is_future(candidate.due_ms, now);
     if (!timers) candidate.due_ms = misdated ? now : candidate.due_ms + context_.options.delay.count();
     if (candidate.due_ms > now) continue;
     candidate.consumed.push_back(remove_entry(timers ? kTimerKind : metadata::kTableQueueKind, entry.key));

@@ -67,6 +67,7 @@ struct TableSchedule {
   UnixMs chosen_ms = 0;
   /// The bytes that only old snapshots keep, if they are many and no policy decides on expiry. Otherwise 0.
   std::uint64_t excess_history_bytes = 0;
+  UnixMs latest_time_ms = 0;  ///< In the metadata of a built-in table, at the last check.
 
   JobSchedule& of(JobId job);
 };

@@ -11,6 +11,7 @@
 #include "firn/base/sleep.h"
 #include "firn/base/trace.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/future_times.h"
 #include "firn/metadata/table_queue.h"
 #include "table_metrics.h"
 
@@ -87,6 +88,7 @@ Task<> TableRun::execute() {
   }
   old_timer_ms_ = schedule_.timer_ms;
   schedule_.obstacle.clear();
+  schedule_.latest_time_ms = 0;
 
   const Result<> ran = co_await run_jobs();
   const bool interrupted = !ran && (control_.interrupted() || ran.code() == Errc::stale_attempt);
@@ -129,6 +131,7 @@ Task<> TableRun::run_jobs() {
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
   if (key->is_remote()) CO_TRY(co_await read_duties(table.bucket.id, true));
   if (schedule_.uuid != table.version.metadata->uuid()) CO_TRY(co_await begin_schedule(table));
+  if (table.row) schedule_.latest_time_ms = latest_time(table.version.metadata->json());
   const bool needs_pins = request && kind_of(request->job).needs_pins;
   CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
   if (!obstacle.empty()) co_return client_error(Errc::unprocessable, obstacle);

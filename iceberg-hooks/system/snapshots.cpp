@@ -80,13 +80,16 @@ json::object snapshot_summary(const TableMetadata& table, const NewSnapshot& sna
 
 json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snapshot, const ManifestListOptions& list,
                              const std::string& list_path) {
+  const UnixMs time = next_snapshot_time(table.json(), snapshot.time_ms);
+  json::object summary = snapshot_summary(table, snapshot);
+  if (time > snapshot.time_ms) summary[kClockTimeKey] = std::to_string(snapshot.time_ms);
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
-                     {"timestamp-ms", next_snapshot_time(table.json(), snapshot.time_ms)},
+                     {"timestamp-ms", time},
                      {"manifest-list", list_path},
                      {"schema-id", number(table.json(), "current-schema-id")}};
   if (list.parent_snapshot_id) added["parent-snapshot-id"] = *list.parent_snapshot_id;
-  added["summary"] = snapshot_summary(table, snapshot);
+  added["summary"] = std::move(summary);
 
   json::array updates;
   updates.emplace_back(json::object{{"action", "add-snapshot"}}).as_object()["snapshot"] = std::move(added);

@@ -175,14 +175,15 @@ Task<> TableWriter::stage_file(Rows& rows) {
 
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
   const TableJob& job = session_->job();
-  const UnixMs gap_ms = context_.brake.clock_gap().count();
+  const UnixMs now = context_.clock.now_unix_ms(), gap_ms = context_.brake.clock_gap().count();
   const UnixMs doubtful_ms = context_.brake.clock_agrees() ? 0 : std::max<UnixMs>(gap_ms, 0);
-  NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(),
-                       .time_ms = context_.clock.now_unix_ms() - doubtful_ms,
-                       .added = staged_};
+  NewSnapshot snapshot{.id = manifest.added_snapshot_id.value(), .time_ms = now - doubtful_ms, .added = staged_};
   snapshot.properties[mark_property(source_)] = new_mark;
-  // Users cannot commit to a system table, so Firn itself repairs it, unless it is this clock that may be behind.
-  if (context_.brake.trusts_clock() && gap_ms >= -kClockSkewMaxMs) snapshot.properties[kRepairTimesProperty] = "true";
+  // A time this far beyond both the clock and the last trusted time comes from a jump. It would stop expiry for long.
+  const bool is_from_jump = table_time(version_.metadata->json(), now) - now >= jobs::kClockJump.count();
+  if (is_from_jump && context_.brake.trusts_clock() && gap_ms >= -kClockSkewMaxMs) {
+    snapshot.properties[kRepairTimesProperty] = "true";
+  }
   CO_TRY_LET(snapshot.manifests, co_await live_manifests(job, *version_.metadata));
   snapshot.manifests.insert(snapshot.manifests.begin(), manifest);
   CO_TRY_LET(version_, co_await commit_snapshot(job, *version_.metadata, snapshot, definition_.encryption));

@@ -33,7 +33,7 @@ TimesById times_of(const TableMetadata& table) {
   }
   for (const json::value& item : snapshots) {
     const auto parent = optional_number(item.as_object(), "parent-snapshot-id");
-    if (parent) note_replacement(times, *parent, original_time(item.as_object()));
+    if (parent) note_replacement(times, *parent, times.at(number(item.as_object(), "snapshot-id")).created_ms);
   }
   const json::array& log = items(table.json(), "snapshot-log");
   for (std::size_t i = 1; i < log.size(); ++i) {

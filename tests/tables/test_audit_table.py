@@ -12,7 +12,7 @@ from pyiceberg.exceptions import ForbiddenError
 from harness import bucket_replication as replication
 from harness import health
 from harness.catalog import Rest, oauth_settings, set_property, table_path
-from harness.clocks import DAY, HOUR, restart_with_offset
+from harness.clocks import DAY, HOUR, MINUTE, restart_with_offset
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, anonymous, document, error_code, make_user
@@ -197,31 +197,50 @@ def log_under_offset(store, clock, seconds, key):
     restart_with_offset(store, clock, seconds).wire().get(f"/raw/{key}", sign=False)
 
 
-@pytest.mark.parametrize(("offset", "is_confirmed"), [(6 * HOUR, True), (200 * DAY, False)])
-def test_snapshots_from_a_clock_that_was_ahead_are_repaired(store, tmp_path, offset, is_confirmed):
-    await_rows(store, AUDIT, lambda row: True)
+def keys_as_of(store, time_ms):
+    table = load(store, AUDIT)
+    scan = table.scan(snapshot_id=table.snapshot_as_of_timestamp(time_ms).snapshot_id)
+    return set(scan.to_arrow()["key"].to_pylist())
+
+
+def latest_time(store):
+    metadata = load(store, AUDIT).metadata
+    return max(each.timestamp_ms for each in [*metadata.snapshots, *metadata.snapshot_log]) / 1000
+
+
+@pytest.mark.parametrize("offset", [30 * MINUTE, 6 * HOUR])
+def test_a_confirmation_of_the_clock_repairs_future_times(store, tmp_path, offset):
     log_under_offset(store, tmp_path / "clock", offset, "future")
     log_under_offset(store, tmp_path / "clock", 0, "later")
-    if is_confirmed:
-        Firn(store).text("deletion", "resume")
     await_key(store, AUDIT, "later")
+    between = int(time.time() * 1000)
+    store.wire().get("/raw/last", sign=False)
+    await_key(store, AUDIT, "last")
+    assert Firn(store).json("deletion", "resume", "--dry-run")["misdated_tables"] == [AUDIT]
+    assert latest_time(store) > time.time() + MINUTE
+    assert f"Table {AUDIT} had times in the future" in Firn(store).text("deletion", "resume")
+    assert latest_time(store) <= time.time()
+    assert keys_as_of(store, between) & {"future", "later", "last"} == {"future", "later"}
 
-    def repaired():
-        table, now = load(store, AUDIT), int(time.time() * 1000)
-        times = [each.timestamp_ms for each in [*table.metadata.snapshots, *table.metadata.snapshot_log]]
-        return max(times) <= now and table.scan(snapshot_id=table.snapshot_as_of_timestamp(now).snapshot_id)
 
-    assert {"future", "later"} <= set(eventually(repaired, 20).to_arrow()["key"].to_pylist())
-
-
-def test_a_clock_that_is_behind_backdates_no_snapshot(store, tmp_path):
+def test_times_from_a_jump_of_the_clock_need_no_confirmation(store, tmp_path):
     await_rows(store, AUDIT, lambda row: True)
-    first = min(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshots)
-    log_under_offset(store, tmp_path / "clock", -800, "past")
+    log_under_offset(store, tmp_path / "clock", 200 * DAY, "future")
+    log_under_offset(store, tmp_path / "clock", 0, "later")
+    eventually(lambda: latest_time(store) <= time.time() and "later" in keys_as_of(store, int(time.time() * 1000)), 20)
+
+
+@pytest.mark.parametrize(("before", "after"), [(0, -800), (800, 0)], ids=["before the trusted time", "after it"])
+def test_a_clock_that_steps_back_backdates_no_snapshot(store, tmp_path, before, after):
+    await_rows(store, AUDIT, lambda row: True)
+    log_under_offset(store, tmp_path / "clock", before, "first")
+    await_key(store, AUDIT, "first")
+    times = {each.snapshot_id: each.timestamp_ms for each in load(store, AUDIT).metadata.snapshots}
+    log_under_offset(store, tmp_path / "clock", after, "past")
     await_key(store, AUDIT, "past")
     store.wire().get("/raw/later", sign=False)
     await_key(store, AUDIT, "later")
-    assert min(each.timestamp_ms for each in load(store, AUDIT).metadata.snapshots) == first
+    assert times.items() <= {each.snapshot_id: each.timestamp_ms for each in load(store, AUDIT).snapshots()}.items()
 
 
 def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_server, tmp_path):

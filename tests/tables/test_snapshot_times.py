@@ -5,12 +5,13 @@ import time
 
 import pytest
 
+from harness import health
 from harness.catalog_proxy import CatalogProxy, Connection
 from harness.clocks import CPU_FOR_AN_OFFSET, restart_with_offset
 from harness.compaction import ids, new_table, rows, small_files
 from harness.firn import Firn
 from harness.small_catalog import SmallCatalog
-from harness.table_admin import TableAdmin
+from harness.table_admin import AUTOMATIC, TableAdmin
 
 AHEAD_SECONDS = 120
 
@@ -66,6 +67,27 @@ def test_a_compaction_under_a_clock_that_is_behind_follows_the_head_and_the_sche
     compact(restart_with_offset(server, tmp_path / "clock", -800), table)
     table.connect(server)
     assert table.refresh().snapshot()["timestamp-ms"] == earliest
+
+
+def test_a_table_with_future_times_is_listed_and_main_moves_only_after_the_repair(make_server, tmp_path):
+    # The table's check is still queued, with a time in the future, when the clock is corrected.
+    server = make_server(environment=AUTOMATIC | {"FIRN_TABLE_DELAY": "60"}).start()
+    restart_with_offset(server, tmp_path / "clock", 800)
+    table = new_table(server)
+    table.append(rows([0]))
+    rollback = {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
+                "snapshot-id": table.snapshot()["snapshot-id"]}
+    table.append(rows([1]))
+    server.environment |= AUTOMATIC
+    table.connect(restart_with_offset(server, tmp_path / "clock", 0))
+    assert "minutes ahead" in health.raised(server, "table_times_ahead", table.full_name)["message"]
+    with pytest.raises(AssertionError, match="Cannot move main"):
+        table.update(rollback)
+    assert Firn(server).json("deletion", "resume")["misdated_tables"] == []
+    table.update({"action": "set-properties", "updates": {"firn.repair-future-times": "true"}})
+    health.cleared(server, "table_times_ahead")
+    table.update(rollback)
+    assert ids(table) == [0]
 
 
 def test_a_compaction_that_moved_before_a_slow_writers_snapshot_keeps_its_age(server):

@@ -1,8 +1,9 @@
-// The tables whose automatic maintenance keeps failing or whose history is large, for the health list.
+// For the health list: the tables with failing maintenance, a large history, or times in the future.
 #include <algorithm>
 #include <functional>
 #include <optional>
 
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/table_commands.h"
 #include "job_kinds.h"
 #include "tables.h"
@@ -44,16 +45,21 @@ Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key) 
 
 Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
   std::vector<std::pair<TableKey, Trouble>> found;
-  std::size_t failing = 0, large = 0;
+  std::size_t failing = 0, large = 0, misdated = 0;
+  const UnixMs now = context_.now();
   const std::function<bool(const metadata::Entry&)> visit = [&](const metadata::Entry& entry) {
     const TableSchedule schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
     Trouble trouble{.failure = repeated_failure(schedule)};
     if (schedule.excess_history_bytes > 0 && large++ < kFailingTablesMax) {
       trouble.excess_history_bytes = schedule.excess_history_bytes;
     }
+    if (is_future(schedule.latest_time_ms, now) && misdated++ < kFailingTablesMax) {
+      trouble.future_time_ms = schedule.latest_time_ms;
+    }
     failing += trouble.failure.has_value();
+    const bool is_listed = trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms;
     const auto key = TableKey::parse(entry.key);
-    if (key && (trouble.failure || trouble.excess_history_bytes > 0)) found.emplace_back(*key, std::move(trouble));
+    if (key && is_listed) found.emplace_back(*key, std::move(trouble));
     return failing < kFailingTablesMax;
   };
   for (metadata::GroupId group; group.value < context_.metadata.groups(); ++group.value) {

@@ -1,5 +1,6 @@
 #include "firn/iceberg/future_times.h"
 
+#include <boost/json/serialize.hpp>
 #include <vector>
 
 #include "firn/iceberg/table_metadata.h"
@@ -80,8 +81,7 @@ TEST_F(FutureTimes, ACompactionMovesBeforeItsChildOnAnotherBranch) {
   compact(kHour, kHour);
   is_staged_ = true;
   append(50, 50);
-  commit(set_ref("main", 3), 60);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49, 60));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49));
 }
 
 TEST_F(FutureTimes, ARollbackToACompactionKeepsItsTime) {
@@ -97,9 +97,43 @@ TEST_F(FutureTimes, TheClockAloneMovesNothing) {
   append(10, 10);
   compact(kHour, kHour);
   set("any", 100);
-  commit(set_ref("main", 1), 100);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour, kHour + 1));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
+TEST_F(FutureTimes, AClockBehindTheLastCommitCannotDateAMoveOfMain) {
+  append(10, 10);
+  is_staged_ = true;
+  append(kHour, kHour);
+  const auto refused = table_.apply(list_of(set_ref("main", 2)), "own.json", kNow + kHour - kClockSkewMaxMs - 1);
+  EXPECT_THAT(outcome(refused), testing::HasSubstr("dated 60 s ahead of the catalog's clock"));
+  commit(set_ref("other", 2), 100);
+  commit(set_ref("main", 2), kHour - kClockSkewMaxMs);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour - kClockSkewMaxMs));
+}
+
+TEST_F(FutureTimes, AWriterAheadOnABranchDoesNotPreventItsPublication) {
+  append(10, 10);
+  is_staged_ = true;
+  append(kHour, 20);
+  commit(set_ref("main", 2), 30);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 30));
+  EXPECT_EQ(latest_time(table_.json()), kNow + kHour);
+}
+
+TEST_F(FutureTimes, ThePropertyRestoresTheTimesThatTheClockGave) {
+  const auto follow = [this](UnixMs clock) {
+    add(fmt::format(R"({{"operation":"append","engine-name":"firn","{}":"{}"}})", kClockTimeKey, kNow + clock),
+        next_snapshot_time(table_.json(), kNow + clock) - kNow, clock);
+  };
+  append(10, 10);
+  append(kHour, kHour);
+  follow(5);
+  follow(30);
+  follow(40);
+  set(kRepairTimesProperty, 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 28, 29, 30, 40));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
 }
 
 TEST_F(FutureTimes, AWriterFarBehindAnotherIsLoggedAfterIt) {
@@ -138,11 +172,10 @@ TEST_F(FutureTimes, ThePropertyKeepsTheCorrectTimesOfLaterCommits) {
   append(kHour, kHour);
   append(30, 30);
   append(40, 40);
-  commit(set_ref("main", 3), 50);
-  set(kRepairTimesProperty, 100);
+  commit(set_ref("main", 3) + "," + json::serialize(repair_updates().front()), 100);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 29, 30, 40));
   EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 29, 30, 40, 99));
-  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100, 100, 100));
+  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100, 100));
   EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
   EXPECT_FALSE(table_.property(kRepairTimesProperty));
 }

@@ -105,7 +105,9 @@ Result<boost::json::object> request_deletion_resume(const Arguments& arguments, 
   TRY_LET(boost::json::object result, server.call("GET", "deletion", {}));
   DeletionPreview(server).add_to(result);
   result["dry_run"] = arguments.flag("--dry-run");
-  if (!arguments.flag("--dry-run")) TRY(server.call("POST", "deletion/resume", {}));
+  if (arguments.flag("--dry-run")) return result;
+  TRY_LET(const boost::json::object resumed, server.call("POST", "deletion/resume", {}));
+  for (const char* name : {"misdated_tables", "table_errors"}) result[name] = array_at(resumed, name);
   return result;
 }
 
@@ -128,6 +130,13 @@ Report render_deletion_resume(const boost::json::object& result, const Arguments
   if (!pauses.empty()) {
     text += flag_at(result, "dry_run") ? "To resume, run: firn deletion resume\n" : "Deletion has resumed.\n";
   }
+  for (const auto& name : array_at(result, "misdated_tables")) {
+    text += fmt::format("Table {} {}\n", printable(name.as_string()),
+                        flag_at(result, "dry_run")
+                            ? "has times in the future. If the clock is right, run: firn deletion resume"
+                            : "had times in the future. They are repaired.");
+  }
+  for (const auto& each : array_at(result, "table_errors")) text += printable(each.as_string()) + "\n";
   for (const auto& tier : array_at(result, "tiers_to_recover")) {
     text += fmt::format("Nothing is deleted in tier {0} until you run: firn tier recover {0}\n",
                         printable(tier.as_string()));
@@ -145,6 +154,7 @@ extern const Command kDeletionResume{
     .render = render_deletion_resume,
     .details =
         "Deletion by age and in tiers pauses after a metadata restore, a copy or rollback of the drives, a clock jump "
-        "or a forced promotion. Run it with --dry-run first, and correct the clock, rules and policies."};
+        "or a forced promotion. Run it with --dry-run first, and correct the clock, rules and policies. It also "
+        "repairs future times in system tables."};
 
 }  // namespace firn::cli

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <limits>
 #include <string_view>
@@ -14,12 +15,18 @@ namespace firn::iceberg {
 inline constexpr UnixMs kClockSkewMaxMs = 60'000;
 /// A commit that sets this table property calls `repair_future_times`. It is not stored.
 inline constexpr std::string_view kRepairTimesProperty = "firn.repair-future-times";
+/// In the summary of a snapshot that Firn dated after a head in the future: what the clock said. A repair uses it.
+inline constexpr std::string_view kClockTimeKey = "firn.clock-timestamp-ms";
+
+constexpr bool is_future(UnixMs time, UnixMs now) { return time > now + kClockSkewMaxMs; }
 
 /// The earliest time for the next snapshot. If several have the same time, Trino's time travel takes the first.
 constexpr UnixMs time_after(UnixMs time) { return time == std::numeric_limits<UnixMs>::max() ? time : time + 1; }
 
 /// `now`, or the time of the table's last commit if that is later. Leaves room to add periods.
 UnixMs table_time(const boost::json::object& table, UnixMs now);
+/// The latest time of the table's commits and snapshots.
+UnixMs latest_time(const boost::json::object& table);
 /// The time for a snapshot that Firn adds to main: `now`, or just after the head if that is later.
 UnixMs next_snapshot_time(const boost::json::object& table, UnixMs now);
 /// The snapshot's time. For a compaction that was moved back, the time that it had first.
@@ -28,6 +35,8 @@ UnixMs original_time(const boost::json::object& snapshot);
 /// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
 /// changes no row, so any time between those of its neighbours gives the same results.
 void move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
+/// The updates of a commit that does nothing but `repair_future_times`.
+boost::json::array repair_updates();
 /// Moves each time in the future to just before the next correct one, or `now`. The caller must know that `now` is
 /// right.
 void repair_future_times(boost::json::object& table, UnixMs now);

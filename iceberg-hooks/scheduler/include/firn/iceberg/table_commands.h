@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/clock.h"
 #include "firn/base/result.h"
 
 namespace firn::iceberg {
@@ -38,9 +39,16 @@ class TableCommands {
     std::string table;
     std::optional<std::string> failure;  ///< The reason, if its automatic maintenance has failed repeatedly.
     std::uint64_t excess_history_bytes = 0;
+    std::optional<UnixMs> future_time_ms = {};  ///< The latest time in its metadata, if that is in the future.
   };
   /// Up to about 100 tables with each kind of trouble. Reads only Firn's metadata.
   Task<std::vector<Trouble>> list_troubles();
+  struct SystemTimes {
+    std::vector<std::string> misdated;  ///< The names of the tables.
+    std::vector<std::string> errors;    ///< One for each part that failed. The others continue.
+  };
+  /// Finds the system tables with times in the future. With `repairs`, moves those times to the past.
+  Task<SystemTimes> check_system_times(bool repairs);
   Task<Json> show(std::string table);
   Task<Json> trash(std::string table);
   Task<Json> history(std::string table);
