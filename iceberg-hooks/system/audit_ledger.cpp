@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "context.h"
@@ -13,6 +14,7 @@ namespace firn::iceberg::system {
 namespace {
 
 std::string audit_ledger_name(NodeId node) { return "audit/" + audit_source(node); }
+std::string audit_marks_name(const Context& context) { return audit_ledger_name(context.options.node) + "/marks"; }
 
 }  // namespace
 
@@ -28,13 +30,31 @@ Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledge
   co_return co_await jobs::store_record(context.store.metadata(), name, ledger);
 }
 
+Task<> remember_audit_mark(const Context& context, std::string mark) {
+  constexpr std::size_t kMarksMax = 200;
+  const std::string name = audit_marks_name(context);
+  CO_TRY_LET(AuditMarks known, co_await jobs::load_record<AuditMarks>(context.store.metadata(), name));
+  if (mark.empty() || std::ranges::count(known.marks, mark) > 0) co_return Unit{};
+  if (known.marks.size() >= kMarksMax) known.marks.erase(known.marks.begin());
+  known.marks.push_back(std::move(mark));
+  co_return co_await jobs::store_record(context.store.metadata(), name, known);
+}
+
+Task<bool> was_committed(const Context& context, std::string mark) {
+  if (mark.empty()) co_return false;
+  const std::string name = audit_marks_name(context);
+  CO_TRY_LET(const AuditMarks known, co_await jobs::load_record<AuditMarks>(context.store.metadata(), name));
+  co_return std::ranges::count(known.marks, mark) > 0;
+}
+
 Task<> await_audit_commit(const Context& context, NodeId node) {
   const auto deadline = context.clock.steady_now() + context.options.commit_interval + 10 * kLedgerInterval;
   co_await async_sleep(2 * kLedgerInterval);
   for (std::optional<std::uint64_t> wanted;;) {
     CO_TRY_LET(const AuditLedger ledger, co_await load_audit_ledger(context, node));
     if (!wanted) wanted = ledger.seen;
-    if (ledger.accounted >= *wanted || ledger.is_closed || context.clock.steady_now() > deadline) co_return Unit{};
+    const bool has_all = ledger.accounted >= *wanted && ledger.spools.empty();
+    if (has_all || ledger.is_closed || context.clock.steady_now() > deadline) co_return Unit{};
     co_await async_sleep(kLedgerInterval);
   }
 }

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
@@ -20,7 +22,14 @@ struct AuditLedger {
   std::uint64_t seen = 0;
   std::uint64_t accounted = 0;  ///< In the table, as rows or in a row that counts lost records.
   bool is_closed = false;       ///< The process stopped in order, so `seen` is final.
+  /// The spools that wait for their commit: the process that wrote each, and its number of records.
+  std::vector<std::pair<std::string, std::uint64_t>> spools = {};
   friend bool operator==(const AuditLedger&, const AuditLedger&) = default;
+};
+
+/// The last marks of the node's earlier processes, oldest first. Stored by position.
+struct AuditMarks {
+  std::vector<std::string> marks;
 };
 
 /// The name under which the table has the node's mark.
@@ -29,6 +38,11 @@ std::string audit_source(NodeId node);
 /// Empty if the node has stored none.
 Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node);
 Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledger);
+
+/// Call it with this node's mark in the table, before the process's first commit replaces that.
+Task<> remember_audit_mark(const Context& context, std::string mark);
+/// Whether an earlier process of this node ended with a commit that has this mark.
+Task<bool> was_committed(const Context& context, std::string mark);
 
 /// See SystemTables::await_audit_records.
 Task<> await_audit_commit(const Context& context, NodeId node);

@@ -33,78 +33,134 @@ std::optional<std::uint64_t> missing_records(const AuditLedger& earlier, std::st
   return records;
 }
 
-/// Blocks. Logs why a spool is unusable, and removes it if it is damaged.
-std::optional<AuditSpool> usable_spool(const fs::path& path) {
-  Result<AuditSpool> spool = read_spool(path);
-  if (spool) return *std::move(spool);
-  log::warn("cannot use the audit records in {}: {}", path.string(), spool.error().detail);
-  if (spool.code() == Errc::corrupt) (void)remove_path(path);
-  return std::nullopt;
-}
-
-/// Blocks. Removes the spools whose rows the table has, and makes the others due. Returns the number of due rows of the
-/// previous process, and replaces its ledger `earlier` by the final one.
-std::uint64_t settle_spools(std::span<const fs::path> drives, std::string_view mark, AuditLedger& earlier,
-                            std::vector<fs::path>& due_spools) {
-  std::uint64_t kept = 0;
-  for (const fs::path& path : list_spools(drives)) {
-    std::optional<AuditSpool> spool = usable_spool(path);
-    if (!spool) continue;
-    // Only the previous process's commit is still the source's mark.
-    const bool is_previous = spool->ledger.process == earlier.process;
-    if (is_previous) earlier = spool->ledger;
-    if (!is_due_spool(path) && !spool->mark.empty() && (!is_previous || spool->mark == mark)) {
-      (void)remove_path(path);
-    } else if (const Result<fs::path> due = make_spool_due(path)) {
-      due_spools.push_back(*due);
-      if (is_previous) kept = Rows{std::move(spool->chunks)}.count();
-    } else {
-      log::warn("cannot use the audit records in {}: {}", path.string(), due.error().detail);
-    }
+/// The records of a retired node, whose spools nobody will read.
+std::optional<std::uint64_t> retired_records(const AuditLedger& ledger, std::string_view mark) {
+  std::optional<std::uint64_t> records = missing_records(ledger, mark, 0);
+  for (const auto& [process, count] : ledger.spools) {
+    if (count > 0) records = records.value_or(0) + count;
   }
-  return kept;
+  return records;
 }
 
-/// The mark for spools lists the last ones that were committed, in case their files could not be removed.
-std::string with_spool(std::string_view mark, std::string_view process) {
-  constexpr std::size_t kListedMax = 16;
-  const std::size_t kept = std::min(mark.size(), (kListedMax - 1) * (process.size() + 1));
-  return fmt::format("{}{} ", mark.substr(mark.size() - kept), process);
+std::uint64_t row_records(const AuditSpool& spool) {
+  if (spool.records > 0) return spool.records;
+  std::uint64_t rows = 0;
+  for (const Rows::Chunk& chunk : spool.chunks) rows += static_cast<std::uint64_t>(chunk.rows);
+  return rows;
 }
+
+/// Blocks. Replaces `earlier` by its final version if a spool has that.
+std::vector<WaitingSpool> find_spools(std::span<const fs::path> drives, AuditLedger& earlier) {
+  std::vector<WaitingSpool> found;
+  for (const fs::path& path : list_spools(drives)) {
+    Result<AuditSpool> spool = read_spool(path);
+    if (!spool) {
+      log::warn("cannot use the audit records in {}: {}", path.string(), spool.error().detail);
+      if (spool.code() == Errc::corrupt) (void)remove_path(path);
+      continue;
+    }
+    found.push_back({spool->ledger.process, row_records(*spool) + spool->staged_records, path});
+    if (spool->ledger.process == earlier.process) earlier = spool->ledger;
+  }
+  return found;
+}
+
+/// Commits the parts of a node's spools. Its mark lists the last parts, in case their files could not be removed.
+class SpoolWriter {
+ public:
+  SpoolWriter(const Context& context, const SystemTableName& table)
+      : context_(context), writer_(context, audit_definition(table), "spools-" + audit_source(context.options.node)) {}
+
+  /// Opens the table. `mark` is that of the stopping process's commit in doubt.
+  Task<bool> lacks(const std::string& part, const std::string& mark) {
+    CO_TRY(co_await writer_.open());
+    CO_TRY_LET(const bool committed, co_await was_committed(context_, mark));
+    co_return !committed && writer_.mark().find(part) == std::string::npos;
+  }
+
+  Task<> add_rows(const std::string& part, Rows& rows) {
+    const std::string mark = mark_with(part);
+    co_return co_await writer_.append(rows, mark);
+  }
+
+  /// If the files are gone, adds a row that counts their records, and returns their number.
+  Task<std::uint64_t> add_files(const std::string& part, const AuditSpool& spool) {
+    const std::string mark = mark_with(part);
+    CO_TRY(writer_.restage(spool.staged_manifest));
+    const Result<> committed = co_await writer_.commit(mark);
+    if (committed) co_return 0;
+    if (committed.code() != Errc::missing_table_file) co_return committed.error();
+    CO_TRY(co_await writer_.discard());
+    Rows rows = loss_rows(context_, {{"Shutdown", context_.options.node, spool.staged_records}});
+    CO_TRY(co_await writer_.append(rows, mark));
+    co_return spool.staged_records;
+  }
+
+ private:
+  std::string mark_with(std::string_view part) const {
+    constexpr std::size_t kListedMax = 32;
+    const std::string mark = writer_.mark();
+    const std::size_t kept = std::min(mark.size(), (kListedMax - 1) * (part.size() + 1));
+    return fmt::format("{}{} ", mark.substr(mark.size() - kept), part);
+  }
+
+  const Context& context_;
+  TableWriter writer_;
+};
 
 }  // namespace
 
+Rows loss_rows(const Context& context, const std::vector<AuditLoss>& losses) {
+  const UnixMs now = context.clock.now_unix_ms();
+  Rows rows;
+  for (const AuditLoss& loss : losses) {
+    std::string row;
+    append_loss_row(row, now, loss.node, loss.records, loss.cause);
+    rows.add(now, row);
+  }
+  return rows;
+}
+
 Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string mark) {
-  CO_TRY_LET(AuditLedger earlier, co_await load_audit_ledger(context, context.options.node));
+  const NodeId node = context.options.node;
+  CO_TRY_LET(AuditLedger earlier, co_await load_audit_ledger(context, node));
+  using Spools = std::vector<WaitingSpool>;
+  const std::function<Result<Spools>()> find = [&] { return find_spools(context.options.drives, earlier); };
   AuditLeftovers left;
-  const std::function<Result<std::uint64_t>()> settle = [&] {
-    return settle_spools(context.options.drives, mark, earlier, left.due_spools);
-  };
-  CO_TRY_LET(const std::uint64_t kept, co_await run_blocking<std::uint64_t>(context.runtime, settle));
-  if (const std::optional<std::uint64_t> missing = missing_records(earlier, mark, kept)) {
+  CO_TRY_LET(left.spools, co_await run_blocking<Spools>(context.runtime, find));
+  const auto own = std::ranges::find(left.spools, earlier.process, &WaitingSpool::process);
+  if (const auto missing = missing_records(earlier, mark, own == left.spools.end() ? 0 : own->records)) {
     log::warn("the audit table lacks {}{} records of the last run of this node", earlier.is_closed ? "" : "at least ",
               *missing);
-    left.loss = AuditLoss{earlier.is_closed ? "Shutdown" : "Crash", context.options.node, *missing};
+    left.losses.push_back({earlier.is_closed ? "Shutdown" : "Crash", node, *missing});
+  }
+  for (const auto& [process, records] : earlier.spools) {
+    if (records == 0 || std::ranges::count(left.spools, process, &WaitingSpool::process) > 0) continue;
+    log::warn("the audit table lacks {} records that a stop had kept on a drive", records);
+    left.losses.push_back({"Shutdown", node, records});
   }
   co_return left;
 }
 
-Task<> commit_spool(const Context& context, const SystemTableName& table, fs::path path) {
-  using Spool = std::optional<AuditSpool>;
-  const std::function<Result<Spool>()> read = [&path] { return usable_spool(path); };
-  CO_TRY_LET(Spool spool, co_await run_blocking<Spool>(context.runtime, read));
-  if (!spool) co_return Unit{};
-  TableWriter writer(context, audit_definition(table), "spools-" + audit_source(context.options.node));
-  CO_TRY(co_await writer.open());
-  Rows rows{std::move(spool->chunks)};
-  if (!rows.chunks.empty() && writer.mark().find(spool->ledger.process) == std::string::npos) {
-    const std::string mark = with_spool(writer.mark(), spool->ledger.process);
-    CO_TRY(co_await writer.append(rows, mark));
+Task<bool> commit_spool(const Context& context, AuditBuffer& buffer, const SystemTableName& table,
+                        WaitingSpool waiting) {
+  const std::function<Result<AuditSpool>()> read = [&waiting] { return read_spool(waiting.path); };
+  Result<AuditSpool> spool = co_await run_blocking<AuditSpool>(context.runtime, read);
+  if (!spool) {
+    log::warn("cannot use the audit records in {}: {}", waiting.path.string(), spool.error().detail);
+    co_return false;
   }
-  const std::function<Result<>()> remove = [&path] { return remove_path(path); };
-  const Result<> removed = co_await run_blocking<Unit>(context.runtime, remove);
-  if (!removed) log::warn("cannot remove committed audit records: {}", removed.error().detail);
-  co_return Unit{};
+  SpoolWriter writer(context, table);
+  const std::string rows_part = waiting.process + "/r", files_part = waiting.process + "/f";
+  Rows rows{std::move(spool->chunks)};
+  CO_TRY_LET(const bool lacks_rows, co_await writer.lacks(rows_part, spool->mark));
+  if (lacks_rows && !rows.chunks.empty()) CO_TRY(co_await writer.add_rows(rows_part, rows));
+  if (spool->staged_manifest.empty()) co_return true;
+  CO_TRY_LET(const bool lacks_files, co_await writer.lacks(files_part, spool->staged_mark));
+  if (!lacks_files) co_return true;
+  CO_TRY_LET(const std::uint64_t lost, co_await writer.add_files(files_part, *spool));
+  buffer.count_lost(lost);
+  co_return true;
 }
 
 Task<> RetiredAuditSources::report_losses() {
@@ -123,17 +179,13 @@ Task<> RetiredAuditSources::report_losses() {
 
 Task<> RetiredAuditSources::report_loss(NodeId node) {
   CO_TRY_LET(AuditLedger ledger, co_await load_audit_ledger(context_, node));
-  if (!missing_records(ledger, "", 0)) co_return Unit{};
+  if (!retired_records(ledger, "")) co_return Unit{};
   TableWriter writer(context_, audit_definition(table_), audit_source(node));
   CO_TRY(co_await writer.open());
   const std::string final_mark = "retired";
-  const std::optional<std::uint64_t> missing = missing_records(ledger, writer.mark(), 0);
+  const std::optional<std::uint64_t> missing = retired_records(ledger, writer.mark());
   if (missing && writer.mark() != final_mark) {
-    const UnixMs now = context_.clock.now_unix_ms();
-    std::string row;
-    append_loss_row(row, now, node, *missing, "Retired");
-    Rows rows;
-    rows.add(now, row);
+    Rows rows = loss_rows(context_, {{"Retired", node, *missing}});
     CO_TRY(co_await writer.append(rows, final_mark));
     buffer_.count_lost(*missing);
     log::warn("the audit table lacks at least {} records of the retired node {}", *missing, node.value);
@@ -141,6 +193,7 @@ Task<> RetiredAuditSources::report_loss(NodeId node) {
   // Closing the ledger prevents a second loss row if the table is dropped with its marks.
   ledger.accounted = ledger.seen;
   ledger.is_closed = true;
+  ledger.spools.clear();
   co_return co_await store_audit_ledger(context_, node, ledger);
 }
 

@@ -12,6 +12,7 @@
 
 #include "audit_buffer.h"
 #include "context.h"
+#include "rows.h"
 
 namespace firn::iceberg::system {
 
@@ -22,17 +23,26 @@ struct AuditLoss {
   std::uint64_t records = 0;
 };
 
-/// What this node's earlier processes have left and lost.
-struct AuditLeftovers {
-  std::vector<std::filesystem::path> due_spools;
-  std::optional<AuditLoss> loss;
+Rows loss_rows(const Context& context, const std::vector<AuditLoss>& losses);
+
+struct WaitingSpool {
+  std::string process;
+  std::uint64_t records = 0;
+  std::filesystem::path path;
 };
 
-/// Call it before this process stores its ledger or commits. `mark` is this node's in the table.
+/// What this node's earlier processes have left and lost.
+struct AuditLeftovers {
+  std::vector<WaitingSpool> spools;
+  std::vector<AuditLoss> losses;
+};
+
+/// Call it before this process stores its ledger. `mark` is this node's in the table.
 Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string mark);
-/// Adds the rows of a due spool to the table, unless it has them, and removes the file. Call it after this process has
-/// stored its ledger: until then, the file tells the next process that the rows are not lost.
-Task<> commit_spool(const Context& context, const SystemTableName& table, std::filesystem::path path);
+/// Adds those of the spool's rows that the table lacks. Call `remember_audit_mark` first. False if the file cannot
+/// be read.
+Task<bool> commit_spool(const Context& context, AuditBuffer& buffer, const SystemTableName& table,
+                        WaitingSpool waiting);
 
 /// Reports the losses of retired nodes, which have no next process. Every node does this: a loss row is committed under
 /// the retired node's mark, so the table gets it once.

@@ -9,7 +9,6 @@
 #include "audit_buffer.h"
 #include "firn/base/digest.h"
 #include "firn/base/synced_files.h"
-#include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 
 namespace firn::iceberg::system {
@@ -17,7 +16,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kSpoolPrefix = "firn.audit-", kDueExtension = ".due";
+constexpr std::string_view kSpoolPrefix = "firn.audit-";
 constexpr std::size_t kSpoolDigestBytes = 32;
 /// A buffer, with room for spools that also have the rows of earlier ones.
 constexpr std::size_t kSpoolBytesMax = 8 * AuditBuffer::kBytesMax;
@@ -61,18 +60,6 @@ Result<AuditSpool> read_spool(const fs::path& path) {
   const std::string_view value = std::string_view(bytes).substr(std::min(bytes.size(), kSpoolDigestBytes));
   if (!bytes.starts_with(sha256(as_bytes(value)))) return error(Errc::corrupt, "its checksum is wrong");
   return metadata::decode_value<AuditSpool>(value);
-}
-
-bool is_due_spool(const fs::path& path) { return path.extension() == kDueExtension; }
-
-Result<fs::path> make_spool_due(const fs::path& path) {
-  fs::path due = path;
-  if (!is_due_spool(path)) due += kDueExtension;
-  std::error_code failure;
-  fs::rename(path, due, failure);
-  if (failure) return failed_file("rename", path, failure.value());
-  TRY(sync_folder(path.parent_path()));
-  return due;
 }
 
 }  // namespace firn::iceberg::system

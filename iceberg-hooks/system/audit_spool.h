@@ -18,6 +18,11 @@ struct AuditSpool {
   AuditLedger ledger;
   std::string mark = {};  ///< Of a commit that may have added the rows. Empty if none was sent.
   std::vector<Rows::Chunk> chunks = {};
+  std::uint64_t records = 0;  ///< That the rows stand for. If it is 0, each row is one record.
+  /// Earlier rows that are in data files already.
+  std::string staged_manifest = {};
+  std::string staged_mark = {};  ///< Of a commit that may have added those files.
+  std::uint64_t staged_records = 0;
 };
 
 /// Durable on return. Uses the first drive that takes it.
@@ -26,10 +31,5 @@ Result<> write_spool(std::span<const std::filesystem::path> drives, const AuditS
 std::vector<std::filesystem::path> list_spools(std::span<const std::filesystem::path> drives);
 /// Errc::corrupt if the file is damaged.
 Result<AuditSpool> read_spool(const std::filesystem::path& path);
-
-/// A *due* spool is one whose rows were found missing from the table, whatever its mark says.
-bool is_due_spool(const std::filesystem::path& path);
-/// Durable on return. Returns the new path.
-Result<std::filesystem::path> make_spool_due(const std::filesystem::path& path);
 
 }  // namespace firn::iceberg::system

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 #include "audit_rows.h"
@@ -11,6 +12,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/base/runtime.h"
 #include "firn/base/sleep.h"
+#include "firn/base/synced_files.h"
 #include "row_expiry.h"
 
 namespace firn::iceberg::system {
@@ -18,6 +20,17 @@ namespace {
 
 /// A commit pins up to 100 files with one command.
 constexpr std::size_t kStagedFilesMax = 64;
+
+bool prevents_creation(Errc code) {
+  return code == Errc::quota_exceeded || code == Errc::unprocessable || code == Errc::feature_level_required ||
+         code == Errc::insufficient_storage;
+}
+
+std::uint64_t records_in(const std::vector<AuditLoss>& losses) {
+  std::uint64_t records = 0;
+  for (const AuditLoss& loss : losses) records += loss.records;
+  return records;
+}
 
 }  // namespace
 
@@ -53,21 +66,41 @@ std::string AuditTable::next_mark() const {
 }
 
 Task<> AuditTable::open() {
-  CO_TRY(co_await writer_.open());
-  if (is_recovered_) co_return Unit{};
-  CO_TRY_LET(AuditLeftovers left, co_await find_audit_leftovers(context_, writer_.mark()));
-  due_spools_ = std::move(left.due_spools);
-  if (left.loss) {
-    inherited_ = left.loss->records;
-    buffer_.count_lost(left.loss->records);
-    note_loss(*left.loss);
+  const Result<> opened = co_await writer_.open();
+  // A crash must also be counted while there is no table, and so no mark.
+  if (!is_recovered_ && (opened || prevents_creation(opened.error().code))) {
+    std::string mark = opened ? writer_.mark() : std::string();
+    CO_TRY(co_await recover(std::move(mark)));
   }
+  if (!opened || has_opened_) co_return opened;
+  CO_TRY(co_await remember_audit_mark(context_, writer_.mark()));
+  CO_TRY(co_await store_ledger());
+  has_opened_ = true;
+  co_return Unit{};
+}
+
+Task<> AuditTable::recover(std::string mark) {
+  CO_TRY_LET(AuditLeftovers left, co_await find_audit_leftovers(context_, std::move(mark)));
+  spools_ = std::move(left.spools);
+  for (const AuditLoss& loss : left.losses) inherit_loss(loss);
   is_recovered_ = true;
-  co_return co_await store_ledger();
+  co_return Unit{};
+}
+
+void AuditTable::inherit_loss(const AuditLoss& loss) {
+  inherited_ += loss.records;
+  buffer_.count_lost(loss.records);
+  note_loss(loss);
+}
+
+void AuditTable::update_ledger() {
+  ledger_.seen = inherited_ + buffer_.seen();
+  ledger_.spools.clear();
+  for (const WaitingSpool& spool : spools_) ledger_.spools.emplace_back(spool.process, spool.records);
 }
 
 Task<> AuditTable::store_ledger() {
-  ledger_.seen = inherited_ + buffer_.seen();
+  update_ledger();
   const AuditLedger ledger = ledger_;
   if (!is_recovered_ || ledger == stored_ledger_) co_return Unit{};
   CO_TRY(co_await store_audit_ledger(context_, context_.options.node, ledger));
@@ -95,18 +128,9 @@ Task<> AuditTable::stage_rows() {
 }
 
 Task<> AuditTable::stage_losses() {
-  const UnixMs now = context_.clock.now_unix_ms();
-  Rows rows;
-  std::uint64_t records = 0;
-  for (const AuditLoss& loss : losses_) {
-    std::string row;
-    append_loss_row(row, now, loss.node, loss.records, loss.cause);
-    rows.add(now, row);
-    records += loss.records;
-  }
+  Rows rows = loss_rows(context_, losses_);
   CO_TRY(co_await writer_.stage(rows));
-  losses_.clear();
-  staged_records_ += records;
+  staged_records_ += records_in(std::exchange(losses_, {}));
   co_return Unit{};
 }
 
@@ -139,7 +163,7 @@ Task<std::uint64_t> AuditTable::flush(bool commits) {
       commits && retention.count() > 0 && (expired_at_ == Time() || now - expired_at_ > expiry_period(retention));
   const bool has_rows = !taken_.chunks.empty() || !losses_.empty() || writer_.staged_files() > 0;
   std::uint64_t records = 0;
-  if (is_recovered_ && !has_rows && !expires) co_return records;
+  if (has_opened_ && !has_rows && !expires) co_return records;
 
   CO_TRY(co_await open());
   if (is_in_doubt_) {
@@ -160,9 +184,17 @@ Task<std::uint64_t> AuditTable::flush(bool commits) {
 }
 
 Task<> AuditTable::commit_leftovers() {
-  for (; !due_spools_.empty() && !ledger_.is_closed; due_spools_.pop_back()) {
+  while (!spools_.empty() && !ledger_.is_closed) {
+    const WaitingSpool spool = spools_.back();
+    CO_TRY_LET(const bool was_read, co_await commit_spool(context_, buffer_, name_, spool));
+    if (!was_read && spool.records > 0) inherit_loss({"Shutdown", context_.options.node, spool.records});
+    spools_.pop_back();
+    // A spool that the ledger lists counts as lost once its file is gone.
     CO_TRY(co_await store_ledger());
-    CO_TRY(co_await commit_spool(context_, name_, due_spools_.back()));
+    if (!was_read) continue;
+    const std::function<Result<>()> remove = [&spool] { return remove_path(spool.path); };
+    const Result<> removed = co_await run_blocking<Unit>(context_.runtime, remove);
+    if (!removed) log::warn("cannot remove committed audit records: {}", removed.error().detail);
   }
   co_return co_await retired_.report_losses();
 }
@@ -192,14 +224,33 @@ Task<jobs::Outcome> AuditTable::write_step() {
                           fmt::format("committed {} records", *records)};
 }
 
+AuditSpool AuditTable::uncommitted() const {
+  AuditSpool spool{.chunks = taken_.chunks, .records = taken_.count() + records_in(losses_)};
+  std::ranges::move(loss_rows(context_, losses_).chunks, std::back_inserter(spool.chunks));
+  // Otherwise the next process counts these records as lost.
+  if (Result<std::string> manifest = writer_.staged_manifest()) {
+    spool.staged_manifest = *std::move(manifest);
+    spool.staged_records = staged_records_;
+  }
+  return spool;
+}
+
 Task<> AuditTable::commit_last_rows(AuditSpool& spool) {
   take_rows();
-  spool.chunks = taken_.chunks;
+  // Both change what is uncommitted.
+  Result<> settled;
+  if (!has_opened_ || is_in_doubt_) settled = co_await open();
+  if (settled && is_in_doubt_) {
+    if (const auto committed = co_await commit(); !committed) settled = committed.error();
+  }
+  spool = uncommitted();
+  if (is_in_doubt_) spool.staged_mark = next_mark();
+  CO_TRY(settled);
   if (const auto flushed = co_await flush(true); !flushed) {
-    if (taken_.chunks.empty() && is_in_doubt_) spool.mark = next_mark();
+    if (is_in_doubt_) spool.mark = spool.staged_mark = next_mark();
     co_return flushed.error();
   }
-  spool.chunks.clear();
+  spool = {};
   co_return co_await store_ledger();
 }
 
@@ -211,15 +262,15 @@ boost::asio::awaitable<void> AuditTable::close() {
   writer_.rest();
   if (done || (!is_recovered_ && spool.chunks.empty())) co_return;
 
+  update_ledger();
   spool.ledger = ledger_;
-  spool.ledger.seen = inherited_ + buffer_.seen();
   const std::function<Result<>()> write = [&] { return write_spool(context_.options.drives, spool); };
   if (const Result<> written = co_await run_blocking<Unit>(context_.runtime, write)) {
     log::info("the last audit records wait on a drive for the next start: {}", describe(done.error()));
   } else {
     log::warn("cannot commit the last audit records, nor keep them: {}", describe(written.error()));
-    (void)co_await store_ledger();
   }
+  (void)co_await store_ledger();
 }
 
 std::optional<SystemTables::Trouble> AuditTable::trouble() const {

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,9 +34,11 @@ class AuditTable {
 
   Task<jobs::Outcome> write_step();
   Task<jobs::Outcome> count_step();
-  /// Opens the writer. The first success takes over from earlier processes.
+  /// Opens the writer. The first call that can takes over from earlier processes.
   Task<> open();
+  Task<> recover(std::string mark);
   std::string next_mark() const;
+  void update_ledger();
   Task<> store_ledger();
   /// Returns the records that it has committed.
   Task<std::uint64_t> flush(bool commits);
@@ -48,6 +49,9 @@ class AuditTable {
   Task<> stage_losses();
   Task<std::uint64_t> commit();
   void note_loss(const AuditLoss& loss);
+  void inherit_loss(const AuditLoss& loss);
+  /// Everything that this process has not committed, without marks.
+  AuditSpool uncommitted() const;
   /// On failure, `spool` has the rows that the table may lack.
   Task<> commit_last_rows(AuditSpool& spool);
 
@@ -58,8 +62,8 @@ class AuditTable {
   RetiredAuditSources retired_;
   AuditLedger ledger_, stored_ledger_;
   std::uint64_t inherited_ = 0;  // Lost by earlier processes. They count as seen by this one.
-  bool is_recovered_ = false;
-  std::vector<std::filesystem::path> due_spools_;
+  bool is_recovered_ = false, has_opened_ = false;
+  std::vector<WaitingSpool> spools_;
 
   Rows taken_;
   std::vector<AuditLoss> losses_;

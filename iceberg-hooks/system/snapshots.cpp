@@ -124,13 +124,16 @@ Task<std::vector<ManifestFile>> live_manifests(const TableJob& job, const TableM
   co_return manifests;
 }
 
+Result<WrittenManifest> encode_manifest(const TableMetadata& table, std::int64_t snapshot_id,
+                                        std::span<const ManifestEntry> entries) {
+  TRY_LET(const auto writer, ManifestWriter::create(day_manifest_options(table, snapshot_id)));
+  for (const ManifestEntry& entry : entries) TRY(writer->add(entry));
+  return writer->finish();
+}
+
 Task<ManifestFile> write_manifest(const TableJob& job, const TableMetadata& table, std::int64_t snapshot_id,
                                   std::span<const ManifestEntry> entries, metadata::Encryption encryption) {
-  const std::function<Result<WrittenManifest>()> encode = [&]() -> Result<WrittenManifest> {
-    TRY_LET(const auto writer, ManifestWriter::create(day_manifest_options(table, snapshot_id)));
-    for (const ManifestEntry& entry : entries) TRY(writer->add(entry));
-    return writer->finish();
-  };
+  const std::function<Result<WrittenManifest>()> encode = [&] { return encode_manifest(table, snapshot_id, entries); };
   CO_TRY_LET(WrittenManifest manifest, co_await run_charged(job, encode));
   manifest.file.path = fmt::format("{}/metadata/{}-m0.avro", table.location(), to_string(random_uuid()));
   CO_TRY(co_await write_file(job, manifest.file.path, std::move(manifest.bytes), std::move(encryption)));

@@ -29,6 +29,8 @@ const boost::json::object& day_partition_field(const TableMetadata& table);
 /// The manifests of the current snapshot that have live files.
 Task<std::vector<ManifestFile>> live_manifests(const TableJob& job, const TableMetadata& table);
 
+Result<WrittenManifest> encode_manifest(const TableMetadata& table, std::int64_t snapshot_id,
+                                        std::span<const ManifestEntry> entries);
 Task<ManifestFile> write_manifest(const TableJob& job, const TableMetadata& table, std::int64_t snapshot_id,
                                   std::span<const ManifestEntry> entries, metadata::Encryption encryption);
 

@@ -43,6 +43,13 @@ std::string description_for_worker(const TableMetadata& table) {
   return json::serialize(description);
 }
 
+std::vector<ManifestEntry> entries_of(const std::vector<DataFile>& files) {
+  std::vector<ManifestEntry> entries;
+  entries.reserve(files.size());
+  for (const DataFile& file : files) entries.push_back({.file = file});
+  return entries;
+}
+
 TableVersion table_version(Loaded loaded) {
   const TableMetadata& table = loaded.document->table.value();
   return {std::move(loaded.metadata_location), {loaded.document, &table}};
@@ -173,6 +180,23 @@ Task<> TableWriter::stage_file(Rows& rows) {
   co_return Unit{};
 }
 
+Result<std::string> TableWriter::staged_manifest() const {
+  if (staged_.empty()) return std::string();
+  TRY_LET(WrittenManifest manifest, encode_manifest(*version_.metadata, random_snapshot_id(), entries_of(staged_)));
+  return std::move(manifest.bytes);
+}
+
+Result<> TableWriter::restage(std::string_view manifest) {
+  const ManifestFile listed{.added_snapshot_id = 1};
+  ManifestReader reader(listed, Projection::all);
+  reader.feed(manifest);
+  for (;;) {
+    TRY_LET(std::optional<ManifestEntry> entry, reader.next());
+    if (!entry) return reader.finish();
+    staged_.push_back(std::move(entry->file));
+  }
+}
+
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
   const TableJob& job = session_->job();
   const UnixMs now = context_.clock.now_unix_ms(), gap_ms = context_.brake.clock_gap().count();
@@ -195,11 +219,10 @@ Task<> TableWriter::commit(const std::string& new_mark) {
   const TableJob& job = session_->job();
   Result<> done;
   if (expected != new_mark) {
-    std::vector<ManifestEntry> entries;
     for (const DataFile& file : staged_) {
       if (!file.path.starts_with(version_.metadata->location())) co_return Errc::missing_table_file;
-      entries.push_back({.file = file});
     }
+    const std::vector<ManifestEntry> entries = entries_of(staged_);
     CO_TRY(co_await gateway::check_room(context_.store, job.bucket, 1));
     CO_TRY_LET(const ManifestFile manifest,
                co_await write_manifest(job, *version_.metadata, random_snapshot_id(), entries, definition_.encryption));

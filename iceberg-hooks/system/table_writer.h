@@ -34,6 +34,9 @@ class TableWriter {
   /// After `open`: stores the rows as data files that no snapshot names yet. Removes those that it stored from `rows`.
   Task<> stage(Rows& rows);
   std::size_t staged_files() const { return staged_.size(); }
+  /// The staged files as a manifest, for `restage` in another process. Empty if there is none.
+  Result<std::string> staged_manifest() const;
+  Result<> restage(std::string_view manifest);
   /// After `open`: commits the staged files with the mark, unless the table has that mark already. After an error, open
   /// the table and repeat the call. Errc::revision_mismatch: another writer has set another mark.
   /// Errc::missing_table_file: the staged files are gone, or belong to a dropped table.

@@ -55,3 +55,7 @@ def add_journal(s3: Any, bucket: str, configuration: dict[str, Any] = KEEP_ALL) 
 def journal_status(s3: Any, bucket: str) -> dict[str, Any]:
     result = s3.get_bucket_metadata_configuration(Bucket=bucket)["GetBucketMetadataConfigurationResult"]
     return result["MetadataConfigurationResult"]["JournalTableConfigurationResult"]
+
+
+def is_loss(row):
+    return row["operation"] == "AuditRecordsLost"

@@ -1,6 +1,5 @@
 """The audit table, and the protection that it shares with the journals."""
 
-import collections
 import io
 import re
 import time
@@ -20,7 +19,7 @@ from harness.lifecycle_rules import PAST, put_rules, rule
 from harness.packing import jobs_show
 from harness.revocations import restore
 from harness.server import DidNotStart
-from harness.system_tables import AUDIT, FAST, await_key, await_rows, load, rows_of
+from harness.system_tables import AUDIT, FAST, await_key, await_rows, is_loss, load, rows_of
 from harness.wire import md5_header
 
 FLAGS = [*FAST, "--audit-table", AUDIT]
@@ -33,10 +32,6 @@ def store(make_server):
     made = make_server(flags=FLAGS).start()
     made.client().create_bucket(Bucket="raw")
     return made
-
-
-def is_loss(row):
-    return row["operation"] == "AuditRecordsLost"
 
 
 def metadata_key(store):
