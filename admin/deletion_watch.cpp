@@ -11,6 +11,7 @@
 #include "firn/cluster/recovery/state.h"
 #include "firn/config/config.h"
 #include "firn/jobs/records.h"
+#include "firn/jobs/trusted_time.h"
 #include "firn/metadata/binding_list.h"
 #include "firn/metadata/due_keys.h"
 #include "firn/metadata/tiers.h"
@@ -20,7 +21,9 @@
 namespace firn::server {
 namespace {
 
+using jobs::kTrustedTimeRow;
 using jobs::PauseReason;
+using jobs::TrustedTime;
 
 constexpr std::chrono::seconds kBrakeInterval{2};
 /// A node whose drives were copied waits this long to learn whether the rest of its cluster was copied too.
@@ -34,12 +37,8 @@ constexpr UnixMs kPlausibleTimeMs = 1'577'836'800'000;
 constexpr UnixMs kRecentMs = UnixMs{30} * 86'400'000;
 constexpr UnixMs kFormattingMs = 1000;
 constexpr PauseReason kStoredReasons[]{PauseReason::restore, PauseReason::copy, PauseReason::tier};
-constexpr const char* kTrustedTimeRow = "deletion/clock";
 
 // Stored by position: append only.
-struct TrustedTime {
-  UnixMs time_ms = 0;
-};
 struct DriveBirths {
   std::vector<std::pair<Uuid, std::int64_t>> drives;
 };

@@ -48,7 +48,7 @@ JsonTask start_tier_recovery(const RouteRequest&, tiers::Mover&);
 JsonTask get_tier_recovery(const RouteRequest&, tiers::Mover&);
 JsonTask check_lifecycle(const RouteRequest&, lifecycle::Engine&);
 JsonTask get_deletion(DeletionWatch&, metadata::Client&, const config::Config&, iceberg::TableCommands&);
-JsonTask resume_deletion(DeletionWatch&, const replication::Services&, iceberg::TableCommands&);
+JsonTask resume_deletion(DeletionWatch&, const replication::Services&, iceberg::TableCommands&, Cluster*);
 JsonTask list_event_targets(events::Notifier&);
 JsonTask add_event_target(const RouteRequest&, events::Notifier&);
 JsonTask remove_event_target(const RouteRequest&, events::Notifier&);

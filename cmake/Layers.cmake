@@ -67,7 +67,7 @@ set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client o
 set(TABLE_JOBS               iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_pins metadata_client
                              objects)
 set(ALLOW_iceberg_planning   ${TABLE_JOBS})
-set(ALLOW_iceberg_catalog    ${TABLE_JOBS} gateway iceberg_planning identity policy)
+set(ALLOW_iceberg_catalog    ${TABLE_JOBS} gateway iceberg_planning identity jobs policy)
 set(ALLOW_iceberg_access     iceberg_format iceberg_model iceberg_pins metadata_client objects)
 
 set(ALLOW_iceberg_parquet    "")

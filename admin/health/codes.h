@@ -39,6 +39,7 @@ inline constexpr CodeRow kCodes[]{
     {"versions_missing", kWarning, "'firn site verify' names them. Write them again, then run 'firn site resume'."},
     {"replica_lagging", kWarning, "Check the network and the bandwidth limit of the site."},
     {"deletion_paused", kWarning, "Review 'firn deletion resume --dry-run', then run 'firn deletion resume'."},
+    {"clock_set_back", kWarning, "Correct the clock if it is behind. If it is right, run 'firn deletion resume'."},
     {"tier_needs_recovery", kWarning, "Stop every copy of this store, then run 'firn tier recover {0}'."},
     {"backup_failed", kWarning, "Check the space and the credentials of --backup-target."},
     {"backup_overdue", kWarning, "Read the state of the job metadata-backup in 'firn jobs'."},
@@ -48,8 +49,8 @@ inline constexpr CodeRow kCodes[]{
      "Run 'firn table policy TABLE --expire-older-than 7d', or keep the history with '--expire off'."},
     {"table_maintenance_failing", kWarning, "Remove the cause that 'firn table history' shows for the table."},
     {"table_times_ahead", kWarning,
-     "Correct the clock if it is behind. If it is right, run 'firn deletion resume' for a system table, or set the "
-     "property firn.repair-future-times on another."},
+     "Correct the clock if it is behind. If it is right, run 'firn deletion resume' for a system table. On another, "
+     "set the property firn.repair-future-times to the time of the clock's correction."},
     {"system_table_stalled", kWarning, "Remove the cause. Rows wait for the table as long as there is room for them."},
     {"journal_incomplete", kWarning, "The server log has the cause. The changes cannot be recovered."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},

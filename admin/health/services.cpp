@@ -14,6 +14,7 @@
 #include "firn/events/targets.h"
 #include "firn/iceberg/system_tables.h"
 #include "firn/iceberg/table_commands.h"
+#include "firn/jobs/trusted_time.h"
 #include "firn/kms/keys.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
@@ -197,6 +198,10 @@ Task<> check_deletion(const Context& context, Findings& findings) {
   const Result<> refreshed = co_await watch.refresh();
   for (const jobs::Pause& pause : watch.brake().pauses()) {
     findings.add("deletion_paused", std::string(to_string(pause.reason)), watch.describe(pause), pause.since_ms);
+  }
+  if (const auto behind = -watch.brake().clock_gap(); behind > jobs::kClockSetBack && watch.brake().clock_agrees()) {
+    findings.add("clock_set_back", "",
+                 fmt::format("The clock is {} before the store's last run", describe_period(behind)));
   }
   co_return refreshed;
 }

@@ -7,8 +7,10 @@
 #include "firn/base/time_formats.h"
 #include "firn/config/config.h"
 #include "firn/iceberg/table_commands.h"
+#include "firn/jobs/trusted_time.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/changes.h"
+#include "firn/node/cluster.h"
 #include "firn/replication/failover.h"
 #include "route.h"
 
@@ -56,11 +58,9 @@ Task<std::uint64_t> count_old_logs(metadata::Client& client, UnixMs oldest_allow
   co_return count;
 }
 
-Task<> add_system_times(iceberg::TableCommands& tables, bool repairs, boost::json::object& result) {
-  CO_TRY_LET(const auto times, co_await tables.check_system_times(repairs));
+void add_system_times(const iceberg::TableCommands::SystemTimes& times, boost::json::object& result) {
   result["misdated_tables"] = boost::json::array(times.misdated.begin(), times.misdated.end());
   result["table_errors"] = boost::json::array(times.errors.begin(), times.errors.end());
-  co_return Unit{};
 }
 
 }  // namespace
@@ -76,12 +76,16 @@ Task<boost::json::object> get_deletion(DeletionWatch& watch, metadata::Client& c
   CO_TRY_LET(const std::uint64_t logs,
              co_await count_old_logs(client, system_clock_source().now_unix_ms() - age_max_ms));
   result["old_change_logs"] = logs;
-  CO_TRY(co_await add_system_times(tables, false, result));
+  CO_TRY_LET(const auto times, co_await tables.check_system_times(false));
+  add_system_times(times, result);
+  const std::chrono::milliseconds behind = -watch.brake().clock_gap();
+  result["clock_set_back_seconds"] =
+      behind > jobs::kClockSetBack && watch.brake().clock_agrees() ? behind / std::chrono::seconds(1) : 0;
   co_return result;
 }
 
 Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replication::Services& sites,
-                                          iceberg::TableCommands& tables) {
+                                          iceberg::TableCommands& tables, Cluster* cluster) {
   boost::json::object result;
   // A damaged record must not prevent its replacement.
   const Result<> refreshed = co_await watch.refresh();
@@ -92,9 +96,14 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
     CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
   }
   // The request also confirms the clock.
+  const bool clocks_agree = cluster == nullptr || cluster->clocks().apart() <= ClockComparison::kApartMax;
   const bool was_set_back = watch.brake().clock_agrees() && watch.brake().clock_gap().count() < 0;
   if (is_paused || was_set_back) CO_TRY(co_await watch.resume());
-  CO_TRY(co_await add_system_times(tables, watch.brake().clock_agrees(), result));
+  CO_TRY_LET(auto times, co_await tables.check_system_times(clocks_agree));
+  for (const std::string& table : clocks_agree ? std::vector<std::string>() : std::exchange(times.misdated, {})) {
+    times.errors.push_back("The times of table " + table + " are not repaired, because the nodes' clocks differ.");
+  }
+  add_system_times(times, result);
   co_return result;
 }
 

@@ -18,6 +18,7 @@ firn_library(jobs
     include/firn/jobs/records.h
     include/firn/jobs/runner.h
     include/firn/jobs/status.h
+    include/firn/jobs/trusted_time.h
   DEPS base metadata_client volume_client
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -43,6 +43,6 @@ firn_library(iceberg_catalog
     include/firn/iceberg/catalog.h
     include/firn/iceberg/namespaces.h
     include/firn/iceberg/rest_service.h
-  DEPS base gateway iceberg_format iceberg_model iceberg_pins iceberg_planning metadata_client objects
+  DEPS base gateway iceberg_format iceberg_model iceberg_pins iceberg_planning jobs metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -1,11 +1,15 @@
 #include "planner.h"
 
+#include <algorithm>
+
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
 #include "firn/iceberg/other_formats.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/jobs/records.h"
+#include "firn/jobs/trusted_time.h"
 #include "firn/objects/store.h"
 #include "locations.h"
 #include "offload.h"
@@ -109,6 +113,7 @@ Task<Plan> Planner::plan(const TableCommit& commit) {
   }
   CO_TRY_LET(plan.after, std::move(after));
   if (plan.after) CO_TRY(co_await check_move(plan));
+  if (plan.after && plan.after->table) CO_TRY(co_await check_clock(plan));
   co_return plan;
 }
 
@@ -164,6 +169,22 @@ Task<> Planner::check_move(const Plan& plan) {
   const KeyUse rows{.action = "s3:GetObject", .key = previous, .is_prefix = true, .table = &plan.name};
   if (plan.after->table) CO_TRY(co_await caller_.may(rows));
   co_return co_await locations_.check_new(claim);
+}
+
+Task<> Planner::check_clock(const Plan& plan) {
+  const TableMetadata& before = *plan.before->table;
+  const auto head = plan.after->table->current_snapshot_id();
+  const auto is_head = [head](const json::value& each) { return number(each.as_object(), "snapshot-id") == head; };
+  if (head == before.current_snapshot_id() || std::ranges::none_of(items(before.json(), "snapshots"), is_head)) {
+    co_return Unit{};
+  }
+  CO_TRY_LET(const auto trusted,
+             co_await jobs::load_record<jobs::TrustedTime>(store_.metadata(), jobs::kTrustedTimeRow));
+  if (trusted.time_ms - now() <= jobs::kClockSetBack.count()) co_return Unit{};
+  co_return invalid(
+      "Cannot move main: the catalog's clock was set back by at least {} s. Correct that clock. If it is right, an "
+      "administrator must run `firn deletion resume`",
+      (trusted.time_ms - now()) / 1000);
 }
 
 Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& commit) const {

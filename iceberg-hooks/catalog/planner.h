@@ -39,6 +39,8 @@ class Planner {
   Task<> read_registered(Plan& plan);
   Result<LocationRights::Claim> claim_of(const Plan& plan) const;
   Task<> check_move(const Plan& plan);
+  /// Refuses a rollback or a fast-forward, which only the clock can date, if the clock was set back.
+  Task<> check_clock(const Plan& plan);
 
   Runtime& runtime_;
   objects::Store& store_;

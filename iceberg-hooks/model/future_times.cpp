@@ -1,12 +1,11 @@
 #include "firn/iceberg/future_times.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
-#include <ranges>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "document.h"
@@ -24,18 +23,23 @@ std::int64_t id_of(const json::value& item) { return number(item.as_object(), "s
 void set_time(json::value& item, UnixMs time) { item.as_object()["timestamp-ms"] = time; }
 UnixMs time_before(UnixMs time) { return std::max<UnixMs>(time - 1, 0); }
 
-UnixMs stated_time(const json::object& snapshot, std::string_view key) {
-  return parse_number<UnixMs>(optional_text(child(snapshot, "summary"), key).value_or("")).value_or(0);
+std::optional<std::int64_t> parent_of(const json::value& snapshot) {
+  return optional_number(snapshot.as_object(), "parent-snapshot-id");
 }
 
-/// Gives each snapshot from `now` on the time of the clock at its commit, if it has one that fits the table's order.
-void restore_clock_times(json::object& table, UnixMs now) {
-  UnixMs last_correct = 0;
-  for (json::value& snapshot : list_in(table, "snapshots")) {
-    const UnixMs stated = stated_time(snapshot.as_object(), kClockTimeKey);
-    if (time_of(snapshot) >= now && stated > last_correct && stated < now) set_time(snapshot, stated);
-    if (time_of(snapshot) < now) last_correct = std::max(last_correct, time_of(snapshot));
+/// Moves a snapshot back. Its summary keeps the first time, so that nothing expires earlier.
+void backdate(json::value& snapshot, UnixMs time) {
+  // Format 1 allows a snapshot without a summary, but not a summary without an operation.
+  if (!child(snapshot.as_object(), "summary").empty()) {
+    map_in(snapshot.as_object(), "summary").emplace(kOriginalTimeKey, std::to_string(time_of(snapshot)));
   }
+  set_time(snapshot, time);
+}
+
+bool is_of_system_table(const json::value& snapshot) {
+  const json::object& members = snapshot.as_object();
+  return optional_text(child(members, "summary"), "engine-name") == "firn" &&
+         !child(members, "summary").contains("firn.job");
 }
 
 /// The entries at the end of the snapshot log that are not before `limit`.
@@ -44,30 +48,64 @@ std::span<json::value> late_entries(json::array& log, UnixMs limit) {
   return {std::find_if(log.rbegin(), log.rend(), is_early).base(), log.end()};
 }
 
-/// Moves each log entry from `now` on to just before the next one. An entry that only followed such an entry gets the
-/// time of its snapshot back.
-void move_late_entries(json::object& table, UnixMs now) {
+/// Gives each log entry that only followed one from `now` on the time of its snapshot back. Returns the position of the
+/// first such entry, or the log's size.
+std::size_t restore_followers(json::object& table, UnixMs now) {
   std::map<std::int64_t, UnixMs> unlogged;
   for (const json::value& snapshot : items(table, "snapshots")) unlogged[id_of(snapshot)] = time_of(snapshot);
   json::array& log = list_in(table, "snapshot-log");
-  UnixMs previous = 0, last_correct = 0;
-  for (json::value& entry : log) {
-    const UnixMs time = time_of(entry);
-    const auto own = unlogged.extract(id_of(entry));
+  std::size_t first = log.size();
+  UnixMs previous = 0;
+  for (std::size_t i = 0; i < log.size(); ++i) {
+    const UnixMs time = time_of(log[i]);
+    const auto own = unlogged.extract(id_of(log[i]));
     const bool has_followed = previous >= now && (time == previous || time == time_after(previous));
-    if (has_followed && own && own.mapped() > last_correct && own.mapped() < now) set_time(entry, own.mapped());
-    if (time_of(entry) < now) last_correct = time_of(entry);
+    if (has_followed && own && own.mapped() < now) {
+      set_time(log[i], own.mapped());
+      first = std::min(first, i);
+    }
     previous = time;
   }
+  return first;
+}
+
+/// Moves each log entry from `now` on to just before the next one, and likewise the entries that it would pass.
+void move_late_entries(json::object& table, UnixMs now, UnixMs corrected) {
+  const std::size_t first_correct = restore_followers(table, now);
+  json::array& log = list_in(table, "snapshot-log");
   UnixMs next = now;
-  for (json::value& entry : std::views::reverse(log)) {
-    if (time_of(entry) >= now) set_time(entry, time_before(next));
-    next = time_of(entry);
+  bool has_moved = false;
+  for (std::size_t i = log.size(); i-- > 0;) {
+    const UnixMs time = time_of(log[i]);
+    if (i < first_correct && is_future(time, now)) next = std::min(next, corrected);
+    has_moved = time >= now || (time >= next && (has_moved || i >= first_correct));
+    if (has_moved) set_time(log[i], time_before(next));
+    next = time_of(log[i]);
   }
 }
 
-/// Moves each snapshot from `now` on to its log entry, and before its children: a rollback to a time takes the latest
-/// ancestor.
+/// A registered file may list its snapshots in any order. Those in a cycle come last.
+std::vector<json::value*> children_first(json::array& snapshots) {
+  std::map<std::int64_t, json::value*> by_id;
+  std::map<std::int64_t, std::size_t> children;
+  for (json::value& snapshot : snapshots) {
+    by_id[id_of(snapshot)] = &snapshot;
+    if (const auto parent = parent_of(snapshot)) ++children[*parent];
+  }
+  std::vector<json::value*> order;
+  for (json::value& snapshot : snapshots) {
+    for (std::optional id = id_of(snapshot); id && children[*id] == 0 && by_id.contains(*id);) {
+      order.push_back(by_id.extract(*id).mapped());
+      id = parent_of(*order.back());
+      if (id) --children[*id];
+    }
+  }
+  for (const auto& [id, snapshot] : by_id) order.push_back(snapshot);
+  return order;
+}
+
+/// Moves each snapshot to its log entry if that is earlier, and before its children: a rollback to a time takes the
+/// latest ancestor. A child from a slow writer that has not moved itself moves no parent from the past.
 void move_late_snapshots(json::object& table, UnixMs now) {
   std::map<std::int64_t, UnixMs> limits;
   const auto limit = [&](std::int64_t id, UnixMs time) {
@@ -75,16 +113,20 @@ void move_late_snapshots(json::object& table, UnixMs now) {
     return known = std::min(known, time);
   };
   for (const json::value& entry : items(table, "snapshot-log")) limit(id_of(entry), time_of(entry));
-  std::vector<json::value*> children_first;
-  for (json::value& snapshot : list_in(table, "snapshots")) children_first.push_back(&snapshot);
-  std::ranges::sort(children_first, std::greater(), [now](const json::value* each) {
-    const std::int64_t sequence = optional_number(each->as_object(), "sequence-number").value_or(0);
-    return std::tuple(time_of(*each) < now, sequence, time_of(*each));
-  });
-  for (json::value* snapshot : children_first) {
-    if (time_of(*snapshot) >= now) set_time(*snapshot, limit(id_of(*snapshot), time_before(now)));
-    const auto parent = optional_number(snapshot->as_object(), "parent-snapshot-id");
-    if (parent) limit(*parent, time_before(time_of(*snapshot)));
+  std::set<std::int64_t> late;
+  for (const json::value& snapshot : items(table, "snapshots")) {
+    if (time_of(snapshot) >= now) late.insert(id_of(snapshot));
+  }
+  for (json::value* snapshot : children_first(list_in(table, "snapshots"))) {
+    const UnixMs latest = limit(id_of(*snapshot), time_before(now));
+    const bool moves = time_of(*snapshot) > latest;
+    if (late.contains(id_of(*snapshot))) {
+      set_time(*snapshot, latest);
+    } else if (moves) {
+      backdate(*snapshot, latest);
+    }
+    const auto parent = parent_of(*snapshot);
+    if (parent && (moves || late.contains(*parent))) limit(*parent, time_before(time_of(*snapshot)));
   }
 }
 
@@ -110,7 +152,8 @@ UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
 }
 
 UnixMs original_time(const json::object& snapshot) {
-  return std::max(stated_time(snapshot, kOriginalTimeKey), number(snapshot, "timestamp-ms"));
+  const auto stated = parse_number<UnixMs>(optional_text(child(snapshot, "summary"), kOriginalTimeKey).value_or(""));
+  return std::max(stated.value_or(0), number(snapshot, "timestamp-ms"));
 }
 
 void move_compactions_before(json::object& table, const json::object& snapshot) {
@@ -134,11 +177,19 @@ void move_compactions_before(json::object& table, const json::object& snapshot) 
   const UnixMs earliest = entries.size() == log.size() ? 0 : time_of(log[log.size() - entries.size() - 1]);
   UnixMs next = limit - std::ssize(entries);
   for (json::value& entry : entries) {
-    json::value& compaction = *compactions.at(id_of(entry));
-    map_in(compaction.as_object(), "summary").emplace(kOriginalTimeKey, std::to_string(time_of(compaction)));
     set_time(entry, std::max(next++, earliest));
-    set_time(compaction, time_of(entry));
+    backdate(*compactions.at(id_of(entry)), time_of(entry));
   }
+}
+
+void forget_doubtful_log(json::object& table, const json::object& snapshot) {
+  const auto is_doubtful = [](const json::object* each) {
+    return each != nullptr && child(*each, "summary").contains(kDoubtfulTimeKey);
+  };
+  json::array& log = list_in(table, "snapshot-log");
+  if (log.empty() || is_own_compaction(snapshot)) return;
+  const json::object* first = find_by_id(items(table, "snapshots"), "snapshot-id", id_of(log.front()));
+  if (is_doubtful(&snapshot) || is_doubtful(first)) log.clear();
 }
 
 json::array repair_updates() {
@@ -147,13 +198,17 @@ json::array repair_updates() {
   return json::array(1, std::move(update));
 }
 
-void repair_future_times(json::object& table, UnixMs now) {
+void repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
   const auto is_misdated = [now](const json::value& item) { return is_future(time_of(item), now); };
   if (std::ranges::any_of(items(table, "snapshots"), is_misdated) ||
       std::ranges::any_of(items(table, "snapshot-log"), is_misdated)) {
-    restore_clock_times(table, now);
-    move_late_entries(table, now);
+    move_late_entries(table, now, corrected);
     move_late_snapshots(table, now);
+    // Nobody says when the clock of a system table was corrected, so only the present is certain.
+    json::array& log = list_in(table, "snapshot-log");
+    if (!log.empty() && std::ranges::any_of(items(table, "snapshots"), is_of_system_table)) {
+      log.erase(log.begin(), log.end() - 1);
+    }
   }
   for (json::value& snapshot : list_in(table, "snapshots")) {
     json::object& members = snapshot.as_object();

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/predicate.hpp>
 #include <limits>
 
 #include "document.h"
+#include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/future_times.h"
 #include "partitioning.h"
@@ -24,9 +26,16 @@ void remove_by_id(json::array& list, std::string_view id_name, const std::set<st
   remove_items(list, [&](const json::object& item) { return ids.contains(number(item, id_name)); });
 }
 
-bool take_property(json::object& table, std::string_view name) {
-  json::value* const properties = table.if_contains("properties");
-  return properties != nullptr && properties->as_object().erase(name) > 0;
+/// Removes kRepairTimesProperty. If it asks for a repair, returns the time since which the clock is right.
+Result<std::optional<UnixMs>> take_repair_request(json::object& table, UnixMs now) {
+  const auto stored = optional_text(child(table, "properties"), kRepairTimesProperty);
+  if (!stored) return std::optional<UnixMs>();
+  const std::string value(*stored);
+  map_in(table, "properties").erase(kRepairTimesProperty);
+  if (boost::algorithm::iequals(value, "false")) return std::optional<UnixMs>();
+  const std::optional<UnixMs> corrected = boost::algorithm::iequals(value, "true") ? now : parse_rfc3339(value);
+  if (corrected && !is_future(*corrected, now)) return corrected;
+  return invalid("{} must be true, or a past time such as 2026-01-31T09:00:00Z", kRepairTimesProperty);
 }
 
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
@@ -116,9 +125,9 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
 Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
-  const bool repairs = take_property(table_, kRepairTimesProperty);
-  TRY(log_main_branch(repairs));
-  if (repairs) repair_future_times(table_, now_);
+  TRY_LET(const std::optional<UnixMs> corrected, take_repair_request(table_, now_));
+  TRY(log_main_branch(corrected.has_value()));
+  if (corrected) repair_future_times(table_, now_, *corrected);
   derive_members(table_);
   return {};
 }
@@ -162,25 +171,25 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   if (!current || current == main_before_) return {};
   json::array& log = list_in(table_, "snapshot-log");
   const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
-  const UnixMs last_commit = std::max(previous, table_time(table_, now_));
-  UnixMs time = now_;
-  if (added_.contains(*current)) {
-    const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
-    time = number(snapshot, "timestamp-ms");
-    // Firn's own snapshots follow the table's times even if this clock is behind them.
-    const bool is_own = optional_text(child(snapshot, "summary"), "engine-name") == "firn";
-    const UnixMs latest = is_own ? table_time(table_, now_) : now_;
-    if (is_future(time, latest)) {
-      return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
-    }
-  } else if (is_future(last_commit, now_) && !is_clock_confirmed) {
-    // Only the clock can date a rollback or a fast-forward. Either it or the table is wrong, and so would be any date.
+  const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
+  const bool is_new = added_.contains(*current);
+  UnixMs time = is_new ? number(snapshot, "timestamp-ms") : now_;
+  // Firn's own snapshots follow the table's times even if this clock is behind them.
+  const bool is_own = optional_text(child(snapshot, "summary"), "engine-name") == "firn";
+  if (is_future(time, is_own ? table_time(table_, now_) : now_)) {
+    return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
+  }
+  // Either the clock or the table is wrong, and so would be any date. Only the clock dates a rollback or a
+  // fast-forward.
+  const UnixMs last_commit = is_new ? previous : std::max(previous, table_time(table_, now_));
+  if (is_future(last_commit, now_) && time < last_commit - kClockSkewMaxMs && !is_clock_confirmed) {
     return invalid(
         "Cannot move main: the table's last commit is dated {} s ahead of the catalog's clock. Correct that clock. If "
-        "it is right, set the table property {}",
+        "it is right, set the table property {} to the time of its correction",
         (last_commit - now_) / 1000, kRepairTimesProperty);
   }
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);
+  if (is_own && is_new) forget_doubtful_log(table_, snapshot);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};
 }

@@ -82,7 +82,7 @@ json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snap
                              const std::string& list_path) {
   const UnixMs time = next_snapshot_time(table.json(), snapshot.time_ms);
   json::object summary = snapshot_summary(table, snapshot);
-  if (time > snapshot.time_ms) summary[kClockTimeKey] = std::to_string(snapshot.time_ms);
+  if (is_future(time, snapshot.time_ms)) summary[kDoubtfulTimeKey] = "true";
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
                      {"timestamp-ms", time},

@@ -54,14 +54,16 @@ def test_writes_and_time_travel_work_after_the_repair(make_server, spark_sql, tr
         writer.create_table("sales.orders", row.schema).append(row)
         writer.load_table("sales.orders").append(row)
     restart_with_offset(server, tmp_path / "clock", 0)
+    corrected = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
     table = attach(server, "lake", spark_sql, trino_server) + ".sales.orders"
     with pytest.raises(Exception, match="Expected sorted snapshot log entries"):
         spark_sql.query(f"insert into {table} values (2)")
 
     page = (REPOSITORY / "docs/operations/deletion-pause.md").read_text()
     [repair] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    exec(repair, {"catalog": pyiceberg_catalog(server, "lake")})
+    exec(repair, {"catalog": pyiceberg_catalog(server, "lake"), "input": lambda _: corrected})
     spark_sql.query(f"refresh table {table}")
+    assert spark_sql.query(f"select count(*) from {table} timestamp as of '{corrected}'")[0][0] == 2
     assert count_as_of_now(spark_sql, trino_server, table) == 2
     spark_sql.query(f"insert into {table} values (2)")
     assert count_as_of_now(spark_sql, trino_server, table) == 3

@@ -4,7 +4,7 @@ import itertools
 import random
 import time
 
-from harness.catalog import Rest
+from harness.catalog import Rest, set_property, table_path
 from harness.encryption import set_default
 from harness.lifecycle_rules import put_rules, rule
 from harness.table_admin import TableAdmin
@@ -84,9 +84,14 @@ class Trial:
 
     def apply_remedy(self, store, problem):
         """The remedies that no procedure includes. All other problems must end by themselves."""
-        if problem["code"] == "deletion_paused" and problem["subject"] == "clock":
+        if (problem["code"], problem["subject"]) in (("deletion_paused", "clock"), ("clock_set_back", "")):
             self.note(f"  resume deletion at {store.name}")
             store.firn.run("deletion", "resume")
+        if problem["code"] == "table_times_ahead":
+            self.note(f"  repair the times of {problem['subject']}")
+            namespace, name = problem["subject"].removeprefix(f"{WAREHOUSE}/").split(".")
+            repair = set_property("firn.repair-future-times", "true")
+            Rest(store.server, WAREHOUSE).send("POST", table_path(name, namespace), repair)
         if problem["code"] == "repair_failing":
             for upload in store.verify()["uploads"]:
                 self.note(f"  abort the upload of {upload['key']}")

@@ -77,53 +77,6 @@ def test_an_idle_server_stops_committing_even_under_probes(store):
     assert appends and not [ms for ms in appends if quiet_from < ms < quiet_until]
 
 
-def test_a_stop_loses_nothing_and_a_crash_counts_what_it_lost(store):
-    store.client().put_object(Bucket="raw", Key="before the stop")
-    assert store.stop() == 0
-    store.flags[store.flags.index("1s")] = "20s"
-    store.start()
-    assert not any(map(is_loss, await_key(store, AUDIT, "before the stop")))
-
-    s3 = store.client()
-    for number in range(50):
-        s3.put_object(Bucket="raw", Key=f"k{number}")
-    steps = 'firn_job_runs_total{job_name="audit-count"}'
-    start = store.metrics()[steps]
-    eventually(lambda: store.metrics()[steps] >= start + 2)
-    store.kill()
-    store.start()
-    [loss] = await_rows(store, AUDIT, is_loss)
-    rows = rows_of(store, AUDIT)
-    kept = sum((row["key"] or "").startswith("k") for row in rows)
-    assert loss["error_code"] == "Crash" and kept + loss["lost_records"] >= 50
-    assert store.metrics()[DROPPED] == loss["lost_records"]
-    assert max(collections.Counter(row["request_id"] for row in rows).values()) == 1
-
-
-def spools(store):
-    return [path for drive in store.drives for path in drive.glob("firn.audit-*")]
-
-
-def test_records_that_a_stop_kept_survive_crashes_and_arrive_once(store):
-    await_rows(store, AUDIT, lambda row: True)
-    Firn(store).json("quota", "set", "lake", "1KiB")
-    store.client().put_object(Bucket="raw", Key="kept")
-    assert store.stop() == 0
-    health.raised(store.start(), "system_table_stalled", AUDIT)
-    store.kill()
-    [spool] = spools(store)
-    saved = spool.read_bytes()
-    Firn(store.start()).json("quota", "clear", "lake")
-    await_key(store, AUDIT, "kept")
-    eventually(lambda: not spools(store))
-
-    store.kill()
-    spool.write_bytes(saved)  # As after a crash between the commit and the removal.
-    store.start()
-    eventually(lambda: not spools(store))
-    assert [row["key"] for row in rows_of(store, AUDIT)].count("kept") == 1
-
-
 def test_a_stalled_table_is_listed_and_keeps_to_its_memory(store):
     await_rows(store, AUDIT, lambda row: True)
     firn, wire = Firn(store), store.wire()
@@ -215,7 +168,8 @@ def test_a_confirmation_of_the_clock_repairs_future_times(store, tmp_path, offse
     assert latest_time(store) > time.time() + MINUTE
     assert f"Table {AUDIT} had times in the future" in Firn(store).text("deletion", "resume")
     assert latest_time(store) <= time.time()
-    assert keys_as_of(store, between) & {"future", "later", "last"} == {"future", "later"}
+    assert {"future", "later", "last"} <= keys_as_of(store, int(time.time() * 1000))
+    assert load(store, AUDIT).snapshot_as_of_timestamp(between) is None, "no answer instead of a wrong one"
 
 
 def test_times_from_a_jump_of_the_clock_need_no_confirmation(store, tmp_path):

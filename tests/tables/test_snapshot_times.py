@@ -7,9 +7,10 @@ import pytest
 
 from harness import health
 from harness.catalog_proxy import CatalogProxy, Connection
-from harness.clocks import CPU_FOR_AN_OFFSET, restart_with_offset
+from harness.clocks import CPU_FOR_AN_OFFSET, HOUR, restart_with_offset
 from harness.compaction import ids, new_table, rows, small_files
 from harness.firn import Firn
+from harness.sites import eventually
 from harness.small_catalog import SmallCatalog
 from harness.table_admin import AUTOMATIC, TableAdmin
 
@@ -74,6 +75,7 @@ def test_a_table_with_future_times_is_listed_and_main_moves_only_after_the_repai
     server = make_server(environment=AUTOMATIC | {"FIRN_TABLE_DELAY": "60"}).start()
     restart_with_offset(server, tmp_path / "clock", 800)
     table = new_table(server)
+    date_snapshots(table, 800)
     table.append(rows([0]))
     rollback = {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
                 "snapshot-id": table.snapshot()["snapshot-id"]}
@@ -83,9 +85,33 @@ def test_a_table_with_future_times_is_listed_and_main_moves_only_after_the_repai
     assert "minutes ahead" in health.raised(server, "table_times_ahead", table.full_name)["message"]
     with pytest.raises(AssertionError, match="Cannot move main"):
         table.update(rollback)
+    date_snapshots(table, 0)
+    with pytest.raises(AssertionError, match="Cannot move main"):
+        table.append(rows([2]))
     assert Firn(server).json("deletion", "resume")["misdated_tables"] == []
     table.update({"action": "set-properties", "updates": {"firn.repair-future-times": "true"}})
     health.cleared(server, "table_times_ahead")
+    table.update(rollback)
+    assert ids(table) == [0]
+
+
+def test_a_clock_that_was_set_back_is_listed_and_dates_no_rollback(make_server, tmp_path):
+    server = make_server(flags=["--metrics-public"]).start()
+    table = new_table(server)
+    table.append(rows([0]))
+    rollback = {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
+                "snapshot-id": table.snapshot()["snapshot-id"]}
+    table.append(rows([1]))
+    restart_with_offset(server, tmp_path / "clock", 4 * HOUR)
+    eventually(lambda: server.metrics().get('firn_job_runs_total{job_name="deletion-pause"}', 0) >= 2)
+    table.connect(restart_with_offset(server, tmp_path / "clock", 0))
+    assert "3 hours" in health.raised(server, "clock_set_back")["message"]
+    with pytest.raises(AssertionError, match="was set back"):
+        table.update(rollback)
+    table.append(rows([2]))
+    assert "resuming confirms it" in Firn(server).text("deletion", "resume", "--dry-run")
+    Firn(server).text("deletion", "resume")
+    health.cleared(server, "clock_set_back")
     table.update(rollback)
     assert ids(table) == [0]
 

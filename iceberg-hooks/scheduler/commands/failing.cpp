@@ -41,6 +41,15 @@ Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key) 
   co_return qualified_name(warehouse_of(*row), row->name);
 }
 
+/// Asks the table itself, because no check may have followed its repair. Returns `known` if it cannot be loaded.
+boost::asio::awaitable<std::optional<UnixMs>> future_time_of(SchedulerContext& context, const TableKey& key,
+                                                             UnixMs known) {
+  const std::optional<metadata::EntryFence> no_fence;
+  const Result<OpenTable> table = co_await open_table(context, key, no_fence);
+  const UnixMs latest = table ? latest_time(table->version.metadata->json()) : known;
+  co_return is_future(latest, context.now()) ? std::optional(latest) : std::nullopt;
+}
+
 }  // namespace
 
 Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
@@ -68,6 +77,8 @@ Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
   }
   std::vector<Trouble> troubles;
   for (auto& [key, trouble] : found) {
+    if (trouble.future_time_ms)
+      trouble.future_time_ms = co_await future_time_of(context_, key, *trouble.future_time_ms);
     CO_TRY_LET(trouble.table, co_await name_of_table(context_, key));
     if (!trouble.table.empty()) troubles.push_back(std::move(trouble));
   }

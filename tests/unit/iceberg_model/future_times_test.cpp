@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <vector>
 
+#include "firn/base/time_formats.h"
 #include "firn/iceberg/table_metadata.h"
 #include "json_text.h"
 
@@ -12,6 +13,8 @@ namespace {
 using testing::ElementsAre;
 
 constexpr UnixMs kHour = 3'600'000;
+constexpr std::string_view kAppend = R"({"operation":"append"})";
+constexpr std::string_view kSystemAppend = R"({"operation":"append","engine-name":"firn"})";
 
 /// Times are relative to kNow. Snapshots have the ids 1, 2 and so on.
 class FutureTimes : public testing::Test {
@@ -26,21 +29,26 @@ class FutureTimes : public testing::Test {
     return fmt::format(R"({{"action":"set-snapshot-ref","ref-name":"{}","snapshot-id":{},"type":"branch"}})", name, id);
   }
 
-  void add(std::string_view summary, UnixMs time, UnixMs clock) {
-    const int id = ++snapshots_;
-    commit(fmt::format(R"({{"action":"add-snapshot","snapshot":{{"snapshot-id":{0},"sequence-number":{0},
+  std::string addition(int id, std::string_view summary, UnixMs time) const {
+    return fmt::format(R"({{"action":"add-snapshot","snapshot":{{"snapshot-id":{0},"sequence-number":{0},
              "parent-snapshot-id":{4},"timestamp-ms":{1},"manifest-list":"list","summary":{2}}}}},{3})",
-                       id, kNow + time, summary, is_staged_ ? set_ref("stage", id) : set_ref("main", id), id - 1),
-           clock);
+                       id, kNow + time, summary, is_staged_ ? set_ref("stage", id) : set_ref("main", id), id - 1);
   }
 
-  void append(UnixMs time, UnixMs clock) { add(R"({"operation":"append"})", time, clock); }
+  void add(std::string_view summary, UnixMs time, UnixMs clock) {
+    commit(addition(++snapshots_, summary, time), clock);
+  }
+  void append(UnixMs time, UnixMs clock) { add(kAppend, time, clock); }
   void compact(UnixMs time, UnixMs clock) {
     add(R"({"operation":"replace","firn.job":"compact","engine-name":"firn"})", time, clock);
   }
 
-  void set(std::string_view property, UnixMs clock) {
-    commit(fmt::format(R"({{"action":"set-properties","updates":{{"{}":"true"}}}})", property), clock);
+  static std::string setting(std::string_view property, std::string_view value) {
+    return fmt::format(R"({{"action":"set-properties","updates":{{"{}":"{}"}}}})", property, value);
+  }
+
+  void set(std::string_view property, UnixMs clock, std::string_view value = "true") {
+    commit(setting(property, value), clock);
   }
 
   std::vector<UnixMs> times(std::string_view list) const {
@@ -121,19 +129,43 @@ TEST_F(FutureTimes, AWriterAheadOnABranchDoesNotPreventItsPublication) {
   EXPECT_EQ(latest_time(table_.json()), kNow + kHour);
 }
 
-TEST_F(FutureTimes, ThePropertyRestoresTheTimesThatTheClockGave) {
-  const auto follow = [this](UnixMs clock) {
-    add(fmt::format(R"({{"operation":"append","engine-name":"firn","{}":"{}"}})", kClockTimeKey, kNow + clock),
-        next_snapshot_time(table_.json(), kNow + clock) - kNow, clock);
-  };
-  append(10, 10);
+TEST_F(FutureTimes, AWriterCannotBuildOnACommitInTheFuture) {
   append(kHour, kHour);
-  follow(5);
-  follow(30);
-  follow(40);
-  set(kRepairTimesProperty, 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 28, 29, 30, 40));
+  EXPECT_THAT(outcome(table_.apply(list_of(addition(2, kAppend, 30)), "own.json", kNow + 30)),
+              testing::HasSubstr("Cannot move main"));
+}
+
+TEST_F(FutureTimes, TheLogOfASystemTableStartsAgainAfterDoubtfulTimes) {
+  add(kSystemAppend, 10, 10);
+  add(kSystemAppend, kHour, kHour);
+  add(R"({"operation":"append","engine-name":"firn","firn.doubtful-time":"true"})", kHour + 1, 30);
+  compact(kHour + 2, 40);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(kHour + 1, kHour + 2));
+  add(kSystemAppend, 2 * kHour, 2 * kHour);
+  add(kSystemAppend, 3 * kHour, 3 * kHour);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(2 * kHour, 3 * kHour));
+  set(kRepairTimesProperty, 2 * kHour + 100);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(2 * kHour + 99));
+}
+
+TEST_F(FutureTimes, TheTimeOfTheCorrectionBoundsAllCommitsOfTheWrongClock) {
+  append(10, 10);
+  append(500, 500);  // Wrong, but in the past by the time of the repair.
+  append(kHour, kHour);
+  set(kRepairTimesProperty, 1000, rfc3339(kNow + 100));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + 500);
+}
+
+TEST_F(FutureTimes, ThePropertyNeedsTrueOrAPastTime) {
+  append(kHour, kHour);
+  set(kRepairTimesProperty, 100, "false");
+  EXPECT_THAT(times("snapshots"), ElementsAre(kHour));
+  for (const std::string& value : {std::string("yes"), rfc3339(kNow + kHour)}) {
+    EXPECT_THAT(outcome(table_.apply(list_of(setting(kRepairTimesProperty, value)), "own.json", kNow)),
+                testing::HasSubstr("must be true"));
+  }
 }
 
 TEST_F(FutureTimes, AWriterFarBehindAnotherIsLoggedAfterIt) {
@@ -169,13 +201,14 @@ TEST_F(FutureTimes, ThePropertyForgetsAnOriginalTimeInTheFuture) {
 
 TEST_F(FutureTimes, ThePropertyKeepsTheCorrectTimesOfLaterCommits) {
   append(10, 10);
+  append(35, 35);  // Wrong, but in the past by the time of the repair.
   append(kHour, kHour);
-  append(30, 30);
-  append(40, 40);
-  commit(set_ref("main", 3) + "," + json::serialize(repair_updates().front()), 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 29, 30, 40));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 29, 30, 40, 99));
-  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 100, 100, 100));
+  append(30, kHour);  // The log has these two after the future entry.
+  append(40, kHour);
+  commit(set_ref("main", 4) + "," + json::serialize(repair_updates().front()), 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 28, 29, 30, 40));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 28, 29, 30, 40, 99));
+  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 35, 100, 100, 100));
   EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
   EXPECT_FALSE(table_.property(kRepairTimesProperty));
 }

@@ -130,6 +130,11 @@ Report render_deletion_resume(const boost::json::object& result, const Arguments
   if (!pauses.empty()) {
     text += flag_at(result, "dry_run") ? "To resume, run: firn deletion resume\n" : "Deletion has resumed.\n";
   }
+  if (const std::uint64_t behind = number_at(result, "clock_set_back_seconds"); behind > 0) {
+    text +=
+        fmt::format("The server's clock is {} minutes before its last run. {}\n", behind / 60,
+                    flag_at(result, "dry_run") ? "Check it: resuming confirms it." : "It counts as right from now on.");
+  }
   for (const auto& name : array_at(result, "misdated_tables")) {
     text += fmt::format("Table {} {}\n", printable(name.as_string()),
                         flag_at(result, "dry_run")

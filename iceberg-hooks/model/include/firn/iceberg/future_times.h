@@ -13,10 +13,11 @@ namespace firn::iceberg {
 
 /// Java rejects metadata whose logs run backwards by more than this.
 inline constexpr UnixMs kClockSkewMaxMs = 60'000;
-/// A commit that sets this table property calls `repair_future_times`. It is not stored.
+/// A commit that sets this table property to "true", or to the time of the clock's correction, calls
+/// `repair_future_times`. It is not stored.
 inline constexpr std::string_view kRepairTimesProperty = "firn.repair-future-times";
-/// In the summary of a snapshot that Firn dated after a head in the future: what the clock said. A repair uses it.
-inline constexpr std::string_view kClockTimeKey = "firn.clock-timestamp-ms";
+/// In the summary of a system table's snapshot that is dated after a head in the future, and not by the clock.
+inline constexpr std::string_view kDoubtfulTimeKey = "firn.doubtful-time";
 
 constexpr bool is_future(UnixMs time, UnixMs now) { return time > now + kClockSkewMaxMs; }
 
@@ -35,10 +36,13 @@ UnixMs original_time(const boost::json::object& snapshot);
 /// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
 /// changes no row, so any time between those of its neighbours gives the same results.
 void move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
+/// Call it before `snapshot` is logged. Empties the log if the snapshot or a logged one has a doubtful time, so that
+/// time travel to that period fails instead of giving the wrong rows.
+void forget_doubtful_log(boost::json::object& table, const boost::json::object& snapshot);
 /// The updates of a commit that does nothing but `repair_future_times`.
 boost::json::array repair_updates();
-/// Moves each time in the future to just before the next correct one, or `now`. The caller must know that `now` is
-/// right.
-void repair_future_times(boost::json::object& table, UnixMs now);
+/// Moves each time in the future to just before `corrected` or the next correct time, and its ancestors before it. The
+/// caller must know that `now` is right, and that the clock has been right since `corrected`.
+void repair_future_times(boost::json::object& table, UnixMs now, UnixMs corrected);
 
 }  // namespace firn::iceberg

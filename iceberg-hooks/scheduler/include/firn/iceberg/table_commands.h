@@ -41,7 +41,7 @@ class TableCommands {
     std::uint64_t excess_history_bytes = 0;
     std::optional<UnixMs> future_time_ms = {};  ///< The latest time in its metadata, if that is in the future.
   };
-  /// Up to about 100 tables with each kind of trouble. Reads only Firn's metadata.
+  /// Up to about 100 tables with each kind of trouble. Loads only those with future times.
   Task<std::vector<Trouble>> list_troubles();
   struct SystemTimes {
     std::vector<std::string> misdated;  ///< The names of the tables.
