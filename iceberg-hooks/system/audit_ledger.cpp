@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <optional>
 
 #include "context.h"
@@ -14,7 +13,7 @@ namespace firn::iceberg::system {
 namespace {
 
 std::string audit_ledger_name(NodeId node) { return "audit/" + audit_source(node); }
-std::string audit_marks_name(const Context& context) { return audit_ledger_name(context.options.node) + "/marks"; }
+std::string audit_mark_name(const std::string& mark) { return "audit/mark/" + mark; }
 
 }  // namespace
 
@@ -31,20 +30,16 @@ Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledge
 }
 
 Task<> remember_audit_mark(const Context& context, std::string mark) {
-  constexpr std::size_t kMarksMax = 200;
-  const std::string name = audit_marks_name(context);
-  CO_TRY_LET(AuditMarks known, co_await jobs::load_record<AuditMarks>(context.store.metadata(), name));
-  if (mark.empty() || std::ranges::count(known.marks, mark) > 0) co_return Unit{};
-  if (known.marks.size() >= kMarksMax) known.marks.erase(known.marks.begin());
-  known.marks.push_back(std::move(mark));
-  co_return co_await jobs::store_record(context.store.metadata(), name, known);
+  CO_TRY_LET(const bool is_known, co_await was_committed(context, mark));
+  if (mark.empty() || is_known) co_return Unit{};
+  const AuditMark known{.is_committed = true};
+  co_return co_await jobs::store_record(context.store.metadata(), audit_mark_name(mark), known);
 }
 
 Task<bool> was_committed(const Context& context, std::string mark) {
   if (mark.empty()) co_return false;
-  const std::string name = audit_marks_name(context);
-  CO_TRY_LET(const AuditMarks known, co_await jobs::load_record<AuditMarks>(context.store.metadata(), name));
-  co_return std::ranges::count(known.marks, mark) > 0;
+  CO_TRY_LET(const auto known, co_await jobs::load_record<AuditMark>(context.store.metadata(), audit_mark_name(mark)));
+  co_return known.is_committed;
 }
 
 Task<> await_audit_commit(const Context& context, NodeId node) {

@@ -27,9 +27,9 @@ struct AuditLedger {
   friend bool operator==(const AuditLedger&, const AuditLedger&) = default;
 };
 
-/// The last marks of the node's earlier processes, oldest first. Stored by position.
-struct AuditMarks {
-  std::vector<std::string> marks;
+/// Stored under the mark's name, for good: a spool may return at any time. Stored by position.
+struct AuditMark {
+  bool is_committed = false;
 };
 
 /// The name under which the table has the node's mark.
@@ -39,9 +39,9 @@ std::string audit_source(NodeId node);
 Task<AuditLedger> load_audit_ledger(const Context& context, NodeId node);
 Task<> store_audit_ledger(const Context& context, NodeId node, AuditLedger ledger);
 
-/// Call it with this node's mark in the table, before the process's first commit replaces that.
+/// The table has only the last mark of a source. Call this with that mark before a commit replaces it.
 Task<> remember_audit_mark(const Context& context, std::string mark);
-/// Whether an earlier process of this node ended with a commit that has this mark.
+/// Whether `remember_audit_mark` has had this mark.
 Task<bool> was_committed(const Context& context, std::string mark);
 
 /// See SystemTables::await_audit_records.

@@ -1,7 +1,5 @@
 #include "audit_recovery.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <functional>
 #include <span>
@@ -65,48 +63,14 @@ std::vector<WaitingSpool> find_spools(std::span<const fs::path> drives, AuditLed
   return found;
 }
 
-/// Commits the parts of a node's spools. Its mark lists the last parts, in case their files could not be removed.
-class SpoolWriter {
- public:
-  SpoolWriter(const Context& context, const SystemTableName& table)
-      : context_(context), writer_(context, audit_definition(table), "spools-" + audit_source(context.options.node)) {}
-
-  /// Opens the table. `mark` is that of the stopping process's commit in doubt.
-  Task<bool> lacks(const std::string& part, const std::string& mark) {
-    CO_TRY(co_await writer_.open());
-    CO_TRY_LET(const bool committed, co_await was_committed(context_, mark));
-    co_return !committed && writer_.mark().find(part) == std::string::npos;
-  }
-
-  Task<> add_rows(const std::string& part, Rows& rows) {
-    const std::string mark = mark_with(part);
-    co_return co_await writer_.append(rows, mark);
-  }
-
-  /// If the files are gone, adds a row that counts their records, and returns their number.
-  Task<std::uint64_t> add_files(const std::string& part, const AuditSpool& spool) {
-    const std::string mark = mark_with(part);
-    CO_TRY(writer_.restage(spool.staged_manifest));
-    const Result<> committed = co_await writer_.commit(mark);
-    if (committed) co_return 0;
-    if (committed.code() != Errc::missing_table_file) co_return committed.error();
-    CO_TRY(co_await writer_.discard());
-    Rows rows = loss_rows(context_, {{"Shutdown", context_.options.node, spool.staged_records}});
-    CO_TRY(co_await writer_.append(rows, mark));
-    co_return spool.staged_records;
-  }
-
- private:
-  std::string mark_with(std::string_view part) const {
-    constexpr std::size_t kListedMax = 32;
-    const std::string mark = writer_.mark();
-    const std::size_t kept = std::min(mark.size(), (kListedMax - 1) * (part.size() + 1));
-    return fmt::format("{}{} ", mark.substr(mark.size() - kept), part);
-  }
-
-  const Context& context_;
-  TableWriter writer_;
-};
+Task<> stage_spool(const Context& context, TableWriter& writer, AuditSpool& spool) {
+  CO_TRY_LET(const bool has_files, co_await was_committed(context, spool.staged_mark));
+  if (!has_files) CO_TRY(co_await writer.restage(spool.staged_manifest, spool.staged_files));
+  CO_TRY_LET(const bool has_rows, co_await was_committed(context, spool.mark));
+  Rows rows{std::move(spool.chunks)};
+  if (!has_rows) CO_TRY(co_await writer.stage(rows));
+  co_return Unit{};
+}
 
 }  // namespace
 
@@ -142,24 +106,22 @@ Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string ma
   co_return left;
 }
 
-Task<bool> commit_spool(const Context& context, AuditBuffer& buffer, const SystemTableName& table,
-                        WaitingSpool waiting) {
+Task<bool> commit_spool(const Context& context, const SystemTableName& table, WaitingSpool waiting) {
   const std::function<Result<AuditSpool>()> read = [&waiting] { return read_spool(waiting.path); };
   Result<AuditSpool> spool = co_await run_blocking<AuditSpool>(context.runtime, read);
   if (!spool) {
     log::warn("cannot use the audit records in {}: {}", waiting.path.string(), spool.error().detail);
     co_return false;
   }
-  SpoolWriter writer(context, table);
-  const std::string rows_part = waiting.process + "/r", files_part = waiting.process + "/f";
-  Rows rows{std::move(spool->chunks)};
-  CO_TRY_LET(const bool lacks_rows, co_await writer.lacks(rows_part, spool->mark));
-  if (lacks_rows && !rows.chunks.empty()) CO_TRY(co_await writer.add_rows(rows_part, rows));
-  if (spool->staged_manifest.empty()) co_return true;
-  CO_TRY_LET(const bool lacks_files, co_await writer.lacks(files_part, spool->staged_mark));
-  if (!lacks_files) co_return true;
-  CO_TRY_LET(const std::uint64_t lost, co_await writer.add_files(files_part, *spool));
-  buffer.count_lost(lost);
+  TableWriter writer(context, audit_definition(table), "spools-" + audit_source(context.options.node));
+  CO_TRY(co_await writer.open());
+  CO_TRY(co_await remember_audit_mark(context, writer.mark()));
+  CO_TRY_LET(const bool is_done, co_await was_committed(context, waiting.process));
+  if (is_done) co_return true;
+  Result<> done = co_await stage_spool(context, writer, *spool);
+  if (done && writer.staged_files() > 0) done = co_await writer.commit(waiting.process);
+  if (!done && done.code() != Errc::ambiguous) CO_TRY(co_await writer.discard());
+  CO_TRY(done);
   co_return true;
 }
 

@@ -41,8 +41,7 @@ struct AuditLeftovers {
 Task<AuditLeftovers> find_audit_leftovers(const Context& context, std::string mark);
 /// Adds those of the spool's rows that the table lacks. Call `remember_audit_mark` first. False if the file cannot
 /// be read.
-Task<bool> commit_spool(const Context& context, AuditBuffer& buffer, const SystemTableName& table,
-                        WaitingSpool waiting);
+Task<bool> commit_spool(const Context& context, const SystemTableName& table, WaitingSpool waiting);
 
 /// Reports the losses of retired nodes, which have no next process. Every node does this: a loss row is committed under
 /// the retired node's mark, so the table gets it once.

@@ -23,6 +23,7 @@ struct AuditSpool {
   std::string staged_manifest = {};
   std::string staged_mark = {};  ///< Of a commit that may have added those files.
   std::uint64_t staged_records = 0;
+  std::vector<std::string> staged_files = {};  ///< Their contents, in the manifest's order.
 };
 
 /// Durable on return. Uses the first drive that takes it.

@@ -26,6 +26,12 @@ bool prevents_creation(Errc code) {
          code == Errc::insufficient_storage;
 }
 
+std::size_t bytes_in(const std::vector<std::string>& files) {
+  std::size_t bytes = 0;
+  for (const std::string& file : files) bytes += file.size();
+  return bytes;
+}
+
 std::uint64_t records_in(const std::vector<AuditLoss>& losses) {
   std::uint64_t records = 0;
   for (const AuditLoss& loss : losses) records += loss.records;
@@ -40,7 +46,9 @@ AuditTable::AuditTable(const Context& context, AuditBuffer& buffer, const System
       name_(name),
       writer_(context, audit_definition(name), audit_source(context.options.node)),
       retired_(context, buffer, name),
-      ledger_{.process = to_string(random_uuid())} {}
+      ledger_{.process = to_string(random_uuid())} {
+  writer_.keep_contents();
+}
 
 std::vector<jobs::Job> AuditTable::jobs() {
   const std::chrono::milliseconds interval = context_.options.commit_interval;
@@ -142,16 +150,14 @@ Task<std::uint64_t> AuditTable::commit() {
   if (!committed && committed.code() != Errc::missing_table_file) co_return committed.error();
   is_in_doubt_ = false;
   ++commits_;
-  const std::uint64_t records = std::exchange(staged_records_, 0);
   if (!committed) {
-    buffer_.count_lost(records);
-    note_loss({"TableDropped", context_.options.node, records});
-    CO_TRY(co_await writer_.discard());
+    // The table was dropped, or orphan removal took the files during a long stall.
+    CO_TRY(co_await writer_.rewrite_staged());
     co_return committed.error();
   }
   ledger_.accounted = accounted;
   committed_at_ = context_.clock.steady_now();
-  co_return records;
+  co_return std::exchange(staged_records_, 0);
 }
 
 Task<std::uint64_t> AuditTable::flush(bool commits) {
@@ -170,7 +176,9 @@ Task<std::uint64_t> AuditTable::flush(bool commits) {
     CO_TRY_LET(records, co_await commit());
   }
   CO_TRY(co_await stage_rows());
-  if (!commits && writer_.staged_files() < kStagedFilesMax) co_return records;
+  if (!commits && writer_.staged_files() < kStagedFilesMax && bytes_in(writer_.staged_contents()) < kFileRowBytes) {
+    co_return records;
+  }
   CO_TRY(co_await stage_losses());
   if (writer_.staged_files() > 0) {
     CO_TRY_LET(const std::uint64_t more, co_await commit());
@@ -186,7 +194,7 @@ Task<std::uint64_t> AuditTable::flush(bool commits) {
 Task<> AuditTable::commit_leftovers() {
   while (!spools_.empty() && !ledger_.is_closed) {
     const WaitingSpool spool = spools_.back();
-    CO_TRY_LET(const bool was_read, co_await commit_spool(context_, buffer_, name_, spool));
+    CO_TRY_LET(const bool was_read, co_await commit_spool(context_, name_, spool));
     if (!was_read && spool.records > 0) inherit_loss({"Shutdown", context_.options.node, spool.records});
     spools_.pop_back();
     // A spool that the ledger lists counts as lost once its file is gone.
@@ -231,6 +239,7 @@ AuditSpool AuditTable::uncommitted() const {
   if (Result<std::string> manifest = writer_.staged_manifest()) {
     spool.staged_manifest = *std::move(manifest);
     spool.staged_records = staged_records_;
+    spool.staged_files = writer_.staged_contents();
   }
   return spool;
 }

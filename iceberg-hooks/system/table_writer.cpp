@@ -14,6 +14,7 @@
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/iceberg/read_object.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/iceberg/worker.h"
@@ -41,6 +42,10 @@ std::string description_for_worker(const TableMetadata& table) {
     description[name] = table.json().at(name);
   }
   return json::serialize(description);
+}
+
+std::string new_data_path(const TableMetadata& table) {
+  return fmt::format("{}/data/{}.parquet", table.location(), to_string(random_uuid()));
 }
 
 std::vector<ManifestEntry> entries_of(const std::vector<DataFile>& files) {
@@ -159,7 +164,7 @@ Task<> TableWriter::stage_file(Rows& rows) {
   const auto others = std::ranges::stable_partition(rows.chunks, [day](const auto& chunk) { return chunk.day == day; });
   WriteTask task{.table = description_for_worker(table),
                  .spec_id = static_cast<std::int32_t>(number(table.json(), "default-spec-id")),
-                 .output_path = fmt::format("{}/data/{}.parquet", table.location(), to_string(random_uuid()))};
+                 .output_path = new_data_path(table)};
   const std::span<Rows::Chunk> of_day(rows.chunks.begin(), others.begin());
   CO_TRY(co_await gateway::check_room(context_.store, session_->job().bucket, 1));
   std::size_t bytes = 0;
@@ -170,6 +175,10 @@ Task<> TableWriter::stage_file(Rows& rows) {
     task.chunks.push_back(std::move(chunk.bytes));
   }
   Result<Written> written = co_await session_->worker().write(task, definition_.encryption);
+  if (written && keeps_contents_) {
+    const Result<> kept = co_await keep_content(written->file.value());
+    if (!kept) written = kept.error();
+  }
   if (!written) {
     for (std::size_t i = 0; i < task.chunks.size(); ++i) of_day[i].bytes = std::move(task.chunks[i]);
     co_return written.error();
@@ -186,15 +195,42 @@ Result<std::string> TableWriter::staged_manifest() const {
   return std::move(manifest.bytes);
 }
 
-Result<> TableWriter::restage(std::string_view manifest) {
+Task<> TableWriter::restage(std::string_view manifest, std::vector<std::string>& contents) {
   const ManifestFile listed{.added_snapshot_id = 1};
   ManifestReader reader(listed, Projection::all);
   reader.feed(manifest);
-  for (;;) {
-    TRY_LET(std::optional<ManifestEntry> entry, reader.next());
-    if (!entry) return reader.finish();
+  for (std::string& content : contents) {
+    CO_TRY_LET(std::optional<ManifestEntry> entry, reader.next());
+    if (!entry) co_return error(Errc::corrupt, "a spool has more files than its manifest");
+    CO_TRY_LET(entry->file.path, co_await write_data_file(std::move(content)));
     staged_.push_back(std::move(entry->file));
   }
+  co_return Unit{};
+}
+
+Task<> TableWriter::rewrite_staged() {
+  for (std::size_t i = 0; i < staged_.size(); ++i) {
+    CO_TRY_LET(std::string path, co_await write_data_file(contents_.at(i)));
+    std::vector<std::string> unused(1, std::exchange(staged_[i].path, std::move(path)));
+    CO_TRY(co_await discard_files(session_->job(), std::move(unused)));
+  }
+  co_return Unit{};
+}
+
+Task<std::string> TableWriter::write_data_file(std::string content) {
+  std::string path = new_data_path(*version_.metadata);
+  CO_TRY(co_await gateway::check_room(context_.store, session_->job().bucket, 1));
+  CO_TRY(co_await write_file(session_->job(), path, std::move(content), definition_.encryption));
+  co_return path;
+}
+
+Task<> TableWriter::keep_content(const DataFile& file) {
+  const TableJob& job = session_->job();
+  CO_TRY_LET(const std::string_view key, key_of(job, file.path));
+  const auto bytes = static_cast<std::uint64_t>(file.size_bytes);
+  CO_TRY_LET(std::string content, co_await read_object(job.store, job.bucket.id, std::string(key), bytes));
+  contents_.push_back(std::move(content));
+  co_return Unit{};
 }
 
 Task<> TableWriter::try_commit(const std::string& new_mark, const ManifestFile& manifest) {
@@ -240,7 +276,10 @@ Task<> TableWriter::commit(const std::string& new_mark) {
       CO_TRY(co_await discard_files(job, std::move(unused)));
     }
   }
-  if (done) staged_.clear();
+  if (done) {
+    staged_.clear();
+    contents_.clear();
+  }
   co_return done;
 }
 
@@ -252,6 +291,7 @@ Task<> TableWriter::append(Rows& rows, const std::string& new_mark) {
 }
 
 Task<> TableWriter::discard() {
+  contents_.clear();
   std::vector<std::string> paths;
   for (DataFile& file : std::exchange(staged_, {})) paths.push_back(std::move(file.path));
   if (paths.empty()) co_return Unit{};

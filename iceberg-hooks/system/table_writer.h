@@ -36,7 +36,13 @@ class TableWriter {
   std::size_t staged_files() const { return staged_.size(); }
   /// The staged files as a manifest, for `restage` in another process. Empty if there is none.
   Result<std::string> staged_manifest() const;
-  Result<> restage(std::string_view manifest);
+  /// From now on the contents of staged files also stay in memory, for `restage`.
+  void keep_contents() { keeps_contents_ = true; }
+  const std::vector<std::string>& staged_contents() const { return contents_; }
+  /// After `open`: stages new copies of those files. The first ones may have been removed as orphans.
+  Task<> restage(std::string_view manifest, std::vector<std::string>& contents);
+  /// After `keep_contents` and `open`: replaces each staged file by a new copy. Only if no commit may have named them.
+  Task<> rewrite_staged();
   /// After `open`: commits the staged files with the mark, unless the table has that mark already. After an error, open
   /// the table and repeat the call. Errc::revision_mismatch: another writer has set another mark.
   /// Errc::missing_table_file: the staged files are gone, or belong to a dropped table.
@@ -55,6 +61,9 @@ class TableWriter {
   class Session;
   Task<metadata::Table> find_or_create(const gateway::SystemWarehouse& warehouse);
   Task<> stage_file(Rows& rows);
+  Task<> keep_content(const DataFile& file);
+  /// Returns its path.
+  Task<std::string> write_data_file(std::string content);
   Task<> try_commit(const std::string& new_mark, const ManifestFile& manifest);
 
   const Context& context_;
@@ -63,6 +72,8 @@ class TableWriter {
   std::unique_ptr<Session> session_;
   TableVersion version_;
   std::vector<DataFile> staged_;
+  bool keeps_contents_ = false;
+  std::vector<std::string> contents_;
 };
 
 }  // namespace firn::iceberg::system

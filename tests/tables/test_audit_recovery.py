@@ -1,13 +1,15 @@
 """What the audit table keeps, loses and counts through stops and crashes."""
 
 import collections
+import hashlib
+import re
 
 import pytest
 
 from harness import health
 from harness.events import eventually
 from harness.firn import Firn
-from harness.system_tables import AUDIT, FAST, await_key, await_rows, is_loss, rows_of
+from harness.system_tables import AUDIT, FAST, await_key, await_rows, is_loss, load, rows_of
 
 DROPPED = 'firn_audit_dropped_total{sink="table"}'
 
@@ -78,32 +80,65 @@ def put_keys(store, count):
         s3.put_object(Bucket="raw", Key=f"k{number}")
 
 
-@pytest.mark.parametrize("is_away", [False, True], ids=["at the next start", "after a run without the spool"])
-def test_a_stop_keeps_the_rows_of_files_that_it_cannot_commit(store, tmp_path, is_away):
+def stall_with_a_staged_file(store):
+    """The file has the keys k0 to k4."""
     store.client().put_object(Bucket="raw", Key="last")
     await_key(store, AUDIT, "last")
     store.flags[store.flags.index("1s")] = "6s"
     assert store.stop() == 0
-    store.start()
+    store.start().client().put_object(Bucket="raw", Key="first")
+    await_key(store, AUDIT, "first")
     used = sum(each["Size"] for each in store.client().list_objects_v2(Bucket="lake")["Contents"])
     Firn(store).json("quota", "set", "lake", str(used + 100))  # Room to start a data file, but none for its commit.
     put_keys(store, 5)
-    eventually(lambda: "quota" in store.log_text(), 30)
+    eventually(lambda: "audit-table failed" in store.log_text(), 30)
+
+
+def stop_with_a_staged_file(store):
+    """Returns the spool. It has the mark of a commit that has failed."""
+    stall_with_a_staged_file(store)
     store.flags[store.flags.index("6s")] = "1s"
     assert store.stop() == 0
     [spool] = spools(store)
-    if is_away:
-        spool.rename(tmp_path / "spool")
-    Firn(store.start()).json("quota", "clear", "lake")
-    if is_away:
-        assert eventually(lambda: losses(store))["Shutdown"] >= 5
-        store.stop()
-        (tmp_path / "spool").rename(spool)
-        store.start()
+    return spool
+
+
+def spooled_keys(store):
     eventually(lambda: not spools(store))
-    assert sorted(row["key"] for row in rows_of(store, AUDIT) if row["key"] and len(row["key"]) == 2) == [
-        f"k{number}" for number in range(5)]
-    assert is_away or not losses(store)
+    return sorted(row["key"] for row in rows_of(store, AUDIT) if re.fullmatch(r"k\d", row["key"] or ""))
+
+
+def test_a_stop_keeps_the_files_that_it_cannot_commit_even_if_their_table_is_dropped(store):
+    stop_with_a_staged_file(store)
+    firn = Firn(store.start())
+    firn.json("table", "drop", AUDIT, "--force")
+    firn.json("quota", "clear", "lake")
+    assert spooled_keys(store) == ["k0", "k1", "k2", "k3", "k4"]
+    assert "Shutdown" not in losses(store)
+
+
+def test_a_file_that_is_removed_as_an_orphan_before_its_commit_is_written_again(store):
+    stall_with_a_staged_file(store)
+    eventually(lambda: Firn(store).json("table", "orphans", AUDIT, "--older-than", "1s")["outcome"] == "changed")
+    Firn(store).json("quota", "clear", "lake")
+    await_key(store, AUDIT, "k4")
+    assert spooled_keys(store) == ["k0", "k1", "k2", "k3", "k4"] and not losses(store)
+
+
+@pytest.mark.parametrize("has_succeeded", [False, True])
+def test_a_commit_in_doubt_is_decided_after_a_run_without_its_spool(store, has_succeeded):
+    spool = stop_with_a_staged_file(store)
+    value = spool.read_bytes()[32:]
+    spool.unlink()
+    mark = load(store.start(), AUDIT).properties["firn.mark.node-0"].encode()
+    if has_succeeded:  # The spool gets the mark of the process's last real commit.
+        value, count = re.subn(rb"(?s).\d+/" + mark.split(b"/")[1] + rb"/\d", bytes([len(mark)]) + mark, value)
+        assert count
+    Firn(store).json("quota", "clear", "lake")
+    assert eventually(lambda: losses(store))["Shutdown"] >= 5
+    assert store.stop() == 0
+    spool.write_bytes(hashlib.sha256(value).digest() + value)
+    assert len(spooled_keys(store.start())) == (0 if has_succeeded else 5)
 
 
 def test_a_spool_that_is_lost_after_a_start_is_counted(store):
