@@ -48,37 +48,40 @@ std::span<json::value> late_entries(json::array& log, UnixMs limit) {
   return {std::find_if(log.rbegin(), log.rend(), is_early).base(), log.end()};
 }
 
-/// Gives each log entry that only followed one from `now` on the time of its snapshot back. Returns the position of the
-/// first such entry, or the log's size.
-std::size_t restore_followers(json::object& table, UnixMs now) {
+/// Gives each log entry that only followed a wrong one the time of its snapshot back. Returns their positions.
+std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs corrected) {
   std::map<std::int64_t, UnixMs> unlogged;
   for (const json::value& snapshot : items(table, "snapshots")) unlogged[id_of(snapshot)] = time_of(snapshot);
+  std::set<std::size_t> restored;
+  if (items(table, "snapshot-log").empty()) return restored;
   json::array& log = list_in(table, "snapshot-log");
-  std::size_t first = log.size();
   UnixMs previous = 0;
   for (std::size_t i = 0; i < log.size(); ++i) {
     const UnixMs time = time_of(log[i]);
     const auto own = unlogged.extract(id_of(log[i]));
-    const bool has_followed = previous >= now && (time == previous || time == time_after(previous));
-    if (has_followed && own && own.mapped() < now) {
+    const bool has_followed = own && own.mapped() < now && (time == previous || time == time_after(previous));
+    if (has_followed &&
+        (is_future(previous, now) || (own.mapped() >= corrected && is_future(previous, own.mapped())))) {
       set_time(log[i], own.mapped());
-      first = std::min(first, i);
+      restored.insert(i);
     }
     previous = time;
   }
-  return first;
+  return restored;
 }
 
-/// Moves each log entry from `now` on to just before the next one, and likewise the entries that it would pass.
-void move_late_entries(json::object& table, UnixMs now, UnixMs corrected) {
-  const std::size_t first_correct = restore_followers(table, now);
-  json::array& log = list_in(table, "snapshot-log");
+/// Moves each log entry from `now` on to just before the next one, and likewise the entries that such an entry or a
+/// restored one would pass.
+void move_late_entries(json::array& log, const std::set<std::size_t>& restored, UnixMs now, UnixMs corrected) {
+  const auto first_correct =
+      std::ranges::find_if(restored, [&](std::size_t i) { return time_of(log[i]) >= corrected; });
   UnixMs next = now;
   bool has_moved = false;
   for (std::size_t i = log.size(); i-- > 0;) {
     const UnixMs time = time_of(log[i]);
-    if (i < first_correct && is_future(time, now)) next = std::min(next, corrected);
-    has_moved = time >= now || (time >= next && (has_moved || i >= first_correct));
+    const bool is_before_correction = first_correct == restored.end() || i < *first_correct;
+    if (is_before_correction && is_future(time, now)) next = std::min(next, corrected);
+    has_moved = time >= now || (time >= next && (has_moved || restored.contains(i + 1)));
     if (has_moved) set_time(log[i], time_before(next));
     next = time_of(log[i]);
   }
@@ -198,14 +201,20 @@ json::array repair_updates() {
   return json::array(1, std::move(update));
 }
 
-void repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
+Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
   const auto is_misdated = [now](const json::value& item) { return is_future(time_of(item), now); };
-  if (std::ranges::any_of(items(table, "snapshots"), is_misdated) ||
-      std::ranges::any_of(items(table, "snapshot-log"), is_misdated)) {
-    move_late_entries(table, now, corrected);
+  const json::array& logged = items(table, "snapshot-log");
+  const bool has_future_entry = std::ranges::any_of(logged, is_misdated);
+  // A wrong time zone would otherwise move the whole history.
+  if (has_future_entry && corrected < time_of(logged.front()) && time_of(logged.front()) < now) {
+    return invalid("{} is before the table's history. Give a later time, or true", kRepairTimesProperty);
+  }
+  const std::set<std::size_t> restored = restore_followers(table, now, corrected);
+  if (has_future_entry || !restored.empty() || std::ranges::any_of(items(table, "snapshots"), is_misdated)) {
+    json::array& log = list_in(table, "snapshot-log");
+    move_late_entries(log, restored, now, corrected);
     move_late_snapshots(table, now);
     // Nobody says when the clock of a system table was corrected, so only the present is certain.
-    json::array& log = list_in(table, "snapshot-log");
     if (!log.empty() && std::ranges::any_of(items(table, "snapshots"), is_of_system_table)) {
       log.erase(log.begin(), log.end() - 1);
     }
@@ -218,6 +227,7 @@ void repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
   for (json::value& entry : list_in(table, "metadata-log")) {
     if (is_misdated(entry)) set_time(entry, now);
   }
+  return {};
 }
 
 }  // namespace firn::iceberg

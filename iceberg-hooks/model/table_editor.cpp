@@ -38,6 +38,26 @@ Result<std::optional<UnixMs>> take_repair_request(json::object& table, UnixMs no
   return invalid("{} must be true, or a past time such as 2026-01-31T09:00:00Z", kRepairTimesProperty);
 }
 
+/// Refuses to log a move of main at `time` while the table is ahead of the clock: either of them is wrong, and so would
+/// be any date. `is_writers` tells whether a new snapshot has that time. Otherwise it is only the clock's.
+Result<> check_order(const json::object& table, UnixMs time, bool is_writers, UnixMs now) {
+  const json::array& log = items(table, "snapshot-log");
+  const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
+  const UnixMs latest = is_writers ? previous : latest_time(table);
+  if (is_future(latest, now) && time < latest) {
+    return invalid(
+        "Cannot move main: the table has a time {} s ahead of the catalog's clock. Correct that clock. If it is right, "
+        "set the table property {} to the time of its correction",
+        (latest - now) / 1000, kRepairTimesProperty);
+  }
+  // Writers may differ from each other by the usual minute. Here the catalog's own clock has gone back.
+  if (time < previous && previous > now && table_time(table, now) > now) {
+    return conflict("Cannot move main yet: its last commit is dated {} ms ahead of the catalog's clock",
+                    previous - now);
+  }
+  return {};
+}
+
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
   TRY(check_shape(update, text(update, "action"), {{name, Shape::int64_list}}));
   std::set<std::int64_t> ids;
@@ -127,7 +147,7 @@ Result<> TableEditor::finish() {
   TRY(finish_removals());
   TRY_LET(const std::optional<UnixMs> corrected, take_repair_request(table_, now_));
   TRY(log_main_branch(corrected.has_value()));
-  if (corrected) repair_future_times(table_, now_, *corrected);
+  if (corrected) TRY(repair_future_times(table_, now_, *corrected));
   derive_members(table_);
   return {};
 }
@@ -179,15 +199,7 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   if (is_future(time, is_own ? table_time(table_, now_) : now_)) {
     return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
   }
-  // Either the clock or the table is wrong, and so would be any date. Only the clock dates a rollback or a
-  // fast-forward.
-  const UnixMs last_commit = is_new ? previous : std::max(previous, table_time(table_, now_));
-  if (is_future(last_commit, now_) && time < last_commit - kClockSkewMaxMs && !is_clock_confirmed) {
-    return invalid(
-        "Cannot move main: the table's last commit is dated {} s ahead of the catalog's clock. Correct that clock. If "
-        "it is right, set the table property {} to the time of its correction",
-        (last_commit - now_) / 1000, kRepairTimesProperty);
-  }
+  if (!is_clock_confirmed && !(is_own && is_new)) TRY(check_order(table_, time, is_new, now_));
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);
   if (is_own && is_new) forget_doubtful_log(table_, snapshot);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});

@@ -19,6 +19,9 @@
 namespace firn::iceberg::system {
 namespace {
 
+/// The clocks of two nodes may differ this much without a doubt about their snapshots' times.
+constexpr UnixMs kNodeSkewMs = 5000;
+
 const json::object& item_with_id(const TableMetadata& table, std::string_view list, std::string_view member,
                                  std::optional<std::int64_t> id) {
   static const json::object kNone;
@@ -82,7 +85,7 @@ json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snap
                              const std::string& list_path) {
   const UnixMs time = next_snapshot_time(table.json(), snapshot.time_ms);
   json::object summary = snapshot_summary(table, snapshot);
-  if (is_future(time, snapshot.time_ms)) summary[kDoubtfulTimeKey] = "true";
+  if (time > snapshot.time_ms + kNodeSkewMs) summary[kDoubtfulTimeKey] = "true";
   json::object added{{"snapshot-id", snapshot.id},
                      {"sequence-number", list.sequence_number},
                      {"timestamp-ms", time},

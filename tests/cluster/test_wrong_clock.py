@@ -2,7 +2,10 @@
 
 import datetime
 
+from harness import health
 from harness.cluster import clock_of
+from harness.firn import Firn
+from harness.system_tables import AUDIT, FAST, await_rows, load
 
 YEAR = datetime.timedelta(days=365)
 
@@ -47,3 +50,19 @@ def test_cluster_recovers_after_all_clocks_were_ahead(make_cluster):
     cluster.wait_until(lambda: put_and_date(cluster.nodes[1], "right") == 0, 30)
     dates = {node.client().head_object(Bucket="lake", Key="right")["LastModified"] for node in cluster.nodes}
     assert len(dates) == 1, "all replicas date it alike"
+
+
+def test_a_node_that_is_behind_its_peers_repairs_no_system_table(make_cluster):
+    cluster = make_cluster(nodes=3, flags=[*FAST, "--audit-table", AUDIT])
+    first, _, third = cluster.nodes
+    third.clock_jumps = True
+    third.set_clock(0)
+    cluster.start()
+    first.client().create_bucket(Bucket="raw")
+    await_rows(first, AUDIT, lambda row: row["bucket"] == "raw")
+    oldest = load(first, AUDIT).snapshots()[0]
+    third.set_clock(-600)
+    health.raised(third, "clock_skew")
+    resumed = Firn(third).json("deletion", "resume")
+    assert not resumed["misdated_tables"] and "clocks differ" in resumed["table_errors"][0]
+    assert oldest in load(first, AUDIT).snapshots()

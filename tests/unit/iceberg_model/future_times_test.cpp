@@ -114,25 +114,63 @@ TEST_F(FutureTimes, AClockBehindTheLastCommitCannotDateAMoveOfMain) {
   is_staged_ = true;
   append(kHour, kHour);
   const auto refused = table_.apply(list_of(set_ref("main", 2)), "own.json", kNow + kHour - kClockSkewMaxMs - 1);
-  EXPECT_THAT(outcome(refused), testing::HasSubstr("dated 60 s ahead of the catalog's clock"));
+  EXPECT_THAT(outcome(refused), testing::HasSubstr("a time 60 s ahead of the catalog's clock"));
   commit(set_ref("other", 2), 100);
   commit(set_ref("main", 2), kHour - kClockSkewMaxMs);
   EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour - kClockSkewMaxMs));
 }
 
-TEST_F(FutureTimes, AWriterAheadOnABranchDoesNotPreventItsPublication) {
+TEST_F(FutureTimes, ABranchWithAFutureSnapshotIsPublishedOnlyAfterTheRepair) {
   append(10, 10);
   is_staged_ = true;
   append(kHour, 20);
-  commit(set_ref("main", 2), 30);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 30));
-  EXPECT_EQ(latest_time(table_.json()), kNow + kHour);
+  append(25, 25);
+  EXPECT_THAT(outcome(table_.apply(list_of(set_ref("main", 3)), "own.json", kNow + 30)),
+              testing::HasSubstr("Cannot move main"));
+  set(kRepairTimesProperty, 30);
+  commit(set_ref("main", 3), 40);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 24, 25));
 }
 
 TEST_F(FutureTimes, AWriterCannotBuildOnACommitInTheFuture) {
   append(kHour, kHour);
   EXPECT_THAT(outcome(table_.apply(list_of(addition(2, kAppend, 30)), "own.json", kNow + 30)),
               testing::HasSubstr("Cannot move main"));
+}
+
+TEST_F(FutureTimes, AWriterWaitsForTheLastMinuteUnlessOnlyAnotherWriterWasAhead) {
+  append(30'000, 10);
+  append(20, 20);
+  append(kHour, kHour);
+  const auto early = table_.apply(list_of(addition(4, kAppend, kHour - 1)), "own.json", kNow + kHour - 1);
+  EXPECT_EQ(early.code(), Errc::commit_conflict);
+}
+
+TEST_F(FutureTimes, ARightWriterUnderTheWrongClockIsNoSignOfTheCorrection) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(20, kHour + 10);
+  append(kHour + 20, kHour + 20);
+  set(kRepairTimesProperty, 1000, rfc3339(kNow + 100));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 19, 20, 99));
+}
+
+TEST_F(FutureTimes, ATimeOfTheCorrectionRepairsAnInvertedTableAfterTheFutureHasPassed) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(200, kHour);
+  set(kRepairTimesProperty, 2 * kHour);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, 200));
+  set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 199, 200));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
+TEST_F(FutureTimes, ATimeOfTheCorrectionBeforeTheWholeHistoryIsRefused) {
+  append(10, 10);
+  append(kHour, kHour);
+  EXPECT_THAT(outcome(table_.apply(list_of(setting(kRepairTimesProperty, rfc3339(kNow))), "own.json", kNow + 100)),
+              testing::HasSubstr("before the table's history"));
 }
 
 TEST_F(FutureTimes, TheLogOfASystemTableStartsAgainAfterDoubtfulTimes) {

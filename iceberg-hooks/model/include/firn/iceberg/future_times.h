@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "firn/base/clock.h"
+#include "firn/base/result.h"
 
 /// Keeps the times in a validated table document in order when clocks differ. One time in the future hides all later
 /// snapshots from time travel and from expiry, and Java's writers refuse the table. See docs/decisions/0082.
@@ -43,6 +44,6 @@ void forget_doubtful_log(boost::json::object& table, const boost::json::object& 
 boost::json::array repair_updates();
 /// Moves each time in the future to just before `corrected` or the next correct time, and its ancestors before it. The
 /// caller must know that `now` is right, and that the clock has been right since `corrected`.
-void repair_future_times(boost::json::object& table, UnixMs now, UnixMs corrected);
+Result<> repair_future_times(boost::json::object& table, UnixMs now, UnixMs corrected);
 
 }  // namespace firn::iceberg
