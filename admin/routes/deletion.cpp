@@ -96,12 +96,15 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
     CO_TRY(co_await replication::resume_maintenance(sites, std::string()));
   }
   // The request also confirms the clock.
-  const bool clocks_agree = cluster == nullptr || cluster->clocks().apart() <= ClockComparison::kApartMax;
   const bool was_set_back = watch.brake().clock_agrees() && watch.brake().clock_gap().count() < 0;
   if (is_paused || was_set_back) CO_TRY(co_await watch.resume());
+  const bool clocks_agree = cluster == nullptr || cluster->clocks().apart() <= ClockComparison::kApartMax;
   CO_TRY_LET(auto times, co_await tables.check_system_times(clocks_agree));
-  for (const std::string& table : clocks_agree ? std::vector<std::string>() : std::exchange(times.misdated, {})) {
-    times.errors.push_back("The times of table " + table + " are not repaired, because the nodes' clocks differ.");
+  if (!clocks_agree) {
+    for (const std::string& table : times.misdated) {
+      times.errors.push_back("The times of table " + table + " are not repaired, because the nodes' clocks differ.");
+    }
+    times.misdated.clear();
   }
   add_system_times(times, result);
   co_return result;

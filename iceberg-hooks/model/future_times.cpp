@@ -1,6 +1,7 @@
 #include "firn/iceberg/future_times.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <optional>
 #include <set>
@@ -48,8 +49,18 @@ std::span<json::value> late_entries(json::array& log, UnixMs limit) {
   return {std::find_if(log.rbegin(), log.rend(), is_early).base(), log.end()};
 }
 
+/// Whether the catalog's clock fell behind the table near `time`. Its commits then all get the same time.
+bool was_set_back_at(const json::object& table, UnixMs time) {
+  const json::array& files = items(table, "metadata-log");
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    const UnixMs next = i + 1 < files.size() ? time_of(files[i + 1]) : number(table, "last-updated-ms");
+    if (next == time_of(files[i]) && std::abs(next - time) <= kClockSkewMaxMs) return true;
+  }
+  return false;
+}
+
 /// Gives each log entry that only followed a wrong one the time of its snapshot back. Returns their positions.
-std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs corrected) {
+std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs future, UnixMs corrected) {
   std::map<std::int64_t, UnixMs> unlogged;
   for (const json::value& snapshot : items(table, "snapshots")) unlogged[id_of(snapshot)] = time_of(snapshot);
   std::set<std::size_t> restored;
@@ -60,8 +71,10 @@ std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs 
     const UnixMs time = time_of(log[i]);
     const auto own = unlogged.extract(id_of(log[i]));
     const bool has_followed = own && own.mapped() < now && (time == previous || time == time_after(previous));
-    if (has_followed &&
-        (is_future(previous, now) || (own.mapped() >= corrected && is_future(previous, own.mapped())))) {
+    // A slow writer leaves the same entry, so a time that has passed needs more evidence.
+    const bool was_ahead = has_followed && own.mapped() >= corrected && is_future(previous, own.mapped()) &&
+                           was_set_back_at(table, previous);
+    if (was_ahead || (has_followed && previous > future)) {
       set_time(log[i], own.mapped());
       restored.insert(i);
     }
@@ -202,15 +215,18 @@ json::array repair_updates() {
 }
 
 Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
-  const auto is_misdated = [now](const json::value& item) { return is_future(time_of(item), now); };
+  // A writer may be a minute ahead, but the catalog's own time may not.
+  const UnixMs future = table_time(table, now) > now ? now : now + kClockSkewMaxMs;
+  const auto is_misdated = [future](const json::value& item) { return time_of(item) > future; };
   const json::array& logged = items(table, "snapshot-log");
-  const bool has_future_entry = std::ranges::any_of(logged, is_misdated);
   // A wrong time zone would otherwise move the whole history.
-  if (has_future_entry && corrected < time_of(logged.front()) && time_of(logged.front()) < now) {
+  if (!logged.empty() && is_future(time_of(logged.back()), now) && corrected < time_of(logged.front()) &&
+      time_of(logged.front()) < now) {
     return invalid("{} is before the table's history. Give a later time, or true", kRepairTimesProperty);
   }
-  const std::set<std::size_t> restored = restore_followers(table, now, corrected);
-  if (has_future_entry || !restored.empty() || std::ranges::any_of(items(table, "snapshots"), is_misdated)) {
+  const std::set<std::size_t> restored = restore_followers(table, now, future, corrected);
+  if (!restored.empty() || std::ranges::any_of(logged, is_misdated) ||
+      std::ranges::any_of(items(table, "snapshots"), is_misdated)) {
     json::array& log = list_in(table, "snapshot-log");
     move_late_entries(log, restored, now, corrected);
     move_late_snapshots(table, now);
@@ -223,7 +239,7 @@ Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) 
     json::object& members = snapshot.as_object();
     if (is_future(original_time(members), now)) map_in(members, "summary").erase(kOriginalTimeKey);
   }
-  if (is_future(number(table, "last-updated-ms"), now)) table["last-updated-ms"] = now;
+  if (number(table, "last-updated-ms") > now) table["last-updated-ms"] = now;
   for (json::value& entry : list_in(table, "metadata-log")) {
     if (is_misdated(entry)) set_time(entry, now);
   }

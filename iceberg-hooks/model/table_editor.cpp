@@ -38,24 +38,36 @@ Result<std::optional<UnixMs>> take_repair_request(json::object& table, UnixMs no
   return invalid("{} must be true, or a past time such as 2026-01-31T09:00:00Z", kRepairTimesProperty);
 }
 
-/// Refuses to log a move of main at `time` while the table is ahead of the clock: either of them is wrong, and so would
-/// be any date. `is_writers` tells whether a new snapshot has that time. Otherwise it is only the clock's.
-Result<> check_order(const json::object& table, UnixMs time, bool is_writers, UnixMs now) {
-  const json::array& log = items(table, "snapshot-log");
-  const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
-  const UnixMs latest = is_writers ? previous : latest_time(table);
-  if (is_future(latest, now) && time < latest) {
+bool is_by_firn(const json::object& snapshot) {
+  return optional_text(child(snapshot, "summary"), "engine-name") == "firn";
+}
+
+/// Refuses a change at `time` that must follow one at `earlier` in the future: either that or the clock is wrong, and
+/// so would be any date.
+Result<> check_order(const json::object& table, UnixMs time, UnixMs earlier, UnixMs now) {
+  if (time >= earlier || earlier <= now) return {};
+  if (is_future(earlier, now)) {
     return invalid(
-        "Cannot move main: the table has a time {} s ahead of the catalog's clock. Correct that clock. If it is right, "
-        "set the table property {} to the time of its correction",
-        (latest - now) / 1000, kRepairTimesProperty);
+        "The table has a time {} s ahead of the catalog's clock. Correct that clock. If it is right, set the table "
+        "property {} to the time of its correction",
+        (earlier - now) / 1000, kRepairTimesProperty);
   }
-  // Writers may differ from each other by the usual minute. Here the catalog's own clock has gone back.
-  if (time < previous && previous > now && table_time(table, now) > now) {
-    return conflict("Cannot move main yet: its last commit is dated {} ms ahead of the catalog's clock",
-                    previous - now);
+  // Writers may differ from each other by the usual minute, unless the catalog's own clock has gone back.
+  if (table_time(table, now) == now) return {};
+  return conflict("Commit again later: the table has a time {} ms ahead of the catalog's clock", earlier - now);
+}
+
+Result<> check_time(const json::object& table, const json::object& snapshot, UnixMs now) {
+  const UnixMs time = number(snapshot, "timestamp-ms"), latest = table_time(table, now);
+  // Firn's own snapshots follow the table's times even if this clock is behind them.
+  if (is_future(time, is_by_firn(snapshot) ? latest : now)) {
+    return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", number(snapshot, "snapshot-id"),
+                   (time - now) / 1000);
   }
-  return {};
+  const auto parent_id = optional_number(snapshot, "parent-snapshot-id");
+  if (latest == now || !parent_id || is_by_firn(snapshot)) return {};
+  const json::object* parent = find_by_id(items(table, "snapshots"), "snapshot-id", *parent_id);
+  return parent == nullptr ? Result<>() : check_order(table, time, number(*parent, "timestamp-ms"), now);
 }
 
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
@@ -194,14 +206,13 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
   const bool is_new = added_.contains(*current);
   UnixMs time = is_new ? number(snapshot, "timestamp-ms") : now_;
-  // Firn's own snapshots follow the table's times even if this clock is behind them.
-  const bool is_own = optional_text(child(snapshot, "summary"), "engine-name") == "firn";
-  if (is_future(time, is_own ? table_time(table_, now_) : now_)) {
-    return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", *current, (time - now_) / 1000);
-  }
-  if (!is_clock_confirmed && !(is_own && is_new)) TRY(check_order(table_, time, is_new, now_));
+  const bool is_own = is_new && is_by_firn(snapshot);
+  // Only the clock dates a rollback or a fast-forward, so any time of the table can show that it is behind.
+  const UnixMs latest = is_new ? previous : latest_time(table_);
+  const UnixMs earlier = is_future(latest, now_) ? latest : std::max(previous, number(snapshot, "timestamp-ms"));
+  if (!is_clock_confirmed && !is_own) TRY(check_order(table_, time, earlier, now_));
   if (time < previous - kClockSkewMaxMs) time = time_after(previous);
-  if (is_own && is_new) forget_doubtful_log(table_, snapshot);
+  if (is_own) forget_doubtful_log(table_, snapshot);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};
 }
@@ -293,6 +304,7 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   if (snapshots_.contains(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
   if (added_.empty()) move_compactions_before(table_, snapshot);
+  TRY(check_time(table_, snapshot, now_));
   list_in(table_, "snapshots").push_back(std::move(snapshot));
   snapshots_.insert(id);
   added_.insert(id);

@@ -18,7 +18,7 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kSpoolPrefix = "firn.audit-";
 constexpr std::size_t kSpoolDigestBytes = 32;
-/// A buffer, with room for spools that also have the rows of earlier ones.
+/// Well above a buffer and the files that wait for a commit.
 constexpr std::size_t kSpoolBytesMax = 8 * AuditBuffer::kBytesMax;
 
 }  // namespace

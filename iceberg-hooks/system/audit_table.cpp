@@ -246,7 +246,7 @@ AuditSpool AuditTable::uncommitted() const {
 
 Task<> AuditTable::commit_last_rows(AuditSpool& spool) {
   take_rows();
-  // Both change what is uncommitted.
+  // Recovery and a commit in doubt both change what the spool must have.
   Result<> settled;
   if (!has_opened_ || is_in_doubt_) settled = co_await open();
   if (settled && is_in_doubt_) {

@@ -83,10 +83,10 @@ def test_a_table_with_future_times_is_listed_and_main_moves_only_after_the_repai
     server.environment |= AUTOMATIC
     table.connect(restart_with_offset(server, tmp_path / "clock", 0))
     assert "minutes ahead" in health.raised(server, "table_times_ahead", table.full_name)["message"]
-    with pytest.raises(AssertionError, match="Cannot move main"):
+    with pytest.raises(AssertionError, match="The table has a time"):
         table.update(rollback)
     date_snapshots(table, 0)
-    with pytest.raises(AssertionError, match="Cannot move main"):
+    with pytest.raises(AssertionError, match="The table has a time"):
         table.append(rows([2]))
     assert Firn(server).json("deletion", "resume")["misdated_tables"] == []
     table.update({"action": "set-properties", "updates": {"firn.repair-future-times": "true"}})

@@ -116,26 +116,46 @@ TEST_F(FutureTimes, AClockBehindTheLastCommitCannotDateAMoveOfMain) {
   const auto refused = table_.apply(list_of(set_ref("main", 2)), "own.json", kNow + kHour - kClockSkewMaxMs - 1);
   EXPECT_THAT(outcome(refused), testing::HasSubstr("a time 60 s ahead of the catalog's clock"));
   commit(set_ref("other", 2), 100);
-  commit(set_ref("main", 2), kHour - kClockSkewMaxMs);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour - kClockSkewMaxMs));
+  commit(set_ref("main", 2), kHour);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour));
 }
 
-TEST_F(FutureTimes, ABranchWithAFutureSnapshotIsPublishedOnlyAfterTheRepair) {
+TEST_F(FutureTimes, ABranchTakesNoSnapshotFromTheFutureAndNoneBeforeItsParent) {
   append(10, 10);
   is_staged_ = true;
-  append(kHour, 20);
-  append(25, 25);
-  EXPECT_THAT(outcome(table_.apply(list_of(set_ref("main", 3)), "own.json", kNow + 30)),
-              testing::HasSubstr("Cannot move main"));
+  const auto attempt = [this](std::string_view updates, UnixMs clock) {
+    return outcome(table_.apply(list_of(updates), "own.json", kNow + clock));
+  };
+  EXPECT_THAT(attempt(addition(2, kAppend, kHour), 20), testing::HasSubstr("Snapshot 2 is dated"));
+  append(kHour, kHour);
+  EXPECT_THAT(attempt(addition(3, kAppend, 25), 25), testing::HasSubstr("The table has a time"));
+  EXPECT_THAT(attempt(set_ref("main", 2), kHour - 1), testing::HasSubstr("Commit again later"));
   set(kRepairTimesProperty, 30);
+  append(35, 35);
   commit(set_ref("main", 3), 40);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 24, 25));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 29, 35));
+}
+
+TEST_F(FutureTimes, ThePropertyAlsoRepairsTheLastMinute) {
+  append(10, 10);
+  append(40'000, 40'000);
+  set(kRepairTimesProperty, 100, rfc3339(kNow + 5));
+  append(110, 110);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 99, 110));
+}
+
+TEST_F(FutureTimes, ThePropertyDoesNotTakeASlowWriterForAClockThatWasAhead) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(200, kHour + 50);
+  set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour, kHour + 1));
 }
 
 TEST_F(FutureTimes, AWriterCannotBuildOnACommitInTheFuture) {
   append(kHour, kHour);
   EXPECT_THAT(outcome(table_.apply(list_of(addition(2, kAppend, 30)), "own.json", kNow + 30)),
-              testing::HasSubstr("Cannot move main"));
+              testing::HasSubstr("The table has a time"));
 }
 
 TEST_F(FutureTimes, AWriterWaitsForTheLastMinuteUnlessOnlyAnotherWriterWasAhead) {

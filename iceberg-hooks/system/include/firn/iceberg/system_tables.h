@@ -55,8 +55,8 @@ struct SystemTableOptions {
 /// Threads: io thread 0, except for the audit sink. Must outlive the gateway's requests and the job runner's last step.
 /// Durability: a journal gets each change exactly once. Audit records are in memory until they are committed, and a
 /// crash counts them as lost.
-/// Memory: 32 MiB of audit records, a copy of a part of them, the audit files that wait for a commit (one is due at 8
-/// MiB), and 8 MiB of rows for each metadata group's journals.
+/// Memory: 32 MiB of audit records, a copy of a part of them, about 8 MiB of their files that wait for a commit, and
+/// 8 MiB of rows for each metadata group's journals.
 class SystemTables {
  public:
   struct Parts {
