@@ -31,7 +31,7 @@ struct WaitingSpool {
   std::filesystem::path path;
 };
 
-/// What this node's earlier processes have left and lost.
+/// The spools and the lost records of this node's earlier processes.
 struct AuditLeftovers {
   std::vector<WaitingSpool> spools;
   std::vector<AuditLoss> losses;
