@@ -9,6 +9,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/base/retry.h"
 #include "firn/base/sleep.h"
+#include "firn/base/try.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/future_times.h"
