@@ -14,7 +14,6 @@
 #include "firn/events/targets.h"
 #include "firn/iceberg/system_tables.h"
 #include "firn/iceberg/table_commands.h"
-#include "firn/jobs/trusted_time.h"
 #include "firn/kms/keys.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
@@ -199,7 +198,7 @@ Task<> check_deletion(const Context& context, Findings& findings) {
   for (const jobs::Pause& pause : watch.brake().pauses()) {
     findings.add("deletion_paused", std::string(to_string(pause.reason)), watch.describe(pause), pause.since_ms);
   }
-  if (const auto behind = -watch.brake().clock_gap(); behind > jobs::kClockSetBack && watch.brake().clock_agrees()) {
+  if (const auto behind = watch.brake().clock_set_back(); behind.count() > 0) {
     findings.add("clock_set_back", "",
                  fmt::format("The clock is {} before the store's last run", describe_period(behind)));
   }

@@ -7,7 +7,6 @@
 #include "firn/base/time_formats.h"
 #include "firn/config/config.h"
 #include "firn/iceberg/table_commands.h"
-#include "firn/jobs/trusted_time.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/changes.h"
 #include "firn/node/cluster.h"
@@ -78,9 +77,7 @@ Task<boost::json::object> get_deletion(DeletionWatch& watch, metadata::Client& c
   result["old_change_logs"] = logs;
   CO_TRY_LET(const auto times, co_await tables.check_system_times(false));
   add_system_times(times, result);
-  const std::chrono::milliseconds behind = -watch.brake().clock_gap();
-  result["clock_set_back_seconds"] =
-      behind > jobs::kClockSetBack && watch.brake().clock_agrees() ? behind / std::chrono::seconds(1) : 0;
+  result["clock_set_back_seconds"] = watch.brake().clock_set_back() / std::chrono::seconds(1);
   co_return result;
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "firn/jobs/records.h"
+#include "firn/jobs/trusted_time.h"
 
 namespace firn::jobs {
 namespace {
@@ -33,6 +34,11 @@ bool Brake::stops(std::optional<PauseReason> ignored) const {
 
 std::chrono::milliseconds Brake::clock_gap() const {
   return std::chrono::milliseconds(trusted_ms_ == 0 ? 0 : clock_.now_unix_ms() - trusted_ms_);
+}
+
+std::chrono::milliseconds Brake::clock_set_back() const {
+  const std::chrono::milliseconds behind = -clock_gap();
+  return behind > kClockSetBack && clock_agrees() ? behind : std::chrono::milliseconds(0);
 }
 
 void Brake::update(std::vector<Pause> pauses, UnixMs trusted_ms) {

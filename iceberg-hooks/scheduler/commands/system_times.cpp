@@ -21,8 +21,8 @@ bool has_system_location(const metadata::Table& row) {
          row.pointer.location.value_or("").starts_with(metadata::kSystemTablePrefix);
 }
 
-/// Whether the table is a system table of this site, and had future times.
-Task<bool> has_future_times(SchedulerContext& context, const metadata::Table& row, bool repairs) {
+/// Whether the table is a system table of this site, and had future times. With `repairs`, repairs them.
+Task<bool> check_table_times(SchedulerContext& context, const metadata::Table& row, bool repairs) {
   const std::string warehouse = warehouse_of(row), name = row.name.levels.front() + '/' + row.name.name;
   CO_TRY_LET(const bool is_system, co_await gateway::is_system_table(context.store, warehouse, name));
   CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(context.metadata, row.bucket));
@@ -54,7 +54,7 @@ Task<TableCommands::SystemTimes> TableCommands::check_system_times(bool repairs)
     times.errors.push_back("Cannot list all system tables: " + reason_of(listed.error()));
   }
   for (const metadata::Table& row : rows) {
-    const Result<bool> misdated = co_await has_future_times(context_, row, repairs);
+    const Result<bool> misdated = co_await check_table_times(context_, row, repairs);
     const std::string name = qualified_name(warehouse_of(row), row.name);
     if (misdated && *misdated) times.misdated.push_back(name);
     if (misdated || misdated.code() == Errc::no_such_table) continue;

@@ -52,6 +52,8 @@ class Brake {
   bool clock_agrees() const { return clock_agrees_(); }
   /// How far the clock is ahead of the last trusted time.
   std::chrono::milliseconds clock_gap() const;
+  /// How far the clock of most nodes was set back. Zero unless that is more than kClockSetBack.
+  std::chrono::milliseconds clock_set_back() const;
   bool trusts_clock() const { return known_ && clock_gap() < kClockJump && clock_agrees(); }
 
   /// `pauses` are without the clock's, which follows from `trusted_ms` at each call.
