@@ -28,8 +28,14 @@ std::optional<std::int64_t> parent_of(const json::value& snapshot) {
   return optional_number(snapshot.as_object(), "parent-snapshot-id");
 }
 
-/// Moves a snapshot back. Its summary keeps the first time, so that nothing expires earlier.
-void backdate(json::value& snapshot, UnixMs time) {
+/// The snapshot's time before any `redate`.
+UnixMs first_time(const json::object& snapshot) {
+  const auto stated = optional_text(child(snapshot, "summary"), kOriginalTimeKey);
+  return parse_number<UnixMs>(stated.value_or("")).value_or(number(snapshot, "timestamp-ms"));
+}
+
+/// Moves a snapshot. Its summary keeps the first time, so that nothing expires earlier.
+void redate(json::value& snapshot, UnixMs time) {
   // Format 1 allows a snapshot without a summary, but not a summary without an operation.
   if (!child(snapshot.as_object(), "summary").empty()) {
     map_in(snapshot.as_object(), "summary").emplace(kOriginalTimeKey, std::to_string(time_of(snapshot)));
@@ -38,9 +44,7 @@ void backdate(json::value& snapshot, UnixMs time) {
 }
 
 bool is_of_system_table(const json::value& snapshot) {
-  const json::object& members = snapshot.as_object();
-  return optional_text(child(members, "summary"), "engine-name") == "firn" &&
-         !child(members, "summary").contains("firn.job");
+  return is_by_firn(snapshot.as_object()) && !child(snapshot.as_object(), "summary").contains("firn.job");
 }
 
 /// The entries at the end of the snapshot log that are not before `limit`.
@@ -60,9 +64,11 @@ bool was_set_back_at(const json::object& table, UnixMs time) {
 }
 
 /// Gives each log entry that only followed a wrong one the time of its snapshot back. Returns their positions.
-std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs future, UnixMs corrected) {
+std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs corrected) {
   std::map<std::int64_t, UnixMs> unlogged;
-  for (const json::value& snapshot : items(table, "snapshots")) unlogged[id_of(snapshot)] = time_of(snapshot);
+  for (const json::value& snapshot : items(table, "snapshots")) {
+    unlogged[id_of(snapshot)] = std::min(time_of(snapshot), first_time(snapshot.as_object()));
+  }
   std::set<std::size_t> restored;
   if (items(table, "snapshot-log").empty()) return restored;
   json::array& log = list_in(table, "snapshot-log");
@@ -70,11 +76,12 @@ std::set<std::size_t> restore_followers(json::object& table, UnixMs now, UnixMs 
   for (std::size_t i = 0; i < log.size(); ++i) {
     const UnixMs time = time_of(log[i]);
     const auto own = unlogged.extract(id_of(log[i]));
-    const bool has_followed = own && own.mapped() < now && (time == previous || time == time_after(previous));
+    const bool has_followed = own && own.mapped() < time && !is_future(own.mapped(), now) &&
+                              (time == previous || time == time_after(previous));
     // A slow writer leaves the same entry, so a time that has passed needs more evidence.
     const bool was_ahead = has_followed && own.mapped() >= corrected && is_future(previous, own.mapped()) &&
                            was_set_back_at(table, previous);
-    if (was_ahead || (has_followed && previous > future)) {
+    if (was_ahead || (has_followed && previous > now)) {
       set_time(log[i], own.mapped());
       restored.insert(i);
     }
@@ -139,14 +146,39 @@ void move_late_snapshots(json::object& table, UnixMs now) {
     if (late.contains(id_of(*snapshot))) {
       set_time(*snapshot, latest);
     } else if (moves) {
-      backdate(*snapshot, latest);
+      redate(*snapshot, latest);
     }
     const auto parent = parent_of(*snapshot);
     if (parent && (moves || late.contains(*parent))) limit(*parent, time_before(time_of(*snapshot)));
   }
 }
 
+/// A rollback to a time takes the ancestor with the latest time before it, so no snapshot may precede its parent. A
+/// child from `corrected` on has the right time, and its parent moves. An earlier child moves itself.
+void order_ancestors(json::array& snapshots, UnixMs corrected) {
+  std::map<std::int64_t, json::value*> by_id;
+  for (json::value& snapshot : snapshots) by_id[id_of(snapshot)] = &snapshot;
+  const auto later_parent = [&by_id](const json::value& snapshot) -> json::value* {
+    const auto id = parent_of(snapshot);
+    const auto found = id ? by_id.find(*id) : by_id.end();
+    return found != by_id.end() && time_of(*found->second) > time_of(snapshot) ? found->second : nullptr;
+  };
+  std::vector<json::value*> order = children_first(snapshots);
+  for (const json::value* snapshot : order) {
+    json::value* parent = later_parent(*snapshot);
+    if (parent != nullptr && time_of(*snapshot) >= corrected) redate(*parent, time_before(time_of(*snapshot)));
+  }
+  std::ranges::reverse(order);
+  for (json::value* snapshot : order) {
+    if (const json::value* parent = later_parent(*snapshot)) redate(*snapshot, time_after(time_of(*parent)));
+  }
+}
+
 }  // namespace
+
+bool is_by_firn(const json::object& snapshot) {
+  return optional_text(child(snapshot, "summary"), "engine-name") == "firn";
+}
 
 UnixMs table_time(const json::object& table, UnixMs now) {
   return std::clamp(number(table, "last-updated-ms"), now, std::numeric_limits<UnixMs>::max() / 2);
@@ -168,8 +200,7 @@ UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
 }
 
 UnixMs original_time(const json::object& snapshot) {
-  const auto stated = parse_number<UnixMs>(optional_text(child(snapshot, "summary"), kOriginalTimeKey).value_or(""));
-  return std::max(stated.value_or(0), number(snapshot, "timestamp-ms"));
+  return std::max(first_time(snapshot), number(snapshot, "timestamp-ms"));
 }
 
 void move_compactions_before(json::object& table, const json::object& snapshot) {
@@ -194,7 +225,7 @@ void move_compactions_before(json::object& table, const json::object& snapshot) 
   UnixMs next = limit - std::ssize(entries);
   for (json::value& entry : entries) {
     set_time(entry, std::max(next++, earliest));
-    backdate(*compactions.at(id_of(entry)), time_of(entry));
+    redate(*compactions.at(id_of(entry)), time_of(entry));
   }
 }
 
@@ -215,16 +246,14 @@ json::array repair_updates() {
 }
 
 Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
-  // A writer may be a minute ahead, but the catalog's own time may not.
-  const UnixMs future = table_time(table, now) > now ? now : now + kClockSkewMaxMs;
-  const auto is_misdated = [future](const json::value& item) { return time_of(item) > future; };
+  const auto is_misdated = [now](const json::value& item) { return time_of(item) > now; };
   const json::array& logged = items(table, "snapshot-log");
   // A wrong time zone would otherwise move the whole history.
   if (!logged.empty() && is_future(time_of(logged.back()), now) && corrected < time_of(logged.front()) &&
       time_of(logged.front()) < now) {
     return invalid("{} is before the table's history. Give a later time, or true", kRepairTimesProperty);
   }
-  const std::set<std::size_t> restored = restore_followers(table, now, future, corrected);
+  const std::set<std::size_t> restored = restore_followers(table, now, corrected);
   if (!restored.empty() || std::ranges::any_of(logged, is_misdated) ||
       std::ranges::any_of(items(table, "snapshots"), is_misdated)) {
     json::array& log = list_in(table, "snapshot-log");
@@ -235,6 +264,7 @@ Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) 
       log.erase(log.begin(), log.end() - 1);
     }
   }
+  order_ancestors(list_in(table, "snapshots"), corrected);
   for (json::value& snapshot : list_in(table, "snapshots")) {
     json::object& members = snapshot.as_object();
     if (is_future(original_time(members), now)) map_in(members, "summary").erase(kOriginalTimeKey);

@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <limits>
+#include <map>
 
 #include "document.h"
 #include "firn/base/time_formats.h"
@@ -38,10 +39,6 @@ Result<std::optional<UnixMs>> take_repair_request(json::object& table, UnixMs no
   return invalid("{} must be true, or a past time such as 2026-01-31T09:00:00Z", kRepairTimesProperty);
 }
 
-bool is_by_firn(const json::object& snapshot) {
-  return optional_text(child(snapshot, "summary"), "engine-name") == "firn";
-}
-
 /// Refuses a change at `time` that must follow one at `earlier` in the future: either that or the clock is wrong, and
 /// so would be any date.
 Result<> check_order(const json::object& table, UnixMs time, UnixMs earlier, UnixMs now) {
@@ -58,16 +55,28 @@ Result<> check_order(const json::object& table, UnixMs time, UnixMs earlier, Uni
 }
 
 Result<> check_time(const json::object& table, const json::object& snapshot, UnixMs now) {
-  const UnixMs time = number(snapshot, "timestamp-ms"), latest = table_time(table, now);
+  const UnixMs time = number(snapshot, "timestamp-ms");
   // Firn's own snapshots follow the table's times even if this clock is behind them.
-  if (is_future(time, is_by_firn(snapshot) ? latest : now)) {
-    return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", number(snapshot, "snapshot-id"),
-                   (time - now) / 1000);
+  if (!is_future(time, is_by_firn(snapshot) ? table_time(table, now) : now)) return {};
+  return invalid("Snapshot {} is dated {} s ahead of the catalog's clock", number(snapshot, "snapshot-id"),
+                 (time - now) / 1000);
+}
+
+/// Checks the order of each added snapshot whose parent is dated after `now`.
+Result<> check_parents(const json::object& table, const std::set<std::int64_t>& added, UnixMs now) {
+  if (added.empty()) return {};
+  std::map<std::int64_t, UnixMs> ahead;
+  // Added snapshots are at the end, and each one is after its parent.
+  for (const json::value& item : items(table, "snapshots")) {
+    const json::object& snapshot = item.as_object();
+    const std::int64_t id = number(snapshot, "snapshot-id");
+    const UnixMs time = number(snapshot, "timestamp-ms");
+    if (time > now) ahead[id] = time;
+    if (ahead.empty() || !added.contains(id) || is_by_firn(snapshot)) continue;
+    const auto parent = optional_number(snapshot, "parent-snapshot-id");
+    if (parent && ahead.contains(*parent)) TRY(check_order(table, time, ahead[*parent], now));
   }
-  const auto parent_id = optional_number(snapshot, "parent-snapshot-id");
-  if (latest == now || !parent_id || is_by_firn(snapshot)) return {};
-  const json::object* parent = find_by_id(items(table, "snapshots"), "snapshot-id", *parent_id);
-  return parent == nullptr ? Result<>() : check_order(table, time, number(*parent, "timestamp-ms"), now);
+  return {};
 }
 
 Result<std::set<std::int64_t>> ids_in(const json::object& update, std::string_view name) {
@@ -158,6 +167,7 @@ Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
   TRY_LET(const std::optional<UnixMs> corrected, take_repair_request(table_, now_));
+  if (!corrected) TRY(check_parents(table_, added_, now_));
   TRY(log_main_branch(corrected.has_value()));
   if (corrected) TRY(repair_future_times(table_, now_, *corrected));
   derive_members(table_);

@@ -51,6 +51,13 @@ class FutureTimes : public testing::Test {
     commit(setting(property, value), clock);
   }
 
+  /// Like a registered table, or one that an earlier release let a writer date in the future.
+  void set_last_update(UnixMs time) {
+    json::object document = table_.json();
+    document["last-updated-ms"] = kNow + time;
+    table_ = *TableMetadata::parse(json::serialize(document));
+  }
+
   std::vector<UnixMs> times(std::string_view list) const {
     std::vector<UnixMs> all;
     for (const json::value& item : items(table_.json(), list)) {
@@ -136,6 +143,42 @@ TEST_F(FutureTimes, ABranchTakesNoSnapshotFromTheFutureAndNoneBeforeItsParent) {
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 29, 35));
 }
 
+TEST_F(FutureTimes, AParentInTheFutureIsCheckedWhateverTheTimeOfTheLastCommit) {
+  append(10, 10);
+  is_staged_ = true;
+  append(kHour, kHour);
+  set_last_update(20);
+  for (const bool is_staged : {true, false}) {
+    is_staged_ = is_staged;
+    EXPECT_THAT(outcome(table_.apply(list_of(addition(3, kAppend, 30)), "own.json", kNow + 30)),
+                testing::HasSubstr("The table has a time"));
+  }
+}
+
+TEST_F(FutureTimes, OneCommitRepairsAndAppends) {
+  append(10, 10);
+  append(kHour, kHour);
+  commit(addition(3, kAppend, 90) + "," + setting(kRepairTimesProperty, "true"), 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 89, 90));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
+TEST_F(FutureTimes, AnAppendWithTheRepairStaysAfterTheCorrectionIfItsWriterIsSlightlyAhead) {
+  append(10, 10);
+  append(kHour, kHour);
+  commit(setting(kRepairTimesProperty, rfc3339(kNow + 50)) + "," + addition(3, kAppend, 105), 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 49, 99));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
+TEST_F(FutureTimes, ThePropertyRepairsASnapshotThatIsAheadOfTheLastCommit) {
+  append(10, 10);
+  append(40'000, 20);
+  set(kRepairTimesProperty, 100);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 99));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
 TEST_F(FutureTimes, ThePropertyAlsoRepairsTheLastMinute) {
   append(10, 10);
   append(40'000, 40'000);
@@ -150,6 +193,28 @@ TEST_F(FutureTimes, ThePropertyDoesNotTakeASlowWriterForAClockThatWasAhead) {
   append(200, kHour + 50);
   set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
   EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour, kHour + 1));
+}
+
+TEST_F(FutureTimes, ASnapshotAfterTheCorrectionMovesItsAncestorsBeforeIt) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(kHour + 5, kHour + 5);
+  append(200, kHour + 50);
+  set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 198, 199, 200));
+  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + kHour);
+}
+
+TEST_F(FutureTimes, ASnapshotBeforeTheCorrectionMovesAfterItsParent) {
+  append(10, 10);
+  append(kHour, kHour);
+  append(200, kHour + 50);
+  is_staged_ = true;
+  append(300, kHour + 60);
+  append(kHour + 70, kHour + 70);
+  set(kRepairTimesProperty, 2 * kHour);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, kHour + 1, kHour + 2, kHour + 70));
+  EXPECT_FALSE(*table_.apply(repair_updates(), "own.json", kNow + 3 * kHour));
 }
 
 TEST_F(FutureTimes, AWriterCannotBuildOnACommitInTheFuture) {
@@ -180,7 +245,7 @@ TEST_F(FutureTimes, ATimeOfTheCorrectionRepairsAnInvertedTableAfterTheFutureHasP
   append(kHour, kHour);
   append(200, kHour);
   set(kRepairTimesProperty, 2 * kHour);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, 200));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, kHour + 1));
   set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 199, 200));
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));

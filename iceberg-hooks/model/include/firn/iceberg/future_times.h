@@ -25,13 +25,15 @@ constexpr bool is_future(UnixMs time, UnixMs now) { return time > now + kClockSk
 /// The earliest time for the next snapshot. If several have the same time, Trino's time travel takes the first.
 constexpr UnixMs time_after(UnixMs time) { return time == std::numeric_limits<UnixMs>::max() ? time : time + 1; }
 
+/// Whether Firn dated the snapshot: a compaction, or a commit to a system table.
+bool is_by_firn(const boost::json::object& snapshot);
 /// `now`, or the time of the table's last commit if that is later. Leaves room to add periods.
 UnixMs table_time(const boost::json::object& table, UnixMs now);
 /// The latest time of the table's commits and snapshots.
 UnixMs latest_time(const boost::json::object& table);
 /// The time for a snapshot that Firn adds to main: `now`, or just after the head if that is later.
 UnixMs next_snapshot_time(const boost::json::object& table, UnixMs now);
-/// The snapshot's time. For a compaction that was moved back, the time that it had first.
+/// The snapshot's time. For one that was moved back, the time that it had first.
 UnixMs original_time(const boost::json::object& snapshot);
 
 /// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
@@ -42,8 +44,8 @@ void move_compactions_before(boost::json::object& table, const boost::json::obje
 void forget_doubtful_log(boost::json::object& table, const boost::json::object& snapshot);
 /// The updates of a commit that does nothing but `repair_future_times`.
 boost::json::array repair_updates();
-/// Moves each time in the future to just before `corrected` or the next correct time, and its ancestors before it. The
-/// caller must know that `now` is right, and that the clock has been right since `corrected`.
+/// Moves each time in the future to just before `corrected` or the next correct time, and dates each snapshot after its
+/// parent. The caller must know that `now` is right, and that the clock has been right since `corrected`.
 Result<> repair_future_times(boost::json::object& table, UnixMs now, UnixMs corrected);
 
 }  // namespace firn::iceberg
