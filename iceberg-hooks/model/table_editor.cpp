@@ -221,7 +221,7 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const UnixMs latest = is_new ? previous : latest_time(table_);
   const UnixMs earlier = is_future(latest, now_) ? latest : std::max(previous, number(snapshot, "timestamp-ms"));
   if (!is_clock_confirmed && !is_own) TRY(check_order(table_, time, earlier, now_));
-  if (time < previous - kClockSkewMaxMs) time = time_after(previous);
+  if (is_new && time < previous - kClockSkewMaxMs) time = time_after(previous);
   if (is_own) forget_doubtful_log(table_, snapshot);
   log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};

@@ -171,6 +171,13 @@ TEST_F(FutureTimes, AnAppendWithTheRepairStaysAfterTheCorrectionIfItsWriterIsSli
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));
 }
 
+TEST_F(FutureTimes, ARollbackWithTheRepairIsDatedInThePresent) {
+  append(10, 10);
+  append(kHour, kHour);
+  commit(set_ref("main", 1) + "," + setting(kRepairTimesProperty, rfc3339(kNow + 50)), 100);
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49, 99));
+}
+
 TEST_F(FutureTimes, ThePropertyRepairsASnapshotThatIsAheadOfTheLastCommit) {
   append(10, 10);
   append(40'000, 20);
