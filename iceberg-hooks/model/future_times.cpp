@@ -248,8 +248,9 @@ json::array repair_updates() {
 Result<> repair_future_times(json::object& table, UnixMs now, UnixMs corrected) {
   const auto is_misdated = [now](const json::value& item) { return time_of(item) > now; };
   const json::array& logged = items(table, "snapshot-log");
+  const auto is_far_ahead = [now](const json::value& entry) { return is_future(time_of(entry), now); };
   // A wrong time zone would otherwise move the whole history.
-  if (!logged.empty() && is_future(time_of(logged.back()), now) && corrected < time_of(logged.front()) &&
+  if (std::ranges::any_of(logged, is_far_ahead) && corrected < time_of(logged.front()) &&
       time_of(logged.front()) < now) {
     return invalid("{} is before the table's history. Give a later time, or true", kRepairTimesProperty);
   }

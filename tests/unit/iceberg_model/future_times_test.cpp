@@ -261,8 +261,11 @@ TEST_F(FutureTimes, ATimeOfTheCorrectionRepairsAnInvertedTableAfterTheFutureHasP
 TEST_F(FutureTimes, ATimeOfTheCorrectionBeforeTheWholeHistoryIsRefused) {
   append(10, 10);
   append(kHour, kHour);
-  EXPECT_THAT(outcome(table_.apply(list_of(setting(kRepairTimesProperty, rfc3339(kNow))), "own.json", kNow + 100)),
-              testing::HasSubstr("before the table's history"));
+  const std::string repair = setting(kRepairTimesProperty, rfc3339(kNow));
+  for (const std::string& updates : {repair, repair + "," + set_ref("main", 1)}) {
+    EXPECT_THAT(outcome(table_.apply(list_of(updates), "own.json", kNow + 100)),
+                testing::HasSubstr("before the table's history"));
+  }
 }
 
 TEST_F(FutureTimes, TheLogOfASystemTableStartsAgainAfterDoubtfulTimes) {
