@@ -66,7 +66,7 @@ Result<> check_time(const json::object& table, const json::object& snapshot, Uni
 Result<> check_parents(const json::object& table, const std::set<std::int64_t>& added, UnixMs now) {
   if (added.empty()) return {};
   std::map<std::int64_t, UnixMs> ahead;
-  // Added snapshots are at the end, and each one is after its parent.
+  // One pass is enough: a snapshot is added to the list after its parent.
   for (const json::value& item : items(table, "snapshots")) {
     const json::object& snapshot = item.as_object();
     const std::int64_t id = number(snapshot, "snapshot-id");
