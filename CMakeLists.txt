@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(firn VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible object store")
+project(firn VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible object store")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 
