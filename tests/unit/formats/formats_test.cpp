@@ -21,6 +21,7 @@ struct Release {
 /// Nothing edits these files. A release adds one, with the lines of unreleased.txt.
 constexpr std::array kReleases{
     Release{"released/0.2.0.txt", "4f09941490be47e76e5e23ddfab3bef64adf5b6eed72f6b622181e1a51eeda92"},
+    Release{"released/0.3.0.txt", "1ee1d3b06b1dbb16f019d394f81c2f11e65a45ba6dba531cf0efcfb42ef62a22"},
 };
 
 std::filesystem::path format_file(const char* name) {
