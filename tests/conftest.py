@@ -19,7 +19,7 @@ from harness.cluster import Cluster  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
 from harness.server import FirnServer, find_binary  # noqa: E402
 
-pytest_plugins = ["tiers", "harness.console", "harness.releases"]
+pytest_plugins = ["tiers", "shards", "harness.console", "harness.releases"]
 
 GB = 10**9
 # Most tests take under 1 GB. A drive that outgrows its first segment takes three, 0.8 GB: this allows for twelve such drives.

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.server import REPOSITORY, lose
+from harness.server import REPOSITORY, find_binary, lose
 from harness.system_tables import AUDIT, FAST, add_journal, await_rows
 from harness.traces import SpanReceiver
 
@@ -89,7 +89,8 @@ def test_three_nodes_serve_through_an_outage(make_cluster):
 
 def test_the_audit_table_the_journal_and_the_traces_see_every_thread(make_cluster):
     # Arrow is not built with the sanitizer, so the worker is the ordinary one.
-    worker = REPOSITORY / "build/release/lib/firn/firn-table-worker"
+    top = find_binary().parents[1]
+    worker = (REPOSITORY / "build/release" if top.name in ("asan", "tsan") else top) / "lib/firn/firn-table-worker"
     flags = [*FLAGS, *FAST, "--audit-table", AUDIT, "--table-worker", str(worker)]
     with contextlib.closing(SpanReceiver()) as receiver, ThreadPoolExecutor(1) as pool:
         cluster = make_cluster(nodes=3, flags=[*flags, "--trace-url", receiver.url]).start(300)

@@ -26,6 +26,11 @@ def files(package):
     return unpack(package, package.with_name("files"))
 
 
+def has_locked_libraries(files):
+    """True for the package of ./dev dist."""
+    return (files / "usr/lib/firn/liburing.so.2").exists()
+
+
 @pytest.mark.parametrize("prefix", ["/opt/firn", "/opt/with space", "/"])
 def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
     run("cmake", "--install", build_directory(), "--prefix", prefix, "--strip", env=os.environ | {"DESTDIR": tmp_path})
@@ -48,22 +53,25 @@ def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
 
 def test_the_cli_loads_no_grpc():
     """Its fifty libraries would slow every command down."""
-    assert "libgrpc" not in run("ldd", build_directory() / "bin/firn")
+    assert "libgrpc" not in run("ldd", find_binary("firn"))
 
 
 def test_only_the_worker_loads_arrow_and_it_loads_no_openssl():
     """libparquet exports the symbols of its own OpenSSL, which would mix with the system's."""
-    worker = run("ldd", build_directory() / "lib/firn/firn-table-worker")
+    worker = run("ldd", find_binary().parents[1] / "lib/firn/firn-table-worker")
     assert "libparquet" in worker and not re.search("libcrypto|libssl", worker)
     for name in ("firnd", "firn"):
-        assert not re.search("libarrow|libparquet", run("ldd", build_directory() / "bin" / name))
+        assert not re.search("libarrow|libparquet", run("ldd", find_binary(name)))
 
 
 def test_programs_are_stripped_and_need_no_development_package(package, files):
     for name in ("firnd", "firn"):
         assert not re.search(r"\.symtab|\.debug_info", run("readelf", "--sections", files / "usr/bin" / name))
     depends = [each.split()[0] for each in run("dpkg-deb", "--field", package, "Depends").split(",")]
-    assert {"libc6", "liburing2", "libisal2", "libroaring0", "libcurl4", "librdkafka1"} <= set(depends)
+    if has_locked_libraries(files):
+        assert run("dpkg-deb", "--field", package, "Depends") == "adduser, libc6 (>= 2.28)\n"
+    else:
+        assert {"libc6", "liburing2", "libisal2", "libroaring0", "libcurl4", "librdkafka1"} <= set(depends)
     assert [each for each in depends if each.endswith("-dev")] == []
 
 
@@ -92,9 +100,11 @@ def test_the_man_page_and_the_completion_have_every_flag(files):
 def test_the_sbom_lists_what_is_linked(files):
     components = json.loads((files / "usr/share/firn/sbom.cdx.json").read_text())["components"]
     linkage = {each["name"]: each["properties"][0]["value"] for each in components}
-    assert linkage.items() >= {"liburing2": "shared", "librocksdb-dev": "static", "libcli11-dev": "headers",
-                               "raft": "static", "rust-std": "static", "pyarrow": "bundled"}.items()
-    assert not {"libgtest-dev", "winapi", "serde_derive", "cc"} & linkage.keys()
+    expected = {"liburing2": "shared", "librocksdb-dev": "static", "libcli11-dev": "headers"}
+    if has_locked_libraries(files):
+        expected = {"liburing": "bundled", "rocksdb": "static", "cli11": "headers"}
+    assert linkage.items() >= (expected | {"raft": "static", "rust-std": "static", "pyarrow": "bundled"}).items()
+    assert not {"libgtest-dev", "gtest", "winapi", "serde_derive", "cc"} & linkage.keys()
     locked = tomllib.loads((REPOSITORY / "metadata/raft/Cargo.lock").read_text())["package"]
     (engine,) = [each for each in locked if each["name"] == "raft-engine"]
     (listed,) = [each for each in components if each["name"] == "raft-engine"]

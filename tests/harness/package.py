@@ -1,6 +1,8 @@
 """Builds the Debian package of the programs under test, and installs it into a fresh root file system."""
 
+import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -18,11 +20,21 @@ def run(*command, **options):
     return done.stdout
 
 
+def is_unpacked_tarball():
+    return not (find_binary().parents[1] / "CMakeCache.txt").exists()
+
+
 def build_directory():
-    return find_binary().parents[1]
+    """An unpacked tarball has none, so the tests of CMake's own rules then use the source build."""
+    return REPOSITORY / "build" / "release" if is_unpacked_tarball() else find_binary().parents[1]
 
 
 def build_package(directory):
+    """For the programs of a release, this copies the package of that release."""
+    if is_unpacked_tarball():
+        assert "RELEASE_FILES" in os.environ, f"{find_binary()} is not in a build: set RELEASE_FILES to its release"
+        (package,) = pathlib.Path(os.environ["RELEASE_FILES"]).glob("*.deb")
+        return pathlib.Path(shutil.copy(package, directory))
     script = REPOSITORY / "deploy" / "debian" / "build_package.py"
     printed = run(sys.executable, script, "--build", build_directory(), "--output", directory, "--uncompressed")
     return pathlib.Path(printed.splitlines()[-1])

@@ -8,10 +8,14 @@ begin_results() {
   touch "$results"/{counts,failures,phases,durations}
 }
 
-# count_junit REPORT [FOLDER]: see count_tests.py.
+# count_junit REPORT [FOLDER]: see count_tests.py. A part of parts.txt also lists its skips, and fails a report without tests.
 count_junit() {
   /usr/bin/python3 tools/dev/count_tests.py "$@" |
     awk -v folder="$results" 'NR == 1 {print >>(folder "/counts"); next} NF {print >>(folder "/failures")}'
+  if [ -n "${part:-}" ]; then
+    grep -qs '<testcase' "$1" || count_failure "$part: a step ran no test"
+    /usr/bin/python3 -B tools/dev/skips.py "$@" >>"$results/failures"
+  fi
   /usr/bin/python3 -B tools/dev/durations.py read "$@" >>"$results/durations"
 }
 

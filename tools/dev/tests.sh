@@ -3,6 +3,8 @@
 
 # shellcheck source=tools/dev/test_results.sh
 source tools/dev/test_results.sh
+# shellcheck source=tools/dev/parts.sh
+source tools/dev/parts.sh
 
 # tests/conftest.py chooses the number of workers. Most Python tests wait more than they compute, so they can share a core.
 # Fault and cluster tests run several servers against real timeouts, and get a core each.
@@ -31,24 +33,27 @@ remove_old_drives() {
   done
 }
 
+tested_firnd() { echo "${shipped:-$root/build/${tested_preset:-release}}/bin/firnd"; }
+
 run_python_tests() {  # run_python_tests [pytest arguments]
   # Runs that overlap are in different shells, and so have different reports and drives.
   local report=$results/pytest-$BASHPID.xml drives=$root/build/pytest/$BASHPID status=0
   rm -f "$report"
   mkdir -p "$drives"
-  (cd tests && FIRND=$root/build/${tested_preset:-release}/bin/firnd "$venv/bin/python" -m pytest -q --junitxml="$report" \
+  (cd tests && FIRND=$(tested_firnd) "$venv/bin/python" -m pytest -q --junitxml="$report" \
     --basetemp="$drives" "$@") || status=$?
-  [ "$status" != 5 ] || return 0  # No test has that name.
+  [ "$status" != 5 ] || [ -n "${part:-}" ] || return 0  # No test has that name. In a part, that is a failure.
   [ ! -f "$report" ] || count_junit "$report"
   # An interrupted run may have reported no failed test.
   [ "$status" = 0 ] || grep -qsE '<(failure|error)' "$report" || count_failure "pytest $* (status $status)"
 }
 
 run_cases() {  # run_cases BINARY FILTER: without ctest's timeout
-  local report=$root/build/cases.xml
+  local report=$root/build/cases.xml status=0
   rm -f "$report"
-  "build/release/tests/$1" --gtest_brief=1 --gtest_filter="$2" --gtest_output="xml:$report" || true
-  count_junit "$report"
+  "build/$unit_preset/tests/$1" --gtest_brief=1 --gtest_filter="$2" --gtest_output="xml:$report" || status=$?
+  [ ! -f "$report" ] || count_junit "$report"
+  [ "$status" = 0 ] || grep -qs '<failure' "$report" || count_failure "$1 $2 (status $status)"
 }
 
 # require NAME COMMAND...: a phase that later ones need. Its failure ends the run.
@@ -148,29 +153,10 @@ sanitize() {  # sanitize PRESET [NAME]
 # test_dist [pytest arguments]: one process, because its tests share the files of one ./dev dist.
 test_dist() {
   require "Debian packages for a release" ensure_packages package dist dist-test
-  if [ "$(dpkg --print-architecture)" = amd64 ]; then phase "cross-build for arm64" check build_arm64; fi
+  if [ "$(dpkg --print-architecture)" = amd64 ] && [ -z "${FIRN_DIST_ARM64:-}" ]; then
+    phase "cross-build for arm64" check build_arm64
+  fi
   phase "tarball, wheel and image" run_python_tests "$@" dist
-}
-
-test_full() {
-  prepare_programs
-  phase "build the previous release" check "$root/dev" earlier
-  phase "build release 0.1.0" check "$root/dev" earlier 0.1.0
-  phase "upgrade and back" run_python_tests upgrade
-  phase "all faults and cluster tests" run_python_tests "${side_by_side[@]}" fault cluster
-  phase "console in a browser, fresh Debian system" run_python_tests "${side_by_side[@]}" --slow -m "not engines" \
-    "${feature_folders[@]}" deploy
-  test_dist
-  phase "build unit tests" check build_preset release
-  FIRN_SIMULATION_SEEDS=400 phase "simulation" run_cases simulation_test '*UnderFaults'
-  phase "benchmark harness" run_unit_tests release -L slow
-  phase "all engines, Helm" run_python_tests --engines -m engines
-  phase "each source alone, without unity" check build_preset dev
-  phase "each public header alone" check build_preset dev all_verify_interface_header_sets
-  phase "lint of all sources" check cmd_tidy
-  phase "AddressSanitizer, UndefinedBehaviorSanitizer" sanitize asan
-  phase "ThreadSanitizer" sanitize tsan
-  phase "fuzz targets" check "$root/dev" fuzz 10
 }
 
 cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full and --seed]]
@@ -178,7 +164,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
   [ $# -eq 0 ] || shift
   case $name in
     "") test_default ;;
-    full) test_full ;;
+    full) run_tier full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
     faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity console monitoring procedures s3/test_limits.py ;;
     dist) prepare_programs && test_dist "$@" ;;
@@ -200,24 +186,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
 
 # The long form of every test that has one. Takes hours, and continues after a failure.
 cmd_nightly() {
-  prepare_tests
-  # Each night has its own seeds. A failure names its seed.
-  local day=$(($(date +%s) / 86400))
-  FIRN_MODEL_SEEDS=2500 phase "metadata model" run_cases metadata_tests 'Apply.AgreesWithItsReferenceOnRandomCommands'
-  FIRN_SIMULATION_SEED=$((day * 20000)) FIRN_SIMULATION_SEEDS=20000 FIRN_SIMULATION_GROWING_SEEDS=300 \
-    FIRN_SIMULATION_RESTORE_SEEDS=50 phase "simulation" run_cases simulation_test '*UnderFaults:*Grows*:*Zones*:Restore.*'
-  FIRN_POLICY_CASES=1000000 phase "policy model" run_cases feature_tests 'RandomPolicies.*'
-  phase "table model, streaming" run_python_tests --full tables/test_model.py tables/test_streaming.py
-  phase "lifecycle, tiers, events" run_python_tests --full --engines lifecycle
-  phase "sites, replication, import" run_python_tests --full --engines sites
-  phase "identity and encryption" run_python_tests --full --engines identity
-  FIRN_PROCEDURE_SEEDS=${day}00-${day}99 FIRN_PROCEDURE_CLUSTER_SEEDS=${day}00-${day}19 \
-    phase "operator procedures" run_python_tests "${two_per_core[@]}" --full procedures
-  phase "console and monitoring" run_python_tests --full --engines console monitoring
-  phase "build the previous release" check "$root/dev" earlier
-  phase "build release 0.1.0" check "$root/dev" earlier 0.1.0
-  phase "alerts on their faults" run_python_tests --full -m faults monitoring
-  phase "long faults, Kubernetes" run_python_tests --full upgrade fault cluster kubernetes s3/test_limits.py
+  run_tier nightly
   finish_results
 }
 
