@@ -1,4 +1,4 @@
-# Builds, tests and publishes a release. CONTRIBUTING.md describes the steps and the repository's settings.
+# Builds, tests and publishes a release. docs/releasing.md describes the steps and the repository's settings.
 name: Release
 
 on:
@@ -14,39 +14,44 @@ defaults:
     shell: bash
 
 jobs:
-  build:
+  tag:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
-    container:
-      image: debian:12
-      # mmdebstrap mounts file systems, qemu gets a binfmt_misc of its own, and the tests run Podman.
-      options: --privileged
     steps:
-      - name: Update the libraries that the release bundles
-        run: |
-          apt-get update
-          apt-get upgrade -y
-          apt-get install -y --no-install-recommends bzip2 ca-certificates curl git
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462  # v2.0.7
-        with:
-          init-shell: none
-      - name: Build
+      - name: Check that the tag is the version of the chart, before hours of tests
+        if: github.event_name == 'push'
         run: |
-          ./dev dist --chart-image "ghcr.io/${GITHUB_REPOSITORY,,}"
-          ./dev dist --arch arm64
+          grep -Fx "version: ${GITHUB_REF_NAME#v}" deploy/helm/firn/Chart.yaml
+
+  check:
+    needs: tag
+    uses: ./.github/workflows/check.yml
+
+  collect:
+    needs: check
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093  # v4.3.0
+        with:
+          name: files
+          path: build
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093  # v4.3.0
+        with:
+          pattern: record-*
+          merge-multiple: true
+          path: build/release-check/records
+      - name: Check that every part has passed on this commit and with these files
+        run: ./dev release-check --status
       - name: Check that the tag is the version of the programs and the chart
         if: github.event_name == 'push'
         run: |
           version=${GITHUB_REF_NAME#v}
           ls "build/dist/amd64/firn-$version-linux-amd64.tar.gz" "build/dist/amd64/firn-$version.tgz"
-      - name: Test the optimized programs
-        run: ./dev test optimized
-      - name: Test the files
-        run: FIRN_DIST=$PWD/build/dist/amd64 FIRN_DIST_ARM64=$PWD/build/dist/arm64 ./dev test dist
       - name: Collect both architectures
         run: |
           mkdir build/files
@@ -65,7 +70,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: collect
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     permissions:
