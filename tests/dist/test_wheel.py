@@ -17,10 +17,12 @@ from harness.server import REPOSITORY, FirnServer, find_binary
 
 README = REPOSITORY / "deploy/python/README.md"
 START_TIMES = """
-import pytest
+import pytest, urllib.request
 
 @pytest.mark.parametrize("number", range(5))
 def test_start(firn_server, number):
+    with urllib.request.urlopen(f"{firn_server.endpoint}/firn/health/ready") as response:  # No retry, unlike a client.
+        assert response.status == 200
     assert firn_server.run("status")
 """
 FIXTURES = """
@@ -77,10 +79,11 @@ def test_the_examples_of_its_readme_write_and_compact_a_table(installed):
     assert installed.run("python", "-c", script).startswith("http://127.0.0.1:")
 
 
-def test_the_start_time_of_the_fixture(installed):
+def test_the_fixture_returns_a_server_that_is_ready(installed):
+    """Also prints the start time for the wheel's README. A bound on it would fail on a busy machine."""
     report = installed.pytest(START_TIMES, "--durations=0", "--durations-min=0")
     seconds = [float(each) for each in re.findall(r"^([\d.]+)s setup", report, re.MULTILINE)]
-    assert len(seconds) == 5
+    assert "5 passed" in report and len(seconds) == 5
     print(f"median {statistics.median(seconds):.2f} s, slowest {max(seconds):.2f} s")
 
 

@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import re
+import threading
 import urllib.parse
 
 import pytest
@@ -267,17 +268,22 @@ def test_a_check_holds_for_the_record_that_is_changed(account, iam):
     """The owner locks a user and removes its mark, while a delegate marks unlocked users."""
     iam.create_user(UserName="u")
     delegate = make_user(account, allow("iam:TagUser", Condition={"StringEquals": {"aws:ResourceTag/lock": "no"}}))
-    running = True
+    running, marked, statuses = True, threading.Event(), set()
 
     def mark():
         while running:
-            post(delegate, "Action=TagUser&UserName=u&Tags.member.1.Key=mark&Tags.member.1.Value=delegate")
+            response = post(delegate, "Action=TagUser&UserName=u&Tags.member.1.Key=mark&Tags.member.1.Value=delegate")
+            statuses.add(response.status)
+            if response.status == 200:
+                marked.set()
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         markers = [pool.submit(mark) for _ in range(4)]
         try:
             for _ in range(20):
+                marked.clear()
                 iam.tag_user(UserName="u", Tags=tags(lock="no"))
+                assert marked.wait(120), f"the delegate cannot mark an unlocked user: it received {statuses}"
                 iam.tag_user(UserName="u", Tags=tags(lock="yes", mark="owner"))
                 iam.tag_user(UserName="u", Tags=tags(other=unique("v")))  # Queues behind the delegate's changes.
                 assert {"Key": "mark", "Value": "owner"} in iam.list_user_tags(UserName="u")["Tags"]

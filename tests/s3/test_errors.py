@@ -101,7 +101,7 @@ def test_malformed_requests_are_refused(wire, name):
     with wire.socket() as connection:
         connection.sendall(RAW[name])
         answer = connection.recv(65_536)
-        assert answer.startswith((b"HTTP/1.1 4", b"HTTP/1.1 501")) or answer == b"", answer[:100]
+        assert answer.startswith(b"HTTP/1.1 400 "), answer[:100]
         while answer:
             answer = connection.recv(65_536)
 
