@@ -56,9 +56,9 @@ def test_a_replica_site_signs_in_stored_users_and_follows_removals(pair, slapd):
     eventually(lambda: listing(ann, west) == "AccessDenied")
 
 
-def test_a_user_that_the_previous_release_has_rewritten_is_still_checked(make_server, slapd, earlier):
+def test_a_user_that_the_previous_release_has_rewritten_is_still_checked(make_server, slapd, each_earlier):
     server = make_server(environment=slapd.settings())
-    current, server.binary = server.binary, earlier  # The drives get its feature level.
+    current, server.binary = server.binary, each_earlier  # The drives get its feature level.
     server.start()
     server.binary = current
     server.restart()
@@ -66,7 +66,7 @@ def test_a_user_that_the_previous_release_has_rewritten_is_still_checked(make_se
     sign_in(server, "ann")
     added = Firn(server).json("key", "add", ANN)
     key = Identity(server, added["access_key"], added["secret_key"])
-    server.binary = earlier
+    server.binary = each_earlier
     server.restart()
     assert listing(key, server) is None
     MatchingFirn(server).text("user", "end-sessions", ANN)

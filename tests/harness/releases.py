@@ -14,9 +14,13 @@ def built_in(folder):
 
 def pytest_addoption(parser):
     parser.addoption("--earlier-firnd", type=pathlib.Path, default=built_in("earlier"),
-                     help="firnd of the previous release, 0.2.0; ./dev earlier builds it")
+                     help="firnd of the previous release, 0.3.0; ./dev earlier builds it")
+    parser.addoption("--firnd-0-2-0", type=pathlib.Path, default=built_in("earlier-0.2.0"),
+                     help="firnd of release 0.2.0; ./dev earlier 0.2.0 builds it")
     parser.addoption("--firnd-0-1-0", type=pathlib.Path, default=built_in("earlier-0.1.0"),
                      help="firnd of release 0.1.0; ./dev earlier 0.1.0 builds it")
+    parser.addoption("--source-firnd", type=pathlib.Path, default=REPOSITORY / "build" / "release" / "bin" / "firnd",
+                     help="firnd of this tree with the system's libraries, if FIRND names another build")
 
 
 def program(request, option, command):
@@ -28,14 +32,32 @@ def program(request, option, command):
 
 @pytest.fixture
 def earlier(request):
-    """The previous release. It has feature level 2."""
+    """The previous release. It has feature level 3."""
     return program(request, "--earlier-firnd", "./dev earlier")
+
+
+@pytest.fixture
+def firnd_0_2_0(request):
+    """The only release that creates stores at feature level 2."""
+    return program(request, "--firnd-0-2-0", "./dev earlier 0.2.0")
 
 
 @pytest.fixture
 def firnd_0_1_0(request):
     """The only release that creates stores at feature level 1."""
     return program(request, "--firnd-0-1-0", "./dev earlier 0.1.0")
+
+
+@pytest.fixture(params=["earlier", "firnd_0_2_0"])
+def each_earlier(request):
+    """Each release with the features of level 2, in turn."""
+    return request.getfixturevalue(request.param)
+
+
+@pytest.fixture
+def source_build(request):
+    """This tree, built with the system's libraries. It is also the build under test, unless FIRND names another."""
+    return program(request, "--source-firnd", "./dev build")
 
 
 class MatchingFirn(Firn):

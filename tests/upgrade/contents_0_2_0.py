@@ -1,4 +1,4 @@
-"""The contents of drives/0.2.0.tar.xz. The archive is never rewritten, so these values must not change.
+"""The contents of drives/0.2.0.tar.xz, and of the sites in 0.3.0's. These values must not change.
 
 Bodies and rows are computed here. The archive's ids.json holds only what a server chose: ids, times and counters.
 """

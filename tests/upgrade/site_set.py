@@ -26,13 +26,13 @@ ENVIRONMENT = {"FIRN_ERASURE": "2+1", "FIRN_PACK_AFTER": "0", "FIRN_TABLE_MAINTE
                "FIRN_LIFECYCLE_DAY": "48s"}
 
 
-def reserve_ports():
+def reserve_ports(name, ports):
     """Waits for other processes. Returns the lock: an abstract socket, which has the scope of the ports."""
     lock = socket.socket(socket.AF_UNIX)
 
     def acquired():
         try:
-            lock.bind("\0firn-test-site-set")
+            lock.bind(f"\0firn-test-{name}")
         except OSError as error:
             if error.errno != errno.EADDRINUSE:
                 raise
@@ -41,7 +41,7 @@ def reserve_ports():
 
     eventually(acquired, 900, lambda: "another test keeps the ports")
     try:
-        for port in PORTS.values():  # Fails before a server could connect to an unrelated program.
+        for port in ports:  # Fails before a server could connect to an unrelated program.
             socket.create_server(("127.0.0.1", port)).close()
     except OSError:
         lock.close()
@@ -53,7 +53,7 @@ class SiteSet:
     """East is the home and the writer. It has the tier and the webhook. Nothing runs until `start`."""
 
     def __init__(self, root):
-        self.root, self.lock = pathlib.Path(root), reserve_ports()
+        self.root, self.lock = pathlib.Path(root), reserve_ports("site-set", PORTS.values())
         self.east, self.west = (Site(name, self.make_server(name)) for name in ("east", "west"))
         for site in (self.east, self.west):
             site.firn = MatchingFirn(site.server)
@@ -92,11 +92,14 @@ class SiteSet:
         self.lock.close()
 
 
-@pytest.fixture
-def site_set(request, tmp_path):
-    made = SiteSet(tmp_path / "sites")
+def for_one_test(request, made):
     request.node.servers = made.servers
     yield made
     made.close()
     if not (request.config.getoption("--keep") and getattr(request.node, "failed", False)):
         shutil.rmtree(made.root, ignore_errors=True)
+
+
+@pytest.fixture
+def site_set(request, tmp_path):
+    yield from for_one_test(request, SiteSet(tmp_path / "sites"))

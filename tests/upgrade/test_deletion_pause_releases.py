@@ -1,4 +1,4 @@
-"""The deletion pause and the owner marks beside release 0.2.0."""
+"""The deletion pause and the owner marks beside earlier releases. Release 0.2.0 has neither."""
 
 import subprocess
 import time
@@ -18,12 +18,12 @@ from upgrade.test_feature_level import machine, restart_with  # noqa: F401
 make_tier = tiers.make_tier
 
 
-def test_only_a_restore_after_the_upgrade_pauses(machine, earlier, tmp_path):  # noqa: F811
-    restart_with(machine, earlier)
+def test_only_a_restore_after_the_upgrade_pauses(machine, firnd_0_2_0, tmp_path):  # noqa: F811
+    restart_with(machine, firnd_0_2_0)
     MatchingFirn(machine).text("metadata", "backup", tmp_path / "backup")
     assert machine.stop() == 0
     remove_metadata(machine)
-    command = [earlier.with_name("firn"), "metadata", "restore", tmp_path / "backup", "--drives", *machine.drives]
+    command = [firnd_0_2_0.with_name("firn"), "metadata", "restore", tmp_path / "backup", "--drives", *machine.drives]
     subprocess.run(command, check=True, capture_output=True)
     machine.start()
     wait_until(lambda: reconciliation(machine) == "done", machine.log_tail)
@@ -33,9 +33,9 @@ def test_only_a_restore_after_the_upgrade_pauses(machine, earlier, tmp_path):  #
     assert reasons(machine) == ["restore"]
 
 
-def test_the_earlier_release_leaves_the_marks_alone(machine, earlier, make_tier, rng):  # noqa: F811
+def test_release_0_2_0_leaves_the_marks_alone(machine, firnd_0_2_0, make_tier, rng):  # noqa: F811
     machine.flags += FAST
-    restart_with(machine, earlier)  # The drives get its feature level.
+    restart_with(machine, firnd_0_2_0)  # The drives get its feature level.
     restart_with(machine, find_binary())
     tier = make_tier().add(machine)
     bucket = TieredBucket(machine, tier, rng)
@@ -44,7 +44,7 @@ def test_the_earlier_release_leaves_the_marks_alone(machine, earlier, make_tier,
     bucket.await_tiered()
     assert machine.stop() == 0
     marks = tier.marks()
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_2_0)
     bucket.use(machine)
     bucket.put("second", SIZES[-1])
     bucket.await_tiered()
@@ -65,8 +65,8 @@ def copy_later(drives, keeps_times):
 
 
 @pytest.mark.parametrize("keeps_times", [True, False])
-def test_a_file_copy_of_the_earlier_release_pauses(machine, earlier, keeps_times):  # noqa: F811
-    restart_with(machine, earlier)
+def test_a_file_copy_of_the_earlier_release_pauses(machine, each_earlier, keeps_times):  # noqa: F811
+    restart_with(machine, each_earlier)
     machine.client().create_bucket(Bucket="older")
     assert machine.stop() == 0
     copy_later(machine.drives, keeps_times)
@@ -75,10 +75,10 @@ def test_a_file_copy_of_the_earlier_release_pauses(machine, earlier, keeps_times
 
 
 @pytest.mark.parametrize("is_copy", [True, False])
-def test_a_cluster_of_the_earlier_release_pauses_only_on_a_copy(make_cluster, earlier, is_copy):
+def test_a_cluster_of_the_earlier_release_pauses_only_on_a_copy(make_cluster, each_earlier, is_copy):
     cluster = make_cluster()
     for node in cluster.nodes:
-        node.binary = earlier
+        node.binary = each_earlier
     cluster.start()
     cluster.nodes[0].client().create_bucket(Bucket="older")
     cluster.stop()
@@ -92,10 +92,10 @@ def test_a_cluster_of_the_earlier_release_pauses_only_on_a_copy(make_cluster, ea
     assert [reasons(node) for node in cluster.nodes] == [["copy"] if is_copy else []] * len(cluster.nodes)
 
 
-def test_a_rehearsal_on_a_snapshot_spares_the_tier_of_the_earlier_release(
-        machine, earlier, make_server, make_tier, rng):  # noqa: F811
+def test_a_rehearsal_on_a_snapshot_spares_the_tier_of_release_0_2_0(
+        machine, firnd_0_2_0, make_server, make_tier, rng):  # noqa: F811
     machine.flags += FAST
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_2_0)
     tier = make_tier()
     bucket = TieredBucket(machine, tier.add(machine), rng)
     assert machine.stop() == 0

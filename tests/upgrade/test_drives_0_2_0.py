@@ -6,8 +6,6 @@ import json
 import shutil
 import subprocess
 
-import pytest
-
 from harness import encryption, events, tiers, versions
 from harness.catalog import Rest, table_path
 from harness.identities import anonymous, assume_role, error_code
@@ -25,11 +23,10 @@ site_set = site_sets.site_set
 DENIED = "AccessDenied"
 
 
-@pytest.fixture
-def ids(site_set):
-    """Unpacks the archive."""
-    subprocess.run(["tar", "-xJf", ARCHIVE], cwd=site_set.root, check=True)
-    return json.loads((site_set.root / "ids.json").read_text())
+def unpack(archive, root, *options):
+    """Returns the ids."""
+    subprocess.run(["tar", "-xJf", archive, *options], cwd=root, check=True)
+    return json.loads((root / "ids.json").read_text())
 
 
 def address(version, ids):
@@ -43,27 +40,28 @@ def etag(version):
     return f'"{hashlib.md5(b"".join(each.digest() for each in digests)).hexdigest()}-{len(digests)}"'
 
 
-def check_listings(s3, ids):
-    assert sorted(bucket["Name"] for bucket in s3.list_buckets()["Buckets"]) == sorted(contents.BUCKETS)
-    newest = {(version.bucket, version.key): version for version in contents.VERSIONS}
-    for bucket in {version.bucket for version in contents.VERSIONS}:
+def check_listings(s3, ids, buckets, wanted):
+    assert sorted(bucket["Name"] for bucket in s3.list_buckets()["Buckets"]) == sorted(buckets)
+    newest = {(version.bucket, version.key): version for version in wanted}
+    for bucket in {version.bucket for version in wanted}:
         listing = s3.list_object_versions(Bucket=bucket)
         rows = listing["Versions"] + listing.get("DeleteMarkers", [])
         assert sorted((row["Key"], row["VersionId"], row["IsLatest"], row.get("Size")) for row in rows) == sorted(
             (each.key, ids["versions"][each.label], newest[bucket, each.key] is each,
-             sum(each.sizes) if each.sizes else None) for each in contents.VERSIONS if each.bucket == bucket)
+             sum(each.sizes) if each.sizes else None) for each in wanted if each.bucket == bucket)
         for row in rows:
             written = ids["modified"][f"{bucket}/{row['Key']}?{row['VersionId']}"]
             assert row["LastModified"] == datetime.datetime.fromisoformat(written), row
 
 
-def check_version(s3, version, target):
+def check_version(s3, version, target, stored_etag=None):
     key, whole = encryption.read_key(version.mode), b"".join(version.parts)
     found = s3.get_object(**target, **key)
     assert found["Body"].read() == whole, version
     assert {name: found[name] for name in version.attributes} == version.attributes, version
     assert encryption.mode_of(found) == version.mode, version
-    assert version.mode != "plain" or found["ETag"] == etag(version), version
+    if stored_etag or version.mode == "plain":
+        assert found["ETag"] == (stored_etag or etag(version)), version
     assert found.get("ObjectLockMode") == version.retention, version
     assert found.get("ObjectLockRetainUntilDate") == (version.retention and contents.FUTURE), version
     assert (found.get("ObjectLockLegalHoldStatus") == "ON") == version.legal_hold, version
@@ -127,7 +125,7 @@ def check_read_rights(server):
 
 def check_contents(site, ids):
     """All that both sites have. Changes nothing."""
-    check_listings(site.s3, ids)
+    check_listings(site.s3, ids, contents.BUCKETS, contents.VERSIONS)
     for version in contents.VERSIONS:
         if version.sizes != contents.MARKER:
             check_version(site.s3, version, address(version, ids))
@@ -161,10 +159,10 @@ def check_tiered(sites):
     assert received >= sum(sum(version.sizes) for version in contents.TIERED)
 
 
-def check_healthy(sites):
+def check_healthy(sites, level):
     sites.east.settle()
     for server in sites.servers:
-        assert server.status()["metadata"]["feature_level"] == 2
+        assert server.status()["metadata"]["feature_level"] == level
         for job in ("fsck", "verify"):
             found = server.run_job(job)
             assert found["problems"] == 0, found
@@ -214,44 +212,63 @@ def continue_writing(sites, ids):
     assert error_code(versions.put, west, "plain", "new") == DENIED
 
 
-def check_everything(sites, ids):
+def check_everything(sites, ids, level):
     check_resumed(sites, ids)
     check_contents(sites.east, ids)
     check_contents(sites.west, ids)
     check_tiered(sites)
     check_protection(sites.east, ids)
     continue_writing(sites, ids)
-    check_healthy(sites)
+    check_healthy(sites, level)
 
 
-def test_both_sites_serve_all_that_0_2_0_wrote_and_continue(site_set, ids):
-    site_set.start(find_binary())
-    for site in site_set.east, site_set.west:  # The drives were unpacked, which makes them a copy.
+def start_and_check(sites, ids, level):
+    sites.start(find_binary())
+    for site in sites.east, sites.west:  # The drives were unpacked, which makes them a copy.
         site.firn.json("deletion", "resume")
-    check_everything(site_set, ids)
-    site_set.stop()
+    check_everything(sites, ids, level)
+    sites.stop()
 
 
-def test_the_backup_of_0_2_0_is_restored(site_set, ids):
-    east = site_set.east
-    for drive in east.server.drives:
-        shutil.rmtree(drive / "meta")
-    command = [find_binary("firn"), "metadata", "restore", site_set.root / "backup", "--drives", *east.server.drives]
-    done = subprocess.run(command, capture_output=True, text=True, env=east.server.full_environment())
+def restore(servers, backup):
+    """Replaces the metadata of stopped nodes, with the `firn` of the first one's release."""
+    for drive in (drive for server in servers for drive in server.drives):
+        if (drive / "meta").exists():
+            shutil.rmtree(drive / "meta")
+    first = servers[0]
+    command = [first.binary.with_name("firn"), "metadata", "restore", backup, "--drives", *first.drives]
+    done = subprocess.run(command, capture_output=True, text=True, env=first.full_environment())
     assert done.returncode == 0, done.stderr
-    site_set.start(find_binary())
+
+
+def restore_and_check(sites, ids, level):
+    east = sites.east
+    restore([east.server], sites.root / "backup")
+    sites.start(find_binary())
     eventually(lambda: reconciliation(east.server) == "done", explain=east.server.log_tail)
     east.firn.json("tier", "recover", contents.TIER)
     check_contents(east, ids)
-    check_tiered(site_set)
+    check_tiered(sites)
     check_protection(east, ids)
-    check_healthy(site_set)
+    check_healthy(sites, level)
 
 
-def test_the_earlier_release_serves_all_that_this_build_wrote_and_continues(site_set, earlier):
-    site_set.start(earlier)  # The drives get its feature level.
-    site_set.stop()
-    site_set.start(find_binary())
-    written = fill(site_set)
-    site_set.start(earlier)
-    check_everything(site_set, written)
+def fill_and_check_with(sites, release, level):
+    sites.start(release)  # The drives get its feature level.
+    sites.stop()
+    sites.start(find_binary())
+    written = fill(sites)
+    sites.start(release)
+    check_everything(sites, written, level)
+
+
+def test_both_sites_serve_all_that_0_2_0_wrote_and_continue(site_set):
+    start_and_check(site_set, unpack(ARCHIVE, site_set.root), level=2)
+
+
+def test_the_backup_of_0_2_0_is_restored(site_set):
+    restore_and_check(site_set, unpack(ARCHIVE, site_set.root), level=2)
+
+
+def test_0_2_0_serves_all_that_this_build_wrote_and_continues(firnd_0_2_0, site_set):
+    fill_and_check_with(site_set, firnd_0_2_0, level=2)

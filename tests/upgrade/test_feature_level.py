@@ -126,28 +126,28 @@ def test_a_cluster_with_a_node_of_the_earlier_release_stays_at_level_1(make_clus
     assert_intact(first, {"key": b"old"})
 
 
-def test_release_0_2_0_opens_its_drives_until_the_level_is_raised(machine, earlier, rng):
+def test_release_0_2_0_opens_its_drives_until_the_level_is_raised(machine, firnd_0_2_0, rng):
     bodies = {"small": b"inline", "large": rng.randbytes(300_000)}
-    restart_with(machine, earlier).create_bucket(Bucket=BUCKET)
+    restart_with(machine, firnd_0_2_0).create_bucket(Bucket=BUCKET)
     s3 = restart_with(machine, find_binary())
     assert level(machine) == 2
     for key, body in bodies.items():
         s3.put_object(Bucket=BUCKET, Key=key, Body=body)
-    restart_with(machine, earlier)
+    restart_with(machine, firnd_0_2_0)
     assert_intact(machine, bodies)
 
     restart_with(machine, find_binary())
     assert raise_level(machine).returncode == 0
     with pytest.raises(DidNotStart, match="feature level 3"):
-        restart_with(machine, earlier)
+        restart_with(machine, firnd_0_2_0)
     restart_with(machine, find_binary())
     assert level(machine) == 3
     assert_intact(machine, bodies)
 
 
-def test_etags_are_opaque_only_at_level_3(machine, earlier, rng):
+def test_etags_are_opaque_only_at_level_3(machine, firnd_0_2_0, rng):
     body = rng.randbytes(100_000)
-    restart_with(machine, earlier).create_bucket(Bucket=BUCKET)
+    restart_with(machine, firnd_0_2_0).create_bucket(Bucket=BUCKET)
     machine.flags.append("--opaque-etags")
     s3 = restart_with(machine, find_binary())
     assert s3.put_object(Bucket=BUCKET, Key="key", Body=body)["ETag"] == f'"{hashlib.md5(body).hexdigest()}"'
@@ -155,10 +155,10 @@ def test_etags_are_opaque_only_at_level_3(machine, earlier, rng):
     assert s3.put_object(Bucket=BUCKET, Key="key", Body=body)["ETag"].endswith('-1"')
 
 
-def test_three_nodes_with_one_of_0_2_0_form_no_narrow_sets_until_the_level_is_raised(make_cluster, earlier, rng):
+def test_three_nodes_with_one_of_0_2_0_form_no_narrow_sets_until_the_level_is_raised(make_cluster, firnd_0_2_0, rng):
     cluster = make_cluster(nodes=3)
     first, second, old = cluster.nodes
-    old.binary = earlier
+    old.binary = firnd_0_2_0
     cluster.start()
     first.client().create_bucket(Bucket=BUCKET)
     assert level(first) == 2
@@ -177,16 +177,16 @@ def test_three_nodes_with_one_of_0_2_0_form_no_narrow_sets_until_the_level_is_ra
     assert old.client().get_object(Bucket=BUCKET, Key="key")["Body"].read() == body
 
 
-def test_the_status_names_a_node_that_returns_with_release_0_2_0_after_the_level_was_raised(make_cluster, earlier):
+def test_the_status_names_a_node_that_returns_with_release_0_2_0_after_the_level_was_raised(make_cluster, firnd_0_2_0):
     cluster = make_cluster(nodes=3)
     first, _, late = cluster.nodes
-    late.binary = earlier
+    late.binary = firnd_0_2_0
     cluster.start()
     restart_with(late, find_binary())
     cluster.wait_until_whole()
     cluster.wait_until(lambda: raise_level(first).returncode == 0, 60)
     late.kill()  # Its state is not flushed, so the earlier release starts on it.
-    late.binary = earlier
+    late.binary = firnd_0_2_0
     late.launch()
     cluster.wait_until(lambda: "without the cluster's feature level" in str(first.status()["problems"]), 60)
     assert "metadata_degraded" in str(first.status()["problems"])

@@ -1,4 +1,4 @@
-"""A site of the previous release and one of this build form a set, whichever adds the other."""
+"""A site of an earlier release and one of this build form a set, whichever adds the other."""
 
 import pytest
 
@@ -44,8 +44,8 @@ def assert_replicated(writer, replica, user, row_count):
 
 
 @pytest.mark.parametrize("home", ["earlier", "current"])
-def test_sites_of_both_releases_pair_replicate_and_switch_over(make_server, earlier, rng, home):
-    binaries = [earlier, find_binary()] if home == "earlier" else [find_binary(), earlier]
+def test_sites_of_both_releases_pair_replicate_and_switch_over(make_server, each_earlier, rng, home):
+    binaries = [each_earlier, find_binary()] if home == "earlier" else [find_binary(), each_earlier]
     east, west = start_site(make_server, "east", binaries[0]), start_site(make_server, "west", binaries[1])
     for bucket in ("data", "lake"):
         east.s3.create_bucket(Bucket=bucket)

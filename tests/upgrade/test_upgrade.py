@@ -9,7 +9,7 @@ import pytest
 from harness.server import REPOSITORY, find_binary
 from upgrade.contents import BUCKET, DRIVES, FOLDER, SIZES, body, server_at
 
-RELEASES = ["0.1.0"]  # Those with contents.py. test_drives_0_2_0.py has the drives of feature level 2.
+RELEASES = ["0.1.0"]  # Those with contents.py. Each later release has a test_drives_VERSION.py.
 
 
 @pytest.fixture(params=RELEASES)

@@ -137,15 +137,18 @@ def write_settings(sites):
     events.configure(s3, "versions", contents.NOTIFICATION)
 
 
-def open_uploads(s3):
-    for version in contents.UPLOADS:
+def open_uploads(s3, wanted):
+    """Returns the ETag of each upload's part, by label."""
+    etags = {}
+    for version in wanted:
         target = {"Bucket": version.bucket, "Key": version.key}
         upload = s3.create_multipart_upload(**target, **parameters(version))["UploadId"]
-        s3.upload_part(**target, UploadId=upload, PartNumber=1, Body=version.parts[0])
+        etags[version.label] = s3.upload_part(**target, UploadId=upload, PartNumber=1, Body=version.parts[0])["ETag"]
+    return etags
 
 
-def modification_times(s3):
-    listings = [(bucket, s3.list_object_versions(Bucket=bucket)) for bucket in contents.BUCKETS if bucket != "lake"]
+def modification_times(s3, buckets):
+    listings = [(bucket, s3.list_object_versions(Bucket=bucket)) for bucket in buckets]
     return {f"{bucket}/{row['Key']}?{row['VersionId']}": row["LastModified"].astimezone(datetime.UTC).isoformat()
             for bucket, listing in listings for row in listing.get("Versions", []) + listing.get("DeleteMarkers", [])}
 
@@ -162,7 +165,7 @@ def fill(sites):
     ids |= write_packed(sites) | write_tiered(sites)
     write_identities(east)
     ids |= write(s3, contents.OTHERS)
-    open_uploads(s3)
+    open_uploads(s3, contents.UPLOADS)
     snapshots = write_tables(east.server)
     write_settings(sites)
     east.settle()
@@ -172,28 +175,37 @@ def fill(sites):
     assert sites.west.server.stop() == 0
     sites.webhook.stop()
     ids |= write(s3, contents.BACKLOG)
-    made = {"versions": ids, "snapshots": snapshots, "resyncs": resyncs, "modified": modification_times(s3)}
+    modified = modification_times(s3, [bucket for bucket in contents.BUCKETS if bucket != "lake"])
+    made = {"versions": ids, "snapshots": snapshots, "resyncs": resyncs, "modified": modified}
     east.server.run_job("backup", query=[("file", str(sites.root / "backup"))])
     east.server.kill()
     assert sites.tier.stop() == 0
     return made
 
 
+def write_store(store, fill_store):
+    """Fills a SiteSet or an ArchivedCluster with the build that FIRND names. Returns the paths to archive."""
+    try:
+        store.start(find_binary())
+        (store.root / "ids.json").write_text(json.dumps(fill_store(store), indent=1))
+    finally:
+        store.close()
+    drives = [drive for server in store.servers for drive in server.drives]
+    return [*drives, store.root / "backup", store.root / "ids.json"]
+
+
+def pack(archive, folder, paths):
+    assert not archive.exists(), "an archive is never rewritten"
+    for file in (file for path in paths for file in path.rglob("*") if file.is_file()):
+        if file.stat().st_size:
+            subprocess.run(["fallocate", "--dig-holes", file], check=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "-I", "xz -9e", "-cf", archive,
+                    *(path.relative_to(folder) for path in paths)], cwd=folder, check=True)
+
+
 def main():
-    assert not ARCHIVE.exists(), "an archive is never rewritten"
     with tempfile.TemporaryDirectory() as folder:
-        sites = SiteSet(folder)
-        try:
-            sites.start(find_binary())
-            (sites.root / "ids.json").write_text(json.dumps(fill(sites), indent=1))
-        finally:
-            sites.close()
-        drives = [f"{server.root.name}/{drive}" for server in sites.servers for drive in DRIVES]
-        for path in (path for drive in drives for path in (sites.root / drive).rglob("*") if path.is_file()):
-            if path.stat().st_size:
-                subprocess.run(["fallocate", "--dig-holes", path], check=True)
-        subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "-I", "xz -9e", "-cf", ARCHIVE,
-                        *drives, "backup", "ids.json"], cwd=folder, check=True)
+        pack(ARCHIVE, folder, write_store(SiteSet(folder), fill))
 
 
 if __name__ == "__main__":
