@@ -19,6 +19,7 @@ from harness.table_writer import TableWriter
 from upgrade.contents_0_2_0 import rows
 
 BUCKET, WAREHOUSE = "steady", "lake"
+RIGHTS = allow(["s3:*", "s3tables:*"])
 COMMIT_ATTEMPTS = 5  # As many as the SDK gives an S3 request.
 
 
@@ -32,7 +33,7 @@ class Level2Clients(SteadyClients):
         versions.set_versioning(first.client(), BUCKET)
         Rest(first, WAREHOUSE).create_namespace("db")
         TableWriter(first, WAREHOUSE).create()
-        self.user = make_user(first, allow(["s3:*", "s3tables:*"]))
+        self.user = self.prepare(first)
         for node in cluster.nodes:
             eventually(lambda node=node: error_code(self.user.at(node).s3.list_buckets) is None)
         self.tables = {node: TableWriter(self.as_user(node), WAREHOUSE) for node in cluster.nodes}
@@ -40,6 +41,10 @@ class Level2Clients(SteadyClients):
         self.commits = 0
         self.attempts_failed = []  # Each was repeated.
         super().__init__(cluster, BUCKET, seed, make_client=self.counting_client)
+
+    def prepare(self, node):
+        """Runs when the buckets exist, before the clients start. Returns their user."""
+        return make_user(node, RIGHTS)
 
     def as_user(self, node):
         view = copy.copy(node)
