@@ -146,13 +146,16 @@ Task<Reply> put_bucket_setting(Request& request) {
   co_return Reply{.status = wants_200 ? 200 : setting.put_status};
 }
 
-// Deleting an absent setting writes nothing, so it also succeeds at feature level 1.
+// A setting that has a default is recorded as deleted even if it was never stored. Feature level 1 stores no settings,
+// so there the request succeeds and the default stays.
 Task<Reply> delete_bucket_setting(Request& request) {
   const Setting& setting = setting_of(request.operation->subresource);
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const auto entry, co_await find_stored(request, setting));
   std::string value = setting.deleted != nullptr ? setting.deleted() : std::string();
-  if (entry) CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));
+  if (!entry && value.empty()) co_return Reply{.status = 204};
+  const Result<> written = co_await write_setting(*request.store, bucket, setting.subresource, std::move(value));
+  if (!written && (entry || written.code() != Errc::feature_level_required)) co_return written.error();
   co_return Reply{.status = 204};
 }
 

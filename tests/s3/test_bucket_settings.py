@@ -163,6 +163,36 @@ def test_settings_survive_a_crash_and_apply_to_virtual_hosts(make_server):
     assert cors_of(wire.get("/k", host="bkt.firn.test", headers={"origin": APP}))["allow-origin"] == APP
 
 
+@pytest.mark.parametrize(
+    "setting",
+    "cors encryption lifecycle ownershipControls policy publicAccessBlock replication tagging website".split(),
+)
+def test_a_setting_of_a_new_bucket_is_absent_after_a_delete(wire, bucket, setting):
+    for _ in range(2):
+        assert wire.request("DELETE", f"/{bucket}", query={setting: None}).status == 204
+        assert wire.get(f"/{bucket}", query={setting: None}).status == 404
+
+
+def test_deleting_the_default_ownership_controls_leaves_acls_off(s3, bucket):
+    s3.delete_bucket_ownership_controls(Bucket=bucket)
+    assert error_code(s3.get_bucket_ownership_controls, Bucket=bucket) == "OwnershipControlsNotFoundError"
+    assert error_code(s3.put_bucket_acl, Bucket=bucket, ACL="public-read") == "AccessControlListNotSupported"
+    controls = {"Rules": [{"ObjectOwnership": "ObjectWriter"}]}
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls=controls)
+    assert s3.get_bucket_ownership_controls(Bucket=bucket)["OwnershipControls"] == controls
+
+
+def test_a_canned_acl_lists_the_owner_first_and_with_a_display_name(s3, bucket):
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
+    s3.put_bucket_acl(Bucket=bucket, ACL="public-read-write")
+    s3.put_object(Bucket=bucket, Key="k", ACL="public-read-write")
+    everyone = {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}
+    for acl in (s3.get_bucket_acl(Bucket=bucket), s3.get_object_acl(Bucket=bucket, Key="k")):
+        owner = {"Type": "CanonicalUser", "ID": acl["Owner"]["ID"], "DisplayName": "root"}
+        grants = [(grant["Grantee"], grant["Permission"]) for grant in acl["Grants"]]
+        assert grants == [(owner, "FULL_CONTROL"), (everyone, "READ"), (everyone, "WRITE")]
+
+
 def test_every_node_sees_a_change_at_once(make_cluster):
     nodes = make_cluster(nodes=3).start().nodes
     nodes[0].client().create_bucket(Bucket="bkt", CreateBucketConfiguration={"Tags": tags(a="1")})
