@@ -118,7 +118,7 @@ Task<Reply> copy_object(Request& request) {
   write_checksum(xml, copied->checksum, copied->part_count, true);
   Reply reply = xml_reply(std::move(xml));
   reply.add("ETag", gateway::quoted(copied->committed.etag));  // As MinIO does. minio-js reads only this one.
-  add_version_id(reply, copied->committed.version);
+  add_object_version(reply, request, copied->committed.version);
   add_encryption_headers(reply, request, copied->encryption);
   add_source_version(reply, source, from);
   if (may_have_rules(request, bucket)) {

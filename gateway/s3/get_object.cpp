@@ -88,11 +88,6 @@ Result<> admit(const Request& request, const metadata::Object& object, std::stri
   return objects::check_customer_key(object.attributes.encryption, customer_key);
 }
 
-bool is_in_versioned_bucket(const Request& request) {
-  const RequestAccess::KnownBucket* const bucket = request.access->loaded_bucket(request.bucket);
-  return bucket != nullptr && bucket->settings && bucket->settings->is_versioned;
-}
-
 Answer answer_for(const Request& request, const metadata::Object& object, const AskedVersion& version) {
   if (object.delete_marker) {
     Answer answer = failed_read(marker_not_allowed(request), request, object);
@@ -111,7 +106,7 @@ Answer answer_for(const Request& request, const metadata::Object& object, const 
   Answer answer{.range = range->value_or(ByteRange{0, object.size_bytes})};
   Reply& reply = answer.reply;
   add_object_headers(reply, object);
-  add_version_id(reply, object.version, is_in_versioned_bucket(request) ? object.version : version);
+  add_object_version(reply, request, object.version, version);
   add_lock_headers(reply, request, object.attributes);
   add_tag_count(reply, request, object, version);
   add_encryption_headers(reply, request, object.attributes.encryption);

@@ -139,7 +139,7 @@ Task<Reply> get_object_attributes(Request& request) {
   if (wanted.size) xml.number("ObjectSize", object.size_bytes);
   Reply reply = xml_reply(std::move(xml));
   reply.add("Last-Modified", http_date(object.modified_ms));
-  add_version_id(reply, object.version, version);
+  add_object_version(reply, request, object.version, version);
   add_tier_headers(reply, object);
   co_return reply;
 }

@@ -56,7 +56,7 @@ Task<Reply> get_object_tagging(Request& request) {
   CO_TRY_LET(const metadata::Object object, std::move(found));
   CO_TRY(check_found_object(request, object));
   Reply reply = xml_reply(write_tagging_document(object.attributes.tags));
-  add_version_id(reply, object.version, version);
+  add_object_version(reply, request, object.version, version);
   co_return reply;
 }
 

@@ -111,7 +111,7 @@ Task<Reply> rename_object(Request& request) {
   const auto renamed = co_await rename_if_allowed(request, std::move(rename));
   if (!renamed) co_return co_await copy_failure(request, renamed.error(), std::move(from));
   Reply reply;
-  add_version_id(reply, renamed->version);
+  add_object_version(reply, request, renamed->version);
   co_return reply;
 }
 

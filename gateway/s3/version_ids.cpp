@@ -89,8 +89,15 @@ Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion
   if (changed.code() == Errc::method_not_allowed) co_return marker_not_allowed(request);
   if (!changed) co_return changed.error();
   Reply reply;
-  add_version_id(reply, *changed, version);
+  add_object_version(reply, request, *changed, version);
   co_return reply;
+}
+
+void add_object_version(Reply& reply, const Request& request, const metadata::VersionId& version,
+                        const AskedVersion& asked) {
+  const RequestAccess::KnownBucket* const bucket = request.access->loaded_bucket(request.bucket);
+  const bool is_versioned = bucket != nullptr && bucket->settings && bucket->settings->is_versioned;
+  add_version_id(reply, version, is_versioned ? AskedVersion(version) : asked);
 }
 
 void add_version_id(Reply& reply, const metadata::VersionId& version, const AskedVersion& asked,

@@ -31,8 +31,12 @@ Task<metadata::Object> find_asked_version(const Request& request, BucketId bucke
 /// and cause.
 Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion change);
 
-/// Adds x-amz-version-id, or `header`. The null version is reported only if it was asked for, because the record does
-/// not say whether its bucket is versioned.
+/// Adds x-amz-version-id for an object of the request's bucket. The null version is reported if it was asked for, or if
+/// versioning is enabled or suspended.
+void add_object_version(Reply& reply, const Request& request, const metadata::VersionId& version,
+                        const AskedVersion& asked = {});
+/// Adds x-amz-version-id, or `header`. The null version is reported only if it was asked for. AWS does that for uploads
+/// and for the source of a copy.
 void add_version_id(Reply& reply, const metadata::VersionId& version, const AskedVersion& asked = {},
                     std::string_view header = "x-amz-version-id");
 /// Adds x-amz-delete-marker and the marker's x-amz-version-id.

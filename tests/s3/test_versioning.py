@@ -106,6 +106,56 @@ def test_a_delete_marker_hides_the_key_until_it_is_removed(s3, wire, versioned):
     s3.delete_bucket(Bucket=versioned)
 
 
+def reported_versions(s3, bucket):
+    """The x-amz-version-id of each operation that reads or changes the current version of "k"."""
+    at = {"Bucket": bucket, "Key": "k"}
+    calls = {
+        "get_object": {},
+        "head_object": {},
+        "get_object_attributes": {"ObjectAttributes": ["ETag"]},
+        "put_object_tagging": {"Tagging": {"TagSet": [{"Key": "a", "Value": "1"}]}},
+        "get_object_tagging": {},
+        "delete_object_tagging": {},
+        "put_object_acl": {"ACL": "private"},
+        "get_object_acl": {},
+    }
+    responses = {name: getattr(s3, name)(**at, **arguments) for name, arguments in calls.items()}
+    return {name: each["ResponseMetadata"]["HTTPHeaders"].get("x-amz-version-id") for name, each in responses.items()}
+
+
+@pytest.mark.parametrize("ownership", ["BucketOwnerEnforced", "ObjectWriter"])
+@pytest.mark.parametrize("status, expected", [(None, None), ("Enabled", "null"), ("Suspended", "null")])
+def test_a_versioned_bucket_reports_the_null_version(s3, bucket, ownership, status, expected):
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": ownership}]})
+    put(s3, bucket, "k")
+    if status:
+        set_versioning(s3, bucket, status)
+    reported = reported_versions(s3, bucket)
+    assert reported == dict.fromkeys(reported, expected)
+
+
+@pytest.mark.parametrize("status, expected", [(None, None), ("Suspended", "null")])
+def test_copies_and_renames_report_a_new_null_version_and_uploads_do_not(s3, wire, bucket, status, expected):
+    if status:
+        set_versioning(s3, bucket, status)
+    assert "VersionId" not in upload(s3, bucket, "k", [b"x"])
+    assert "VersionId" not in s3.put_object(Bucket=bucket, Key="k", Body=b"x")
+    for key in ("k", "copy"):
+        copied = s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/k", MetadataDirective="REPLACE")
+        assert (copied.get("VersionId"), copied.get("CopySourceVersionId")) == (expected, None)
+    renamed = wire.put(f"/{bucket}/new", query={"renameObject": None}, headers={"x-amz-rename-source": "copy"})
+    assert (renamed.status, renamed.headers.get("x-amz-version-id")) == (200, expected)
+
+
+def test_the_target_bucket_decides_whether_a_copy_reports_the_null_version(s3, bucket):
+    suspended = f"{bucket}-suspended"
+    s3.create_bucket(Bucket=suspended)
+    set_versioning(s3, suspended, "Suspended")
+    put(s3, bucket, "k")
+    assert s3.copy_object(Bucket=suspended, Key="k", CopySource=f"{bucket}/k")["VersionId"] == "null"
+    assert "VersionId" not in s3.copy_object(Bucket=bucket, Key="k", CopySource=f"{suspended}/k")
+
+
 def test_a_key_has_one_null_version(s3, wire, bucket):
     put(s3, bucket, "k", b"before")
     set_versioning(s3, bucket)

@@ -150,7 +150,7 @@ Task<Reply> get_object_acl(Request& request) {
   const std::string_view stored = context.settings->uses_acls() ? std::string_view(object.attributes.acl) : "";
   CO_TRY_LET(const Acl acl, decode_acl(stored, owner));
   Reply reply = xml_reply(write_acl_document(acl, owner, context.accounts));
-  add_version_id(reply, object.version, version);
+  add_object_version(reply, request, object.version, version);
   co_return reply;
 }
 
@@ -162,7 +162,7 @@ Task<Reply> put_object_acl(Request& request) {
   const auto attempt = [&] { return replace_object_acl(request, context, document.text, version); };
   CO_TRY_LET(const metadata::VersionId changed, co_await retry_on<Errc::source_changed>(kAclAttemptsMax, attempt));
   Reply reply;
-  add_version_id(reply, changed, version);
+  add_object_version(reply, request, changed, version);
   co_return reply;
 }
 
