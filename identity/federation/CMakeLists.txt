@@ -7,10 +7,12 @@ firn_library(federation
     jwt.cpp
     jwt.h
     opa.cpp
+    signing_key.cpp
+    signing_key.h
     web_tokens.cpp
   HEADERS
     include/firn/federation/code_flow.h
     include/firn/federation/federation.h
   DEPS base identity outbound policy
-  LINKS Boost::json Cjose::cjose
+  LINKS Boost::json OpenSSL::Crypto
   PCH_FROM services)

@@ -1,8 +1,6 @@
 #include "jwt.h"
 
-#include <cjose/jws.h>
 #include <fmt/format.h>
-#include <openssl/err.h>
 
 #include <algorithm>
 #include <array>
@@ -24,7 +22,6 @@ using identity::NameValues;
 constexpr std::size_t kTokenBytesMax = 20'000;  // As on AWS.
 constexpr std::size_t kDepthMax = 16;
 constexpr std::size_t kKeysMax = 100;
-constexpr std::size_t kRsaBitsMin = 2048;
 constexpr std::size_t kClaimNameBytesMax = 256;
 constexpr std::size_t kSubjectBytesMax = 255;
 constexpr UnixMs kClockSkewMs = 60'000;
@@ -38,12 +35,22 @@ constexpr auto kConditionClaims = std::to_array<std::string_view>(
     {"sub", "iss", "jti", "upn", "name", "groups", "given_name", "family_name", "middle_name", "nickname",
      "preferred_username", "email", "scope", "client_id", "azp", "amr"});
 
-json::object decode_segment(std::string_view segment) {
+/// Empty if the text is not base64url.
+std::string from_base64url(std::string_view segment) {
   std::string padded(segment), raw;
   std::ranges::replace(padded, '-', '+');
   std::ranges::replace(padded, '_', '/');
   padded.append((4 - (padded.size() % 4)) % 4, '=');
-  return from_base64(padded, raw) ? parse_object(raw) : json::object();
+  return from_base64(padded, raw) ? raw : std::string();
+}
+
+json::object decode_segment(std::string_view segment) { return parse_object(from_base64url(segment)); }
+
+std::optional<SigningKey> key_of(const json::object& jwk) {
+  const auto number = [&jwk](std::string_view name) { return from_base64url(text_of(jwk, name)); };
+  if (text_of(jwk, "kty") == "RSA") return SigningKey::rsa(number("n"), number("e"));
+  if (text_of(jwk, "kty") == "EC") return SigningKey::ec(text_of(jwk, "crv"), number("x"), number("y"));
+  return std::nullopt;
 }
 
 bool is_base64url(unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; }
@@ -156,35 +163,22 @@ KeySet parse_key_set(std::string_view document) {
   for (const json::value& each : listed->get_array()) {
     if (!each.is_object() || keys.size() == kKeysMax) continue;
     const json::object& jwk = each.get_object();
-    const bool is_rsa = text_of(jwk, "kty") == "RSA";
-    if ((!is_rsa && text_of(jwk, "kty") != "EC") || (jwk.contains("use") && text_of(jwk, "use") != "sig")) continue;
-    // cjose gets only the public members, all of them present.
-    json::object members;
-    members["kty"] = text_of(jwk, "kty");
-    for (const char* name : is_rsa ? std::vector{"n", "e"} : std::vector{"crv", "x", "y"})
-      members[name] = text_of(jwk, name);
-    if (std::ranges::any_of(members, [](const auto& member) { return member.value().get_string().empty(); })) continue;
-    const std::string text = json::serialize(members);
-    std::shared_ptr<cjose_jwk_t> key(cjose_jwk_import(text.data(), text.size(), nullptr), [](cjose_jwk_t* last) {
-      if (last != nullptr) cjose_jwk_release(last);
-    });
-    if (!key || (is_rsa && cjose_jwk_get_keysize(key.get(), nullptr) < kRsaBitsMin)) continue;
-    keys.push_back({std::string(text_of(jwk, "kid")), std::string(text_of(jwk, "alg")), std::move(key)});
+    if (jwk.contains("use") && text_of(jwk, "use") != "sig") continue;
+    if (auto key = key_of(jwk)) {
+      keys.push_back({std::string(text_of(jwk, "kid")), std::string(text_of(jwk, "alg")), std::move(*key)});
+    }
   }
-  ERR_clear_error();
   return keys;
 }
 
 bool is_signed_by(const Jwt& token, const KeySet& keys) {
-  const bool is_signed = std::ranges::any_of(keys, [&token](const PublicKey& key) {
+  const std::string_view text = token.text, message = text.substr(0, text.rfind('.'));
+  const std::string signature = from_base64url(text.substr(message.size() + 1));
+  return std::ranges::any_of(keys, [&](const PublicKey& key) {
     if (!token.key_id.empty() && key.id != token.key_id) return false;
     if (!key.algorithm.empty() && key.algorithm != token.algorithm) return false;
-    const std::unique_ptr<cjose_jws_t, decltype(&cjose_jws_release)> signature(
-        cjose_jws_import(token.text.data(), token.text.size(), nullptr), cjose_jws_release);
-    return signature && cjose_jws_verify(signature.get(), key.key.get(), nullptr);
+    return key.key.verifies(token.algorithm, message, signature);
   });
-  ERR_clear_error();  // A leftover error would fail this thread's next TLS call.
-  return is_signed;
 }
 
 Result<identity::WebIdentity> read_claims(const Jwt& token, const identity::OidcProvider& provider, UnixMs now) {

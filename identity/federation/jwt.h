@@ -1,14 +1,12 @@
 #pragma once
 
-#include <cjose/jwk.h>
-
 #include <boost/json/object.hpp>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "firn/identity/external.h"
+#include "signing_key.h"
 
 /// JSON Web Tokens and key sets. No I/O. Failures are Errc::invalid_identity_token unless stated.
 namespace firn::federation {
@@ -16,7 +14,7 @@ namespace firn::federation {
 struct PublicKey {
   std::string id;         ///< May be empty.
   std::string algorithm;  ///< Empty: any that fits the key's type.
-  std::shared_ptr<cjose_jwk_t> key;
+  SigningKey key;
 };
 using KeySet = std::vector<PublicKey>;
 

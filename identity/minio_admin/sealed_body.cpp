@@ -1,10 +1,16 @@
 #include "sealed_body.h"
 
-#include <argon2.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/kdf.h>
 #include <openssl/rand.h>
+#if !OPENSSL_VERSION_PREREQ(3, 2)
+#include <argon2.h>
+#endif
 
 #include <algorithm>
+#include <array>
 #include <memory>
 
 #include "firn/base/try.h"
@@ -93,19 +99,29 @@ class Stream {
   bool valid_ = false;
 };
 
-}  // namespace
-
-Result<BodyKey> derive_body_key(std::string_view password, std::string_view sealed) {
-  TRY_LET(const Algorithm algorithm, algorithm_of(sealed));
+#if OPENSSL_VERSION_PREREQ(3, 2)
+Result<BodyKey> derive_by_argon2(std::string secret, std::string salt) {
+  std::uint32_t passes = kArgon2Passes, memory_kib = kArgon2KiB, lanes = kArgon2Lanes;
+  const std::array parameters{
+      OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_PASSWORD, secret.data(), secret.size()),
+      OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_SALT, salt.data(), salt.size()),
+      OSSL_PARAM_construct_uint32(OSSL_KDF_PARAM_ITER, &passes),
+      OSSL_PARAM_construct_uint32(OSSL_KDF_PARAM_ARGON2_MEMCOST, &memory_kib),
+      OSSL_PARAM_construct_uint32(OSSL_KDF_PARAM_ARGON2_LANES, &lanes),
+      OSSL_PARAM_construct_end(),
+  };
+  const std::unique_ptr<EVP_KDF, decltype(&EVP_KDF_free)> function(EVP_KDF_fetch(nullptr, "ARGON2ID", nullptr),
+                                                                   EVP_KDF_free);
+  const std::unique_ptr<EVP_KDF_CTX, decltype(&EVP_KDF_CTX_free)> context(EVP_KDF_CTX_new(function.get()),
+                                                                          EVP_KDF_CTX_free);
   BodyKey key{};
-  if (algorithm == pbkdf2_aes) {
-    if (PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), bytes(sealed), kSaltBytes, kPbkdf2Rounds,
-                          EVP_sha256(), static_cast<int>(key.size()), key.data()) == 1) {
-      return key;
-    }
-    return error(Errc::internal, "PBKDF2 failed");
-  }
-  std::string secret(password), salt(sealed.substr(0, kSaltBytes));
+  if (context && EVP_KDF_derive(context.get(), key.data(), key.size(), parameters.data()) == 1) return key;
+  ERR_clear_error();  // A leftover error would fail this thread's next TLS call.
+  return error(Errc::internal, "Argon2 failed");
+}
+#else
+Result<BodyKey> derive_by_argon2(std::string secret, std::string salt) {
+  BodyKey key{};
   argon2_context context{};
   context.out = key.data();
   context.outlen = static_cast<std::uint32_t>(key.size());
@@ -122,6 +138,22 @@ Result<BodyKey> derive_body_key(std::string_view password, std::string_view seal
     return error(Errc::internal, std::string("Argon2: ") + argon2_error_message(failure));
   }
   return key;
+}
+#endif
+
+}  // namespace
+
+Result<BodyKey> derive_body_key(std::string_view password, std::string_view sealed) {
+  TRY_LET(const Algorithm algorithm, algorithm_of(sealed));
+  BodyKey key{};
+  if (algorithm == pbkdf2_aes) {
+    if (PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), bytes(sealed), kSaltBytes, kPbkdf2Rounds,
+                          EVP_sha256(), static_cast<int>(key.size()), key.data()) == 1) {
+      return key;
+    }
+    return error(Errc::internal, "PBKDF2 failed");
+  }
+  return derive_by_argon2(std::string(password), std::string(sealed.substr(0, kSaltBytes)));
 }
 
 Result<std::string> open_body(const BodyKey& key, std::string_view sealed) {

@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
 
 CLIENT_ID = "firn"
+CURVES = {"ES256": ec.SECP256R1, "ES384": ec.SECP384R1, "ES512": ec.SECP521R1}
 
 
 def encode(raw):
@@ -24,22 +25,26 @@ def number(value, length=None):
 
 
 def new_key(algorithm):
-    return ec.generate_private_key(ec.SECP256R1()) if algorithm == "ES256" else rsa.generate_private_key(65537, 2048)
+    if algorithm in CURVES:
+        return ec.generate_private_key(CURVES[algorithm]())
+    return rsa.generate_private_key(65537, 2048)
 
 
 def public_members(key):
     public = key.public_key().public_numbers()
     if isinstance(key, rsa.RSAPrivateKey):
         return {"kty": "RSA", "n": number(public.n), "e": number(public.e)}
-    return {"kty": "EC", "crv": "P-256", "x": number(public.x, 32), "y": number(public.y, 32)}
+    length = (key.key_size + 7) // 8
+    return {"kty": "EC", "crv": f"P-{key.key_size}", "x": number(public.x, length), "y": number(public.y, length)}
 
 
 def sign(key, algorithm, message):
-    if algorithm == "ES256":
-        parts = utils.decode_dss_signature(key.sign(message, ec.ECDSA(hashes.SHA256())))
-        return b"".join(part.to_bytes(32, "big") for part in parts)
-    pss = padding.PSS(padding.MGF1(hashes.SHA256()), 32)
-    return key.sign(message, pss if algorithm == "PS256" else padding.PKCS1v15(), hashes.SHA256())
+    digest = getattr(hashes, f"SHA{algorithm[2:]}")()
+    if algorithm in CURVES:
+        parts = utils.decode_dss_signature(key.sign(message, ec.ECDSA(digest)))
+        return b"".join(part.to_bytes((key.key_size + 7) // 8, "big") for part in parts)
+    pss = padding.PSS(padding.MGF1(digest), digest.digest_size)
+    return key.sign(message, pss if algorithm.startswith("PS") else padding.PKCS1v15(), digest)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

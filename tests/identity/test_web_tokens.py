@@ -1,10 +1,13 @@
 """Which OpenID Connect tokens become credentials."""
 
+import functools
 import hmac
 import time
 import urllib.parse
 
 import pytest
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from harness import oidc
@@ -67,6 +70,41 @@ def test_forged_and_unfit_tokens_are_rejected(server, provider):
     assert codes == dict.fromkeys(tokens, "InvalidIdentityToken")
     assert error_code(sign_in, provider.token(exp=int(time.time()) - 1)).startswith("ExpiredToken")
     assert error_code(sign_in, provider.token()) is None
+
+
+def test_each_algorithm_accepts_only_its_own_signature(server, provider):
+    provider.keys |= {algorithm: oidc.new_key(algorithm) for algorithm in oidc.CURVES}
+    sign_in = register(server, provider)
+    key_ids = {scheme + bits: "rsa" for scheme in ("RS", "PS") for bits in ("256", "384", "512")}
+    key_ids |= {algorithm: algorithm for algorithm in oidc.CURVES}
+    accepted = set()
+    for claimed in key_ids:
+        for used, key_id in key_ids.items():
+            key = provider.keys[key_id]
+            token = provider.token({"alg": claimed, "kid": key_id}, functools.partial(oidc.sign, key, used))
+            if error_code(sign_in, token) is None:
+                accepted.add((claimed, used))
+    assert accepted == {(algorithm, algorithm) for algorithm in key_ids}
+
+
+def test_weak_keys_and_malformed_signatures_are_rejected(server, provider):
+    provider.keys |= {"short": rsa.generate_private_key(65537, 1024), "p384": oidc.new_key("ES384")}
+    sign_in, header, key = register(server, provider), {"alg": "ES256", "kid": "ec"}, provider.keys["ec"]
+
+    def padded(text):
+        signature = oidc.sign(key, "ES256", text)
+        return b"\0" + signature[:32] + b"\0" + signature[32:]
+
+    tokens = {
+        "1024 bits": provider.token({"kid": "short"}),
+        "another curve": provider.token({"alg": "ES256", "kid": "p384"}),
+        "DER": provider.token(header, lambda text: key.sign(text, ec.ECDSA(hashes.SHA256()))),
+        "padded numbers": provider.token(header, padded),
+        "a trailing byte": provider.token(signer=lambda text: oidc.sign(provider.keys["rsa"], "RS256", text) + b"\0"),
+    }
+    codes = {name: error_code(sign_in, token) for name, token in tokens.items()}
+    assert codes == dict.fromkeys(tokens, "InvalidIdentityToken")
+    assert error_code(sign_in, provider.token(header)) is None
 
 
 def test_a_trust_policy_sees_the_subject_and_the_audience(server, provider):
