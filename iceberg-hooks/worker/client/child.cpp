@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <spawn.h>
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -28,38 +28,62 @@ std::filesystem::path installed_worker() {
   return server.parent_path().parent_path() / "lib/firn/firn-table-worker";
 }
 
-/// Returns an errno value.
+/// The same number on x86-64 and arm64. The kernel headers of glibc 2.28 lack it.
+constexpr long kCloseRangeCall = 436;
+
+void close_descriptors_from(int first) {
+  if (syscall(kCloseRangeCall, first, ~0U, 0) == 0) return;
+  rlimit open_files{};
+  getrlimit(RLIMIT_NOFILE, &open_files);
+  for (auto each = static_cast<rlim_t>(first); each < open_files.rlim_cur; ++each) close(static_cast<int>(each));
+}
+
+/// Also clears close-on-exec if `from` is `to` already, which dup2 does not.
+bool pass_descriptor(int from, int to) { return from >= 0 && dup2(from, to) == to && fcntl(to, F_SETFD, 0) == 0; }
+
+/// Runs after vfork, in the server's memory and with all signals blocked, so it makes only system calls.
+/// Returns an errno value if the program did not start.
+int become_worker(char* const* arguments, const Child& ends) {
+  if (!pass_descriptor(ends.errors, STDERR_FILENO) || !pass_descriptor(ends.socket, protocol::kWorkerDescriptor)) {
+    return errno;
+  }
+  close_descriptors_from(protocol::kWorkerDescriptor + 1);
+  const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+  if (!pass_descriptor(nothing, STDIN_FILENO) || !pass_descriptor(nothing, STDOUT_FILENO)) return errno;
+  if (setpgid(0, 0) != 0) return errno;  // Keeps a terminal's Ctrl-C from the worker.
+
+  // No handler of the server may run here. The server also ignores SIGPIPE, which the worker must not inherit.
+  for (int number = 1; number < NSIG; ++number) {
+    struct sigaction action{};
+    if (sigaction(number, nullptr, &action) != 0 || (action.sa_handler == SIG_IGN && number != SIGPIPE)) continue;
+    action = {};
+    sigaction(number, &action, nullptr);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+  const std::array<char*, 1> environment{nullptr};
+  execve(arguments[0], arguments, environment.data());
+  return errno;
+}
+
+/// Returns an errno value. posix_spawn can close the server's other descriptors only from glibc 2.34 on.
 int spawn(std::string program, std::uint64_t memory_bytes, const Child& ends, pid_t& pid) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  const std::array added{
-      posix_spawn_file_actions_adddup2(&actions, ends.errors, STDERR_FILENO),
-      posix_spawn_file_actions_adddup2(&actions, ends.socket, protocol::kWorkerDescriptor),
-      posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0),
-      posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0),
-      posix_spawn_file_actions_addclosefrom_np(&actions, protocol::kWorkerDescriptor + 1),
-  };
-  int failure = 0;
-  for (const int each : added) failure = failure != 0 ? failure : each;
-
-  // The server blocks and ignores signals. A separate process group keeps a terminal's Ctrl-C from the worker.
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigaddset(&signals, SIGPIPE);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-
   std::string memory = fmt::format("--memory-bytes={}", memory_bytes);
   const std::array<char*, 3> arguments{program.data(), memory.data(), nullptr};
-  const std::array<char*, 1> environment{nullptr};
-  if (failure == 0) {
-    failure = posix_spawn(&pid, program.c_str(), &actions, &attributes, arguments.data(), environment.data());
+  sigset_t all, before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  volatile int failure = 0;  // The child writes it.
+  const pid_t child = vfork();
+  if (child == 0) {
+    failure = become_worker(arguments.data(), ends);
+    _exit(127);
   }
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
+  if (child < 0) failure = errno;
+  if (child > 0 && failure != 0) waitpid(child, nullptr, 0);
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  pid = child;
   return failure;
 }
 
