@@ -1,4 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
+
+# CXX or -DCMAKE_CXX_COMPILER names another compiler. cmake/CheckCompiler.cmake tests it.
+if(NOT CMAKE_CXX_COMPILER AND "$ENV{CXX}" STREQUAL "")
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-22 clang++-19 clang++ c++ REQUIRED)
+endif()
 project(firn VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "Distributed S3-compatible object store")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
@@ -6,7 +11,7 @@ list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 option(FIRN_PCH "Use precompiled headers (off where clang-tidy reads the compile commands)" ON)
 option(FIRN_TESTS "Build the unit tests (on in the presets)" OFF)
 option(FIRN_FUZZ "Build the fuzz targets; needs clang" OFF)
-set(FIRN_PROFILE "" CACHE STRING "The stage of a profile-guided build with g++: empty, generate or use")
+set(FIRN_PROFILE "" CACHE STRING "The stage of a profile-guided build with clang: empty, generate or use")
 set(FIRN_SANITIZER "" CACHE STRING "Sanitizers for the whole tree: empty, address or thread")
 
 if(NOT CMAKE_BUILD_TYPE)
@@ -16,6 +21,7 @@ string(COMPARE NOTEQUAL ${CMAKE_BUILD_TYPE} Debug optimised)
 option(FIRN_UNITY "Compile the sources of a target in batches, which halves a build" ${optimised})
 
 include(Toolchain)
+include(CheckCompiler)
 include(Profile)
 include(Warnings)
 include(Dependencies)

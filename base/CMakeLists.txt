@@ -1,8 +1,8 @@
 # The data path shares these: PCH_FROM core.
 firn_shared_headers(core
   HEADERS
-    <algorithm> <array> <chrono> <cstdint> <cstring> <functional> <map> <memory> <mutex> <optional> <span> <string>
-    <string_view> <thread> <unordered_map> <utility> <variant> <vector>
+    <algorithm> <array> <charconv> <chrono> <cstdint> <cstring> <deque> <filesystem> <functional> <map> <memory> <mutex>
+    <optional> <set> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>
     <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/post.hpp>
     <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp> <boost/asio/use_awaitable.hpp>)
 
@@ -99,5 +99,8 @@ firn_shared_headers(services
     <algorithm> <array> <atomic> <chrono> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span>
     <string> <unordered_map> <variant> <vector> <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp>
     <boost/asio/io_context.hpp> <boost/asio/post.hpp> <boost/asio/steady_timer.hpp> <boost/asio/this_coro.hpp>
-    <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <boost/json/value.hpp> <fmt/format.h>
+    <boost/asio/thread_pool.hpp> <boost/asio/use_awaitable.hpp> <boost/json/parse.hpp> <boost/json/serialize.hpp>
+    <boost/json/value.hpp> <boost/pfr/core.hpp> <fmt/format.h>
+    <firn/base/buffer.h> <firn/base/clock.h> <firn/base/digest.h> <firn/base/ids.h> <firn/base/log.h> <firn/base/metrics.h>
+    <firn/base/result.h> <firn/base/runtime.h> <firn/base/sleep.h> <firn/base/try.h>
   LINKS firn::base Boost::json)

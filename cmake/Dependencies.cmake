@@ -3,7 +3,7 @@
 #   Boost::headers Boost::json  Uring::uring  Isal::isal  RocksDB::rocksdb  OpenSSL::SSL OpenSSL::Crypto
 #   xxHash::xxhash xxHash::headers  protobuf::libprotobuf  pugixml::pugixml  CLI11::CLI11  spdlog::spdlog  prometheus-cpp::core
 #   grpc::grpc++  yaml-cpp::yaml-cpp  GTest::gtest GTest::gtest_main GTest::gmock  Threads::Threads  CURL::libcurl
-#   RdKafka::rdkafka  Cjose::cjose  Argon2::argon2  Zip::zip  Ldap::ldap Ldap::lber
+#   RdKafka::rdkafka  Argon2::argon2  Zip::zip  Ldap::ldap Ldap::lber
 
 set(CMAKE_FIND_PACKAGE_PREFER_CONFIG ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
@@ -13,9 +13,9 @@ find_package(spdlog REQUIRED)
 find_package(pugixml REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(yaml-cpp REQUIRED)
+find_package(Protobuf REQUIRED)
 set(CMAKE_FIND_PACKAGE_PREFER_CONFIG OFF)
 find_package(OpenSSL 3.0 REQUIRED)
-find_package(Protobuf 3.21 REQUIRED)
 if(FIRN_TESTS)
   find_package(GTest REQUIRED)
 endif()
@@ -41,8 +41,11 @@ firn_find_library(Uring::uring liburing.h LIBRARY uring)
 firn_find_library(Isal::isal isa-l/erasure_code.h LIBRARY isal)
 firn_find_library(CURL::libcurl curl/curl.h LIBRARY curl)
 firn_find_library(RdKafka::rdkafka librdkafka/rdkafka.h LIBRARY rdkafka)
-firn_find_library(Cjose::cjose cjose/cjose.h LIBRARY cjose)
-firn_find_library(Argon2::argon2 argon2.h LIBRARY argon2)
+if(OPENSSL_VERSION VERSION_LESS 3.2)
+  firn_find_library(Argon2::argon2 argon2.h LIBRARY argon2)
+else()
+  add_library(Argon2::argon2 INTERFACE IMPORTED GLOBAL)  # OpenSSL has the function.
+endif()
 firn_find_library(Ldap::ldap ldap.h LIBRARY ldap)
 firn_find_library(Ldap::lber lber.h LIBRARY lber)
 firn_find_library(Zip::zip zip.h LIBRARY zip)
@@ -62,13 +65,19 @@ target_link_libraries(RocksDB::rocksdb INTERFACE gflags::gflags Snappy::snappy Z
 # Its own package would pull in the HTTP server and client of parts that are not used here.
 firn_find_library(prometheus-cpp::core prometheus/registry.h LIBRARY prometheus-cpp-core)
 
-# Nodes' metadata traffic. Debian's package exports no plugin for protoc with its targets: it is asked for by name.
-firn_find_library(grpc::gpr grpc/support/time.h LIBRARY gpr)
-firn_find_library(grpc::grpc grpc/grpc.h LIBRARY grpc)
-firn_find_library(grpc::grpc++ grpcpp/grpcpp.h LIBRARY grpc++)
-firn_find_library(absl::synchronization absl/synchronization/mutex.h LIBRARY absl_synchronization)  # gRPC's headers use it.
-target_link_libraries(grpc::grpc++ INTERFACE grpc::grpc grpc::gpr absl::synchronization)
-find_program(FIRN_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
+# Nodes' metadata traffic. Debian's CMake package for gRPC needs one for protobuf, which Debian lacks.
+if(Protobuf_DIR)
+  find_package(gRPC CONFIG REQUIRED)
+  add_library(grpc::grpc++ ALIAS gRPC::grpc++)
+  get_target_property(FIRN_GRPC_PLUGIN gRPC::grpc_cpp_plugin LOCATION)
+else()
+  firn_find_library(grpc::gpr grpc/support/time.h LIBRARY gpr)
+  firn_find_library(grpc::grpc grpc/grpc.h LIBRARY grpc)
+  firn_find_library(grpc::grpc++ grpcpp/grpcpp.h LIBRARY grpc++)
+  firn_find_library(absl::synchronization absl/synchronization/mutex.h LIBRARY absl_synchronization)  # For gRPC's headers.
+  target_link_libraries(grpc::grpc++ INTERFACE grpc::grpc grpc::gpr absl::synchronization)
+  find_program(FIRN_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
+endif()
 
 # Cargo.lock needs Rust 1.80. Ubuntu 24.04 defaults to 1.75 and installs newer versions under /usr/lib/rust-VERSION.
 function(firn_check_cargo usable cargo)
@@ -82,7 +91,7 @@ find_program(FIRN_CARGO NAMES cargo cargo-web PATHS $ENV{HOME}/.cargo/bin ${vers
 if(NOT FIRN_CARGO)
   message(FATAL_ERROR "Firn needs cargo and rustc 1.80 or later. See docs/operations/installing.md.")
 endif()
-set(FIRN_CARGO_ENV "")
+set(FIRN_CARGO_ENV ${FIRN_RUST_LOCKED_ENV})
 if(FIRN_CARGO MATCHES "^(/usr/lib/rust-[^/]+/bin)/")
   set(FIRN_CARGO_ENV RUSTC=${CMAKE_MATCH_1}/rustc)
 endif()

@@ -230,11 +230,10 @@ function(firn_precompile target headers from)
   if(FIRN_SANITIZER AND (name IN_LIST unoptimised OR from IN_LIST unoptimised))
     target_compile_options(${target} PRIVATE -O0)
   endif()
-  # g++ stops inlining when a unit has grown by 40 %, which a batch reaches and a small source does not. On the request
-  # path that costs up to 4 % more instructions. The value is taken from the precompiled header.
-  set(request_path core gateway)
-  if(FIRN_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND (name IN_LIST request_path OR from IN_LIST request_path))
-    target_compile_options(${target} PRIVATE --param=inline-unit-growth=120)
+  # Inlining causes a quarter of the compile time. Outside the data path, only small functions are worth it.
+  set(less_inlined services tests)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND (name IN_LIST less_inlined OR from IN_LIST less_inlined))
+    target_compile_options(${target} PRIVATE "SHELL:-mllvm -inline-threshold=60" "SHELL:-mllvm -inlinehint-threshold=120")
   endif()
   if(headers)
     target_precompile_headers(${target} PRIVATE ${headers})

@@ -216,7 +216,7 @@ firn_library(gateway
     <unordered_map> <utility> <variant> <vector>
     <boost/asio/as_tuple.hpp> <boost/asio/awaitable.hpp> <boost/asio/buffer.hpp> <boost/asio/co_spawn.hpp>
     <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/post.hpp> <boost/asio/steady_timer.hpp>
-    <boost/asio/use_awaitable.hpp>
+    <boost/asio/use_awaitable.hpp> <firn/base/log.h> <firn/base/try.h> <firn/metadata/client.h> <firn/objects/store.h>
     <boost/beast/http/empty_body.hpp> <boost/beast/http/fields.hpp> <boost/beast/http/parser.hpp>
     <boost/beast/http/verb.hpp>)
 

@@ -68,7 +68,8 @@ endforeach()
 file(MAKE_DIRECTORY ${proto_dir})
 add_library(metadata_proto STATIC ${proto_sources})
 target_include_directories(metadata_proto SYSTEM PUBLIC ${proto_dir})
-target_link_libraries(metadata_proto PUBLIC protobuf::libprotobuf-lite)
+# Not the lite library: gRPC loads the full one, which has the same symbols and static state.
+target_link_libraries(metadata_proto PUBLIC protobuf::libprotobuf)
 
 # The nodes' service: messages and, by gRPC's own plugin, the stubs.
 add_custom_command(

@@ -2,7 +2,7 @@
 if(FIRN_TESTS)
   # Tests are compiled with little optimisation, which halves their build time. The libraries under test keep theirs.
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    add_compile_options(-Og -g0)
+    add_compile_options(-O1 -g0)
   endif()
   firn_shared_headers(tests
     HEADERS

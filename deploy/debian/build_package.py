@@ -1,6 +1,7 @@
 """Builds the Debian package from a finished Ninja build, and prints its path. ./dev package calls it."""
 
 import argparse
+import dataclasses
 import datetime
 import email.utils
 import gzip
@@ -13,6 +14,7 @@ import string
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
 
 from components import Component, find_components, output
 from reports import sbom, third_party_licenses
@@ -25,6 +27,15 @@ SETTINGS = "etc/firn/firnd.env"
 LICENSES_HEADING = (
     "Third-party code in the Firn programs. System libraries have their notices in their own packages.\n"
     "The Apache, GPL and MPL license texts are in /usr/share/common-licenses.\n")
+
+
+@dataclasses.dataclass(frozen=True)
+class Bundling:
+    """For a package that has its libraries in lib/firn."""
+
+    bundle: Callable[[pathlib.Path], list[Component]]  # Adds them to an installation, and returns all its components.
+    dependencies: str
+    licenses_heading: str
 
 
 def git(*arguments: str) -> str:
@@ -86,9 +97,10 @@ def install(build: pathlib.Path, root: pathlib.Path) -> None:
     (root / SETTINGS).chmod(0o600)
 
 
-def write_reports(root: pathlib.Path, components: list[Component], version: str, time: datetime.datetime) -> None:
+def write_reports(root: pathlib.Path, components: list[Component], version: str, time: datetime.datetime,
+                  heading: str) -> None:
     write(root / "usr/share/firn/sbom.cdx.json", sbom(components, version, time))
-    write(root / "usr/share/doc/firn/third-party-licenses.gz", third_party_licenses(components, LICENSES_HEADING))
+    write(root / "usr/share/doc/firn/third-party-licenses.gz", third_party_licenses(components, heading))
     write(root / "usr/share/doc/firn/changelog.gz",
           f"firn ({version}) unstable; urgency=medium\n\n  * See CHANGELOG.md in this directory.\n\n"
           f" -- {maintainer()}  {email.utils.format_datetime(time)}\n")
@@ -102,24 +114,26 @@ def library_dependencies(root: pathlib.Path) -> str:
     return str(re.findall(r"^shlibs:Depends=(.+)$", found, re.MULTILINE)[0])
 
 
-def write_control(root: pathlib.Path, components: list[Component], version: str, architecture: str) -> None:
+def write_control(root: pathlib.Path, components: list[Component], version: str, architecture: str,
+                  libraries: str) -> None:
     files = files_in(root)
     control = root / "DEBIAN"
     write(control / "conffiles", f"/{SETTINGS}\n")
     write(control / "md5sums", "".join(f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(root)}\n"
                                        for path in files if path != root / SETTINGS))
     static_sources = {each.source for each in components if each.source and each.linkage == "static"}
-    write(control / "control", string.Template((HERE / "control").read_text()).substitute(
-        version=version, architecture=architecture, maintainer=maintainer(), libraries=library_dependencies(root),
+    fields = string.Template((HERE / "control").read_text()).substitute(
+        version=version, architecture=architecture, maintainer=maintainer(), libraries=libraries,
         installed_size=sum((path.stat().st_size + 1023) // 1024 for path in files),
-        static_sources=", ".join(sorted(static_sources))))
+        static_sources=", ".join(sorted(static_sources)))
+    write(control / "control", fields.replace("Static-Built-Using: \n", ""))
     for script in ("postinst", "prerm", "postrm"):
         shutil.copyfile(HERE / script, control / script)
         (control / script).chmod(0o755)
 
 
 def build_package(build: pathlib.Path, destination: pathlib.Path, components: list[Component],
-                  xz_level: int | None = 2) -> pathlib.Path:
+                  xz_level: int | None = 2, bundling: Bundling | None = None) -> pathlib.Path:
     time = source_time()
     version = package_version(build, time)
     architecture = output("dpkg", "--print-architecture").strip()
@@ -128,8 +142,11 @@ def build_package(build: pathlib.Path, destination: pathlib.Path, components: li
     with tempfile.TemporaryDirectory(dir=destination) as scratch:
         root = pathlib.Path(scratch, "root")
         install(build, root)
-        write_reports(root, components, version, time)
-        write_control(root, components, version, architecture)
+        if bundling:
+            components = bundling.bundle(root / "usr")
+        write_reports(root, components, version, time, bundling.licenses_heading if bundling else LICENSES_HEADING)
+        write_control(root, components, version, architecture,
+                      bundling.dependencies if bundling else library_dependencies(root))
         compression = ["-Znone"] if xz_level is None else ["-Zxz", f"-z{xz_level}"]
         subprocess.run(["dpkg-deb", "--root-owner-group", *compression, "--build", root, package],
                        check=True, stdout=sys.stderr,

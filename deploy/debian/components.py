@@ -11,12 +11,14 @@ import subprocess
 import tomllib
 import urllib.parse
 from collections.abc import Iterable
+from typing import Any
 
 from target import HOST, Target
 
 # Source packages of the C and C++ runtimes. Their headers and start files need no notice.
 TOOLCHAIN = re.compile(r"glibc|linux|gcc-\d+|libxcrypt")
-CROSS_TOOLCHAIN = re.compile(r"/usr/(lib/gcc-cross|\w+-linux-gnu)/")
+COMPILER_FILES = re.compile(r"/usr/(lib/llvm-\d+|lib/clang|include/clang)/")
+CONDA_TOOLCHAIN = re.compile(r"(sysroot|kernel-headers|gcc_impl|libgcc-devel|libstdcxx-devel)_linux-64")
 LICENSE_FILE = re.compile(r"(licen[cs]e|copying|copyright|notice).*", re.IGNORECASE)
 
 
@@ -83,6 +85,37 @@ def debian_component(package: str, linkage: str, root: pathlib.Path = HOST.root)
                      notices=() if linkage == "shared" else (notice,))
 
 
+def conda_component(prefix: pathlib.Path, record: dict[str, Any], linkage: str) -> Component:
+    name, version = record["name"], record["version"]
+    purl = f"pkg:conda/{name}@{version}?build={record['build']}&channel=conda-forge&subdir={record['subdir']}"
+    notices = [path for path in (prefix / "licenses" / name).rglob("*") if path.is_file()]
+    # GCC's libraries have their notices among their files.
+    notices += [prefix / file for file in record["files"] if file.startswith("share/licenses/")]
+    return Component(name, version, purl, linkage, license=record["license"], sha256=record["sha256"],
+                     notices=tuple(sorted(notices)))
+
+
+def conda_components(prefix: pathlib.Path, files: Iterable[str], linkage: str) -> list[Component]:
+    """Returns the packages of a folder of conda_forge.py that contain the files. Any other file is an error."""
+    unowned = {os.path.relpath(os.path.realpath(file), prefix.resolve()): file for file in files}
+    found = []
+    for record in (json.loads(path.read_text()) for path in sorted(prefix.glob("conda-meta/*.json"))):
+        owned = [unowned.pop(file) for file in record["files"] if file in unowned]
+        if owned and not CONDA_TOOLCHAIN.fullmatch(record["name"]):
+            found.append(conda_component(prefix, record, linkage))
+    if unowned:
+        raise SystemExit(f"{min(unowned.values())} was used in the build but belongs to no locked package")
+    return found
+
+
+def packaged_components(files: Iterable[str], linkage: str, target: Target) -> list[Component]:
+    if target.locked:
+        return conda_components(target.locked, files, linkage)
+    found = [debian_component(package, linkage, target.root) for package in sorted(owning_packages(files, target.root))]
+    is_loaded = linkage in ("shared", "bundled")
+    return [each for each in found if is_loaded or not TOOLCHAIN.fullmatch(each.source.split()[0])]
+
+
 def shared_libraries(program: pathlib.Path, target: Target) -> set[str]:
     """Returns the paths of the libraries that the program names directly."""
     needed = set(re.findall(r"\(NEEDED\).*\[(.+)\]", output("readelf", "--dynamic", program)))
@@ -98,27 +131,29 @@ def arrow_wheel(build: pathlib.Path) -> tuple[Component, pathlib.Path]:
                      notices=tuple(sorted(root.glob("*.dist-info/licenses/*.txt")))), root
 
 
-def debian_components(build: pathlib.Path, commands: list[list[str]], programs: list[pathlib.Path],
-                      target: Target) -> list[Component]:
+def library_components(build: pathlib.Path, commands: list[list[str]], programs: list[pathlib.Path],
+                       target: Target) -> list[Component]:
     objects = [words[words.index("-o") + 1] for words in commands if "-c" in words and "-o" in words]
-    included = {line.strip() for line in output("ninja", "-C", build, "-t", "deps", *objects).splitlines()}
-    archives = {word for words in commands for word in words if word.endswith(".a")}
+    listed = output("ninja", "-C", build, "-t", "deps", *objects).splitlines()
     used = {"shared": {path for program in programs for path in shared_libraries(program, target)},
-            "static": archives, "headers": included}
-    own = (f"{build}/", f"{pathlib.Path(__file__).resolve().parents[2]}/", f"{arrow_wheel(build)[1]}/")
+            "static": {word for words in commands for word in words if word.endswith(".a")},
+            "headers": {line.strip() for line in listed if line.startswith(" ")}}
+    if target.locked:
+        del used["shared"]  # A release bundles them all.
+    own = (build, pathlib.Path(__file__).resolve().parents[2], arrow_wheel(build)[1])
+    # These libraries are inside the checkout, where ccache makes paths relative.
+    libraries = target.locked or (target.root if target.machine else None)
+
+    def is_outside(path: pathlib.Path) -> bool:
+        if libraries and path.is_relative_to(libraries):
+            return True
+        return not any(map(path.is_relative_to, own)) and not COMPILER_FILES.match(str(path))
+
     found: dict[str, Component] = {}
     for linkage, paths in used.items():
-        outside = {path for path in paths if path.startswith("/") and not path.startswith(own)}
-        if target.machine:
-            # The sysroot is inside the checkout, where ccache makes paths relative.
-            absolute = {os.path.normpath(build / path) for path in paths}
-            outside = {path for path in outside if not CROSS_TOOLCHAIN.match(path)}
-            outside |= {path for path in absolute if path.startswith(f"{target.root}/")}
-        packages = owning_packages(outside, target.root)
-        for package in sorted(packages - found.keys()):
-            component = debian_component(package, linkage, target.root)
-            if linkage == "shared" or not TOOLCHAIN.fullmatch(component.source.split()[0]):
-                found[package] = component
+        absolute = {pathlib.Path(os.path.normpath(build / path)) for path in paths}
+        for component in packaged_components(map(str, filter(is_outside, absolute)), linkage, target):
+            found.setdefault(component.name, component)
     return list(found.values())
 
 
@@ -170,7 +205,7 @@ def find_components(build: pathlib.Path, paths: list[str], target: Target = HOST
     """`paths` are the programs' paths in the build directory."""
     commands = [shlex.split(line) for line in output("ninja", "-C", build, "-t", "commands", *paths).splitlines()]
     programs = [build / path for path in paths]
-    found = debian_components(build, commands, programs, target) + rust_standard_libraries(programs)
+    found = library_components(build, commands, programs, target) + rust_standard_libraries(programs)
     found += [arrow_wheel(build)[0], *npm_components(build)]
     for words in commands:
         # CMake writes a Rust library's command as: cd WORKSPACE && ... CARGO build ...

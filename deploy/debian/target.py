@@ -1,4 +1,4 @@
-"""The system that a build is for: this machine, or the sysroot of a cross-build."""
+"""The system that a build is for: this machine, the locked libraries, or the sysroot of a cross-build."""
 
 import dataclasses
 import pathlib
@@ -10,6 +10,7 @@ import subprocess
 class Target:
     root: pathlib.Path = pathlib.Path("/")  # Has the libraries and dpkg's database.
     machine: str = ""  # The kernel's name of the CPU. Empty for this machine.
+    locked: pathlib.Path | None = None  # The folder of conda-forge's packages, if they replace Debian's.
 
     def tool(self, name: str) -> str:
         return f"{self.machine}-linux-gnu-{name}" if self.machine else name
@@ -34,3 +35,8 @@ class Target:
 
 
 HOST = Target()
+
+
+def native_target(build: pathlib.Path) -> Target:
+    prefixes = re.findall(r"^FIRN_LOCKED_PREFIX:INTERNAL=(.+)", (build / "CMakeCache.txt").read_text(), re.MULTILINE)
+    return Target(locked=pathlib.Path(prefixes[0])) if prefixes else HOST

@@ -22,7 +22,7 @@ from python_wheel import build_wheel
 from release import ARCHITECTURES, REPOSITORY, Release
 from sysroot import SYSROOT
 from tarball import build_tarball
-from target import HOST, Target
+from target import Target, native_target
 
 RELOCATABLE_PARTS = ("tarball", "wheel", "image")
 PARTS = (*RELOCATABLE_PARTS, "deb", "chart")
@@ -44,12 +44,13 @@ def build_programs(release: Release, build: pathlib.Path, parts: list[str], scra
     linked = find_components(build, PROGRAMS, release.target)
     if "deb" in parts:
         announce("Debian package")
-        build_package(build, release.folder, linked, xz_level=min(release.gzip_level - 1, 2))
+        bundling = relocatable.debian_bundling(release, linked) if release.target.locked else None
+        build_package(build, release.folder, linked, min(release.gzip_level - 1, 2), bundling)
     if set(parts).isdisjoint(RELOCATABLE_PARTS):
         return
     announce("relocatable programs")
     tree, components = relocatable.stage(release, build, linked, scratch)
-    if not release.target.machine:
+    if not release.target.machine and not release.target.locked:
         warn_of_outdated(components)
     shutil.copyfile(tree / relocatable.SBOM, release.folder / f"{release.stem}.cdx.json")
     for name in ("LICENSE", "third-party-licenses.txt"):
@@ -93,7 +94,7 @@ def build_release(arguments: argparse.Namespace) -> None:
     """The output folder appears by a rename, so a failed run leaves the previous one."""
     build, folder, time = arguments.build, arguments.output, source_time()
     architecture = ARCHITECTURES[arguments.arch]
-    target = Target(SYSROOT, architecture.machine) if arguments.cross else HOST
+    target = Target(SYSROOT, architecture.machine) if arguments.cross else native_target(build)
     folder.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder.parent, prefix=".dist-") as temporary:
         scratch = pathlib.Path(temporary)
@@ -120,23 +121,24 @@ def parse_arguments() -> argparse.Namespace:
                         help=f"build only these of: {', '.join(PARTS)}")
     parser.add_argument("--chart-image", default="firn", metavar="REPOSITORY",
                         help="where the packaged chart looks for the image")
-    parser.add_argument("--fast", action="store_true", help="use the ordinary build, and compress lightly")
+    parser.add_argument("--fast", action="store_true", help="no profile-guided optimization, and light compression")
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR", help="default: build/dist/ARCH")
     parser.add_argument("--build", type=pathlib.Path, metavar="DIR",
-                        help="default: build/optimized, build/release with --fast, or build/arm64 for a cross-build")
+                        help="default: build/optimized, build/locked with --fast, or build/arm64 for a cross-build")
     # Checks the arguments, and prints the CMake preset to build.
     parser.add_argument("--check", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     arguments.cross = arguments.arch != native
     if native not in ARCHITECTURES or (arguments.cross and native != "amd64"):
         parser.error(f"{arguments.arch} cannot be built on {native}")
-    is_ordinary = arguments.fast or arguments.build or arguments.only == ["chart"]
-    arguments.preset = arguments.arch if arguments.cross else "release" if is_ordinary else "optimized"
+    arguments.preset = arguments.arch if arguments.cross else "locked" if arguments.fast else "optimized"
+    if not arguments.cross and (arguments.build or arguments.only == ["chart"]):
+        arguments.preset = "release"  # The chart needs only the version.
     arguments.only = arguments.only or list(RELOCATABLE_PARTS if arguments.cross else PARTS)
     if arguments.cross and "deb" in arguments.only:
         parser.error(f"the Debian package is not cross-built: run ./dev package on an {arguments.arch} machine")
-    if set(arguments.only) != {"deb"} and not shutil.which("micromamba"):
-        parser.error("micromamba is not on the PATH. It installs the C++ runtime and Helm from conda-forge.")
+    if not shutil.which("micromamba"):
+        parser.error("micromamba is not on the PATH. It installs the libraries and Helm from conda-forge.")
     arguments.build = (arguments.build or REPOSITORY / "build" / arguments.preset).resolve()
     arguments.output = (arguments.output or REPOSITORY / "build/dist" / arguments.arch).resolve()
     return arguments

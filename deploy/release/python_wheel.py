@@ -7,7 +7,7 @@ import stat
 import zipfile
 
 from build_package import files_in
-from release import GLIBC, REPOSITORY, Release
+from release import REPOSITORY, Release
 from relocatable import DOCUMENTS, LIBRARIES, SBOM
 
 SOURCES = REPOSITORY / "deploy/python"
@@ -51,7 +51,7 @@ def packed_files(tree: pathlib.Path, info: str) -> dict[str, pathlib.Path]:
 
 
 def build_wheel(release: Release, tree: pathlib.Path) -> None:
-    tag = f"py3-none-manylinux_{GLIBC[0]}_{GLIBC[1]}_{release.architecture.machine}"
+    tag = f"py3-none-manylinux_{release.glibc[0]}_{release.glibc[1]}_{release.architecture.machine}"
     info = f"{PACKAGE}-{release.version}.dist-info"
     record = []
     with zipfile.ZipFile(release.folder / f"{PACKAGE}-{release.version}-{tag}.whl", "w") as wheel:

@@ -7,8 +7,6 @@ import pathlib
 from target import Target
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
-# That of RHEL 9. Ubuntu 22.04 has 2.35.
-GLIBC = (2, 34)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,6 +33,11 @@ class Release:
     def number(self) -> str:
         """The version that firnd prints, and that the manifests name as the image's tag."""
         return self.version.partition("+")[0]
+
+    @property
+    def glibc(self) -> tuple[int, int]:
+        """The oldest one that the programs run on: RHEL 8's, or with Debian's libraries RHEL 9's."""
+        return (2, 28) if self.target.locked else (2, 34)
 
     @property
     def stem(self) -> str:

@@ -20,7 +20,8 @@ def wanted_packages() -> list[str]:
     lines = [line.split() for line in (REPOSITORY / "deploy/packages.txt").read_text().splitlines()]
     names = [words[1].split("|")[0] for words in lines if words[:1] == ["build"]]
     rust = output("dpkg-query", "-W", "-f", "${Version}", "rustc-web")
-    return [*(name for name in names if name.endswith("-dev")), "libc6-dev", f"libstd-rust-web-dev={rust}"]
+    return [*(name for name in names if name.endswith("-dev")), "libc6-dev", "libstdc++-12-dev",
+            f"libstd-rust-web-dev={rust}"]
 
 
 def record_packages(root: pathlib.Path, archives: list[pathlib.Path]) -> None:

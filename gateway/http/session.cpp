@@ -167,7 +167,7 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
 boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) {
   Reply reply;
   if (head == HeadOutcome::complete) {
-    reply = co_await reply_to_request(begun);  // Not in a conditional expression: g++ 12 destroys the operand twice.
+    reply = co_await reply_to_request(begun);
   } else {
     reply = failure_reply(begun.error());
   }

@@ -27,7 +27,7 @@ class TreeBuilder {
   static constexpr std::size_t max_key_size = kMetadataBytesMax;
   static constexpr std::size_t max_string_size = kMetadataBytesMax;
   using Text = json::string_view;
-  using Code = json::error_code;
+  using Code = boost::system::error_code;
 
   json::value release() { return stack_.release(); }
 
@@ -87,7 +87,7 @@ Result<json::object> parse_json_object(std::string_view text) {
   json::parse_options options;
   options.max_depth = kDepthMax;
   json::basic_parser<TreeBuilder> parser(options);
-  json::error_code code;
+  boost::system::error_code code;
   const std::size_t used = parser.write_some(false, text.data(), text.size(), code);
   if (!code && used < text.size()) code = json::error::extra_data;
   if (code) return invalid("Invalid JSON: {}", code.message());

@@ -79,7 +79,7 @@ Result<json::object> parse_document(std::string_view text, const Grammar& gramma
   if (text.size() > kDocumentBytesMax) return grammar.error("Policy exceeds the maximum allowed document size.");
   json::parse_options options;
   options.max_depth = kDepthMax;
-  json::error_code failure;
+  boost::system::error_code failure;
   json::parser parser({}, options);
   const std::size_t read = parser.write(text.data(), text.size(), failure);
   const Error not_json = grammar.syntax("Policies must be valid JSON and the first byte must be '{'");

@@ -1,7 +1,10 @@
 # The replicated log of a cluster: a Rust library behind a C ABI. What it needs is fetched once, as Cargo.lock says.
 
-# One for all presets: none of them changes how Rust is built, and it takes minutes.
+# One for all presets that have the same Rust compiler, because the build takes minutes.
 set(raft_target ${CMAKE_SOURCE_DIR}/build/raft)
+if(FIRN_LOCKED_PREFIX)
+  set(raft_target ${FIRN_LOCKED_PREFIX}-raft)
+endif()
 set(raft_library ${raft_target}/release/libfirn_raft.a)
 if(CMAKE_CROSSCOMPILING)
   set(raft_library ${raft_target}/${FIRN_RUST_TARGET}/release/libfirn_raft.a)

@@ -156,8 +156,7 @@ auto LocalClient::read_snapshot(Work work, ReadToken token)
   co_return co_await run_blocking<T>(parts_.runtime, read, Pool::reads);
 }
 
-// Below, what only passes a command on is no coroutine: it costs no frame, and g++ 12 copies aggregates in the
-// arguments of a co_await bit by bit (GCC bug 98401), strings in them included.
+// A function below that only forwards a command is not a coroutine, which saves a frame.
 
 /// Any command of a level raises that of the state. This one does nothing else.
 Task<> LocalClient::raise_level(std::uint32_t level) { return command<Unit>(DropFreed{}, Grows::no, level); }

@@ -71,7 +71,7 @@ class WarningLogger final : public rocksdb::Logger {
  public:
   WarningLogger() : rocksdb::Logger(rocksdb::WARN_LEVEL) {}
   using rocksdb::Logger::Logv;
-  void Logv(const char* format, va_list arguments) override {
+  [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
     char line[1024];
     vsnprintf(line, sizeof line, format, arguments);
     // Two that hold deletions at once are nothing to warn of: every look at the live files does.

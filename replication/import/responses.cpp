@@ -239,7 +239,6 @@ std::string parse_location(std::string_view xml) {
 }
 
 std::optional<SourceVersioning> parse_versioning(std::string_view xml) {
-  using State = metadata::Versioning::State;
   pugi::xml_document document;
   const pugi::xml_node root = load(document, xml);
   if (!is_named(root, "VersioningConfiguration")) return std::nullopt;
@@ -247,9 +246,11 @@ std::optional<SourceVersioning> parse_versioning(std::string_view xml) {
                                                 !root.child("ExcludedPrefixes").empty() ||
                                                 text_of(root, "ExcludeFolders") == "true"};
   const std::string_view status = text_of(root, "Status");
-  if (status == "Enabled") versioning.state = State::enabled;
-  if (status == "Suspended") versioning.state = State::suspended;
-  if (versioning.state == State::off && !status.empty() && status != "Disabled" && status != "Off") return std::nullopt;
+  if (status == "Enabled") versioning.state = metadata::Versioning::State::enabled;
+  if (status == "Suspended") versioning.state = metadata::Versioning::State::suspended;
+  if (versioning.state == metadata::Versioning::State::off && !status.empty() && status != "Disabled" &&
+      status != "Off")
+    return std::nullopt;
   return versioning;
 }
 

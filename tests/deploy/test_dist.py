@@ -1,6 +1,7 @@
 """The quick checks of ./dev dist and of the image's scripts. tests/dist builds and runs the files."""
 
 import json
+import re
 import subprocess
 import sys
 
@@ -11,7 +12,8 @@ from harness.package import run
 from harness.server import REPOSITORY
 
 # isort: split
-from container_image import MINIO_SETTINGS, SECOND, SETTINGS  # harness.package puts its folder on the path.
+import conda_forge  # harness.package puts its folder on the path.
+from container_image import MINIO_SETTINGS, SECOND, SETTINGS
 
 
 def dist(*arguments):
@@ -33,6 +35,15 @@ def test_a_folder_with_other_files_is_not_replaced(tmp_path):
     done = dist("--only", "deb", "--output", tmp_path)
     assert done.returncode == 1 and "contains notes.txt" in done.stderr
     assert len(list(tmp_path.iterdir())) == 3
+
+
+def test_the_lock_has_every_wanted_package_and_no_address():
+    for platform, specs in conda_forge.lines_by_platform(conda_forge.WANTED).items():
+        locked = {package.name: package for package in conda_forge.locked(platform)}
+        for name, version, *_ in ([*spec.split("="), ""] for (spec,) in specs):
+            assert f"{locked[name].version}.".startswith(f"{version}." if version else ""), "run ./dev lock"
+        assert all(re.fullmatch("[0-9a-f]{64}", package.sha256) for package in locked.values())
+    assert "//" not in conda_forge.LOCK.read_text()
 
 
 @pytest.mark.parametrize(("stage", "settings"), [(-1, SETTINGS), ("minio", MINIO_SETTINGS)], ids=["default", "minio"])

@@ -13,16 +13,16 @@ TOP = "/somewhere else/firn"
 
 def make_glibc_root(root, arm64=False):
     environment = root.with_name("conda")
-    platform = "linux-aarch64" if arm64 else "linux-64"
+    platform, glibc = ("linux-aarch64", "2.34") if arm64 else ("linux-64", "2.28")
     run("micromamba", "create", "--yes", "--quiet", "--prefix", environment, "--override-channels",
-        "--channel", "conda-forge", "--platform", platform, f"sysroot_{platform}=2.34")
+        "--channel", "conda-forge", "--platform", platform, f"sysroot_{platform}={glibc}")
     (libraries,) = environment.glob("*-conda-linux-gnu/sysroot/lib64")
     shutil.copytree(libraries, root / "lib64")
     (root / "lib").symlink_to("lib64")
     for folder in ("proc", "dev", "tmp"):
         (root / folder).mkdir()
     run("cp", "--archive", "/dev/null", "/dev/urandom", root / "dev")
-    assert "version 2.34" in run(*inside(root, "/lib64/libc.so.6", user=NOBODY, emulated=arm64))
+    assert f"version {glibc}" in run(*inside(root, "/lib64/libc.so.6", user=NOBODY, emulated=arm64))
     assert list(root.rglob("libstdc++*")) + list(root.rglob("libgcc_s*")) == []
 
 

@@ -5,12 +5,11 @@ import shutil
 import pytest
 
 from dist.files import release_files, unpacked
-from harness.package import build_directory
 
 
 @pytest.fixture(scope="session")
 def release(tmp_path_factory):
-    return release_files("FIRN_DIST", tmp_path_factory, "--build", build_directory())
+    return release_files("FIRN_DIST", tmp_path_factory)
 
 
 @pytest.fixture(scope="session")

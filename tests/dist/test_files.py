@@ -2,6 +2,8 @@
 
 import json
 import re
+import shutil
+import subprocess
 import sys
 import tarfile
 
@@ -11,7 +13,11 @@ from harness.conda import find_program
 from harness.package import run
 from harness.server import REPOSITORY
 
-MEGABYTES_MAX = {"*.whl": 100, "*.tar.gz": 100, "*.image.tar": 150, "*.minio-image.tar": 150, "*.deb": 50}
+# isort: split
+import conda_forge  # harness.package puts its folder on the path.
+from build_package import files_in
+
+MEGABYTES_MAX = {"*.whl": 100, "*.tar.gz": 100, "*.image.tar": 150, "*.minio-image.tar": 150, "*.deb": 80}
 
 
 def linkages(sbom):
@@ -36,27 +42,55 @@ def test_every_bundled_library_is_in_the_sbom_and_has_a_notice(release, tree):
     assert linkage.items() >= {"libstdcxx": "bundled", "libgcc": "bundled", "pyarrow": "bundled", "raft": "static",
                                "react": "static"}.items()
     assert "shared" not in linkage.values()
-    from_debian = [name for name, how in linkage.items()
-                   if how == "bundled" and name not in ("libstdcxx", "libgcc", "pyarrow")]
-    covered = {path.rpartition("/")[2] for path in run("dpkg-query", "--listfiles", *from_debian).splitlines()}
-    others = {path.name.partition(".so")[0] for path in (tree / "lib/firn").glob("*.so*") if path.name not in covered}
-    assert others == {"libstdc++", "libgcc_s", "libarrow", "libparquet"}
+    records = [json.loads(path.read_text()) for path in conda_forge.install("linux-64").glob("conda-meta/*.json")]
+    covered = {file for record in records if linkage.get(record["name"]) == "bundled" for file in record["files"]}
+    libraries = [path.name for path in (tree / "lib/firn").glob("*.so*")]
+    others = {name.partition(".so")[0] for name in libraries if f"lib/{name}" not in covered}
+    assert others == {"libarrow", "libparquet"}
     notices = (tree / "share/doc/firn/third-party-licenses.txt").read_text()
     assert [name for name in linkage if f"=\n{name} " not in notices] == []
-    assert "Debian source package: gnutls28 (= " in notices
+    sections = {section.split()[0]: section for section in notices.split("=" * 80 + "\n")[1:]}
+    assert [record["name"] for record in records
+            if record["name"] in linkage and "\n--- " not in sections[record["name"]]] == []
     assert (tree / "share/doc/firn/common-licenses/LGPL-2.1").exists()
+
+
+def test_every_library_has_the_version_of_the_lock(release, tree):
+    components = json.loads((tree / "share/firn/sbom.cdx.json").read_text())["components"]
+    assert {each["purl"].partition("/")[0] for each in components} == {
+        "pkg:conda", "pkg:cargo", "pkg:npm", "pkg:pypi", "pkg:generic"}
+    locked = {each.name: (each.version, each.sha256) for each in conda_forge.locked("linux-64")}
+    used = {each["name"]: (each["version"], each["hashes"][0]["content"])
+            for each in components if each["purl"].startswith("pkg:conda/")}
+    assert used.items() <= locked.items() and used["rocksdb"][0].startswith("10.")
+    assert [each["version"] for each in components if each["name"] == "rust-std"] == [locked["rust"][0]]
+
+
+def test_no_file_names_the_build_directory(tree):
+    """OpenSSL and others load their configuration from a compiled-in path, which only root may own."""
+    assert [path.name for path in files_in(tree) if str(REPOSITORY / "build/conda").encode() in path.read_bytes()] == []
+    assert b'OPENSSLDIR: "/usr/lib/ssl"' in (tree / "lib/firn/libcrypto.so.3").read_bytes()
+
+
+def test_a_package_that_differs_from_the_lock_is_not_installed(release, tmp_path):
+    copy = shutil.copytree(REPOSITORY / "deploy/release", tmp_path / "deploy/release")
+    (rocksdb,) = [each for each in conda_forge.locked("linux-64") if each.name == "rocksdb"]
+    (copy / "conda-forge.lock").write_text(conda_forge.LOCK.read_text().replace(rocksdb.sha256, "0" * 64))
+    done = subprocess.run([sys.executable, copy / "conda_forge.py", "install"], capture_output=True, text=True)
+    assert done.returncode == 1 and f"{rocksdb.spec} with SHA-256 {rocksdb.sha256}, which is not in" in done.stderr
+    assert not (tmp_path / "build/conda-linux-64").exists()
 
 
 def test_every_component_has_a_license(release):
     for file in release.glob("*.cdx.json"):
         licenses = {each["name"]: each.get("licenses") for each in json.loads(file.read_text())["components"]}
         assert [name for name in licenses if not licenses[name]] == []
-        assert {"license": {"name": "Zlib"}} in licenses["zlib1g"]
+        assert licenses["libzlib"] == [{"expression": "Zlib"}]
 
 
 def test_the_sbom_of_the_image_adds_its_system(release, tree):
     linkage = linkages(release / f"{tree.name}.image.cdx.json")
-    assert linkage.items() >= {"libc6": "system", "curl": "system", "liburing2": "bundled", "raft": "static"}.items()
+    assert linkage.items() >= {"libc6": "system", "curl": "system", "liburing": "bundled", "raft": "static"}.items()
 
 
 def test_the_packaged_chart_has_every_file_of_the_chart(release):

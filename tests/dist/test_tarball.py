@@ -17,7 +17,7 @@ RHEL_BUNDLE = "etc/pki/tls/certs/ca-bundle.crt"
 SUSE_BUNDLE = "etc/ssl/ca-bundle.pem"
 
 
-@pytest.fixture(scope="module", params=[make_glibc_root, bootstrap], ids=["glibc 2.34", "minimal Debian"])
+@pytest.fixture(scope="module", params=[make_glibc_root, bootstrap], ids=["glibc 2.28", "minimal Debian"])
 def system(request, tree, tmp_path_factory):
     root = tmp_path_factory.mktemp("system") / "root"
     try:
@@ -77,7 +77,7 @@ def test_both_programs_trust_only_the_bundle_of_the_host(confined, authority, ma
 def test_a_library_path_does_not_replace_the_bundled_libraries(tree):
     loaded = run("ldd", tree / "bin/firnd", env=os.environ | {"LD_LIBRARY_PATH": "/usr/lib/x86_64-linux-gnu"})
     from_host = {name for name, path in re.findall(r"(\S+) => (.+) \(0x", loaded) if not path.startswith(str(tree))}
-    assert from_host == {"libc.so.6", "libdl.so.2", "libm.so.6", "libresolv.so.2"}
+    assert from_host == {"libc.so.6", "libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1"}
 
 
 def test_the_programs_run_through_symbolic_links(tree, make_server, tmp_path):

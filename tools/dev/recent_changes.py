@@ -8,15 +8,13 @@ from collections.abc import Iterator
 
 CPP = ["--", "*.h", "*.cpp"]
 PATCH = ["--patch", "--unified=0", "--find-renames", "-l0", "--no-color", "--no-ext-diff", "--no-prefix"]
-# An added line that may hold a temporary beside co_await (see .clang-tidy). The brace that opens a block is not one.
-AWAIT_WITH_TEMPORARY = re.compile(r"^\+(.*co_await.*(\{.|[^ ]\{$|[(,] \{$|[(,] ?\[|\?)|.*[{?].*co_await)", re.MULTILINE)
 
 
 @dataclasses.dataclass
 class Changes:
     """Present paths, the most recently changed first. A move without an edit is not a change."""
 
-    required: list[str]  # New files, and files with a new line that g++ 12 may miscompile.
+    required: list[str]  # New files.
     modified: list[str]
 
 
@@ -38,12 +36,12 @@ def recent_changes(root: pathlib.Path, commits: int) -> Changes:
     modified = []
     moved_to: dict[str, str] = {}
     for patch in patches(root, commits):
-        header, _, hunks = patch.partition("\n@@")
+        header = patch.partition("\n@@")[0]
         if moved := re.search(r"^rename from (.*)\nrename to (.*)", header, re.MULTILINE):
             moved_to[moved[1]] = moved_to.get(moved[2], moved[2])
         if edited := re.search(r"^\+\+\+ ([^\t\n]*)", header, re.MULTILINE):
             path = moved_to.get(edited[1], edited[1])
-            if "\nnew file mode" in header or AWAIT_WITH_TEMPORARY.search(hunks):
+            if "\nnew file mode" in header:
                 required.append(path)
             elif edited[1] != "/dev/null":
                 modified.append(path)

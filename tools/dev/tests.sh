@@ -156,6 +156,7 @@ test_dist() {
   if [ "$(dpkg --print-architecture)" = amd64 ] && [ -z "${FIRN_DIST_ARM64:-}" ]; then
     phase "cross-build for arm64" check build_arm64
   fi
+  [ -n "${FIRN_DIST:-}" ] || require "build with the locked libraries" build_locked
   phase "tarball, wheel and image" run_python_tests "$@" dist
 }
 

@@ -29,9 +29,8 @@ CACHE_UNUSED_SECONDS_MAX = 30 * 86400
 # The wheels' binaries themselves: their Python wrappers cost a quarter second per file.
 CLANG_TIDY = pathlib.Path(clang_tidy.__file__).parent / "data/bin/clang-tidy"
 CLANG_FORMAT = pathlib.Path(clang_format.__file__).parent / "data/bin/clang-format"
-# The compile flags are g++'s: a warning that only clang has is an error only if .clang-tidy names it.
-TIDY_FLAGS = ["--quiet", "--experimental-custom-checks", "--extra-arg=-Wno-unknown-warning-option",
-              "--extra-arg=-Wno-error", "--extra-arg=-Wthread-safety"]
+# clang-tidy is newer than the compiler. A warning that only it has is an error only if .clang-tidy names it.
+TIDY_FLAGS = ["--quiet", "--extra-arg=-Wno-error"]
 REQUIREMENTS = ROOT / "tools/dev/requirements.txt"
 SOURCE_LINES_MAX, HEADER_LINES_MAX, FUNCTION_LINES_MAX = 500, 300, 60  # C++ functions: .clang-tidy has the limits.
 
@@ -71,17 +70,6 @@ def cmake_faults(paths):
                 yield f"{path}:{number}: links past firn_library, firn_tool and firn_test (cmake/Layers.cmake)"
 
 
-# GCC 12 copies the bytes of what one arm makes, and destroys it twice.
-AWAIT_IN_CHOICE = re.compile(r"\?(?:[^;{}]|\{[^;{}]*\})*\bco_await\b")
-COMMENT_OR_LITERAL = re.compile(
-    r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.DOTALL)
-
-
-def code_of(text):
-    """C++ without comments and literals, on the same lines."""
-    return COMMENT_OR_LITERAL.sub(lambda found: "\n" * found[0].count("\n"), text)
-
-
 def layout_faults(paths):
     for path in [*paths, *tracked("*.py", "*.go", "*.cmake", "dev")]:
         if path == "tools/dev/tidy.py":
@@ -91,10 +79,6 @@ def layout_faults(paths):
         limit = HEADER_LINES_MAX if path.endswith(".h") else SOURCE_LINES_MAX
         if len(lines) - 1 > limit:
             yield f"{path}: {len(lines) - 1} lines, {limit} at most"
-        code = code_of(text) if path.endswith((".h", ".cpp")) and "co_await" in text else ""
-        for found in AWAIT_IN_CHOICE.finditer(code):
-            number = code.count("\n", 0, found.start()) + 1
-            yield f"{path}:{number}: co_await in an arm of ?:, which GCC 12 compiles wrongly"
         for number, line in enumerate(lines, 1):
             if re.match(r'\s*#\s*include\s*"\.\./', line):
                 yield f"{path}:{number}: includes by a relative path"
@@ -176,8 +160,7 @@ class Source:
         """The findings of clang-tidy, or None."""
         run = subprocess.run([CLANG_TIDY, "-p", BUILD, *TIDY_FLAGS, self.path], capture_output=True, text=True)
         lines = [line for line in (run.stdout + run.stderr).split("\n") if re.search(r"\b(error|warning): ", line)]
-        # A custom check that does not parse is only a warning.
-        if run.returncode == 0 and "clang-tidy-config" not in run.stdout:
+        if run.returncode == 0:
             self.verdict.touch()
             return None
         return "\n".join(lines) or f"{self.path}: {run.stderr.strip()[-2000:]}"

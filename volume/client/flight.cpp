@@ -19,7 +19,6 @@ bool drive_is_to_blame(Errc code) {
   return code != Errc::drive_full && code != Errc::stale_epoch && code != Errc::cancelled && code != Errc::slow_down;
 }
 
-/// Not written where it is awaited: GCC 12 destroys twice what a conditional expression gives to co_await.
 Task<> begin_append(DriveService& drive, const Append& request, Flight::After after) {
   return after == Flight::After::sync ? drive.append_synced(request) : drive.append(request);
 }

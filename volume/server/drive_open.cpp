@@ -266,7 +266,6 @@ Task<> Opening::recover(SegmentId id) {
 
 Task<> Opening::index_recovered(SegmentIdentity segment, ScannedSegment scanned) {
   parts_.stats.records_torn += scanned.torn_records;
-  // Not written where it is awaited: GCC 12 destroys its captures twice.
   std::function<Result<IndexedRecords>(DriveParts&)> work = [segment, scanned = std::move(scanned)](DriveParts& parts) {
     return index_entries(parts, segment, scanned.entries, scanned.tail_bytes);
   };

@@ -99,10 +99,11 @@ class QuietLogger final : public rocksdb::Logger {
  public:
   QuietLogger() : rocksdb::Logger(rocksdb::InfoLogLevel::WARN_LEVEL) {}
   using rocksdb::Logger::Logv;
-  void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list arguments) override {
+  [[gnu::format(printf, 3, 0)]] void Logv(const rocksdb::InfoLogLevel level, const char* format,
+                                          va_list arguments) override {
     if (level < rocksdb::InfoLogLevel::WARN_LEVEL || level == rocksdb::InfoLogLevel::HEADER_LEVEL) return;
     char text[512];
-    vsnprintf(text, sizeof text, format, arguments);  // NOLINT(clang-diagnostic-format-nonliteral)
+    vsnprintf(text, sizeof text, format, arguments);
     log::warn("drive index: {}", text);
   }
   void Logv(const char*, va_list) override {}

@@ -93,7 +93,7 @@ Result<FormPolicy> parse_policy(std::string base64) {
   json::parse_options options;
   options.max_depth = 4;
   options.allow_trailing_commas = true;  // AWS's own examples have them.
-  json::error_code failure;
+  boost::system::error_code failure;
   const json::value root = json::parse(text, failure, {}, options);
   if (failure || !root.is_object()) return invalid_policy("Invalid JSON.");
   const json::value* expiration = root.get_object().if_contains("expiration");

@@ -89,7 +89,7 @@ Result<std::string> customer_key(const Request& request, const CustomerHeaders& 
 bool is_kms_context(std::string_view encoded) {
   std::string text;
   if (encoded.size() > kKmsContextBytesMax || !from_base64(encoded, text)) return false;
-  boost::json::error_code failure;
+  boost::system::error_code failure;
   const boost::json::value context = boost::json::parse(text, failure);
   return !failure && context.is_object() &&
          std::ranges::all_of(context.get_object(), [](const auto& pair) { return pair.value().is_string(); });

@@ -179,7 +179,7 @@ class Parser {
 Result<Schema> Schema::parse(std::string_view text, Definitions definitions) {
   if (text.size() > kSchemaBytesMax) return invalid_schema("it is too large");
   json::monotonic_resource memory;
-  json::error_code failure;
+  boost::system::error_code failure;
   json::parse_options options;
   options.max_depth = 4 * kDepthMax;  // A record takes three levels of JSON.
   const json::value document = json::parse(text, failure, &memory, options);

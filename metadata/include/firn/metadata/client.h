@@ -215,8 +215,8 @@ class Client {
   void set_sealer(Sealer* sealer) { sealer_ = sealer; }
   Sealer* sealer() const { return sealer_; }
 
-  /// Runs a typed command, such as those of entries.h and catalog.h. Errc::feature_level_required below its level.
-  /// Pass a named variable: g++ 12 miscompiles a braced temporary inside a `co_await` expression.
+  /// Runs a typed command, such as those of entries.h and catalog.h.
+  /// Errc::feature_level_required below its level.
   template <class Command>
   Task<typename Command::Response> execute(Command command) {
     return restore_type<typename Command::Response>(execute_typed(erase_type(std::move(command))));

@@ -42,7 +42,7 @@ class Peers {
   Peers(Runtime& runtime, metadata::Client& metadata);
   ~Peers();
 
-  /// Attempted once. Pass named variables.
+  /// Attempted once.
   template <class Request>
   Task<typename Request::Response> call(const Member& peer, const Request& request, CallOptions options = {}) {
     CO_TRY_LET(const std::string bytes, co_await send(peer, Request::kCall, encode_call(request), options));

@@ -1,0 +1,43 @@
+"""The check of the compiler at configure time, and the compiler cache."""
+
+import os
+import re
+import shutil
+import subprocess
+
+from harness.package import build_directory, run
+from harness.server import REPOSITORY
+
+
+def test_the_compiler_that_miscompiles_coroutines_is_rejected_every_time(tmp_path):
+    for _ in range(2):
+        done = subprocess.run(["cmake", "-S", REPOSITORY, "-B", tmp_path, "-G", "Ninja", "-DCMAKE_CXX_COMPILER=g++-12"],
+                              capture_output=True, text=True)
+        message = " ".join(done.stderr.split())
+        assert done.returncode == 1 and "miscompiles temporaries" in message and "Use clang" in message
+    forms = re.findall(r"\+= MISBEHAVES\((.*)\);", (REPOSITORY / "cmake/check_coroutines.cpp").read_text())
+    assert len(forms) >= 8 and [form for form in forms if form not in message] == []
+
+
+def test_clones_share_objects_until_a_precompiled_header_changes(tmp_path):
+    (compiler,) = re.findall(r"^CMAKE_CXX_COMPILER:\w+=(.*)", (build_directory() / "CMakeCache.txt").read_text(), re.M)
+    environment = os.environ | {"CCACHE_DIR": str(tmp_path / "cache")}
+
+    def build(name, value):
+        """Returns the program's exit status, and the cache's hits so far."""
+        clone = tmp_path / name
+        shutil.copytree(REPOSITORY / "cmake", clone / "cmake")
+        (clone / "value.h").write_text(f"#pragma once\nconstexpr int kValue = {value};\n")
+        (clone / "main.cpp").write_text("int main() { return kValue; }\n")
+        (clone / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(probe CXX)\ninclude(cmake/Toolchain.cmake)\n"
+            "add_executable(probe main.cpp)\ntarget_precompile_headers(probe PRIVATE value.h)\n")
+        run("cmake", "-B", "build", "-G", "Ninja", f"-DCMAKE_CXX_COMPILER={compiler}", "-DCMAKE_BUILD_TYPE=Release",
+            cwd=clone, env=environment)
+        run("ninja", "-C", "build", cwd=clone, env=environment)
+        status = subprocess.run([clone / "build/bin/probe"]).returncode
+        shutil.rmtree(clone)
+        counters = dict(line.split() for line in run("ccache", "--print-stats", env=environment).splitlines())
+        return status, int(counters["direct_cache_hit"]) + int(counters["preprocessed_cache_hit"])
+
+    assert [build("first", 1), build("second", 1), build("third", 2)] == [(1, 0), (1, 1), (2, 1)]
