@@ -4,11 +4,12 @@
     build/venv/bin/python tests/conformance/s3_tests.py CHECKOUT PYTHON [--groups A,B] [pytest arguments]
 
 CHECKOUT is a clone at the commit named in README.md beside this file, PYTHON an interpreter that has the suite's
-requirements. By hand only: no test of ours calls it. Ends with 0 when exactly the listed tests failed.
+requirements. FIRND names the server to test. Exits with 0 if every test ran and exactly the listed tests failed.
 """
 
 import base64
 import collections
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -165,10 +166,17 @@ def needs_short_day(file, name):
     return group_of(name, file) == "lifecycle" and "_header_" not in name
 
 
-def run_claimed(suite, groups, folder, arguments):
-    """All but the tests that are left out, on firnd. Those that wait for lifecycle rules run in parallel."""
-    excluded = listed("s3-tests-excluded.txt")
-    claimed = [(file, name) for file, name in tests_of(suite[0]) if name not in excluded and group_of(name, file) in groups]
+def run_claimed(suite, claimed, folder, arguments):
+    """The IAM and STS groups run beside the others, because one of their tests sleeps for 15 minutes."""
+    tests = [f"{file}::{name}" for file, name in claimed if group_of(name, file) in IDENTITY_GROUPS]
+    identity = run_identity_groups(suite, folder / "identity", [*PLUGINS, *tests, *arguments]) if tests else []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        beside = pool.submit(list, identity)
+        return [*run_s3_groups(suite, claimed, folder, arguments), *beside.result()]
+
+
+def run_s3_groups(suite, claimed, folder, arguments):
+    """The tests that wait for lifecycle rules run in parallel."""
     for short_day, flags, options in [(False, [], []), (True, ["--lifecycle-day", f"{DAY_SECONDS}s"], [f"-n{WAITING_PROCESSES}"])]:
         tests = [f"{file}::{name}" for file, name in claimed
                  if needs_short_day(file, name) == short_day and group_of(name, file) not in IDENTITY_GROUPS]
@@ -177,8 +185,6 @@ def run_claimed(suite, groups, folder, arguments):
         inner = folder / ("short-day" if short_day else "real-day")
         with firn_with_tiers(inner, flags) as server:
             yield from run_suite(suite, inner, server.port, firn_users(server), [*PLUGINS, *options, *tests, *arguments])
-    if tests := [f"{file}::{name}" for file, name in claimed if group_of(name, file) in IDENTITY_GROUPS]:
-        yield from run_identity_groups(suite, folder / "identity", [*PLUGINS, *tests, *arguments])
 
 
 def run_identity_groups(suite, folder, arguments):
@@ -192,7 +198,20 @@ def run_identity_groups(suite, folder, arguments):
         yield from run_suite((adapted(suite[0], folder, provider), suite[1]), folder, server.port, users, arguments)
 
 
+def differences(results, known, required):
+    """The results that contradict the list of failures, and the `required` tests that have no result."""
+    for name, _, outcome in results:
+        if (outcome == "failed") != (name in known or name.partition("[")[0] in known):
+            yield f"{name}: {outcome}"
+    ran = {form for name, _, _ in results for form in (name, name.partition("[")[0])}
+    yield from (f"{name}: did not run" for name in sorted(required - ran))
+    if not results:
+        yield "no test ran"
+
+
 def main(checkout, python, *arguments):
+    # The suite runs in another directory. A virtual environment's interpreter must stay a symbolic link.
+    checkout, python = os.path.abspath(checkout), os.path.abspath(python) if os.sep in python else python
     groups = WANTED
     if arguments[:1] == ("--groups",):
         groups, arguments = arguments[1].split(","), arguments[2:]
@@ -200,12 +219,13 @@ def main(checkout, python, *arguments):
         return f"unknown groups {sorted(unknown)}; the groups are: {', '.join(WANTED)}"
     known, excluded = listed("s3-tests-failures.txt"), listed("s3-tests-excluded.txt")
     counts = collections.Counter((group_of(name, file), "excluded") for file, name in tests_of(checkout) if name in excluded)
-    surprises = []
+    claimed = [(file, name) for file, name in tests_of(checkout) if name not in excluded and group_of(name, file) in groups]
     with tempfile.TemporaryDirectory(prefix="firn-s3-tests-") as folder:
-        for name, group, outcome in run_claimed((checkout, python), groups, pathlib.Path(folder), arguments):
-            counts[group, outcome] += 1
-            if (outcome == "failed") != (name in known or name.partition("[")[0] in known) and outcome != "skipped":
-                surprises.append(f"{name}: {outcome}")
+        results = run_claimed((checkout, python), claimed, pathlib.Path(folder), arguments)
+    counts.update((group, outcome) for _, group, outcome in results)
+    # Arguments for pytest may select fewer tests.
+    required = set() if arguments else {name for _, name in claimed} | set(known if groups == WANTED else ())
+    surprises = list(differences(results, known, required))
     for group in groups:
         outcomes = ("passed", "failed", "skipped", "excluded")
         print(f"{group:24}" + "".join(f"{counts[group, outcome]:4} {outcome}" for outcome in outcomes))
