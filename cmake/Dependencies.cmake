@@ -68,7 +68,8 @@ firn_find_library(prometheus-cpp::core prometheus/registry.h LIBRARY prometheus-
 # Nodes' metadata traffic. Debian's CMake package for gRPC needs one for protobuf, which Debian lacks.
 if(Protobuf_DIR)
   find_package(gRPC CONFIG REQUIRED)
-  add_library(grpc::grpc++ ALIAS gRPC::grpc++)
+  add_library(grpc::grpc++ INTERFACE IMPORTED GLOBAL)
+  target_link_libraries(grpc::grpc++ INTERFACE gRPC::grpc++ absl::log_globals absl::log_initialize absl::log_sink_registry)
   get_target_property(FIRN_GRPC_PLUGIN gRPC::grpc_cpp_plugin LOCATION)
 else()
   firn_find_library(grpc::gpr grpc/support/time.h LIBRARY gpr)

@@ -92,6 +92,8 @@ firn_library(metadata_transport
     transport/channel.cpp
     transport/channel.h
     transport/core.h
+    transport/grpc_log.cpp
+    transport/grpc_log.h
     transport/message_stream.cpp
     transport/message_stream.h
     transport/outgoing_snapshot.cpp

@@ -18,6 +18,15 @@
 namespace firn {
 namespace {
 
+/// prometheus-cpp 1.0 takes only the name. Later versions also take the type of the metric.
+bool is_label_name(const auto& name) {
+  if constexpr (requires { prometheus::CheckLabelName(name); }) {
+    return prometheus::CheckLabelName(name);
+  } else {
+    return prometheus::CheckLabelName(name, prometheus::MetricType::Untyped);
+  }
+}
+
 std::atomic<std::size_t> next_cell{0};
 
 using Metric = std::variant<std::unique_ptr<Counter>, std::unique_ptr<Gauge>, std::unique_ptr<Histogram>>;
@@ -135,7 +144,7 @@ struct MetricRegistry::State final : prometheus::Collectable {
     FIRN_ASSERT(family->second.kind == kKind);
     auto member = family->second.members.find(labels);
     if (member == family->second.members.end()) {
-      for (const auto& label : labels) FIRN_ASSERT(prometheus::CheckLabelName(label.first));
+      for (const auto& label : labels) FIRN_ASSERT(is_label_name(label.first));
       std::unique_ptr<M> made;
       if constexpr (std::is_same_v<M, Histogram>) {
         made = std::make_unique<M>(family->second.upper_bounds);

@@ -309,14 +309,14 @@ Task<> MountedCall::prepare_public_route() {
 
 Result<> MountedCall::check_response(const ServiceResponse& response) {
   constexpr unsigned kFirstError = 400;
-  constexpr unsigned kUnauthorized = 401;
+  constexpr unsigned kNotSignedIn = 401;
   const Request& sent = parts_.request;
   if (response.status < kFirstError) {
     if (route_->is_public || sent.access->has_decided()) return Unit{};
     return error(Errc::internal, "the handler ran without a decision");
   }
   if (sent.access->credentials().missed()) return error(Errc::slow_down, "the directory cannot be loaded");
-  const bool is_guess = response.status == kUnauthorized || response.error_code == "InvalidIdentityToken";
+  const bool is_guess = response.status == kNotSignedIn || response.error_code == "InvalidIdentityToken";
   const bool is_flood =
       is_guess && parts_.context.failed_sign_ins.is_flood(sent.source_address, parts_.context.clock.steady_now());
   if (is_flood) return Errc::too_many_attempts;

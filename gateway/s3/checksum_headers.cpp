@@ -1,6 +1,7 @@
 #include "s3/checksum_headers.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "firn/base/ascii.h"
 #include "firn/base/digest.h"

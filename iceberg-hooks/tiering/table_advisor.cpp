@@ -1,6 +1,7 @@
 #include "firn/iceberg/table_advisor.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>

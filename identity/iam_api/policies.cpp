@@ -1,5 +1,6 @@
 // Inline policies, managed policies with their versions, and attachments.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -51,12 +51,31 @@ Provider follow_files(const PeerTls& tls) {
                                                                               tls.authority_path, kLookEverySeconds);
 }
 
+/// gRPC 1.51 has one provider for both. Current versions deprecate that.
+void take_roots_and_identity_from(const Provider& provider, auto& options) {
+  if constexpr (requires { options.set_root_certificate_provider(provider); }) {
+    options.set_root_certificate_provider(provider);
+    options.set_identity_certificate_provider(provider);
+  } else {
+    options.set_certificate_provider(provider);
+    options.watch_root_certs();
+    options.watch_identity_key_cert_pairs();
+  }
+}
+
+template <class Options = grpc::experimental::TlsServerCredentialsOptions>
+Options new_server_options(const Provider& provider) {
+  if constexpr (requires { Options::Create(provider); }) {
+    return Options::Create(provider).value();  // It fails only without a provider.
+  } else {
+    return Options(provider);
+  }
+}
+
 /// Any certificate of the authority will do, whatever host it names: which node it is, the cluster key's proof says.
 std::shared_ptr<grpc::ChannelCredentials> channel_credentials(const Provider& provider) {
   grpc::experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(provider);
-  options.watch_root_certs();
-  options.watch_identity_key_cert_pairs();
+  take_roots_and_identity_from(provider, options);
   options.set_certificate_verifier(std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
   options.set_check_call_host(false);
   options.set_verify_server_certs(true);
@@ -64,9 +83,8 @@ std::shared_ptr<grpc::ChannelCredentials> channel_credentials(const Provider& pr
 }
 
 std::shared_ptr<grpc::ServerCredentials> server_credentials(const Provider& provider) {
-  grpc::experimental::TlsServerCredentialsOptions options(provider);
-  options.watch_root_certs();
-  options.watch_identity_key_cert_pairs();
+  auto options = new_server_options(provider);
+  take_roots_and_identity_from(provider, options);
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   return grpc::experimental::TlsServerCredentials(options);
 }

@@ -1,7 +1,6 @@
 #include "firn/metadata/peer_transport.h"
 
 #include <absl/synchronization/mutex.h>
-#include <grpc/support/log.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/server.h>
@@ -14,6 +13,7 @@
 #include "firn/base/log.h"
 #include "transport/channel.h"
 #include "transport/core.h"
+#include "transport/grpc_log.h"
 #include "transport/peer_channel.h"
 #include "transport/peer_listener.h"
 #include "transport/peer_service.h"
@@ -59,19 +59,6 @@ class Transport final : public PeerTransport {
   std::map<NodeId, std::shared_ptr<PeerChannel>> peers_;
 };
 
-/// What gRPC has to say of connections that fail is said by us already, once.
-void quiet_grpc() {
-  static const bool done = [] {
-    gpr_set_log_function([](gpr_log_func_args* said) {
-      if (said->severity != GPR_LOG_SEVERITY_ERROR) return;
-      const bool ends_the_process = std::string_view(said->message).starts_with("assertion failed");
-      ends_the_process ? log::error("gRPC: {}", said->message) : log::debug("gRPC: {}", said->message);
-    });
-    return true;
-  }();
-  (void)done;
-}
-
 /// gRPC ends its threads for callbacks with the last channel or server that uses them. Were that one let go of in a
 /// callback, the thread would wait for itself, and run on in freed memory. So one channel, to nowhere, is never let go.
 void keep_callback_threads() {
@@ -92,7 +79,7 @@ void keep_callback_threads() {
 
 Result<> Transport::listen(const std::string& host, std::uint16_t port) {
   constexpr int kPingsEveryMs = 500;
-  quiet_grpc();
+  capture_grpc_log();
   keep_callback_threads();
   if (auto open = listener_.open(host, port); !open) return open;
   grpc::ServerBuilder builder;

@@ -16,7 +16,7 @@ extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace,
 
 namespace {
 
-constexpr auto kCommands = std::to_array<CommandRow>({
+constexpr auto kOwnCommands = std::to_array<CommandRow>({
     {1, &kChangeEntries},
     {2, &kCreateBucketWithEntries},
     {3, &kPutNamespace},
@@ -30,7 +30,7 @@ constexpr auto kCommands = std::to_array<CommandRow>({
     {11, &kQueueTables},
 });
 
-constexpr std::array kQueries{
+constexpr std::array kOwnQueries{
     &kGetEntry,
     &kListEntries,
     &kGetFeatureLevel,
@@ -51,7 +51,7 @@ constexpr std::array kQueries{
 };
 
 const std::array<RequestTable, 9>& all_tables() {
-  static const std::array tables{RequestTable{kCommands, kQueries},
+  static const std::array tables{RequestTable{kOwnCommands, kOwnQueries},
                                  version_requests(),
                                  change_requests(),
                                  lifecycle_requests(),

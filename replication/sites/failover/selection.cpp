@@ -9,12 +9,11 @@
 
 namespace firn::replication {
 
-using Role = metadata::Binding::Role;
-
 Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket) {
   CO_TRY_LET(BoundBuckets selected, co_await metadata::read_bindings(client));
   std::erase_if(selected, [&bucket](const metadata::BoundBucket& bound) {
-    const bool visible = bound.binding.role == Role::writer || bound.binding.role == Role::replica;
+    const bool visible =
+        bound.binding.role == metadata::Binding::Role::writer || bound.binding.role == metadata::Binding::Role::replica;
     return !visible || (!bucket.empty() && bound.binding.name != bucket);
   });
   if (!bucket.empty() && selected.empty()) {
@@ -27,7 +26,7 @@ Task<BoundBuckets> select_buckets(metadata::Client& client, std::string bucket) 
 Task<BoundBuckets> select_followed(metadata::Client& client, const Member& own, std::string bucket) {
   CO_TRY_LET(BoundBuckets selected, co_await select_buckets(client, bucket));
   std::erase_if(selected, [&own](const metadata::BoundBucket& bound) {
-    return bound.binding.role != Role::writer && !own.takes(bound.binding.name);
+    return bound.binding.role != metadata::Binding::Role::writer && !own.takes(bound.binding.name);
   });
   if (!bucket.empty() && selected.empty()) {
     co_return client_error(Errc::site_conflict, "This site no longer replicates " + bucket + ".");
@@ -38,9 +37,9 @@ Task<BoundBuckets> select_followed(metadata::Client& client, const Member& own, 
 std::map<Uuid, const metadata::BoundBucket*> index_by_uuid(const Summary& summary) {
   std::map<Uuid, const metadata::BoundBucket*> index;
   for (const metadata::BoundBucket& bound : summary.buckets) {
-    if (bound.binding.role > Role::shadow) continue;
+    if (bound.binding.role > metadata::Binding::Role::shadow) continue;
     const metadata::BoundBucket*& slot = index[bound.binding.uuid];
-    if (slot == nullptr || bound.binding.role == Role::shadow) slot = &bound;
+    if (slot == nullptr || bound.binding.role == metadata::Binding::Role::shadow) slot = &bound;
   }
   return index;
 }

@@ -1,5 +1,6 @@
 // Each script finds the command typed so far, then offers its members or its options. Other words are file names.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

@@ -104,6 +104,9 @@ std::vector<std::int64_t> RowSet::next(std::int64_t first, std::size_t count) co
   return collect(first, kPositionMax, count);
 }
 
+// CRoaring 3 renamed the iterator's functions. Debian 12's version has only the old names.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 std::vector<std::int64_t> RowSet::collect(std::int64_t first, std::int64_t end, std::size_t count) const {
   std::vector<std::int64_t> positions;
   const auto first_key = static_cast<std::uint32_t>(first >> 32);
@@ -119,6 +122,7 @@ std::vector<std::int64_t> RowSet::collect(std::int64_t first, std::int64_t end, 
   }
   return positions;
 }
+#pragma GCC diagnostic pop
 
 bool RowSet::contains_all(const RowSet& other) const {
   return std::ranges::all_of(other.bitmaps_, [this](const auto& theirs) {
