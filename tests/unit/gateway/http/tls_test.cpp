@@ -28,7 +28,7 @@ constexpr long kDaySeconds = 24 * 3600;
 /// Writes a fresh key and a certificate of its own for it.
 void write_certificate(const std::string& certificate_path, const std::string& key_path, long serial,
                        long begins_seconds = -kDaySeconds, long ends_seconds = kDaySeconds) {
-  EVP_PKEY* key = EVP_EC_gen("P-256");
+  EVP_PKEY* key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
   X509* certificate = X509_new();
   X509_set_version(certificate, 2);
   ASN1_INTEGER_set(X509_get_serialNumber(certificate), serial);

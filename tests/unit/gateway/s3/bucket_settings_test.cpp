@@ -71,6 +71,17 @@ TEST_F(BucketTags, NeedFeatureLevel2OnlyToBeStored) {
   EXPECT_EQ(create("other", "").status, 200U);
 }
 
+struct OwnershipControls : S3Fixture {};
+
+TEST_F(OwnershipControls, KeepTheirDefaultAfterADeleteOnlyAtFeatureLevel1) {
+  metadata.feature_level = 1;
+  EXPECT_EQ(send("DELETE /bucket?ownershipControls").status, 204U);
+  EXPECT_EQ(send("GET /bucket?ownershipControls").element("ObjectOwnership"), "BucketOwnerEnforced");
+  metadata.feature_level = 2;
+  EXPECT_EQ(send("DELETE /bucket?ownershipControls").status, 204U);
+  EXPECT_EQ(send("GET /bucket?ownershipControls").code(), "OwnershipControlsNotFoundError");
+}
+
 const std::string kOrigin = "<AllowedOrigin>https://*.a.test</AllowedOrigin>";
 const std::string kGet = "<AllowedMethod>GET</AllowedMethod>";
 
