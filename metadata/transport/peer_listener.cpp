@@ -120,7 +120,7 @@ Result<> PeerListener::open(const std::string& host, std::uint16_t port) {
                "metadata port: cannot listen on " + host + ":" + std::to_string(port) + ": " + failure.message());
 }
 
-void PeerListener::start(std::unique_ptr<Server> server) {
+void PeerListener::start(Server server) {
   server_ = std::move(server);
   FIRN_ASSERT(gate_.enter());
   spawn_quiet(runtime_.io(0), accept_connections());
@@ -178,9 +178,7 @@ void PeerListener::hand_over(int descriptor, const Endpoint& remote) {
                           .since = std::chrono::steady_clock::now()});
   }
   look_soon();
-  Server::NewConnectionParameters connection;
-  connection.fd = descriptor;
-  server_->HandleNewConnection(&connection);
+  server_(descriptor);
 }
 
 void PeerListener::proven(const std::string& peer) {

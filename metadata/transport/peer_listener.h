@@ -1,12 +1,11 @@
 #pragma once
 
-#include <grpcpp/server_builder.h>
 #include <sys/types.h>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
-#include <memory>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -26,7 +25,8 @@ namespace firn::metadata::transport {
 class PeerListener {
  public:
   using Strangers = PeerTransport::Strangers;
-  using Server = grpc::experimental::ExternalConnectionAcceptor;
+  /// Takes ownership of an accepted connection.
+  using Server = std::function<void(int descriptor)>;
 
   PeerListener(Runtime& runtime, const Strangers& strangers);
 
@@ -34,7 +34,7 @@ class PeerListener {
   Result<> open(const std::string& host, std::uint16_t port);
   std::uint16_t port() const { return port_; }
   /// `server` has been started.
-  void start(std::unique_ptr<Server> server);
+  void start(Server server);
   /// A call has proven itself that came from `peer`, as gRPC names it.
   void proven(const std::string& peer);
   /// Accepts no more. Before the server is shut down.
@@ -65,7 +65,7 @@ class PeerListener {
   boost::asio::steady_timer pause_timer_;
   boost::asio::steady_timer look_timer_;
   Gate gate_;
-  std::unique_ptr<Server> server_;
+  Server server_;
   std::uint16_t port_ = 0;
   bool stopping_ = false;  ///< The first io thread's, as the next.
   bool looking_ = false;

@@ -77,9 +77,35 @@ void keep_callback_threads() {
   (void)kept;
 }
 
+#if __has_include(<grpcpp/passive_listener.h>)
+/// In these versions, an external acceptor does not close a connection that was reset before it got there.
+PeerListener::Server add_acceptor(grpc::ServerBuilder& builder, std::shared_ptr<grpc::ServerCredentials> credentials) {
+  // Shared because std::function is copyable.
+  auto listener = std::make_shared<std::unique_ptr<grpc::experimental::PassiveListener>>();
+  builder.experimental().AddPassiveListener(std::move(credentials), *listener);
+  return [listener](int descriptor) {
+    if (const absl::Status status = (*listener)->AcceptConnectedFd(descriptor); !status.ok()) {
+      log::error("metadata port: gRPC rejected a connection: {}", status.ToString());
+    }
+  };
+}
+#else
+PeerListener::Server add_acceptor(grpc::ServerBuilder& builder, std::shared_ptr<grpc::ServerCredentials> credentials) {
+  using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
+  constexpr auto kType = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
+  // Shared because std::function is copyable.
+  std::shared_ptr<Acceptor> acceptor =
+      builder.experimental().AddExternalConnectionAcceptor(kType, std::move(credentials));
+  return [acceptor](int descriptor) {
+    Acceptor::NewConnectionParameters connection;
+    connection.fd = descriptor;
+    acceptor->HandleNewConnection(&connection);
+  };
+}
+#endif
+
 Result<> Transport::listen(const std::string& host, std::uint16_t port) {
   constexpr int kPingsEveryMs = 500;
-  capture_grpc_log();
   keep_callback_threads();
   if (auto open = listener_.open(host, port); !open) return open;
   grpc::ServerBuilder builder;
@@ -91,8 +117,7 @@ Result<> Transport::listen(const std::string& host, std::uint16_t port) {
   // Peers ask every few seconds whether this node is there, also when nothing else is to be said.
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kPingsEveryMs);
-  using Connections = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
-  auto acceptor = builder.experimental().AddExternalConnectionAcceptor(Connections::FROM_FD, credentials_.server);
+  PeerListener::Server acceptor = add_acceptor(builder, credentials_.server);
   builder.RegisterService(service_.get());
   server_ = builder.BuildAndStart();
   if (!server_) return error(Errc::io_error, "metadata port: the gRPC server failed to start");
@@ -179,6 +204,7 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::start(Runtime& runtime, Op
     return error(Errc::invalid_argument,
                  "the cluster key is shorter than " + std::to_string(kClusterKeyBytesMin) + " bytes");
   }
+  transport::capture_grpc_log();
   auto credentials = transport::load_credentials(options.identity);
   if (!credentials) return std::move(credentials).error();
   // Debian's Abseil is a debug build. It records each lock that gRPC takes in one graph, under one spin lock.

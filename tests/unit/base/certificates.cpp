@@ -39,7 +39,7 @@ void write(const std::string& path, X509* certificate, EVP_PKEY* key) {
 }  // namespace
 
 struct Authority::Keys {
-  EVP_PKEY* key = EVP_EC_gen("P-256");
+  EVP_PKEY* key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
   X509* certificate = nullptr;
 };
 
@@ -64,7 +64,7 @@ Authority::~Authority() {
 }
 
 PeerTls Authority::issue(const std::string& node) const {
-  EVP_PKEY* key = EVP_EC_gen("P-256");
+  EVP_PKEY* key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
   X509* certificate = make_certificate(key, node, 2);
   X509_set_issuer_name(certificate, X509_get_subject_name(keys_->certificate));
   EXPECT_GT(X509_sign(certificate, keys_->key, EVP_sha256()), 0);

@@ -19,7 +19,6 @@ class MapState final : public Reader {
 
   Rows& rows(Family family) { return rows_[static_cast<std::size_t>(family)]; }
   const Rows& rows(Family family) const { return rows_[static_cast<std::size_t>(family)]; }
-  friend bool operator==(const MapState&, const MapState&) = default;
 
  private:
   std::array<Rows, kFamilies> rows_;

@@ -34,6 +34,11 @@ class Stranger {
     boost::system::error_code cut;
     boost::asio::write(socket_, boost::asio::buffer(bytes), cut);
   }
+  /// Closes with a TCP reset, as the health checks of load balancers do.
+  void reset() {
+    socket_.set_option(tcp::socket::linger(true, 0));
+    socket_.close();
+  }
   /// False when the node holds the connection for longer than any healthy run takes.
   bool is_cut() {
     const timeval patience{.tv_sec = 30, .tv_usec = 0};
@@ -97,6 +102,16 @@ TEST(Strangers, MakeRoomForPeers) {
   two.know(one, kOne);
   EXPECT_TRUE(two.hello(kOne, "is there room"));
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(strangers[i]->is_cut()) << i;
+}
+
+TEST(Strangers, ThatResetTheirConnectionsLeaveRoomForPeers) {
+  auto options = options_of(1);
+  options.strangers = {.count_max = 4, .patience = 1h};
+  TransportNode one(options);
+  for (int i = 0; i < 200; ++i) Stranger(one).reset();
+  TransportNode two(options_of(2));
+  two.know(one, kOne);
+  EXPECT_TRUE(eventually([&] { return two.hello(kOne, "is there room").has_value(); }));
 }
 
 TEST(APeersAddress, IsReadAsGrpcSpellsIt) {
