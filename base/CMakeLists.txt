@@ -31,6 +31,7 @@ firn_library(base
     src/sigv4.cpp
     src/sleep.cpp
     src/spare_threads.cpp
+    src/steady_condition.cpp
     src/synced_files.cpp
     src/text_codec.cpp
     src/time_formats.cpp
@@ -77,6 +78,7 @@ firn_library(base
     include/firn/base/spare_threads.h
     include/firn/base/spelled.h
     include/firn/base/synced_files.h
+    include/firn/base/steady_condition.h
     include/firn/base/terminal_text.h
     include/firn/base/thrown_log.h
     include/firn/base/time_formats.h

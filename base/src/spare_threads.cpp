@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
@@ -13,6 +12,7 @@
 #include <thread>
 
 #include "firn/base/log.h"
+#include "firn/base/steady_condition.h"
 
 namespace firn {
 namespace {
@@ -26,7 +26,7 @@ thread_local bool is_spare = false;
 
 struct Pool {
   std::mutex mutex;
-  std::condition_variable wake;
+  SteadyCondition wake;
   std::deque<std::function<void()>> calls;
   std::size_t idle = 0;
   std::size_t busy = 0;
@@ -54,7 +54,7 @@ void serve() {
     if (all.calls.empty()) {
       const auto has_call = [&all] { return !all.calls.empty(); };
       if (++all.idle > kIdleMax) {
-        all.wake.wait_for(lock, kSurplusIdleTime, has_call);
+        all.wake.wait_at_most(lock, kSurplusIdleTime, has_call);
       } else {
         all.wake.wait(lock, has_call);
       }
@@ -132,7 +132,7 @@ std::vector<bool> call_drives(std::vector<std::function<void()>> calls, std::chr
                               const Stall& stall) {
   struct Waiting {
     std::mutex mutex;
-    std::condition_variable changed;
+    SteadyCondition changed;
     std::vector<bool> returned;
     std::size_t left = 0;
     std::atomic<std::size_t> begun{0};
@@ -157,10 +157,10 @@ std::vector<bool> call_drives(std::vector<std::function<void()>> calls, std::chr
   constexpr std::chrono::seconds kStep{1};
   const auto stall_is_over = [&] { return all_returned() || stall.is_over(waiting->returned); };
   for (auto waited = kStep * 0; waited < stall.patience && !stall_is_over(); waited += kStep) {
-    waiting->changed.wait_for(lock, kStep, stall_is_over);
+    waiting->changed.wait_at_most(lock, kStep, stall_is_over);
   }
   for (unsigned step = 0; step < kPatienceSteps && !all_returned(); ++step) {
-    waiting->changed.wait_for(lock, patience / kPatienceSteps, all_returned);
+    waiting->changed.wait_at_most(lock, patience / kPatienceSteps, all_returned);
     if (waiting->begun == calls.size()) continue;
     // Time spent waiting for a thread does not count against a drive.
     step = 0;

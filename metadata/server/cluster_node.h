@@ -1,7 +1,6 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <initializer_list>
@@ -12,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "firn/base/steady_condition.h"
 #include "firn/metadata/transport.h"
 #include "log/raft_log.h"
 #include "server/cluster_clock.h"
@@ -108,7 +108,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   bool stop_expected_ = false;
 
   std::mutex mutex_;  ///< Guards what follows.
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   std::deque<std::function<void()>> work_;
   std::set<std::uint64_t> asking_;  ///< To be let in.
   bool worker_stops_ = false;

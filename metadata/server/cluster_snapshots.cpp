@@ -108,7 +108,7 @@ void ClusterNode::fetch_snapshot(std::uint64_t from, const std::string& name) {
   log::warn("metadata: cannot fetch a snapshot from node {}: {}", node_of(from).value, fetched.error().detail);
   {
     std::unique_lock lock(mutex_);
-    if (wake_.wait_for(lock, kFetchPause, [this] { return worker_stops_; })) return;
+    if (wake_.wait_at_most(lock, kFetchPause, [this] { return worker_stops_; })) return;
   }
   firn_raft_snapshot_fetched(log().raft(), false);
   refuse_snapshot(node_of(from));

@@ -100,7 +100,7 @@ void Maintenance::run() {
   };
   while (true) {
     if (little_room_ || parts_.reserve.short_of_space()) {
-      wake_.wait_for(lock, kSpaceLookPeriod, wanted);
+      wake_.wait_at_most(lock, kSpaceLookPeriod, wanted);
     } else {
       wake_.wait(lock, wanted);
     }

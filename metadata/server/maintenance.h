@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <map>
@@ -18,6 +17,8 @@
 #include "store/rocks_store.h"
 #include "store/state_guard.h"
 #include "store/state_mirror.h"
+
+#include "firn/base/steady_condition.h"
 
 namespace firn::metadata {
 
@@ -80,7 +81,7 @@ class Maintenance {
   std::chrono::steady_clock::time_point next_reclaim_;  ///< Unless the files change earlier.
 
   std::mutex mutex_;
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   bool log_grew_ = false;
   bool files_changed_ = false;
   bool members_wanted_ = false;

@@ -6,7 +6,6 @@
 
 #include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -14,6 +13,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/steady_condition.h"
 
 namespace firn::metadata::transport {
 namespace {
@@ -73,9 +73,13 @@ Result<> CertificateFeed::publish(const TlsMaterial& material) {
 
 void CertificateFeed::poll_until(const std::stop_token& stop) {
   std::mutex mutex;
-  std::condition_variable_any stopped;
+  SteadyCondition stopped;
+  const std::stop_callback wake(stop, [&] {
+    const std::lock_guard held(mutex);
+    stopped.notify_all();
+  });
   std::unique_lock lock(mutex);
-  while (!stopped.wait_for(lock, stop, kPollInterval, [&stop] { return stop.stop_requested(); })) {
+  while (!stopped.wait_at_most(lock, kPollInterval, [&stop] { return stop.stop_requested(); })) {
     reloader_.poll(std::chrono::steady_clock::now());
   }
 }

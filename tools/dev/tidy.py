@@ -82,6 +82,8 @@ def layout_faults(paths):
         for number, line in enumerate(lines, 1):
             if re.match(r'\s*#\s*include\s*"\.\./', line):
                 yield f"{path}:{number}: includes by a relative path"
+            if re.search(r"\.wait_(for|until)\(lock\b", line) and not path.startswith(("tests/", "bench/")):
+                yield f"{path}:{number}: in a release, this wait follows the wall clock: use SteadyCondition"
             if re.search(r"\b(TODO|FIXME|XXX)\b", line):
                 yield f"{path}:{number}: unfinished work belongs in an issue, not in the tree"
 

@@ -162,7 +162,7 @@ void Progress::log(const std::string& line) const {
 
 void Progress::run() {
   std::unique_lock lock(mutex_);
-  while (!wake_.wait_for(lock, kFrame, [this] { return ended_; })) {
+  while (!wake_.wait_at_most(lock, kFrame, [this] { return ended_; })) {
     end_if_interrupted();
     const auto now = Clock::now();
     if (terminal_.mode != Mode::quiet && now >= next_draw_ && !is_in_background()) draw(now);

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -10,6 +9,8 @@
 #include <thread>
 
 #include "terminal.h"
+
+#include "firn/base/steady_condition.h"
 
 namespace firn::cli {
 
@@ -67,7 +68,7 @@ class Progress {
   const Clock::time_point started_ = Clock::now();
   bool handles_interrupt_ = false;
   std::mutex mutex_;  // Guards the members below.
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   Activity activity_;
   std::deque<Sample> samples_;
   Clock::time_point next_draw_;

@@ -172,7 +172,7 @@ Result<> KafkaProducer::produce(std::span<Message> messages) {
   lock.lock();
   for (std::size_t i = 0; i < queued; ++i) {
     const auto& report = reports_.at(first + i);
-    reported_.wait_until(lock, deadline, [&] { return report.has_value() || aborted_; });
+    reported_.wait_before(lock, deadline, [&] { return report.has_value() || aborted_; });
     messages[i].confirmed = report == RD_KAFKA_RESP_ERR_NO_ERROR;
     if (!messages[i].confirmed) outcome = report.value_or(RD_KAFKA_RESP_ERR__TIMED_OUT);
   }
@@ -192,7 +192,7 @@ Result<> KafkaProducer::find_topic() {
     rd_kafka_metadata_destroy(found);
     if (outcome == RD_KAFKA_RESP_ERR_NO_ERROR) return Unit{};
     std::unique_lock lock(mutex_);
-    const bool aborted = reported_.wait_for(lock, kTopicPause, [this] { return aborted_; });
+    const bool aborted = reported_.wait_at_most(lock, kTopicPause, [this] { return aborted_; });
     lock.unlock();
     if (aborted || SteadyClock::now() >= deadline) return failure(outcome);
   }

@@ -2,7 +2,6 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include <condition_variable>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -10,6 +9,7 @@
 #include <span>
 #include <string>
 
+#include "firn/base/steady_condition.h"
 #include "firn/events/target.h"
 #include "message.h"
 
@@ -42,7 +42,7 @@ class KafkaProducer {
   rd_kafka_topic_t* topic_ = nullptr;
 
   std::mutex mutex_;  // Guards the rest. Never held while librdkafka is called.
-  std::condition_variable reported_;
+  SteadyCondition reported_;
   /// The delivery reports that `produce` waits for, by the number that each message carries.
   std::map<std::uintptr_t, std::optional<rd_kafka_resp_err_t>> reports_;
   std::uintptr_t next_number_ = 1;

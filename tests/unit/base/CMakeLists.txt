@@ -22,6 +22,7 @@ firn_test(base_test
     runtime_test.cpp
     sleep_test.cpp
     spare_threads_test.cpp
+    steady_condition_test.cpp
     text_codec_test.cpp
     time_formats_test.cpp
   SUPPORT temp_directory
