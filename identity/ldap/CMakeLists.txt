@@ -18,5 +18,5 @@ firn_library(ldap
     include/firn/ldap/sign_in.h
     include/firn/ldap/sync_job.h
   DEPS base identity jobs outbound tls
-  LINKS Ldap::ldap Ldap::lber
+  LINKS Ldap::ldap Ldap::lber OpenSSL::SSL
   PCH_FROM services)

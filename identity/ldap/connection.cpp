@@ -5,12 +5,15 @@
 #include <ldap.h>
 #include <netdb.h>
 #include <openldap.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <system_error>
 #include <utility>
 
@@ -77,6 +80,24 @@ Entry read_entry(LDAP* handle, LDAPMessage* message, const std::vector<std::stri
     }
   }
   return entry;
+}
+
+/// Makes a libldap with OpenSSL trust what one with GnuTLS does: every file in the directory, whatever its name, and
+/// a CA without its root.
+Result<> extend_openssl_trust(LDAP* handle, const std::string& ca_directory) {
+  SSL_CTX* context = nullptr;
+  ldap_get_option(handle, LDAP_OPT_X_TLS_CTX, static_cast<void*>(&context));
+  if (context == nullptr) return unavailable("cannot load the CAs for LDAP");
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  std::error_code failure, ignored;
+  for (std::filesystem::directory_iterator at(ca_directory, failure), end; !failure && at != end;
+       at.increment(failure)) {
+    if (at->is_regular_file(ignored)) X509_STORE_load_file(store, at->path().c_str());
+  }
+  ERR_clear_error();      // A file that is not a certificate adds no trust.
+  SSL_CTX_free(context);  // ldap_get_option added a reference.
+  return {};
 }
 
 }  // namespace
@@ -151,6 +172,8 @@ Result<> Connection::secure(const Options& options) {
   for (const auto& [option, value] : settings) {
     if (ldap_set_option(handle, option, value) != LDAP_OPT_SUCCESS) return unavailable("cannot load the CAs for LDAP");
   }
+  if (package != nullptr && std::string_view(package.get()) == "OpenSSL")
+    TRY(extend_openssl_trust(handle, options.ca_directory));
   const int code = options.transport == Options::Transport::start_tls ? ldap_start_tls_s(handle, nullptr, nullptr)
                                                                       : ldap_install_tls(handle);
   if (code == LDAP_SUCCESS) return {};

@@ -1,8 +1,11 @@
 """The tarball, in root file systems that have none of its libraries."""
 
+import concurrent.futures
 import os
 import re
 import shutil
+import socket
+import ssl
 import sys
 
 import pytest
@@ -72,6 +75,24 @@ def test_both_programs_trust_only_the_bundle_of_the_host(confined, authority, ma
     confined.trust(other, "srv/other.crt")
     assert confined.firn("status", "--endpoint", unknown.endpoint, SSL_CERT_FILE="/srv/other.crt").returncode == 0
     assert "certificate" in confined.firn("status", SSL_CERT_FILE="/srv/other.crt").stderr
+
+
+def test_kafka_trusts_the_bundle_of_a_host_that_is_not_debian(confined, authority):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*authority.issue("broker"))
+    confined.trust(authority, RHEL_BUNDLE)
+    confined.start()
+
+    def first_bytes(listener):
+        with listener.accept()[0] as plain, context.wrap_socket(plain, server_side=True) as connection:
+            return connection.recv(4)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
+        listener.settimeout(60)
+        received = pool.submit(first_bytes, listener)
+        confined.firn("event-target", "add", "kafka", "--brokers", f"127.0.0.1:{listener.getsockname()[1]}", "--tls",
+                      "--topic", "events")
+        assert len(received.result()) == 4
 
 
 def test_a_library_path_does_not_replace_the_bundled_libraries(tree):

@@ -133,3 +133,9 @@ def test_the_cas_of_minios_certificate_directory_are_trusted(make_server, slapd,
     server = make_server(flags=["--certs-dir", str(tmp_path / "certs")], environment=slapd.minio_settings() | {
         "MINIO_IDENTITY_LDAP_SERVER_INSECURE": "off", "MINIO_IDENTITY_LDAP_SERVER_ADDR": f"127.0.0.1:{slapd.tls_port}"})
     assert Firn(server.start()).json("ldap", "check", "bob")["groups"] == [CAREFUL, DATA]
+
+
+def test_a_ca_file_need_not_reach_the_root(make_server, slapd):
+    """GnuTLS and OpenSSL differ here by default. The server's own certificate stands in for an issuing CA."""
+    server = make_server(environment=slapd.settings(CA=str(slapd.certificate)))
+    assert Firn(server.start()).json("ldap", "check", "bob")["groups"] == [CAREFUL, DATA]

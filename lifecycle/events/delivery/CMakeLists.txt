@@ -27,7 +27,7 @@ firn_library(events
     include/firn/events/notifier.h
     include/firn/events/read_forwarders.h
     include/firn/events/targets.h
-  DEPS base changelog event_rules jobs metadata_client objects outbound
+  DEPS base changelog event_rules jobs metadata_client objects outbound tls
   LINKS RdKafka::rdkafka
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -18,6 +18,7 @@
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/outbound/address_rule.h"
+#include "firn/tls/ca_bundle.h"
 
 namespace firn::events {
 namespace {
@@ -50,7 +51,11 @@ Settings settings_of(const Target& target) {
   const std::string transport = target.tls ? "ssl" : "plaintext";
   settings.emplace_back("security.protocol", target.sasl.empty() ? transport : "sasl_" + transport);
   if (target.tls) settings.emplace_back("ssl.endpoint.identification.algorithm", "https");
-  if (!target.ca_pem.empty()) settings.emplace_back("ssl.ca.pem", target.ca_pem);
+  if (!target.ca_pem.empty()) {
+    settings.emplace_back("ssl.ca.pem", target.ca_pem);
+  } else if (const char* const bundle = openssl_fallback_ca_bundle()) {
+    settings.emplace_back("ssl.ca.location", bundle);
+  }
   if (!target.sasl.empty()) {
     settings.emplace_back("sasl.mechanism", boost::to_upper_copy(target.sasl, std::locale::classic()));
     settings.emplace_back("sasl.username", target.user);
