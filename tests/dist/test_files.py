@@ -66,9 +66,10 @@ def test_every_library_has_the_version_of_the_lock(release, tree):
     assert [each["version"] for each in components if each["name"] == "rust-std"] == [locked["rust"][0]]
 
 
-def test_no_file_names_the_build_directory(tree):
+def test_no_file_names_the_folder_of_the_locked_packages(tree):
     """OpenSSL and others load their configuration from a compiled-in path, which only root may own."""
-    assert [path.name for path in files_in(tree) if str(REPOSITORY / "build/conda").encode() in path.read_bytes()] == []
+    prefix = f"{conda_forge.folder_of('linux-64')}/".encode()
+    assert [path.name for path in files_in(tree) if prefix in path.read_bytes()] == []
     assert b'OPENSSLDIR: "/usr/lib/ssl"' in (tree / "lib/firn/libcrypto.so.3").read_bytes()
 
 
