@@ -41,7 +41,7 @@ firn_install_output("${data_dir}/zsh/vendor-completions/_firn" "${firn}" complet
 firn_install_output("${data_dir}/fish/vendor_completions.d/firn.fish" "${firn}" completion fish)
 
 # The manual's links into the source tree would be dead here, so they become text.
-set(source_folders "bench|deploy|gateway|identity|metadata|replication|tests")
+set(source_folders "bench|deploy|gateway|identity|metadata|replication|tests|tools|\\.github")
 firn_installed_path(manual "${doc_dir}")
 set(manual "$ENV{DESTDIR}${manual}")
 file(GLOB_RECURSE pages "${manual}/docs/*.md")

@@ -16,4 +16,8 @@ case " $* " in
     exec "$@"
     ;;
 esac
+# ccache does not make the path after `-Xclang -include` relative. It hashes that file's contents in any case.
+for word; do
+  case $word in /*/cmake_pch.hxx) export CCACHE_IGNOREOPTIONS="$word" ;; esac
+done
 CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 CCACHE_NOHASHDIR=1 exec "$ccache" "$@"

@@ -109,6 +109,7 @@ def write_reports(root: pathlib.Path, components: list[Component], version: str,
 def library_dependencies(root: pathlib.Path) -> str:
     # dpkg-shlibdeps requires the control file of a source package in its working directory.
     write(root.parent / "debian/control", "Source: firn\n\nPackage: firn\nArchitecture: any\n")
+    (root / "DEBIAN").mkdir()  # It resolves $ORIGIN only below this mark of a package.
     binaries = [path for path in files_in(root) if is_elf(path)]
     found = output("dpkg-shlibdeps", "-O", "--warnings=0", *binaries, cwd=root.parent)
     return str(re.findall(r"^shlibs:Depends=(.+)$", found, re.MULTILINE)[0])
