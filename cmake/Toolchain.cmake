@@ -46,7 +46,7 @@ endif()
 
 find_program(FIRN_CCACHE ccache)
 if(FIRN_CCACHE AND (NOT CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_COMPILER_LAUNCHER MATCHES "^[^;]*ccache$"))
-  # With a base directory, all clones share the cache. ccache then passes relative paths, which __FILE__ must not show.
+  # With a base directory, ccache passes relative paths, which __FILE__ must not show.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
                                   sh ${CMAKE_SOURCE_DIR}/cmake/compile_cached.sh ${FIRN_CCACHE})
   file(RELATIVE_PATH way_to_sources ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
