@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import datetime
+import pathlib
 import shutil
 import time
 import uuid
@@ -144,6 +145,25 @@ def test_versions_become_noncurrent_then_expire_and_their_marker_follows(server,
     few.append(put(s3, bucket, "few/a"))
     s3.delete_object(Bucket=bucket, Key="markers/a", VersionId=covered)
     await_equal(lambda: history(s3, bucket), ([*few[:2:-1], hidden], ["hidden/a"]))
+
+
+def test_keeping_the_newest_versions_costs_apply_about_as_much_as_keeping_none(server, s3):
+    def apply_seconds():
+        threads = pathlib.Path(f"/proc/{server.process.pid}/task").iterdir()
+        return sum(int((each / "schedstat").read_text().split()[0]) for each in threads
+                   if "apply" in (each / "comm").read_text()) / 1e9
+
+    costs = []
+    for limit in ({}, {"NewerNoncurrentVersions": 1}):
+        bucket = new_bucket(s3)
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        for _ in range(4):  # Delete markers are the cheapest versions to make.
+            s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "state"}] * 1000, "Quiet": True})
+        before = apply_seconds()
+        put_rules(s3, bucket, rule("old", NoncurrentVersionExpiration={"NoncurrentDays": 1} | limit))
+        await_equal(lambda name=bucket: Firn(server).json("usage", name)["buckets"][0]["delete_markers"] <= 2, True)
+        costs.append(apply_seconds() - before)
+    assert costs[1] < 5 * costs[0], costs
 
 
 def test_a_locked_version_waits_without_retries_and_holds_up_no_other(server, s3):

@@ -16,12 +16,13 @@ Result<bool> has_newer_noncurrent(const Reader& state, BucketId bucket, const Ke
   std::uint32_t counted = 0;
   const auto cursor = state.scan(kVersionRows.family, keys::versions_prefix(bucket, version.key),
                                  keys::version(bucket, version.key, version.object.version.sequence));
-  for (; cursor->valid() && counted < wanted; cursor->next()) {
+  for (; cursor->valid(); cursor->next()) {
     TRY(read_record_header(cursor->value()));
-    if (record_extension(cursor->value()).noncurrent_since_ms != 0) ++counted;
+    // One more step would cross all the versions that were just deleted.
+    if (record_extension(cursor->value()).noncurrent_since_ms != 0 && ++counted == wanted) return true;
   }
   TRY(cursor->status());
-  return counted == wanted;
+  return false;
 }
 
 }  // namespace
