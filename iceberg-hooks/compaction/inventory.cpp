@@ -34,6 +34,10 @@ NodeCache<ManifestIndex>& shared_indexes() {
   return cache;
 }
 
+std::string shared_key_of(const TableMetadata& table, std::string_view key) {
+  return fmt::format("{}{}\n{}", table.uuid(), table.location(), key);
+}
+
 std::size_t estimate_bytes(const ManifestEntry& entry) {
   const DataFile& file = entry.file;
   std::size_t bytes = sizeof entry + file.path.size() + (file.split_offsets ? 8 * file.split_offsets->size() : 0);
@@ -168,7 +172,7 @@ void Inventory::adopt(std::shared_ptr<const View> view) {
   for (const auto& index : view_->manifests()) indexes_[index->key] = index;
   for (const auto& [key, index] : before) {
     if (indexes_.contains(key)) continue;
-    shared_indexes().erase(std::string(view_->table().uuid()) + key);
+    shared_indexes().erase(shared_key_of(view_->table(), key));
     if (const auto kept = kept_.extract(key)) kept_bytes_ -= kept.mapped().bytes;
   }
 }
@@ -179,7 +183,7 @@ Task<> Inventory::index_all(Scan& scan, ManifestContent content) {
     // A commit does not check the files of such a manifest, so a cached index must not stand in for it.
     if (scan.list[i].key_metadata && !scan.list[i].key_metadata->empty()) co_return encrypted(scan.list[i]);
     const std::string key = index_key(scan.list[i]);
-    const std::string shared_key = fmt::format("{}{}\n{}", scan.table->uuid(), scan.table->location(), key);
+    const std::string shared_key = shared_key_of(*scan.table, key);
     const auto own = indexes_.find(key);
     auto index = own != indexes_.end() ? own->second : shared_indexes().find(shared_key);
     if (!index || index->file.content != content || !std::ranges::includes(index->key_columns, scan.key_columns)) {
