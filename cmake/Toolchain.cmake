@@ -11,7 +11,7 @@ set(CMAKE_COLOR_DIAGNOSTICS ON)
 # Most of a source's cost is templates that every other source instantiates too. A batch needs up to 1 GiB.
 # tools/dev/unity_names.py finds private names that would meet in a batch.
 set(CMAKE_UNITY_BUILD ${FIRN_UNITY})
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 40)
 
 # -g1 gives backtraces with lines and keeps objects, links and ccache small.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
