@@ -56,6 +56,10 @@ firn_library(admin
     routes/verify.cpp
     s3_options.cpp
     s3_options.h
+    space/bucket_space.cpp
+    space/bucket_space.h
+    space/trend.cpp
+    space/trend.h
     status/drives.cpp
     status/drives.h
     status/membership.cpp
@@ -76,6 +80,8 @@ firn_library(admin
     health/codes.h
     health/findings.cpp
     health/findings.h
+    health/growth.cpp
+    health/growth.h
     health/monitor.cpp
     health/monitor.h
     health/storage.cpp

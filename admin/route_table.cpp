@@ -16,7 +16,7 @@ JsonTask get_status(Node&, health::Monitor&, backup::Service&, const replication
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask poll_requests(const RouteRequest&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
-JsonTask get_usage(const RouteRequest&, metadata::Client&);
+JsonTask get_usage(const RouteRequest&, metadata::Client&, iceberg::TableCommands&);
 JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
 JsonTask get_job_run(const RouteRequest&, OnDemandJobs&);
 JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, objects::Repair&);
@@ -184,6 +184,7 @@ constexpr Route kRoutes[]{
     {"POST", "tables/tier", "firn:TierTable", respond<request_table_job>, kAccepted},
     {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
+    {"POST", "tables/undo-expiry", "firn:UndoTableExpiry", respond<request_table_job>, kAccepted},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
     {"GET", "tiers", "firn:ListTiers", respond<list_tiers>},
     {"PUT", "tiers/{name}", "firn:AddTier", respond<add_tier>},

@@ -1,6 +1,7 @@
 #include "firn/admin/status_watch.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <functional>
@@ -13,6 +14,7 @@
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/space_budget.h"
 #include "health/monitor.h"
+#include "space/trend.h"
 
 namespace firn::server {
 namespace {
@@ -62,7 +64,10 @@ StatusWatch::StatusWatch(Node& node, MetricRegistry& registry)
 StatusWatch::~StatusWatch() = default;
 
 health::Monitor& StatusWatch::monitor(const MountedServices& services) {
-  health_ = std::make_unique<health::Monitor>(node_, services, registry_);
+  health_ = std::make_unique<health::Monitor>(node_, services, summary_, registry_);
+  boost::asio::post(node_.runtime().io(0), [this, &tables = services.tables] {
+    node_.jobs().runner().add(space_trend_job(summary_, tables));
+  });
   return *health_;
 }
 
@@ -245,7 +250,8 @@ Task<StatusMetrics::Counts> StatusWatch::count(std::int64_t drives_out) {
   co_return StatusMetrics::Counts{.below_full_redundancy = degraded,
                                   .unreadable = unreadable.objects,
                                   .lost = unreadable.lost,
-                                  .queued_extents = queue.size()};
+                                  .queued_extents = queue.size(),
+                                  .more_are_unreadable = unreadable.more};
 }
 
 }  // namespace firn::server

@@ -2,16 +2,19 @@
 
 firn_library(metadata_client
   SOURCES
+    src/backup_times.cpp
     src/checksum.cpp
     src/ciphertext.cpp
     src/entries.cpp
     src/model.cpp
     src/former_names.cpp
     src/table_queue.cpp
+    src/upload_bytes.cpp
     src/versions.cpp
     src/wire.cpp
     src/catch_up.cpp
   HEADERS
+    include/firn/metadata/backup_times.h
     include/firn/metadata/catalog.h
     include/firn/metadata/former_names.h
     include/firn/metadata/table_locations.h
@@ -44,6 +47,7 @@ firn_library(metadata_client
     include/firn/metadata/trash_keys.h
     include/firn/metadata/table_claims.h
     include/firn/metadata/tiers.h
+    include/firn/metadata/upload_bytes.h
     include/firn/metadata/versions.h
     include/firn/metadata/watch.h
     include/firn/metadata/wire.h

@@ -9,7 +9,7 @@ namespace firn::server::health {
 using CheckFunction = Task<>(const Context&, Findings&);
 CheckFunction check_node, check_space, check_reconciliation, check_keys, check_sites, check_tiers, check_tier_recovery,
     check_replication_targets, check_event_targets, check_tables, check_system_tables, check_jobs, check_backups,
-    check_deletion;
+    check_deletion, check_space_trend;
 
 namespace {
 
@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kEveryPoll{0}, kBriefly{2};
 constexpr Check kChecks[]{
     {.name = "node", .scope = Scope::node, .run = check_node, .period = kEveryPoll, .reads_metadata = false},
     {.name = "space", .scope = Scope::node, .run = check_space, .reads_metadata = false},
+    {.name = "space trend", .scope = Scope::cluster, .run = check_space_trend},
     {.name = "reconciliation", .scope = Scope::cluster, .run = check_reconciliation},
     {.name = "keys", .scope = Scope::node, .run = check_keys, .reuse = kBriefly},
     {.name = "sites", .scope = Scope::node, .run = check_sites, .reuse = kBriefly},

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/admin/cluster_summary.h"
 #include "firn/admin/mounted_services.h"
 #include "firn/base/result.h"
 #include "health/findings.h"
@@ -19,6 +20,7 @@ namespace firn::server::health {
 struct Context {
   Node& node;
   MountedServices mounted;
+  const ClusterSummary& summary;
 
   /// " on node 3" in a cluster, and empty on a single machine.
   std::string on_node() const;

@@ -27,6 +27,7 @@ inline constexpr CodeRow kCodes[]{
     {"node_unreachable", kWarning, "Start the node or repair its network. Drain it if it will not return."},
     {"drive_out", kWarning, "Bring the drive back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
     {"drive_nearly_full", kWarning, "Delete objects, or add space."},
+    {"drives_filling", kWarning, "'firn usage' shows what the buckets hold. Set a retention for it, or add space."},
     {"objects_degraded", kWarning, "Bring back or replace the drives that are out. Repair then runs by itself."},
     {"placement_at_risk", kWarning, "Bring all drives in and wait for the rebalance. If it is idle, add drives."},
     {"metadata_degraded", kWarning, "Bring back or replace the drives and nodes that are down."},
@@ -45,8 +46,14 @@ inline constexpr CodeRow kCodes[]{
     {"backup_overdue", kWarning, "Read the state of the job metadata-backup in 'firn jobs'."},
     {"replication_target_failing", kWarning, "Remove the cause that 'firn replication-target list' shows."},
     {"event_target_failing", kWarning, "Bring the target back. 'firn event-target check {0}' tests it."},
+    {"table_metadata_growing", kWarning, "Run 'firn table policy TABLE --managed', which keeps 1,000 snapshots."},
+    {"table_history_held", kWarning,
+     "Publish or remove the branch. For a writer, turn compaction on, or lower firn.expire.max-writer-age-ms."},
+    {"table_metadata_files_kept", kWarning,
+     "Run 'firn table policy TABLE --managed', or set an earlier release's expiry policy again. To keep all snapshots, "
+     "set the property firn.expire.metadata-files to true."},
     {"table_history_large", kWarning,
-     "Run 'firn table policy TABLE --expire-older-than 7d', or keep the history with '--expire off'."},
+     "Run 'firn table policy TABLE --managed', or keep the history with '--expire off'."},
     {"table_maintenance_failing", kWarning, "Remove the cause that 'firn table history' shows for the table."},
     {"table_times_ahead", kWarning,
      "Correct the clock if it is behind. If it is right, run 'firn deletion resume' for a system table. On another, "

@@ -53,8 +53,8 @@ bool is_listed_before(const Problem& left, const Problem& right) {
 
 }  // namespace
 
-Monitor::Monitor(Node& node, const MountedServices& mounted, MetricRegistry& registry)
-    : context_{node, mounted},
+Monitor::Monitor(Node& node, const MountedServices& mounted, const ClusterSummary& summary, MetricRegistry& registry)
+    : context_{node, mounted, summary},
       gate_(node.runtime().io(0).get_executor()),
       counts_(error(Errc::request_timeout, "the first count has not finished")) {
   for (const Check& check : checks()) slots_.push_back({.check = &check});

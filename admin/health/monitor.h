@@ -22,11 +22,12 @@ class Monitor {
  public:
   using Clock = std::chrono::steady_clock;
 
-  Monitor(Node& node, const MountedServices& mounted, MetricRegistry& registry);
+  Monitor(Node& node, const MountedServices& mounted, const ClusterSummary& summary, MetricRegistry& registry);
 
   /// Starts the checks whose period has passed, and updates the metric.
   void poll();
   void set_counts(Result<StatusMetrics::Counts> counts);
+  const Result<StatusMetrics::Counts>& counts() const { return counts_; }
   void set_reports(const std::map<NodeId, Result<Hello>>& heartbeats) { peers_.update(heartbeats); }
 
   /// Starts the checks for a status request. Returns the deadline for `await_checks`.

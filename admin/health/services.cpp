@@ -22,6 +22,7 @@
 #include "firn/tiers/mover.h"
 #include "firn/tiers/remote_tiers.h"
 #include "health/checks.h"
+#include "health/growth.h"
 #include "route.h"
 
 namespace firn::server::health {
@@ -136,17 +137,20 @@ Task<> check_event_targets(const Context& context, Findings& findings) {
 
 Task<> check_tables(const Context& context, Findings& findings) {
   CO_TRY_LET(const auto troubles, co_await context.mounted.tables.list_troubles());
-  for (const auto& [table, failure, history_bytes, future_ms] : troubles) {
-    if (failure) {
+  for (const iceberg::TableCommands::Trouble& trouble : troubles) {
+    const std::string& table = trouble.table;
+    check_table_growth(trouble, findings);
+    if (const auto& failure = trouble.failure) {
       findings.add("table_maintenance_failing", table,
                    fmt::format("Maintenance of table {} fails: {}", table, *failure));
     }
-    if (future_ms) {
+    if (const auto future_ms = trouble.future_time_ms) {
       const auto ahead = std::chrono::milliseconds(*future_ms - system_clock_source().now_unix_ms());
       findings.add("table_times_ahead", table,
                    fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits.", table,
                                describe_period(ahead)));
     }
+    const std::uint64_t history_bytes = trouble.excess_history_bytes;
     if (history_bytes == 0) continue;
     findings.add(
         "table_history_large", table,

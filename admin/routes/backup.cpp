@@ -3,6 +3,7 @@
 
 #include "firn/backup/service.h"
 #include "firn/base/try.h"
+#include "firn/metadata/backup_times.h"
 #include "firn/metadata/node.h"
 #include "on_demand_jobs.h"
 #include "route.h"
@@ -12,7 +13,7 @@ namespace firn::server {
 namespace {
 
 Task<boost::json::object> write_backup_file(metadata::Node& metadata, std::string file) {
-  if (auto written = co_await metadata.backup(file); !written) {
+  if (auto written = co_await metadata::run_recorded_backup(metadata.client(), metadata.backup(file)); !written) {
     if (written.code() == Errc::already_exists) co_return client_error(Errc::already_exists, file + " already exists");
     co_return std::move(written).error();
   }

@@ -84,6 +84,7 @@ json::object settings_of(const Config& config) {
                         {"repair_bytes_per_second", config.repair_bytes_per_second},
                         {"move_bytes_per_second", config.move_bytes_per_second},
                         {"table_maintenance", config.tables.automatic ? "auto" : "manual"},
+                        {"table_managed", config.tables.managed},
                         {"table_delay_seconds", config.tables.delay.count()},
                         {"table_jobs", config.tables.jobs_max},
                         {"table_cpu_percent", config.tables.cpu_percent},

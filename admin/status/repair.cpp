@@ -70,11 +70,19 @@ std::string_view state_of_repair(const Shortfall& shortfall) {
   return owed.lost > 0 ? "stuck" : "idle";
 }
 
-Task<Shortfall> count_shortfall(const NodeServices& node) {
+Task<Shortfall> count_shortfall(const NodeServices& node, Result<StatusMetrics::Counts> known) {
   Shortfall shortfall;
-  CO_TRY_LET(shortfall.objects, co_await node.metadata.count_below_full_redundancy());
   CO_TRY_LET(shortfall.owed, co_await count_owed(node));
-  CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(node.runtime, node.metadata_node));
+  if (shortfall.owed.more && known && known->below_full_redundancy > 0) {
+    shortfall.is_reused = true;
+    shortfall.objects = known->below_full_redundancy;
+    shortfall.unreadable.objects = known->unreadable;
+    shortfall.unreadable.lost = known->lost;
+    shortfall.unreadable.more = known->more_are_unreadable;
+  } else {
+    CO_TRY_LET(shortfall.objects, co_await node.metadata.count_below_full_redundancy());
+    CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(node.runtime, node.metadata_node));
+  }
   const auto map = node.volumes.map();
   shortfall.spreading = std::ranges::all_of(map->drives, [&](const auto& each) { return map->is_in(each.first); }) &&
                         std::ranges::any_of(map->sets, [](const auto& each) { return is_moving(each.second); });

@@ -6,6 +6,7 @@
 #include <map>
 #include <string_view>
 
+#include "firn/admin/status_metrics.h"
 #include "firn/base/ids.h"
 #include "firn/maintenance/maintenance.h"
 #include "firn/metadata/unreadable.h"
@@ -34,6 +35,7 @@ struct Shortfall {
   Owed owed;
   metadata::UnreadableCount unreadable = {};
   bool spreading = false;  ///< All drives are in, and shards are moving.
+  bool is_reused = false;  ///< The objects were counted earlier.
 };
 
 /// The state of repair while it is not running. Objects written before a drive went out are not in the queue, but also
@@ -43,7 +45,9 @@ std::string_view state_of_repair(const Shortfall& shortfall);
 /// The `objects_unreadable` fields of the status and of a scrub result. They are null if the count failed.
 void add_unreadable(boost::json::object& json, const Result<metadata::UnreadableCount>& count);
 
-Task<Shortfall> count_shortfall(const NodeServices& node);
+/// While the repair queue is long, counting the objects takes seconds or minutes. Their numbers then come from `known`,
+/// which the status watch renews at its own pace.
+Task<Shortfall> count_shortfall(const NodeServices& node, Result<StatusMetrics::Counts> known);
 
 /// The `repair` field of the status. The counts are null if `counted` is an error.
 boost::json::object repair_status(const objects::Repair::Progress& progress, const Result<Shortfall>& counted);

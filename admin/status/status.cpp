@@ -32,7 +32,8 @@ Result<StatusMetrics::Counts> health_counts(const Result<Shortfall>& counted) {
   return StatusMetrics::Counts{.below_full_redundancy = counted->objects,
                                .unreadable = counted->unreadable.objects,
                                .lost = counted->unreadable.lost,
-                               .queued_extents = counted->owed.extents};
+                               .queued_extents = counted->owed.extents,
+                               .more_are_unreadable = counted->unreadable.more};
 }
 
 }  // namespace
@@ -41,7 +42,7 @@ Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
   const auto checks_deadline = health.refresh();
   const NodeServices& services = node.services();
   const auto map = services.volumes.map();
-  const auto counted = co_await count_shortfall(services);
+  const auto counted = co_await count_shortfall(services, health.counts());
   CO_TRY_LET(auto drives, co_await drives_status(services));
   std::optional<boost::json::object> growth;
   std::map<NodeId, Result<Hello>> heartbeats;
@@ -78,7 +79,7 @@ Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
   }
   total_failing_repairs(status, counted);
   co_await health.await_checks(checks_deadline);
-  health.set_counts(health_counts(counted));
+  if (!counted || !counted->is_reused) health.set_counts(health_counts(counted));
   health.describe(status);
   co_return status;
 }

@@ -12,6 +12,7 @@ services:
       FIRN_DATA: /data
       FIRN_LISTEN: 0.0.0.0:9000
       FIRN_DEFAULT_BUCKETS: lake
+      FIRN_TABLE_MANAGED: "true"
       FIRN_ROOT_USER: ${FIRN_ROOT_USER:?see README.md}
       FIRN_ROOT_PASSWORD: ${FIRN_ROOT_PASSWORD:?see README.md}
     ports: ["127.0.0.1:9000:9000", "127.0.0.1:9001:9001"]

@@ -38,6 +38,7 @@ spec:
             - {name: FIRN_DATA, value: /data}
             - {name: FIRN_LISTEN, value: "0.0.0.0:9000"}
             - {name: FIRN_DEFAULT_BUCKETS, value: lake}
+            - {name: FIRN_TABLE_MANAGED, value: "true"}
           envFrom:
             - secretRef: {name: root}
           ports:

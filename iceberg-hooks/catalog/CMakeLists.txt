@@ -25,6 +25,8 @@ firn_library(iceberg_catalog
     rest/delegation.cpp
     rest/errors.cpp
     rest/errors.h
+    rest/gap_markers.cpp
+    rest/gap_markers.h
     rest/handlers.h
     rest/idempotency.cpp
     rest/idempotency.h

@@ -29,6 +29,8 @@ using metadata::TableName;
 
 namespace {
 
+constexpr int kAttemptsAtLimitMax = 4;
+
 /// Unambiguous, because names have no control characters.
 std::string queue_key(const Caller& caller, const TableName& name) {
   return fmt::format("{}\n{}\n{}", caller.warehouse.name, fmt::join(name.levels, "\x1f"), name.name);
@@ -114,6 +116,24 @@ struct Catalog::State {
     co_return std::move(changed.front());
   }
 
+  /// The handler's own commit needs the table's turn, so it runs between two attempts.
+  Task<std::vector<Loaded>> commit(const Caller& caller, std::span<const TableCommit> all) {
+    for (int attempt = 1;; ++attempt) {
+      auto committed = co_await change(caller, all);
+      const bool is_at_limit = !committed && exceeds_metadata_limit(committed.error());
+      if (!is_at_limit || caller.fence || !limit_handler || attempt == kAttemptsAtLimitMax) co_return committed;
+      bool has_changed = false;
+      for (const TableCommit& each : all) {
+        if (each.kind != TableKind::table || each.creates()) continue;
+        Planner planning = planner(caller);
+        CO_TRY_LET(const metadata::Table row, co_await planning.find(each.kind, each.name));
+        CO_TRY_LET(const bool changed, co_await limit_handler(caller.warehouse.id, row.id));
+        has_changed |= changed;
+      }
+      if (!has_changed) co_return committed;
+    }
+  }
+
   Task<Loaded> load(const Caller& caller, metadata::Table row) {
     Planner planning = planner(caller);
     CO_TRY_LET(SharedDocument document, co_await planning.follow(row));
@@ -126,6 +146,7 @@ struct Catalog::State {
   Documents documents;
   Turns commits;
   ScanLog scans;
+  LimitHandler limit_handler;
 };
 
 Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes)
@@ -134,6 +155,8 @@ Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_
 Catalog::~Catalog() = default;
 
 ScanLog& Catalog::scans() { return state_->scans; }
+
+void Catalog::set_limit_handler(LimitHandler handler) { state_->limit_handler = std::move(handler); }
 
 Task<metadata::Table> Catalog::find(const Caller& caller, TableKind kind, const TableName& name) {
   Planner planning = state_->planner(caller);
@@ -178,7 +201,7 @@ Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vecto
     co_return invalid("A transaction must change 1 to {} tables", metadata::kTableChangesMax);
   }
   const std::span<const TableCommit> all(commits);
-  CO_TRY_LET(std::vector<Loaded> committed, co_await state_->change(caller, all));
+  CO_TRY_LET(std::vector<Loaded> committed, co_await state_->commit(caller, all));
   for (std::size_t i = 0; i < commits.size() && !caller.fence; ++i) {
     if (!moves_main(commits[i])) continue;
     // The commit has happened, so a failure from here on only leaves the writer behind the job.

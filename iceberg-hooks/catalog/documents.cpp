@@ -1,5 +1,7 @@
 #include "documents.h"
 
+#include <utility>
+
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/read_object.h"
@@ -15,14 +17,18 @@ std::size_t cost_bytes(const Loaded& loaded) { return 6 * loaded.document->text.
 
 }  // namespace
 
-Result<SharedDocument> Documents::share(TableMetadata table) const {
-  return share(Document{.table = std::move(table)});
+Result<SharedDocument> Documents::share(TableMetadata table, const Document* before) const {
+  if (before == nullptr || !table.extends_snapshots()) return share(Document{.table = std::move(table)}, {});
+  return share(Document{.table = std::move(table), .snapshots_text = before->snapshots_text}, before->text);
 }
 
-Result<SharedDocument> Documents::share(ViewMetadata view) const { return share(Document{.view = std::move(view)}); }
+Result<SharedDocument> Documents::share(ViewMetadata view) const {
+  return share(Document{.view = std::move(view)}, {});
+}
 
-Result<SharedDocument> Documents::share(Document document) const {
-  TRY_LET(document.text, write_metadata_file(document.table ? document.table->json() : document.view->json()));
+Result<SharedDocument> Documents::share(Document document, std::string_view earlier_text) const {
+  const json::object& tree = document.table ? document.table->json() : document.view->json();
+  TRY_LET(document.text, write_metadata_file(tree, earlier_text, document.snapshots_text));
   if (document.text.size() <= kInlineJsonBytesMax) return std::make_shared<const Document>(std::move(document));
   // Freeing a large tree takes almost as long as building it.
   return SharedDocument(new Document(std::move(document)), [&runtime = runtime_](const Document* large) {
@@ -73,15 +79,19 @@ Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const
 
 SharedDocument Documents::find(const metadata::Table& row) {
   const MutexLock lock(mutex_);
+  if (oversized_.id == row.id && oversized_.version == row.version) return oversized_.document;
   const Loaded* const cached = cache_.peek(row.id);
   return cached != nullptr && cached->version == row.version ? cache_.find(row.id)->document : nullptr;
 }
 
 void Documents::keep(const Loaded& loaded) {
-  Cache::Entries evicted;  // Freed after the lock.
+  Cache::Entries evicted;  // Both are freed after the lock.
+  Loaded replaced;
   const MutexLock lock(mutex_);
-  const Loaded* const cached = cache_.peek(loaded.id);
+  const Loaded* const cached = oversized_.id == loaded.id ? &oversized_ : cache_.peek(loaded.id);
   if (cached != nullptr && cached->version >= loaded.version) return;
+  const bool is_oversized = cost_bytes(loaded) > cache_bytes_;
+  if (is_oversized || cached == &oversized_) replaced = std::exchange(oversized_, is_oversized ? loaded : Loaded());
   evicted = cache_.put(loaded.id, loaded, cost_bytes(loaded));
 }
 

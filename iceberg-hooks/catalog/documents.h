@@ -14,14 +14,16 @@ using SharedDocument = std::shared_ptr<const Document>;
 
 /// Reads metadata files, and caches the newest version of recently used tables.
 ///
-/// Threads: any io thread; `share` from any thread. Memory: the cache stays within `cache_bytes`, by an estimate.
+/// Threads: any io thread; `share` from any thread.
+/// Memory: the cache stays within `cache_bytes`, by an estimate. Beside it stays the last document that is larger.
 class Documents {
  public:
   Documents(Runtime& runtime, objects::Store& store, std::size_t cache_bytes)
-      : runtime_(runtime), store_(store), cache_(cache_bytes) {}
+      : runtime_(runtime), store_(store), cache_bytes_(cache_bytes), cache_(cache_bytes) {}
 
   /// Serializes the metadata. Errc::invalid_argument if it is too large to be read back.
-  Result<SharedDocument> share(TableMetadata table) const;
+  /// `before` is the document to which the updates were applied, if any.
+  Result<SharedDocument> share(TableMetadata table, const Document* before = nullptr) const;
   Result<SharedDocument> share(ViewMetadata view) const;
 
   /// Reads and parses a file, past the cache. Errc::no_such_key, invalid_argument.
@@ -33,14 +35,16 @@ class Documents {
  private:
   using Cache = LruCache<metadata::TableId, Loaded>;
 
-  Result<SharedDocument> share(Document document) const;
+  Result<SharedDocument> share(Document document, std::string_view earlier_text) const;
   SharedDocument find(const metadata::Table& row);
 
   Runtime& runtime_;
   objects::Store& store_;
+  const std::size_t cache_bytes_;
   Turns reads_;
   Mutex mutex_;
   Cache cache_ FIRN_GUARDED_BY(mutex_);
+  Loaded oversized_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::iceberg

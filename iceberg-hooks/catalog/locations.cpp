@@ -5,7 +5,6 @@
 #include <cctype>
 
 #include "firn/base/digest.h"
-#include "firn/base/numbers.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
@@ -37,13 +36,6 @@ std::string namespace_segment(std::string_view name) {
 std::string as_directory(std::string_view path) {
   while (path.ends_with('/')) path.remove_suffix(1);
   return path.empty() ? std::string() : std::string(path) + '/';
-}
-
-/// The number in "00007-<uuid>.metadata.json" or "v7.metadata.json", or 0.
-std::uint32_t version_of(std::string_view file) {
-  file.remove_prefix(file.rfind('/') + 1);
-  if (file.starts_with('v')) file.remove_prefix(1);
-  return parse_leading_number<std::uint32_t>(file).value_or(0);
 }
 
 }  // namespace
@@ -91,7 +83,7 @@ Result<MetadataFile> next_metadata_file(std::string_view warehouse, const Docume
   const auto custom = document.property("write.metadata.path");
   const std::string directory = custom ? as_directory(*custom) : fmt::format("{}/metadata/", document.location());
   TRY_LET(const std::string prefix, key_prefix(warehouse, directory));
-  const std::uint32_t version = previous.empty() ? 0 : version_of(previous) + 1;
+  const std::uint32_t version = previous.empty() ? 0 : metadata_file_number(previous) + 1;
   const bool is_compressed = boost::iequals(document.property("write.metadata.compression-codec").value_or(""), "gzip");
   const std::string name = fmt::format("{:05}-{}{}.metadata.json", version, new_uuid(), is_compressed ? ".gz" : "");
   return MetadataFile{directory + name, prefix + name, is_compressed};

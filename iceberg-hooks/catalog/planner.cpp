@@ -194,7 +194,9 @@ Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& com
   }
   const TableMetadata& table = *plan.before->table;
   TRY(TableMetadata::check(&table, *commit.requirements));
-  return shared(documents_, table.apply(*commit.updates, plan.row->pointer.metadata_location, now()));
+  TRY_LET(auto changed,
+          table.apply(*commit.updates, plan.row->pointer.metadata_location, now(), caller_.fence.has_value()));
+  return changed ? documents_.share(*std::move(changed), plan.before.get()) : SharedDocument();
 }
 
 Task<> Planner::read_registered(Plan& plan) {

@@ -192,8 +192,7 @@ Task<metadata::PinnedFile> Publisher::write(const std::string& key, const std::s
 
 /// The files that this commit dropped from the metadata log, if the table asks for their deletion.
 std::vector<std::string> Publisher::expired_metadata_files(const Plan& plan) const {
-  if (!plan.before || !plan.after->table ||
-      !plan.after->is_enabled("write.metadata.delete-after-commit.enabled", false) ||
+  if (!plan.before || !plan.after->table || !plan.after->is_enabled(kDeleteAfterCommitProperty, false) ||
       !plan.after->is_enabled("gc.enabled", true)) {
     return {};
   }

@@ -8,6 +8,8 @@ firn_library(iceberg_cleanup
     foreign_files.h
     live_files.cpp
     live_files.h
+    old_metadata.cpp
+    old_metadata.h
     orphans.cpp
     retention.cpp
     retention.h
@@ -15,15 +17,19 @@ firn_library(iceberg_cleanup
     snapshot_walk.h
     table_scope.cpp
     table_scope.h
+    table_space.cpp
     trash.cpp
+    trash.h
     trash_layout.cpp
     trash_layout.h
     trash_mover.cpp
     trash_mover.h
     trash_versions.cpp
     trash_versions.h
+    undo.cpp
   HEADERS
     include/firn/iceberg/cleanup.h
+    include/firn/iceberg/table_space.h
   DEPS base iceberg_access iceberg_format iceberg_model iceberg_pins metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -14,6 +14,8 @@
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/wording.h"
 #include "firn/objects/names.h"
+#include "old_metadata.h"
+#include "trash_layout.h"
 #include "trash_mover.h"
 
 namespace firn::iceberg {
@@ -27,7 +29,7 @@ constexpr UnixMs kRunIntervalMinMs = 3600 * 1000;
 /// About 20 MiB. Beyond it, a dry run may count a file twice.
 constexpr std::size_t kNominatedKeysMax = 500'000;
 
-json::array requirements_of(const TableMetadata& table) {
+json::array requirements_of(const TableMetadata& table, const ExpiryPlan& plan) {
   json::array requirements;
   requirements.push_back(json::object{{"type", "assert-table-uuid"}, {"uuid", table.uuid()}});
   for (const auto& ref : child(table.json(), "refs")) {
@@ -35,11 +37,18 @@ json::array requirements_of(const TableMetadata& table) {
                                         {"ref", ref.key()},
                                         {"snapshot-id", number(ref.value().as_object(), "snapshot-id")}});
   }
+  for (const auto& [name, id] : plan.restore_points) {
+    requirements.push_back(json::object{{"type", "assert-ref-snapshot-id"}, {"ref", name}, {"snapshot-id", nullptr}});
+  }
   return requirements;
 }
 
 json::array updates_of(const TableMetadata& table, const ExpiryPlan& plan, bool remote) {
   json::array updates;
+  for (const auto& [name, id] : plan.restore_points) {
+    updates.push_back(
+        json::object{{"action", "set-snapshot-ref"}, {"ref-name", name}, {"type", "tag"}, {"snapshot-id", id}});
+  }
   for (const std::string& ref : plan.refs) {
     updates.push_back(json::object{{"action", "remove-snapshot-ref"}, {"ref-name", ref}});
   }
@@ -75,7 +84,7 @@ class ExpiredFiles {
       containers_ = {};
       nominated_.clear();
       SnapshotWalk walk(job_, std::bind_front(&ExpiredFiles::nominate, this), options);
-      for (const ExpiryRecord& record : records) CO_TRY(co_await walk.visit(record.roots));
+      for (const ExpiryRecord& record : records) CO_TRY(co_await walk.visit(record.roots.value()));
       CO_TRY(co_await mover_.flush());
     }
     for (const std::vector<std::string>& keys : containers_) {
@@ -123,19 +132,23 @@ class Expiry {
     // A damaged snapshot keeps a registered table from being pinned, until it expires.
     CO_TRY_LET(scope_, co_await scope_of(job_, *version.metadata, false));
     CO_TRY_LET(const ExpiryPlan first, co_await plan(*version.metadata));
-    CO_TRY_LET(std::vector<ExpiryRecord> records, co_await load_records(job_, scope_));
+    CO_TRY_LET(std::vector<ExpiryRecord> records, co_await list_records(job_, scope_, kPendingFolder));
     LiveFiles live(job_, scope_);
     if (!first.empty()) {
       // The remaining snapshots must be readable. An unreadable one that expires does no harm.
       live.assume_expired(first.snapshots);
-      CO_TRY(co_await live.refresh());
+      if (!options_->is_urgent) CO_TRY(co_await live.refresh());
       CO_TRY_LET(ExpiryRecord record, co_await expire(version, first));
       if (!job_.dry_run) live.assume_expired({});
       if (!first.snapshots.empty()) records.push_back(std::move(record));
     }
-    if (scope_.is_pinned) co_return co_await move_files(live, std::move(records));
-    if (!records.empty()) run_again(now_);
-    co_return Unit{};
+    if (!scope_.is_pinned) {
+      if (!records.empty()) run_again(now_);
+      co_return Unit{};
+    }
+    CO_TRY(co_await move_files(live, std::move(records)));
+    if (!removes_metadata_files(*version.metadata, options_ && options_->removes_metadata_files)) co_return Unit{};
+    co_return co_await remove_old_metadata(job_, scope_, old_metadata_);
   }
 
   JobReport report() {
@@ -150,24 +163,50 @@ class Expiry {
       report_.reason = fmt::format("Removed {}, and moved {} to the trash.", removed, files);
     }
     if (report_.changed && !scope_.is_pinned) report_.reason += " Files move once the table is fully pinned.";
-    if (deferred_) report_.reason += " Files move to the trash a day after their snapshots expired.";
+    if (deferred_) {
+      report_.reason += scope_.guarded ? " Files stay for an hour after their snapshots were current."
+                                       : " Files move to the trash a day after their snapshots expired.";
+    }
+    report_additions();
     if (kept_for_writers_ != 0) {
       report_.counts["snapshots_kept_for_writers"] = kept_for_writers_;
       report_.reason += fmt::format(" Kept {} for writers that resume, such as Flink or Spark.",
                                     counted(kept_for_writers_, "snapshot"));
     }
     if (!before_.empty()) report_.reason += fmt::format(" The previous metadata file is {}.", before_);
+    if (options_ && options_->is_urgent) report_.reason.insert(0, "The table's metadata had reached its limit. ");
     return std::move(report_);
   }
 
  private:
+  void report_additions() {
+    if (restore_points_ != 0) {
+      report_.counts["restore_points_created"] = restore_points_;
+      report_.reason +=
+          fmt::format(" {} {}.", job_.dry_run ? "Would create" : "Created", counted(restore_points_, "restore point"));
+    }
+    if (old_metadata_.files == 0) return;
+    report_.changed = true;
+    report_.counts["metadata_files_removed"] = old_metadata_.files;
+    report_.counts["metadata_bytes_removed"] = old_metadata_.bytes;
+    report_.reason += fmt::format(" {} {}.", job_.dry_run ? "Would remove" : "Removed",
+                                  counted(old_metadata_.files, "old metadata file"));
+  }
+
   void run_again(UnixMs time) { report_.due_again = std::min(report_.due_again.value_or(time), time); }
 
   Task<ExpiryPlan> plan(const TableMetadata& table) {
     if (!options_) co_return ExpiryPlan{};
-    const std::function<Result<ExpiryPlan>()> work = [&] { return plan_expiry(table, *options_, now_); };
+    const std::function<Result<ExpiryPlan>()> work = [&] {
+      if (options_->snapshots_max && !job_.manual) {
+        Result<ExpiryPlan> overdue = plan_overdue(table, *options_, now_);
+        if (!overdue || overdue->empty()) return overdue;
+      }
+      return plan_expiry(table, *options_, now_);
+    };
     CO_TRY_LET(ExpiryPlan planned, co_await run_charged(job_, work));
     kept_for_writers_ = planned.kept_for_writers;
+    if (planned.current_until) planned.current_until = std::min(*planned.current_until, now_);
     if (planned.next_change) run_again(std::max(*planned.next_change, now_ + kRunIntervalMinMs));
     co_return planned;
   }
@@ -179,13 +218,14 @@ class Expiry {
     ExpiryRecord record;
     CO_TRY_LET(record.roots, co_await run_charged(job_, select));
     record.time = record.stored_ms = job_.clock.now_unix_ms();
+    record.current_until = first.current_until;
     if (job_.dry_run) {
       count_removal(first);
       co_return record;
     }
     if (!first.snapshots.empty()) {
-      const auto key = co_await store_record(job_, scope_, *version.metadata, first.snapshots);
-      // Expiry must work on full drives. With the guard, the record only serves to continue after a crash.
+      const auto key = co_await store_record(job_, scope_, *version.metadata, first);
+      // Expiry must work on full drives. With the guard, the files can move at once, without a record.
       if (!key && !(scope_.guarded && scope_.is_pinned && key.code() == Errc::insufficient_storage))
         co_return key.error();
       record.key = key.value_or("");
@@ -206,7 +246,7 @@ class Expiry {
       CO_TRY_LET(ExpiryPlan current, co_await plan(table));
       std::erase_if(current.snapshots, [&](std::int64_t id) { return !recorded.contains(id); });
       if (current.empty()) co_return Unit{};
-      const json::array requirements = requirements_of(table);
+      const json::array requirements = requirements_of(table, current);
       const json::array updates = updates_of(table, current, !job_.table.id());
       const auto committed = co_await job_.table.commit(requirements, updates);
       const bool ambiguous = committed.code() == Errc::ambiguous;
@@ -227,20 +267,23 @@ class Expiry {
     report_.changed = true;
     report_.counts["snapshots_removed"] = removed.snapshots.size();
     report_.counts["refs_removed"] = removed.refs.size();
+    restore_points_ = removed.restore_points.size();
   }
 
   Task<> move_files(LiveFiles& live, std::vector<ExpiryRecord> records) {
     // A dry run shows the files that its expiry would free, even if they would move later.
     const bool previews = job_.dry_run && report_.changed;
-    std::vector<ExpiryRecord> due;
+    std::chrono::milliseconds reader_grace = kReaderGracePeriod;
+    if (options_ && options_->older_than) reader_grace = std::min(reader_grace, *options_->older_than);
+    std::vector<ExpiryRecord> due, waiting;
     TrashMover::Options options{.only_count = job_.dry_run};
     for (ExpiryRecord& record : records) {
-      const UnixMs due_at = record.time + kWriterGracePeriod.count();
-      const bool waits = !scope_.guarded && due_at > now_;
+      const UnixMs due_at = record.due_time(scope_, reader_grace, !job_.manual);
+      const bool waits = due_at > now_ && (job_.dry_run || !record.key.empty());
       deferred_ = deferred_ || waits;
       if (waits && !previews) {
         run_again(due_at);
-        live.keep(std::move(record.roots));
+        waiting.push_back(std::move(record));
         continue;
       }
       if (!scope_.guarded && !previews) {
@@ -249,11 +292,19 @@ class Expiry {
       due.push_back(std::move(record));
     }
     if (due.empty()) co_return Unit{};
+    for (ExpiryRecord& record : due) CO_TRY(co_await load_roots(job_, record));
+    for (ExpiryRecord& record : waiting) {
+      CO_TRY(co_await load_roots(job_, record));
+      live.keep(std::move(record.roots).value());
+    }
     TrashMover mover(job_, scope_, live, report_, options);
     ExpiredFiles files(job_, live, mover);
     CO_TRY(co_await files.move(due));
     if (job_.dry_run) co_return Unit{};
-    for (const ExpiryRecord& record : due) CO_TRY(co_await delete_record(job_, record.key));
+    for (const ExpiryRecord& record : due) {
+      // Only the built-in catalog can undo an expiry.
+      CO_TRY(co_await (job_.table.id() ? retire_record(job_, scope_, record.key) : delete_record(job_, record.key)));
+    }
     co_return Unit{};
   }
 
@@ -263,7 +314,8 @@ class Expiry {
   TableScope scope_;
   JobReport report_;
   std::string before_;  // The metadata location that the commit replaced.
-  std::uint64_t kept_for_writers_ = 0;
+  std::uint64_t kept_for_writers_ = 0, restore_points_ = 0;
+  OldMetadata old_metadata_;
   int ambiguous_commits_ = 0;
   bool deferred_ = false;
 };
@@ -284,9 +336,15 @@ Task<JobReport> expire_snapshots(const TableJob& job, const ExpiryOptions& optio
 }
 
 std::set<std::int64_t> snapshots_expiring(const TableMetadata& table, const ExpiryOptions& options, UnixMs time) {
-  if (!cleanup::is_gc_enabled(table)) return {};
+  if (!is_gc_enabled(table)) return {};
   auto plan = cleanup::plan_expiry(table, options, time);
   return plan ? std::move(plan->snapshots) : cleanup::SnapshotIds();
+}
+
+CountOutlook count_outlook(const TableMetadata& table, const ExpiryOptions& options, UnixMs time) {
+  if (!is_gc_enabled(table)) return {};
+  auto plan = cleanup::plan_overdue(table, options, time);
+  return plan ? CountOutlook{!plan->empty(), plan->held, std::move(plan->holder)} : CountOutlook();
 }
 
 Task<JobReport> finish_expiry(const TableJob& job) { return cleanup::run_expiry(job, nullptr); }

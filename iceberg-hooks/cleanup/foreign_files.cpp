@@ -24,26 +24,6 @@ bool states_uuid(std::string_view text, std::string_view uuid) {
   return value != std::string_view::npos && boost::algorithm::iequals(text.substr(value, uuid.size()), uuid);
 }
 
-Task<bool> is_foreign_metadata(const TableJob& job, std::string_view uuid, const metadata::ListEntry& file) {
-  ByteRange probe{0, kProbeBytes};
-  for (int probes = file.size_bytes > kProbeBytes ? 2 : 1; probes > 0; --probes) {
-    CO_TRY_LET(const std::string part, co_await read_object_part(job.store, job.bucket.id, file.key, probe));
-    if (states_uuid(part, uuid)) co_return false;
-    probe.offset = file.size_bytes - std::min(file.size_bytes, kProbeBytes);
-  }
-  if (file.size_bytes > kMetadataBytesMax) co_return true;
-  CO_TRY_LET(const std::string bytes, co_await read_object(job.store, job.bucket.id, file.key, kMetadataBytesMax));
-  const std::function<Result<bool>()> parse = [&]() -> Result<bool> {
-    const auto document = parse_metadata_file(bytes);
-    // Compressed metadata may be valid and only too large. Any other invalid file belongs to no table.
-    if (!document) return bytes.starts_with("\x1f\x8b") || bytes.find("\"table-uuid\"") != std::string::npos;
-    const auto* stated = document->if_contains("table-uuid");
-    if (stated && stated->is_string()) return !boost::algorithm::iequals(std::string_view(stated->get_string()), uuid);
-    return document->contains("format-version");
-  };
-  co_return co_await run_charged(job, parse);
-}
-
 Task<bool> is_foreign(const TableJob& job, const TableScope& scope, const metadata::ListEntry& file) {
   if (file.key.starts_with(kTrashRoot)) co_return false;
   const std::string path = '/' + file.key.substr(scope.prefix.size());
@@ -68,6 +48,26 @@ Task<> search_page(const TableJob& job, const TableScope& scope, std::optional<s
 }
 
 }  // namespace
+
+Task<bool> is_foreign_metadata(const TableJob& job, std::string_view uuid, const metadata::ListEntry& file) {
+  ByteRange probe{0, kProbeBytes};
+  for (int probes = file.size_bytes > kProbeBytes ? 2 : 1; probes > 0; --probes) {
+    CO_TRY_LET(const std::string part, co_await read_object_part(job.store, job.bucket.id, file.key, probe));
+    if (states_uuid(part, uuid)) co_return false;
+    probe.offset = file.size_bytes - std::min(file.size_bytes, kProbeBytes);
+  }
+  if (file.size_bytes > kMetadataBytesMax) co_return true;
+  CO_TRY_LET(const std::string bytes, co_await read_object(job.store, job.bucket.id, file.key, kMetadataBytesMax));
+  const std::function<Result<bool>()> parse = [&]() -> Result<bool> {
+    const auto document = parse_metadata_file(bytes);
+    // Compressed metadata may be valid and only too large. Any other invalid file belongs to no table.
+    if (!document) return bytes.starts_with("\x1f\x8b") || bytes.find("\"table-uuid\"") != std::string::npos;
+    const auto* stated = document->if_contains("table-uuid");
+    if (stated && stated->is_string()) return !boost::algorithm::iequals(std::string_view(stated->get_string()), uuid);
+    return document->contains("format-version");
+  };
+  co_return co_await run_charged(job, parse);
+}
 
 Task<std::optional<std::string>> find_foreign_file(const TableJob& job, const TableScope& scope) {
   std::optional<std::string> found;

@@ -45,11 +45,11 @@ class OrphanRemoval {
     if (foreign) obstacle_ = fmt::format("The location holds a file of another table: {}", *foreign);
 
     LiveFiles live(job_, scope_);
-    if (!scope_.guarded) {
-      CO_TRY_LET(std::vector<ExpiryRecord> records, co_await load_records(job_, scope_));
-      for (ExpiryRecord& record : records) {
-        if (now_ - record.time < kWriterGracePeriod.count()) live.keep(std::move(record.roots));
-      }
+    CO_TRY_LET(std::vector<ExpiryRecord> records, co_await list_records(job_, scope_, kPendingFolder));
+    for (ExpiryRecord& record : records) {
+      if (record.due_time(scope_, kReaderGracePeriod, false) <= now_) continue;
+      CO_TRY(co_await load_roots(job_, record));
+      live.keep(std::move(record.roots).value());
     }
     TrashMover mover(job_, scope_, live, report_, {job_.dry_run || !obstacle_.empty(), modified_max()});
     const metadata::ListQuery query{.bucket = job_.bucket.id, .prefix = scope_.prefix};

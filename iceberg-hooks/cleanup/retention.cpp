@@ -12,6 +12,8 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/restore_points.h"
+#include "firn/iceberg/writer_positions.h"
 #include "table_scope.h"
 
 namespace firn::iceberg::cleanup {
@@ -19,16 +21,19 @@ namespace {
 
 constexpr std::int64_t kDayMs = 24LL * 3600 * 1000;
 constexpr std::int64_t kForever = std::numeric_limits<std::int64_t>::max();
+/// A year's worth. One commit can create that many.
+constexpr std::size_t kRestorePointsMax = 9000;
 
 struct Limits {
   std::int64_t snapshot_age_ms = 5 * kDayMs;
   std::int64_t snapshots_min = 1;
   std::int64_t ref_age_ms = kForever;
-  /// A streaming job that is down for a week can still resume.
-  std::int64_t writer_age_ms = 7 * kDayMs;
+  std::int64_t writer_age_ms = kDefaultWriterAgeMs;
   /// For a branch's last commit, which would still be the head without Firn's compactions.
   std::int64_t last_writer_age_ms = kForever;
   std::int64_t reader_grace_max_ms = kForever;
+  std::int64_t snapshots_max = kForever;
+  bool keeps_restore_points = true;
 };
 
 Result<> read_property(const TableMetadata& table, std::string_view name, std::int64_t minimum, std::int64_t& value) {
@@ -45,29 +50,14 @@ Result<Limits> limits_of(const TableMetadata& table, const ExpiryOptions& option
   TRY(read_property(table, "history.expire.max-snapshot-age-ms", 0, limits.snapshot_age_ms));
   TRY(read_property(table, "history.expire.min-snapshots-to-keep", 1, limits.snapshots_min));
   TRY(read_property(table, "history.expire.max-ref-age-ms", 0, limits.ref_age_ms));
-  TRY(read_property(table, "firn.expire.max-writer-age-ms", 0, limits.writer_age_ms));
-  if (table.property("firn.expire.max-writer-age-ms")) limits.last_writer_age_ms = limits.writer_age_ms;
+  TRY(read_property(table, kWriterAgeProperty, 0, limits.writer_age_ms));
+  if (table.property(kWriterAgeProperty)) limits.last_writer_age_ms = limits.writer_age_ms;
   if (options.reader_grace_max) limits.reader_grace_max_ms = options.reader_grace_max->count();
   if (options.older_than) limits.snapshot_age_ms = options.older_than->count();
   if (options.retain_last) limits.snapshots_min = *options.retain_last;
+  if (options.snapshots_max) limits.snapshots_max = *options.snapshots_max;
+  limits.keeps_restore_points = options.keeps_restore_points;
   return limits;
-}
-
-/// Names the streaming writers whose position the snapshot's summary holds.
-std::vector<std::string> writers_of(const json::object& summary) {
-  std::vector<std::string> writers;
-  if (summary.contains("flink.max-committed-checkpoint-id")) {
-    writers.push_back(fmt::format("flink {} {}", optional_text(summary, "flink.job-id").value_or(""),
-                                  optional_text(summary, "flink.operator-id").value_or("")));
-  }
-  if (const auto query = optional_text(summary, "spark.sql.streaming.queryId")) {
-    writers.push_back(fmt::format("spark {}", *query));
-  }
-  for (const auto& member : summary) {
-    // The rest of the key names the control topic and the consumer group.
-    if (member.key().starts_with("kafka.connect.offsets")) writers.emplace_back(member.key());
-  }
-  return writers;
 }
 
 /// Whether the summary has a property other than Iceberg's counts and the labels that engines add to each commit.
@@ -90,9 +80,11 @@ class Retention {
       // A compaction that was moved before a commit from a slow clock keeps its age.
       const UnixMs original = original_time(snapshot);
       const UnixMs time = original <= now ? original : number(snapshot, "timestamp-ms");
-      snapshots_[number(snapshot, "snapshot-id")] = {.time = time,
-                                                     .parent = optional_number(snapshot, "parent-snapshot-id"),
-                                                     .summary = &child(snapshot, "summary")};
+      const std::int64_t id = number(snapshot, "snapshot-id");
+      snapshots_[id] = {.id = id,
+                        .time = time,
+                        .parent = optional_number(snapshot, "parent-snapshot-id"),
+                        .summary = &child(snapshot, "summary")};
     }
     // Only the log shows when a rollback or a fast-forward replaced the head of main.
     const json::array& log = items(table_, "snapshot-log");
@@ -104,25 +96,29 @@ class Retention {
 
   ExpiryPlan plan() {
     for (const auto& ref : child(table_, "refs")) apply_ref(ref.key(), ref.value().as_object());
+    apply_restore_points();
     for (const auto& [id, snapshot] : snapshots_) {
       if (snapshot.kept) continue;
       const std::int64_t age_ms = limits_.snapshot_age_ms;
       if (!snapshot.referenced && (is_within(snapshot.time, age_ms) || may_have_readers(snapshot, age_ms))) continue;
       if (snapshot.needed_by_writer) {
         ++plan_.kept_for_writers;
-      } else {
-        plan_.snapshots.insert(id);
+        continue;
       }
+      plan_.snapshots.insert(id);
+      if (snapshot.beyond_count) plan_.current_until = std::max(plan_.current_until, snapshot.replaced);
     }
     return std::move(plan_);
   }
 
  private:
   struct Snapshot {
+    std::int64_t id = 0;
     UnixMs time = 0;
     std::optional<std::int64_t> parent;
     const json::object* summary = nullptr;
     bool kept = false, referenced = false, needed_by_writer = false;
+    bool beyond_count = false;       ///< Its age alone would keep it.
     std::optional<UnixMs> replaced;  ///< When it last stopped being the head of a branch.
 
     void note_replaced(UnixMs when) { replaced = std::max(replaced.value_or(when), when); }
@@ -154,49 +150,110 @@ class Retention {
 
   void apply_ref(std::string_view name, const json::object& ref) {
     Snapshot& head = snapshots_.at(number(ref, "snapshot-id"));
+    if (is_restore_point(name, ref)) {
+      restore_points_[std::string(name)] = &head;
+      return;
+    }
     if (name != "main" && !is_within(head.time, optional_number(ref, "max-ref-age-ms").value_or(limits_.ref_age_ms))) {
       plan_.refs.emplace_back(name);
       return;
     }
     head.kept = head.referenced = true;
-    if (text(ref, "type") != "branch") return;
-    const std::int64_t age_ms = optional_number(ref, "max-snapshot-age-ms").value_or(limits_.snapshot_age_ms);
-    const std::int64_t count_min = optional_number(ref, "min-snapshots-to-keep").value_or(limits_.snapshots_min);
-    const std::vector<Snapshot*> chain = ancestors(head);
-    for (Snapshot* snapshot : chain) snapshot->referenced = true;
-    for (std::size_t i = 1; i < chain.size(); ++i) {
-      if (std::cmp_greater_equal(i, count_min) && !is_within(chain[i]->time, age_ms)) break;
-      chain[i]->kept = true;
-    }
-    for (std::size_t i = 1; i < chain.size(); ++i) {
-      chain[i]->note_replaced(chain[i - 1]->time);
-      chain[i]->kept = chain[i]->kept || may_have_readers(*chain[i], age_ms);
-    }
-    keep_writer_positions(chain);
+    if (text(ref, "type") == "branch") apply_branch(name, ref, ancestors(head));
   }
 
-  /// A restarted writer walks from the head to its own last snapshot, and commits again whatever it does not find.
-  void keep_writer_positions(const std::vector<Snapshot*>& chain) {
+  void apply_branch(std::string_view name, const json::object& ref, const std::vector<Snapshot*>& chain) {
+    const std::int64_t age_ms = optional_number(ref, "max-snapshot-age-ms").value_or(limits_.snapshot_age_ms);
+    const std::int64_t count_min = optional_number(ref, "min-snapshots-to-keep").value_or(limits_.snapshots_min);
+    const std::int64_t count_max = std::max(count_min, limits_.snapshots_max);
+    const std::size_t uncounted = uncounted_depth(name, ref, chain);
+    const auto [needed, writer] = keep_writer_positions(chain);
+    std::size_t held_by_branch = 0, held_by_writer = 0;
+    bool is_young = true;
+    for (std::size_t i = 1; i < chain.size(); ++i) {
+      Snapshot& snapshot = *chain[i];
+      snapshot.referenced = true;
+      snapshot.note_replaced(chain[i - 1]->time);
+      is_young = is_young && (std::cmp_less(i, count_min) || is_within(snapshot.time, age_ms));
+      const bool stays = is_young || may_have_readers(snapshot, age_ms);
+      const bool is_beyond = std::cmp_greater_equal(i, count_max);
+      snapshot.kept = snapshot.kept || (stays && (!is_beyond || i < uncounted));
+      held_by_branch += stays && is_beyond && i < uncounted;
+      held_by_writer += is_beyond && i < needed;
+      if (!stays || !is_beyond || i < std::max(uncounted, needed)) continue;
+      snapshot.beyond_count = true;
+      if (name == "main" && limits_.keeps_restore_points) propose_restore_point(snapshot, *chain[i - 1]);
+    }
+    note_holder(held_by_branch, fmt::format("the branch {}", name));
+    note_holder(held_by_writer, writer);
+  }
+
+  /// How many of a branch's snapshots the count spares: all if it has an age limit of its own, and otherwise those that
+  /// a fast-forward of main needs.
+  std::size_t uncounted_depth(std::string_view name, const json::object& ref,
+                              const std::vector<Snapshot*>& chain) const {
+    if (optional_number(ref, "max-snapshot-age-ms")) return chain.size();
+    if (name == "main") return 0;
+    const auto main = optional_number(child(child(table_, "refs"), "main"), "snapshot-id");
+    const auto base = std::ranges::find_if(chain, [main](const Snapshot* each) { return each->id == main; });
+    return base == chain.end() ? 0 : static_cast<std::size_t>(base - chain.begin());
+  }
+
+  void note_holder(std::size_t held, const std::string& holder) {
+    if (held <= plan_.held) return;
+    plan_.held = held;
+    plan_.holder = holder;
+  }
+
+  void propose_restore_point(Snapshot& snapshot, const Snapshot& next) {
+    if (snapshot.time > now_ || snapshot.time / kRestorePointPeriodMs == next.time / kRestorePointPeriodMs) return;
+    std::string name = restore_point_name(snapshot.time);
+    if (!child(table_, "refs").contains(name)) restore_points_.emplace(std::move(name), &snapshot);
+  }
+
+  void apply_restore_points() {
+    std::size_t newer = restore_points_.size();
+    for (const auto& [name, snapshot] : restore_points_) {
+      const bool stays = --newer < kRestorePointsMax &&
+                         is_within(snapshot->time, std::min(limits_.snapshot_age_ms, limits_.ref_age_ms));
+      const bool exists = child(table_, "refs").contains(name);
+      snapshot->referenced = true;
+      snapshot->kept = snapshot->kept || stays;
+      if (stays && !exists) plan_.restore_points[name] = snapshot->id;
+      if (!stays && exists) plan_.refs.push_back(name);
+    }
+  }
+
+  /// Returns how many snapshots from the head on the writers need, and the writer that needs most.
+  std::pair<std::size_t, std::string> keep_writer_positions(const std::vector<Snapshot*>& chain) {
     std::set<std::string> seen;
     std::size_t needed = 0;
+    std::string deepest;
     for (std::size_t i = 0; i < chain.size(); ++i) {
-      for (std::string& writer : writers_of(*chain[i]->summary)) {
-        if (seen.insert(std::move(writer)).second && is_within(chain[i]->time, limits_.writer_age_ms)) needed = i + 1;
+      const json::object& summary = *chain[i]->summary;
+      for (const std::string& writer : writers_of(summary)) {
+        if (!seen.insert(writer).second) continue;
+        if (!is_within(position_time(summary, chain[i]->time), limits_.writer_age_ms)) continue;
+        needed = i + 1;
+        deepest = "the position of the writer " + writer;
       }
     }
     const auto last =
         std::ranges::find_if(chain, [](const auto* each) { return !each->summary->contains("firn.job"); });
     if (last != chain.end() && may_hold_position(*(*last)->summary) &&
-        is_within((*last)->time, limits_.last_writer_age_ms)) {
-      needed = std::max(needed, static_cast<std::size_t>(last - chain.begin()) + 1);
+        is_within((*last)->time, limits_.last_writer_age_ms) && std::cmp_greater_equal(last - chain.begin(), needed)) {
+      needed = static_cast<std::size_t>(last - chain.begin()) + 1;
+      deepest = "the position of the last writer";
     }
     for (std::size_t i = 0; i < needed; ++i) chain[i]->needed_by_writer = true;
+    return {needed, deepest};
   }
 
   const json::object& table_;
   Limits limits_;
   UnixMs now_;
   std::unordered_map<std::int64_t, Snapshot> snapshots_;
+  std::map<std::string, Snapshot*> restore_points_;  // Existing and proposed. The names sort by time.
   ExpiryPlan plan_;
 };
 
@@ -205,6 +262,15 @@ class Retention {
 Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& options, UnixMs now) {
   TRY_LET(const Limits limits, limits_of(table, options));
   return Retention(table, limits, now).plan();
+}
+
+Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now) {
+  TRY_LET(Limits limits, limits_of(table, options));
+  limits.snapshots_max += count_slack(options.snapshots_max.value()) - 1;
+  const std::int64_t lag_ms = std::min(limits.snapshot_age_ms / 10, kDayMs);
+  ExpiryPlan plan = Retention(table, limits, now - lag_ms).plan();
+  if (plan.next_change) plan.next_change = std::min(*plan.next_change, kForever - lag_ms) + lag_ms;
+  return plan;
 }
 
 }  // namespace firn::iceberg::cleanup

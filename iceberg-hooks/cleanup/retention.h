@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,11 +20,22 @@ struct ExpiryPlan {
   std::uint64_t kept_for_writers = 0;
   /// When the next snapshot or ref passes its age limit.
   std::optional<UnixMs> next_change;
+  /// The tags to create, so that these snapshots stay once later ones are gone.
+  std::map<std::string, std::int64_t> restore_points;
+  /// Set if snapshots expire by count: when the last of those stopped being current.
+  std::optional<UnixMs> current_until;
+  /// The most snapshots beyond the count that one writer or branch keeps, and its name.
+  std::size_t held = 0;
+  std::string holder;
 
   bool empty() const { return refs.empty() && snapshots.empty(); }
 };
 
 /// Applies the snapshot retention policy of the Iceberg specification. Errc::unprocessable for an invalid property.
 Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
+
+/// The part of that plan that is beyond the count by its slack, or beyond the age by a tenth of it. An expiry reads all
+/// retained snapshots, so an automatic one with a count waits for this. Its cost then follows the number of commits.
+Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
 }  // namespace firn::iceberg::cleanup

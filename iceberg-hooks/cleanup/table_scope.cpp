@@ -13,6 +13,15 @@
 #include "firn/objects/store.h"
 #include "trash_layout.h"
 
+namespace firn::iceberg {
+
+bool is_gc_enabled(const TableMetadata& table) {
+  // Java reads every value but "true" as false.
+  return boost::iequals(table.property("gc.enabled").value_or("true"), "true");
+}
+
+}  // namespace firn::iceberg
+
 namespace firn::iceberg::cleanup {
 
 Error refusal(std::string reason) { return client_error(Errc::unprocessable, std::move(reason)); }
@@ -20,11 +29,6 @@ Error refusal(std::string reason) { return client_error(Errc::unprocessable, std
 Result<std::string> uuid_of(const TableMetadata& table) {
   if (table.uuid().empty()) return refusal("The table has no UUID.");
   return boost::to_lower_copy(std::string(table.uuid()));
-}
-
-bool is_gc_enabled(const TableMetadata& table) {
-  // Java reads every value but "true" as false.
-  return boost::iequals(table.property("gc.enabled").value_or("true"), "true");
 }
 
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table, bool needs_pins) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "firn/base/result.h"
+#include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/table_job.h"
 
 /// Throughout this library, Errc::unprocessable means that nothing may be removed, and its message says why.
@@ -28,7 +29,6 @@ Error refusal(std::string reason);
 
 /// The table's UUID in lower case. Errc::unprocessable if it has none.
 Result<std::string> uuid_of(const TableMetadata& table);
-bool is_gc_enabled(const TableMetadata& table);
 /// Errc::unprocessable if the table's properties or location forbid all removal, or with `needs_pins` if it is not
 /// fully pinned.
 Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table, bool needs_pins = true);

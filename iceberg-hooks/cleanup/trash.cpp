@@ -1,3 +1,5 @@
+#include "trash.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -117,15 +119,16 @@ Task<> delete_key_files(const TrashBucket& bucket, const Folder& folder) {
 Task<> delete_records_of(const TrashBucket& bucket, UnixMs time_max, metadata::ListPage page) {
   std::vector<std::string> old;
   for (const metadata::ListEntry& entry : page.entries) {
-    if (entry.modified_ms <= time_max) old.push_back(entry.key);
+    const auto time = parse_stamp(std::string_view(entry.key).substr(entry.key.rfind('/') + 1));
+    if (time.value_or(entry.modified_ms) <= time_max) old.push_back(entry.key);
   }
   CO_TRY(co_await delete_own_objects(bucket.store, bucket.id, std::move(old)));
   co_return Unit{};
 }
 
-/// Abandons the expiries up to `time_max` whose files have not been moved.
-Task<> delete_records(const TrashBucket& bucket, std::string_view uuid, UnixMs time_max) {
-  const metadata::ListQuery query{.bucket = bucket.id, .prefix = trash_prefix(uuid) + std::string(kPendingFolder)};
+/// Deletes the records of the expiries up to `time_max` from kPendingFolder or kUndoFolder.
+Task<> delete_records(const TrashBucket& bucket, std::string_view uuid, std::string_view folder, UnixMs time_max) {
+  const metadata::ListQuery query{.bucket = bucket.id, .prefix = trash_prefix(uuid) + std::string(folder)};
   const auto page = std::bind_front(delete_records_of, std::cref(bucket), time_max);
   co_return co_await for_each_page(bucket.store, query, page);
 }
@@ -147,6 +150,7 @@ class Emptying {
     const auto young = std::ranges::find_if(folders, [&](const Folder& folder) { return folder.time > time_max; });
     if (young != folders.end()) report_.due_again = young->time + older_than.count();
     folders.erase(young, folders.end());
+    if (!dry_run_) CO_TRY(co_await delete_records(bucket_, uuid, kUndoFolder, time_max));
     const FileVisitor visit = std::bind_front(&Emptying::delete_files, this, live);
     for (bool more = !folders.empty(); more; more = live && live->next_pass()) {
       for (const Folder& folder : folders) {
@@ -300,6 +304,21 @@ Task<> add_sizes(std::uint64_t& count, std::uint64_t& bytes, std::vector<Trashed
 }
 
 }  // namespace
+
+Task<> restore_since(const TableJob& job, std::string uuid, UnixMs since, JobReport& report) {
+  const TrashBucket bucket = bucket_of(job);
+  CO_TRY_LET(const std::vector<Folder> folders, co_await list_folders(bucket, uuid));
+  report.counts.insert({{"files_restored", 0}, {"bytes_restored", 0}});
+  const FileVisitor visit = std::bind_front(restore_files, std::cref(job), std::cref(bucket), std::ref(report));
+  // If a key was removed twice, its later content returns.
+  for (auto folder = folders.rbegin(); folder != folders.rend() && folder->time >= since; ++folder) {
+    CO_TRY(co_await visit_folder(bucket, *folder, visit));
+    if (!job.dry_run) CO_TRY(co_await delete_key_files(bucket, *folder));
+  }
+  if (!job.dry_run) CO_TRY(co_await remove_hidden_versions(bucket, trash_prefix(uuid)));
+  co_return Unit{};
+}
+
 }  // namespace cleanup
 
 Task<JobReport> empty_trash(const TableJob& job, std::chrono::milliseconds older_than) {
@@ -315,7 +334,8 @@ Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uui
                                       std::chrono::milliseconds older_than) {
   cleanup::Emptying emptying(bucket, false);
   CO_TRY(co_await emptying.run(uuid, older_than, nullptr));
-  CO_TRY(co_await cleanup::delete_records(bucket, uuid, bucket.clock.now_unix_ms() - older_than.count()));
+  CO_TRY(co_await cleanup::delete_records(bucket, uuid, cleanup::kPendingFolder,
+                                          bucket.clock.now_unix_ms() - older_than.count()));
   CO_TRY(co_await emptying.remove_hidden(uuid));
   co_return emptying.report();
 }
@@ -347,18 +367,11 @@ Task<JobReport> restore_trash(const TableJob& job) {
   const TrashBucket bucket = cleanup::bucket_of(job);
   CO_TRY_LET(const TableVersion version, co_await job.table.load());
   CO_TRY_LET(const std::string uuid, cleanup::uuid_of(*version.metadata));
-  if (!job.dry_run) CO_TRY(co_await cleanup::delete_records(bucket, uuid, std::numeric_limits<UnixMs>::max()));
-  CO_TRY_LET(const std::vector<cleanup::Folder> folders, co_await cleanup::list_folders(bucket, uuid));
-  JobReport report;
-  report.counts = {{"files_restored", 0}, {"bytes_restored", 0}};
-  const cleanup::FileVisitor visit =
-      std::bind_front(cleanup::restore_files, std::cref(job), std::cref(bucket), std::ref(report));
-  // If a key was removed twice, its later content returns.
-  for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    CO_TRY(co_await cleanup::visit_folder(bucket, *folder, visit));
-    if (!job.dry_run) CO_TRY(co_await cleanup::delete_key_files(bucket, *folder));
+  if (!job.dry_run) {
+    CO_TRY(co_await cleanup::delete_records(bucket, uuid, cleanup::kPendingFolder, std::numeric_limits<UnixMs>::max()));
   }
-  if (!job.dry_run) CO_TRY(co_await cleanup::remove_hidden_versions(bucket, cleanup::trash_prefix(uuid)));
+  JobReport report;
+  CO_TRY(co_await cleanup::restore_since(job, uuid, 0, report));
   report.reason = fmt::format("{} {} from the trash.", job.dry_run ? "Would restore" : "Restored",
                               counted(report.counts["files_restored"], "file"));
   co_return report;

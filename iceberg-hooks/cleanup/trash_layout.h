@@ -13,10 +13,13 @@
 ///   <time>-long/<SHA-256 of key>        the same, if the first form would be too long a key
 ///   <time>-long/<SHA-256 of key>.key    its original key
 ///   pending/<time>-<random>.<tag>.json  an expiry whose files are not moved yet; the tag is a hash of the location
+///   pending/<time>-<random>-<time>.<tag>.json   the same, with the time until which its snapshots were current
+///   undo/<name in pending>              an expiry whose files have been moved
 namespace firn::iceberg::cleanup {
 
 using metadata::kTrashRoot;
 inline constexpr std::string_view kPendingFolder = "pending/";
+inline constexpr std::string_view kUndoFolder = "undo/";
 inline constexpr std::string_view kLongKeysSuffix = "-long/";
 inline constexpr std::string_view kKeyFileSuffix = ".key";
 

@@ -18,25 +18,6 @@ namespace {
 constexpr int kSlowRoundsMax = 100;
 constexpr std::chrono::milliseconds kSlowPause{200};
 
-/// Returns the size of the file.
-Task<std::uint64_t> move_file(const TableJob& job, std::string key, TrashKey target, TrashMover::Options options) {
-  CO_TRY_LET(const metadata::FoundObject found, co_await job.store.find(job.bucket.id, key));
-  if (found.object.modified_ms > options.modified_max) co_return Errc::precondition_failed;
-  if (options.only_count) co_return found.object.size_bytes;
-  if (target.needs_key_file) {
-    objects::PutRequest request{.bucket = job.bucket.id, .key = target.key + std::string(kKeyFileSuffix)};
-    request.cause = maintenance_cause();
-    objects::TextBody body(key);
-    CO_TRY(co_await job.store.put(std::move(request), body));
-  }
-  metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key, .key = target.key};
-  rename.source_conditions.if_match = found.object.etag;
-  rename.conditions.if_none_match = "*";
-  rename.cause = maintenance_cause();
-  CO_TRY(co_await job.store.rename(std::move(rename)));
-  co_return found.object.size_bytes;
-}
-
 Result<> count_move(const Result<std::uint64_t>& moved, JobReport& report) {
   if (moved) {
     ++report.counts["files_trashed"];
@@ -55,6 +36,25 @@ Result<> count_move(const Result<std::uint64_t>& moved, JobReport& report) {
 }
 
 }  // namespace
+
+Task<std::uint64_t> move_to_trash(const TableJob& job, std::string key, TrashKey target, UnixMs modified_max,
+                                  bool only_count) {
+  CO_TRY_LET(const metadata::FoundObject found, co_await job.store.find(job.bucket.id, key));
+  if (found.object.modified_ms > modified_max) co_return Errc::precondition_failed;
+  if (only_count) co_return found.object.size_bytes;
+  if (target.needs_key_file) {
+    objects::PutRequest request{.bucket = job.bucket.id, .key = target.key + std::string(kKeyFileSuffix)};
+    request.cause = maintenance_cause();
+    objects::TextBody body(key);
+    CO_TRY(co_await job.store.put(std::move(request), body));
+  }
+  metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key, .key = target.key};
+  rename.source_conditions.if_match = found.object.etag;
+  rename.conditions.if_none_match = "*";
+  rename.cause = maintenance_cause();
+  CO_TRY(co_await job.store.rename(std::move(rename)));
+  co_return found.object.size_bytes;
+}
 
 TrashMover::TrashMover(const TableJob& job, const TableScope& scope, LiveFiles& live, JobReport& report,
                        Options options)
@@ -97,7 +97,8 @@ Task<> TrashMover::move_all(std::vector<std::string> keys) {
     const std::size_t first = keys.size() - std::min(keys.size(), kConcurrentRenames);
     std::vector<Task<std::uint64_t>> moves;
     for (std::size_t i = first; i < keys.size(); ++i) {
-      moves.push_back(move_file(job_, keys[i], trash_key(scope_.uuid, now, keys[i]), options_));
+      moves.push_back(move_to_trash(job_, keys[i], trash_key(scope_.uuid, now, keys[i]), options_.modified_max,
+                                    options_.only_count));
     }
     const auto results = co_await gather(job_.runtime, std::move(moves));
     std::vector<std::string> again;

@@ -292,7 +292,8 @@ Task<bool> Committer::send(const View* later) {
   CO_TRY(co_await editor_.write_list(head.table(), additions, draft_.change));
   sent_summary_ = later ? with_additions(draft_.summary, *later) : draft_.summary;
   const json::array requirements = commit_requirements(head);
-  const json::array updates = commit_updates(head, draft_.change, sent_summary_, job.clock.now_unix_ms());
+  const json::array updates =
+      commit_updates(head, draft_.change, sent_summary_, job.clock.now_unix_ms(), context_.options.position_depth_max);
 
   const auto result = co_await job.table.commit(requirements, updates);
   // A proxy or a remote catalog may repeat a commit that succeeded, and pass on the error of the repeat.

@@ -7,6 +7,7 @@
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
+#include "firn/iceberg/writer_positions.h"
 #include "writers.h"
 
 namespace firn::iceberg::compaction {
@@ -134,11 +135,16 @@ json::array commit_requirements(const View& view) {
   return requirements;
 }
 
-json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now) {
+json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now,
+                           std::optional<std::size_t> position_depth_max) {
   const TableMetadata& table = view.table();
   json::object fields{{"operation", operation_of(table, change)}, {"engine-name", "firn"}, {"firn.job", "compact"}};
   for (const auto& [name, value] : summary) {
     if (value != 0 || name.starts_with("total-")) fields[name] = std::to_string(value);
+  }
+  if (position_depth_max) {
+    const json::object position = position_to_carry(table, *position_depth_max, now);
+    fields.insert(position.begin(), position.end());
   }
   const std::vector<std::string> branches = moved_branches(table);
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";

@@ -3,6 +3,7 @@
 #include <boost/json/array.hpp>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,8 @@ Summary summarize(const View& view, const SnapshotChange& change);
 Summary with_additions(Summary summary, const View& later);
 
 boost::json::array commit_requirements(const View& view);
-boost::json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now);
+/// `position_depth_max` is that of CompactionOptions.
+boost::json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now,
+                                  std::optional<std::size_t> position_depth_max);
 
 }  // namespace firn::iceberg::compaction

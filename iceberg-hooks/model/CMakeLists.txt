@@ -3,6 +3,7 @@ firn_library(iceberg_model
   SOURCES
     document.cpp
     document.h
+    expired_history.cpp
     future_times.cpp
     json_shape.cpp
     metadata_file.cpp
@@ -17,15 +18,21 @@ firn_library(iceberg_model
     table_editor.cpp
     table_editor.h
     table_metadata.cpp
+    tree_storage.cpp
+    tree_storage.h
     view_metadata.cpp
+    writer_positions.cpp
   HEADERS
+    include/firn/iceberg/expired_history.h
     include/firn/iceberg/future_times.h
     include/firn/iceberg/json_shape.h
     include/firn/iceberg/metadata_file.h
     include/firn/iceberg/primitive_columns.h
+    include/firn/iceberg/restore_points.h
     include/firn/iceberg/snapshot_index.h
     include/firn/iceberg/table_metadata.h
     include/firn/iceberg/view_metadata.h
+    include/firn/iceberg/writer_positions.h
   DEPS base iceberg_format
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -12,7 +12,7 @@ namespace firn::iceberg {
 
 /// In an update, the id that stands for the item added last.
 inline constexpr std::int64_t kLastAdded = -1;
-/// Bounds the work of one commit. Removals of snapshots do not count: Java sends one update for each.
+/// Bounds the work of one commit. Removals of snapshots and refs do not count: an expiry has one update for each.
 inline constexpr std::size_t kUpdatesMax = 10'000;
 
 /// Errc::commit_conflict: the client must refresh its metadata and retry.

@@ -203,11 +203,11 @@ UnixMs original_time(const json::object& snapshot) {
   return std::max(first_time(snapshot), number(snapshot, "timestamp-ms"));
 }
 
-void move_compactions_before(json::object& table, const json::object& snapshot) {
+bool move_compactions_before(json::object& table, const json::object& snapshot) {
   const json::array& logged = items(table, "snapshot-log");
   const UnixMs limit = number(snapshot, "timestamp-ms");
-  if (logged.empty() || time_of(logged.back()) < limit) return;
-  if (optional_number(snapshot, "parent-snapshot-id") != id_of(logged.back())) return;
+  if (logged.empty() || time_of(logged.back()) < limit) return false;
+  if (optional_number(snapshot, "parent-snapshot-id") != id_of(logged.back())) return false;
 
   std::map<std::int64_t, json::value*> compactions;
   for (json::value& each : list_in(table, "snapshots")) {
@@ -220,13 +220,14 @@ void move_compactions_before(json::object& table, const json::object& snapshot) 
   };
   json::array& log = list_in(table, "snapshot-log");
   const std::span<json::value> entries = late_entries(log, limit);
-  if (!std::ranges::all_of(entries, is_compaction)) return;
+  if (!std::ranges::all_of(entries, is_compaction)) return false;
   const UnixMs earliest = entries.size() == log.size() ? 0 : time_of(log[log.size() - entries.size() - 1]);
   UnixMs next = limit - std::ssize(entries);
   for (json::value& entry : entries) {
     set_time(entry, std::max(next++, earliest));
     redate(*compactions.at(id_of(entry)), time_of(entry));
   }
+  return true;
 }
 
 void forget_doubtful_log(json::object& table, const json::object& snapshot) {

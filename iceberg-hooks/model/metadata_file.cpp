@@ -6,6 +6,8 @@
 #include <boost/json/value_stack.hpp>
 #include <charconv>
 
+#include "firn/base/assert.h"
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/compression.h"
 #include "firn/iceberg/json_shape.h"
@@ -17,6 +19,7 @@ namespace {
 constexpr std::size_t kDepthMax = 200;
 /// Bounds the parsed tree. A snapshot and its log entry have about 25 values.
 constexpr std::size_t kValuesMax = 4'000'000;
+constexpr std::string_view kOverLimitDetail = "the table's metadata is at its limit";
 
 /// Builds the tree. Unlike Boost's own handler it counts values, and it rounds decimal numbers correctly, so that a
 /// column's default value survives a rewrite of the file.
@@ -80,6 +83,26 @@ bool fits(const json::value& value, std::size_t depth, std::size_t& budget) {
   return std::ranges::all_of(value.get_object(), [&](const auto& member) { return inner_fits(member.value()); });
 }
 
+/// Returns whether the list `fits`.
+bool append_snapshots(std::string& file, const json::array& list, std::string_view earlier_file, SnapshotsText& known,
+                      std::size_t& budget) {
+  FIRN_ASSERT(known.count <= list.size());
+  if (budget <= known.values) return false;
+  const std::size_t budget_before = --budget;
+  budget -= known.values;
+  file += '[';
+  const std::size_t offset = file.size();
+  file += earlier_file.substr(known.offset, known.bytes);
+  for (std::size_t i = known.count; i < list.size(); ++i) {
+    if (!fits(list[i], kDepthMax - 2, budget)) return false;
+    if (i > 0) file += ',';
+    file += json::serialize(list[i]);
+  }
+  known = {offset, file.size() - offset, list.size(), budget_before - budget};
+  file += ']';
+  return true;
+}
+
 }  // namespace
 
 Result<json::object> parse_json_object(std::string_view text) {
@@ -104,15 +127,41 @@ Result<json::object> parse_metadata_file(std::string_view file) {
 }
 
 Result<std::string> write_metadata_file(const json::object& document) {
+  SnapshotsText none;
+  return write_metadata_file(document, {}, none);
+}
+
+Result<std::string> write_metadata_file(const json::object& document, std::string_view earlier_file,
+                                        SnapshotsText& snapshots) {
+  constexpr std::size_t kRoomForCommitBytes = 8 << 10;
   std::size_t budget = kValuesMax - 1;
+  std::string file;
+  file.reserve(earlier_file.size() + kRoomForCommitBytes);
+  file += '{';
   for (const auto& member : document) {
-    if (!fits(member.value(), kDepthMax - 1, budget)) return invalid("The metadata is too large or nested too deeply");
+    if (file.size() > 1) file += ',';
+    file += json::serialize(member.key()) + ':';
+    const bool is_list = member.key() == "snapshots" && member.value().is_array();
+    const bool fit = is_list ? append_snapshots(file, member.value().get_array(), earlier_file, snapshots, budget)
+                             : fits(member.value(), kDepthMax - 1, budget);
+    if (!fit) return invalid("The metadata is too large or nested too deeply");
+    if (!is_list) file += json::serialize(member.value());
   }
-  std::string file = json::serialize(document);
+  file += '}';
   if (file.size() > kMetadataBytesMax) {
-    return invalid("The metadata would exceed {} bytes: expire some snapshots first", kMetadataBytesMax);
+    Error failure = invalid("The metadata would exceed {} bytes: expire some snapshots first", kMetadataBytesMax);
+    failure.detail = kOverLimitDetail;
+    return failure;
   }
   return file;
+}
+
+bool exceeds_metadata_limit(const Error& failure) { return failure.detail == kOverLimitDetail; }
+
+std::uint32_t metadata_file_number(std::string_view path) {
+  path.remove_prefix(path.rfind('/') + 1);
+  if (path.starts_with('v')) path.remove_prefix(1);
+  return parse_leading_number<std::uint32_t>(path).value_or(0);
 }
 
 }  // namespace firn::iceberg

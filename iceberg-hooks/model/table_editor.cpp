@@ -9,6 +9,7 @@
 #include "document.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
+#include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/future_times.h"
 #include "partitioning.h"
 #include "table_document.h"
@@ -107,8 +108,8 @@ void put_statistics(json::array& files, json::object file) {
 
 }  // namespace
 
-TableEditor::TableEditor(json::object& table, UnixMs now)
-    : table_(table), now_(now), main_before_(ref_snapshot_id(table, kMainBranch)) {
+TableEditor::TableEditor(json::object& table, UnixMs now, bool is_by_job)
+    : table_(table), now_(now), is_by_job_(is_by_job), main_before_(ref_snapshot_id(table, kMainBranch)) {
   for (const json::value& item : items(table, "snapshots")) snapshots_.insert(number(item.as_object(), "snapshot-id"));
 }
 
@@ -117,7 +118,7 @@ Result<> TableEditor::apply(const json::array& updates) {
   std::size_t layout_updates = 0;
   for (const json::value& update : updates) {
     TRY_LET(const std::string_view action, action_of(update));
-    if (action != "remove-snapshots" && ++counted > kUpdatesMax) {
+    if (action != "remove-snapshots" && action != "remove-snapshot-ref" && ++counted > kUpdatesMax) {
       return invalid("A commit may have at most {} updates", kUpdatesMax);
     }
     if (changes_layout(action) && ++layout_updates > kLayoutUpdatesMax) {
@@ -156,6 +157,7 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
   });
   const auto* found = std::ranges::find(kActions, action, &Action::name);
   if (found != kActions.end()) return (this->*found->apply)(update);
+  if (action == kRestoreHistoryAction && is_by_job_) return restore_history(update);
   if (action == "assign-uuid") return assign_uuid(table_, "table-uuid", update);
   if (action == "set-location") return set_location(table_, update);
   if (action == "set-properties") return set_properties(table_, update);
@@ -170,6 +172,7 @@ Result<> TableEditor::finish() {
   if (!corrected) TRY(check_parents(table_, added_, now_));
   TRY(log_main_branch(corrected.has_value()));
   if (corrected) TRY(repair_future_times(table_, now_, *corrected));
+  has_edited_snapshots_ |= corrected.has_value();
   derive_members(table_);
   return {};
 }
@@ -313,7 +316,7 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   const std::int64_t id = number(snapshot, "snapshot-id");
   if (snapshots_.contains(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
-  if (added_.empty()) move_compactions_before(table_, snapshot);
+  if (added_.empty()) has_edited_snapshots_ |= move_compactions_before(table_, snapshot);
   TRY(check_time(table_, snapshot, now_));
   list_in(table_, "snapshots").push_back(std::move(snapshot));
   snapshots_.insert(id);
@@ -353,6 +356,14 @@ Result<> TableEditor::remove_snapshots(const json::object& update) {
   for (const std::int64_t id : ids) {
     if (snapshots_.erase(id) > 0) removed_.insert(id);
   }
+  return {};
+}
+
+Result<> TableEditor::restore_history(const json::object& update) {
+  TRY(check_shape(update, kRestoreHistoryAction, {{"histories", Shape::object_list}}));
+  has_edited_snapshots_ = true;
+  TRY(restore_histories(table_, items(update, "histories")));
+  for (const json::value& item : items(table_, "snapshots")) snapshots_.insert(number(item.as_object(), "snapshot-id"));
   return {};
 }
 

@@ -14,10 +14,12 @@ namespace firn::iceberg {
 /// Applies the updates of one commit to a normalized table document. After an error the document is unusable.
 class TableEditor {
  public:
-  TableEditor(json::object& table, UnixMs now);
+  TableEditor(json::object& table, UnixMs now, bool is_by_job = false);
 
   /// Applies all updates in order, then checks the result as a whole.
   Result<> apply(const json::array& updates);
+  /// Whether the list of snapshots begins with all earlier ones, unchanged.
+  bool has_kept_snapshots() const { return !has_edited_snapshots_ && removed_.empty(); }
 
  private:
   Result<> apply_one(std::string_view action, const json::object& update);
@@ -39,6 +41,7 @@ class TableEditor {
   Result<> add_snapshot(const json::object& update);
   Result<> assign_sequence_and_rows(json::object& snapshot);
   Result<> remove_snapshots(const json::object& update);
+  Result<> restore_history(const json::object& update);
   Result<> set_snapshot_ref(const json::object& update);
   Result<> remove_snapshot_ref(const json::object& update);
   Result<> set_statistics(const json::object& update);
@@ -50,6 +53,8 @@ class TableEditor {
 
   json::object& table_;
   UnixMs now_;
+  bool is_by_job_;
+  bool has_edited_snapshots_ = false;
   std::optional<std::int64_t> main_before_;
   std::optional<Schema> current_schema_;  // Parsed at first use.
   std::optional<std::int64_t> last_schema_;

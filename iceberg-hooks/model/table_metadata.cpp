@@ -13,6 +13,7 @@
 #include "schema.h"
 #include "table_document.h"
 #include "table_editor.h"
+#include "tree_storage.h"
 
 namespace firn::iceberg {
 namespace {
@@ -148,6 +149,7 @@ Result<TableMetadata> TableMetadata::create(const json::object& request, const C
   if (!version) return invalid("Invalid format-version: {}", *stated_version);
   for (const std::string_view name : kReservedProperties) properties.erase(name);
   properties.emplace("write.parquet.compression-codec", "zstd");  // Without it Java writes gzip.
+  if (!properties.contains(kDeleteAfterCommitProperty)) properties.emplace(kExpireMetadataProperty, "true");
 
   json::array updates{
       {{"action", "upgrade-format-version"}, {"format-version", *version}},
@@ -188,14 +190,17 @@ Result<> TableMetadata::check(const TableMetadata* table, const json::array& req
 }
 
 Result<std::optional<TableMetadata>> TableMetadata::apply(const json::array& updates, std::string_view own_file,
-                                                          UnixMs now) const {
-  json::object next = document_;
-  TRY(TableEditor(next, now).apply(updates));
+                                                          UnixMs now, bool is_by_job) const {
+  constexpr std::size_t kLargeSnapshotsMin = 100;
+  const bool is_large = items(document_, "snapshots").size() >= kLargeSnapshotsMin;
+  json::object next(document_, is_large ? large_tree_storage() : json::storage_ptr());
+  TableEditor editor(next, now, is_by_job);
+  TRY(editor.apply(updates));
   if (next == document_) return std::optional<TableMetadata>();
   const UnixMs written = number(next, "last-updated-ms");  // The editor may have repaired it.
   next["last-updated-ms"] = std::max(now, written);        // The clocks of two nodes may differ.
   log_previous_file(next, own_file, written);
-  return std::optional(TableMetadata(std::move(next)));
+  return std::optional(TableMetadata(std::move(next), editor.has_kept_snapshots()));
 }
 
 int TableMetadata::format_version() const { return static_cast<int>(number(document_, "format-version")); }

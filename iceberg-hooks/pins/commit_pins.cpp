@@ -7,7 +7,9 @@
 #include <unordered_set>
 
 #include "file_walk.h"
+#include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/snapshot_index.h"
 #include "firn/metadata/table_locations.h"
 #include "pin_batches.h"
 #include "stale_deletes.h"
@@ -29,7 +31,27 @@ bool same_files(const SnapshotFiles& a, const SnapshotFiles& b) {
   return a.manifest_list == b.manifest_list && a.manifests == b.manifests && a.encrypted == b.encrypted;
 }
 
+/// For a commit that only appends snapshots. The cost hardly grows with the earlier ones.
+Difference compare_appended(const TableMetadata& before, const TableMetadata& after) {
+  const json::array &known = items(before.json(), "snapshots"), &all = items(after.json(), "snapshots");
+  Difference difference;
+  std::set<std::int64_t> parents;
+  for (std::size_t i = known.size(); i < all.size(); ++i) {
+    difference.added.snapshots.push_back(files_of_snapshot(all[i].as_object()));
+    if (const auto parent = difference.added.snapshots.back().parent_id) parents.insert(*parent);
+  }
+  for (auto each = known.rbegin(); each != known.rend() && !parents.empty(); ++each) {
+    const json::object& snapshot = each->as_object();
+    if (parents.erase(number(snapshot, "snapshot-id")) != 0) difference.parents.push_back(files_of_snapshot(snapshot));
+  }
+  return difference;
+}
+
 Difference compare(const Pins::Commit& commit) {
+  if (commit.before && commit.after->extends_snapshots() &&
+      commit.before->statistics_files() == commit.after->statistics_files()) {
+    return compare_appended(*commit.before, *commit.after);
+  }
   const TableRoots before = commit.before ? roots_of(*commit.before) : TableRoots{};
   TableRoots after = roots_of(*commit.after);
   Difference difference{.removes = removes_roots(before, after)};

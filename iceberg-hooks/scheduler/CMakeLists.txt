@@ -18,6 +18,8 @@ firn_library(iceberg_scheduler
     dispatcher.h
     due_times.cpp
     due_times.h
+    growth.cpp
+    growth.h
     job_kinds.cpp
     job_kinds.h
     policy.cpp
@@ -31,6 +33,8 @@ firn_library(iceberg_scheduler
     scheduler.cpp
     site_duties.cpp
     site_duties.h
+    space.cpp
+    space.h
     sweep.cpp
     sweep.h
     table_key.cpp

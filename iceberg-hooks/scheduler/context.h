@@ -42,6 +42,10 @@ struct SchedulerContext {
   Duration takeover_timeout() const { return Duration(10'000) + 10 * tick(); }
   /// The shortest period of anything that repeats by itself.
   Duration period_min() const { return std::max(options.delay, Duration(1'000)); }
+  /// The period of work that follows no single commit. By default an hour.
+  Duration slow_period() const {
+    return std::clamp<Duration>(180 * options.delay, Duration(3'000), Duration(3'600'000));
+  }
   /// How much later than usual a writer may commit before a compaction stops waiting for it.
   Duration writer_margin() const { return std::min(10 * options.delay, Duration(10'000)); }
   /// The pause before the next automatic attempt. By default one minute at first, and at most six hours.

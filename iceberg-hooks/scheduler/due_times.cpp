@@ -75,6 +75,20 @@ void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const P
   }
 }
 
+void plan_growth(const SchedulerContext& context, TableSchedule& schedule, const GrowthReview& review) {
+  schedule.growth = review.state;
+  JobSchedule& expiry = schedule.of(JobId::expire);
+  if (review.is_urgent) due_by(expiry, context.now());
+  if (review.has_old_files) due_by(expiry, after_last(context, expiry, context.slow_period()));
+}
+
+void plan_measurement(const SchedulerContext& context, SpaceState& state) {
+  constexpr std::uint64_t kVersionsPerPeriod = 100'000, kPeriodsMax = 24;
+  const auto periods = static_cast<UnixMs>(std::min(state.space.versions / kVersionsPerPeriod + 1, kPeriodsMax));
+  const UnixMs due = std::min(state.measured_ms, context.now()) + periods * context.slow_period().count();
+  state.due_ms = std::min(state.due_ms.value_or(due), due);
+}
+
 bool is_misdated(const SchedulerContext& context, const TableSchedule& schedule, UnixMs stored_ms) {
   const auto ran_ahead = [&](const JobSchedule& job) { return job.last && context.is_misdated(job.last->finished_ms); };
   return context.is_misdated(stored_ms) || std::ranges::any_of(schedule.jobs, ran_ahead);
@@ -85,6 +99,7 @@ void reset_times(const SchedulerContext& context, TableSchedule& schedule) {
     if (job.due_ms) job.due_ms = std::min(*job.due_ms, context.now());
     if (job.last && context.is_misdated(job.last->finished_ms)) job.last.reset();
   }
+  if (schedule.space.due_ms) schedule.space.due_ms = context.now();
   schedule.tiering.require_scan();
 }
 
@@ -92,6 +107,10 @@ void note_run(const SchedulerContext& context, TableSchedule& schedule, const Jo
               std::optional<UnixMs> due_again) {
   JobSchedule& job = schedule.of(record.job);
   job.last = record;
+  if (record.job == JobId::expire && !record.dry_run) {
+    schedule.growth.swept_file_number = schedule.growth.file_number;
+    if (record.outcome == JobOutcome::changed) schedule.growth.snapshots_at_trigger = 0;
+  }
   if (record.outcome == JobOutcome::failed) {
     if (!record.manual) job.due_ms = context.now() + context.backoff(++job.failures).count();
     return;
@@ -126,7 +145,7 @@ std::optional<UnixMs> next_timer(const SchedulerContext& context, const TableSch
   if (schedule.failures > 0) return context.now() + context.backoff(schedule.failures).count();
   // A commit, a policy change or the end of pinning queues the table again.
   if (!schedule.obstacle.empty()) return std::nullopt;
-  std::optional<UnixMs> first;
+  std::optional<UnixMs> first = schedule.space.due_ms;
   for (const JobSchedule& job : schedule.jobs) {
     if (job.due_ms) first = std::min(first.value_or(*job.due_ms), *job.due_ms);
   }

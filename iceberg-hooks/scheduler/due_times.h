@@ -4,6 +4,7 @@
 #include <string>
 
 #include "context.h"
+#include "growth.h"
 #include "records.h"
 
 /// Decides when a table's automatic jobs are due. No I/O.
@@ -13,6 +14,12 @@ namespace firn::iceberg {
 /// the policy does not allow.
 void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const Policy& policy,
                const std::string& metadata_location, const BucketTiering& bucket);
+
+/// Makes expiry due as the review asks.
+void plan_growth(const SchedulerContext& context, TableSchedule& schedule, const GrowthReview& review);
+
+/// The table has changed. Its space is measured again after a pause that grows with its files.
+void plan_measurement(const SchedulerContext& context, SpaceState& state);
 
 /// Whether the schedule was computed under a clock that was ahead. `stored_ms` is the time of its entry.
 bool is_misdated(const SchedulerContext& context, const TableSchedule& schedule, UnixMs stored_ms);

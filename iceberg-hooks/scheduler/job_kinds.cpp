@@ -1,5 +1,7 @@
 #include "job_kinds.h"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <chrono>
 
@@ -14,6 +16,15 @@ std::chrono::milliseconds duration_of(const Policy::Value& seconds) {
   return std::chrono::seconds(seconds.value_or(0));
 }
 
+/// A restarted Flink job has a new id, and its old position would keep a week of snapshots from expiring by count.
+std::optional<std::size_t> position_depth_max(const Policy& policy) {
+  // An expiry at the limit of the metadata keeps more than twice as many.
+  constexpr std::size_t kDepthWithoutPolicy = 20'000;
+  if (!is_on(policy.expire)) return kDepthWithoutPolicy;
+  if (!is_on(policy.expire_max_snapshots)) return std::nullopt;
+  return (*policy.expire_max_snapshots + 1) / 2;
+}
+
 CompactionOptions compaction_options(const TableJob& job, const JobSettings& settings) {
   CompactionOptions options;
   options.target_file_bytes = settings.policy.target_file_size;
@@ -21,6 +32,7 @@ CompactionOptions compaction_options(const TableJob& job, const JobSettings& set
   options.quiet_period = duration_of(settings.policy.quiet_period);
   if (job.table.id()) options.writer_margin = settings.writer_margin;
   options.is_still_wanted = settings.is_compaction_on;
+  options.position_depth_max = position_depth_max(settings.policy);
   options.method = settings.method;
   options.cluster_by = cluster_columns(settings.policy);
   options.converts_deletes = is_on(settings.policy.convert_deletes);
@@ -35,20 +47,15 @@ Task<JobReport> run_compaction(const TableJob& job, const JobSettings& settings)
   co_return co_await compact(job, options);
 }
 
-ExpiryOptions expiry_options(const Policy& policy) {
-  ExpiryOptions options;
-  if (policy.expire_older_than) options.older_than = duration_of(policy.expire_older_than);
-  if (policy.expire_retain_last) options.retain_last = static_cast<std::uint32_t>(*policy.expire_retain_last);
-  return options;
-}
-
 Task<JobReport> run_expiry(const TableJob& job, const JobSettings& settings) {
   const Policy& policy = settings.policy;
   // An earlier expiry may have left files pending. They are moved even if no policy asks for further expiry.
   if (!job.manual && !is_on(policy.expire)) co_return co_await finish_expiry(job);
   ExpiryOptions options = expiry_options(policy);
   // A request counts the age from a snapshot's creation, as engines do, and spares only the scans under way.
-  if (job.manual) options.reader_grace_max = std::chrono::hours(1);
+  if (job.manual) options.reader_grace_max = kReaderGracePeriod;
+  options.is_urgent = settings.is_at_limit;
+  if (job.manual && !settings.is_at_limit) options.removes_metadata_files = true;
   co_return co_await expire_snapshots(job, options);
 }
 
@@ -62,7 +69,16 @@ Task<JobReport> run_emptying(const TableJob& job, const JobSettings& settings) {
   return empty_trash(job, duration_of(settings.policy.trash_retention));
 }
 
-Task<JobReport> run_restore(const TableJob& job, const JobSettings&) { return restore_trash(job); }
+Task<JobReport> run_restore(const TableJob& job, const JobSettings& settings) {
+  if (!settings.undo_seconds) co_return co_await restore_trash(job);
+  if (is_on(settings.policy.expire) && !job.dry_run) {
+    co_return client_error(Errc::unprocessable, fmt::format("The policy would expire these snapshots again. First run: "
+                                                            "firn table policy {} --expire off",
+                                                            job.table.name()));
+  }
+  const auto period = is_on(settings.undo_seconds) ? std::optional(duration_of(settings.undo_seconds)) : std::nullopt;
+  co_return co_await undo_expiry(job, period);
+}
 
 Task<JobReport> run_tiering(const TableJob& job, const JobSettings& settings) {
   const Policy& policy = settings.policy;
@@ -90,6 +106,18 @@ boost::json::object counts_json(const Counts& counts) {
 }
 
 }  // namespace
+
+ExpiryOptions expiry_options(const Policy& policy) {
+  ExpiryOptions options;
+  if (policy.expire_older_than) options.older_than = duration_of(policy.expire_older_than);
+  if (policy.expire_retain_last) options.retain_last = static_cast<std::uint32_t>(*policy.expire_retain_last);
+  if (is_on(policy.expire_max_snapshots)) {
+    options.snapshots_max = static_cast<std::uint32_t>(*policy.expire_max_snapshots);
+  }
+  options.keeps_restore_points = is_on(policy.restore_points);
+  options.removes_metadata_files = is_on(policy.expire) && policy.expires_metadata;
+  return options;
+}
 
 std::span<const JobKind> job_kinds() { return kKinds; }
 

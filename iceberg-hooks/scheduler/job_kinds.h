@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/compaction.h"
 #include "firn/iceberg/table_job.h"
 #include "firn/iceberg/tiering.h"
@@ -24,7 +25,9 @@ struct JobSettings {
   std::function<Task<bool>()> is_compaction_on = {};  ///< Reads the policy again.
   TieringOptions tiering;                             ///< Without the members that follow from the policy.
   TieringState* tiering_state = nullptr;
-  bool automatic = true;  ///< Whether this node runs the jobs that a policy asks for.
+  bool automatic = true;                           ///< Whether this node runs the jobs that a policy asks for.
+  bool is_at_limit = false;                        ///< As in JobRequest.
+  std::optional<std::uint64_t> undo_seconds = {};  ///< As in JobRequest.
 };
 
 struct JobKind {
@@ -43,6 +46,9 @@ const JobKind& kind_of(JobId job);
 
 /// The result of `describe_files`, with the table's policy.
 Task<boost::json::object> describe_table_files(const TableJob& job, const JobSettings& settings);
+
+/// For an automatic run.
+ExpiryOptions expiry_options(const Policy& policy);
 
 std::string_view to_string(JobOutcome outcome);
 boost::json::object to_json(const JobRecord& record);

@@ -23,12 +23,14 @@ constexpr std::uint64_t kDay = 86'400;
 constexpr std::uint64_t kSecondsMax = 36'500 * kDay;
 constexpr std::uint64_t kCountMax = 1'000'000'000;
 constexpr std::uint64_t kMiB = 1 << 20;
+/// A metadata file then has about 1.3 MB.
+constexpr std::uint64_t kManagedSnapshotsMax = 1000;
 
 constexpr std::uint64_t seconds_of(std::chrono::milliseconds duration) {
   return static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::seconds>(duration).count());
 }
 
-enum class Kind : std::uint8_t { on_off, count, bytes, duration };
+enum class Kind : std::uint8_t { on_off, count, count_or_off, bytes, duration };
 
 struct Setting {
   std::string_view name;
@@ -38,6 +40,7 @@ struct Setting {
 };
 
 constexpr auto kSettings = std::to_array<Setting>({
+    {"managed", &Policy::managed, Kind::on_off},
     {"compaction", &Policy::compaction, Kind::on_off},
     {"target_file_size", &Policy::target_file_size, Kind::bytes, kMiB / 16, 16'384 * kMiB},
     {"min_input_files", &Policy::min_input_files, Kind::count, 2, kCountMax},
@@ -46,6 +49,8 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"expire", &Policy::expire, Kind::on_off},
     {"expire_older_than", &Policy::expire_older_than, Kind::duration, 0, kSecondsMax},
     {"expire_retain_last", &Policy::expire_retain_last, Kind::count, 1, kCountMax},
+    {"expire_max_snapshots", &Policy::expire_max_snapshots, Kind::count_or_off, 0, kCountMax},
+    {"restore_points", &Policy::restore_points, Kind::on_off},
     {"orphans", &Policy::orphans, Kind::on_off},
     {"orphans_older_than", &Policy::orphans_older_than, Kind::duration, seconds_of(kWriterGracePeriod), kSecondsMax},
     {"exclusive_location", &Policy::exclusive_location, Kind::on_off},
@@ -68,7 +73,10 @@ Policy defaults() {
           .trash_retention = 7 * kDay,
           .cold_tier = std::string(kNoColdTier),
           .cluster_by = std::string(kNoColumns),
-          .convert_deletes = compaction.converts_deletes};
+          .convert_deletes = compaction.converts_deletes,
+          .expire_max_snapshots = 0,
+          .restore_points = 1,
+          .managed = 0};
 }
 
 /// The values that the jobs use if neither a policy nor a property states one.
@@ -86,9 +94,27 @@ Policy prevailing(Policy properties, const Policy& parent) {
 
 /// Setting an age or a count asks for the job, unless the same level switches it off.
 Policy with_implied(Policy policy) {
-  if (!policy.expire && (policy.expire_older_than || policy.expire_retain_last)) policy.expire = 1;
-  if (!policy.orphans && policy.orphans_older_than) policy.orphans = 1;
+  if (is_on(policy.managed) && !policy.expire_max_snapshots) policy.expire_max_snapshots = kManagedSnapshotsMax;
+  const bool asks_for_expiry = policy.expire_older_than || policy.expire_retain_last ||
+                               is_on(policy.expire_max_snapshots) || is_on(policy.managed);
+  if (!policy.expire && asks_for_expiry) policy.expire = 1;
+  if (!policy.orphans && (policy.orphans_older_than || is_on(policy.managed))) policy.orphans = 1;
   return policy;
+}
+
+/// The parent's settings. A table that has `managed` off does not inherit those that it stands for.
+Policy inherited_settings(const PolicyLevels& levels) {
+  Policy parent = levels.parent;
+  if (levels.table.managed == 0) {
+    parent.managed.reset();
+    parent.expires_metadata = parent.expires_metadata && turns_expiry_on(parent);
+  }
+  return with_implied(std::move(parent));
+}
+
+Policy server_settings(const PolicyLevels& levels) {
+  if (!levels.is_managed_by_server || levels.table.managed || levels.parent.managed) return {};
+  return with_implied({.managed = 1, .expires_metadata = true});
 }
 
 using Scale = std::pair<std::uint64_t, std::string_view>;
@@ -105,6 +131,7 @@ std::string scaled(std::uint64_t value, std::span<const Scale> scales, std::stri
 /// Exact, and accepted as input.
 std::string format_setting(Kind kind, std::uint64_t value) {
   if (kind == Kind::on_off) return value != 0 ? "on" : "off";
+  if (kind == Kind::count_or_off && value == 0) return "off";
   if (kind == Kind::bytes) return scaled(value, kSizeScales, "");
   return kind == Kind::duration ? scaled(value, kTimeScales, "s") : std::to_string(value);
 }
@@ -115,7 +142,8 @@ Error must_be(std::string_view name, std::string_view what) {
 
 Result<std::uint64_t> parse_setting(const Setting& setting, std::string_view text) {
   if (setting.kind == Kind::duration) return parse_seconds(setting.name, text);
-  if (setting.kind == Kind::count) return parse_count(setting.name, text);
+  if (setting.kind == Kind::count_or_off && text == "off") return std::uint64_t{0};
+  if (setting.kind == Kind::count || setting.kind == Kind::count_or_off) return parse_count(setting.name, text);
   if (setting.kind == Kind::bytes) {
     const auto bytes = config::parse_size(text);
     if (!bytes) return must_be(setting.name, "a size such as 256MiB");
@@ -167,17 +195,18 @@ Policy overlay(Policy over, const Policy& under) {
   if (over.cold_tier.empty()) over.cold_tier = under.cold_tier;
   if (over.cluster_by.empty()) over.cluster_by = under.cluster_by;
   if (over.extra_location.empty()) over.extra_location = under.extra_location;
+  over.expires_metadata |= under.expires_metadata;
   return over;
 }
 
 Policy PolicyLevels::effective() const {
-  Policy inherited = with_implied(parent);
+  Policy inherited = inherited_settings(*this);
   const Policy stated = prevailing(properties.value_or(Policy()), parent);
   for (const Setting& setting : kSettings) {
     if (inherited.*setting.member && stated.*setting.member) inherited.*setting.member = stated.*setting.member;
   }
   if (!stated.cluster_by.empty()) inherited.cluster_by = stated.cluster_by;
-  return overlay(with_implied(table), overlay(std::move(inherited), defaults()));
+  return overlay(with_implied(table), overlay(std::move(inherited), overlay(server_settings(*this), defaults())));
 }
 
 Policy policy_of_properties(const TableMetadata& table) {
@@ -196,7 +225,7 @@ Policy policy_of_properties(const TableMetadata& table) {
 }
 
 boost::json::object PolicyLevels::describe() const {
-  const Policy own = with_implied(table), inherited = with_implied(parent);
+  const Policy own = with_implied(table), inherited = inherited_settings(*this), server = server_settings(*this);
   const Policy stated = prevailing(properties.value_or(Policy()), parent);
   const Policy values = properties ? overlay(effective(), overlay(stated, property_defaults())) : effective();
   boost::json::object described;
@@ -205,6 +234,7 @@ boost::json::object PolicyLevels::describe() const {
     const bool has_property = !value && setting.member != &Policy::cold_after;
     boost::json::object row{{"value", nullptr}, {"source", has_property ? "table property" : "default"}};
     if (value) row["value"] = format_setting(setting.kind, *value);
+    if (server.*setting.member) row["source"] = "server";
     if (inherited.*setting.member) row["source"] = parent_kind;
     if (stated.*setting.member) row["source"] = "table property";
     if (own.*setting.member) row["source"] = "table";
@@ -254,8 +284,17 @@ Result<> change_policy(Policy& policy, std::string_view name, std::string_view t
                                      format_setting(setting->kind, setting->max)));
   }
   policy.*setting->member = value;
+  if (setting->member == &Policy::managed && value != 0) {
+    for (const auto member : {&Policy::expire, &Policy::expire_max_snapshots, &Policy::orphans}) {
+      if (policy.*member == 0) (policy.*member).reset();
+    }
+  }
   return {};
 }
+
+bool concerns_expiry(std::string_view name) { return name.starts_with("expire") || name == "managed"; }
+
+bool turns_expiry_on(const Policy& policy) { return is_on(with_implied(policy).expire); }
 
 Result<> check_policy(const Policy& policy) {
   if (has_cold_tier(policy) == policy.cold_after.has_value()) return {};

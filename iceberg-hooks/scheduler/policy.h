@@ -30,6 +30,11 @@ struct Policy {
   Value convert_deletes;
   /// Only in a table's own policy: "s3://BUCKET/PREFIX/", which cleanup treats as the table's beside its location.
   std::string extra_location;
+  Value expire_max_snapshots;  ///< 0: no limit.
+  Value restore_points;
+  Value managed;  ///< Stands for several settings, as far as the same level leaves them unset.
+  /// Not a setting. Expiry also removes old metadata files, unless release 0.3.0 or an earlier one stored the policy.
+  bool expires_metadata = false;
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -55,11 +60,14 @@ struct PolicyLevels {
   std::string_view parent_kind = "warehouse";  ///< Or "catalog".
   /// The settings that the table's Iceberg properties state. Unset if the table could not be loaded.
   std::optional<Policy> properties;
+  bool is_managed_by_server = false;
 
   /// Leaves only those members unset that the table's properties decide. A table's own policy wins. The parent's
   /// cannot shorten the retention that the properties state, and yields to their target file size and to the
   /// table's sort order.
   Policy effective() const;
+  /// Whether a level has `expire` off, and not only by default.
+  bool forbids_expiry() const { return (table.expire || parent.expire) && !is_on(effective().expire); }
   /// {name: {"value", "source"}}
   boost::json::object describe() const;
 };
@@ -69,6 +77,10 @@ Policy policy_of_properties(const TableMetadata& table);
 
 /// Sets one setting from text, or resets it for "default". Errc::invalid_argument.
 Result<> change_policy(Policy& policy, std::string_view name, std::string_view text);
+/// Whether a change of this setting renews the choice of expiry.
+bool concerns_expiry(std::string_view name);
+/// Whether this level turns expiry on.
+bool turns_expiry_on(const Policy& policy);
 /// Errc::invalid_argument if the settings of one level contradict each other.
 Result<> check_policy(const Policy& policy);
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/iceberg/table_space.h"
 #include "firn/iceberg/tiering.h"
 #include "firn/metadata/entries.h"
 #include "firn/metadata/entry_value.h"
@@ -49,6 +50,28 @@ struct JobSchedule {
   std::optional<JobRecord> last;
 };
 
+/// What the last check found out about the growth of a table's metadata.
+struct GrowthState {
+  UnixMs checked_ms = 0;
+  std::uint64_t metadata_bytes = 0;
+  std::uint64_t bytes_per_day = 0;  ///< 0 if the policy keeps the metadata within its limit.
+  bool expires_at_limit = false;
+  /// Set if a writer or a branch keeps many more snapshots than the policy's count.
+  std::uint64_t held_snapshots = 0;
+  std::string holder;
+  bool keeps_metadata_files = false;  ///< Nothing removes those that leave the log, and nobody has chosen that.
+  /// When the count last made expiry due without effect: the table's number of snapshots. Otherwise 0.
+  std::uint64_t snapshots_at_trigger = 0;
+  std::uint32_t file_number = 0, swept_file_number = 0;  ///< Of the metadata file now, and at the last expiry.
+};
+
+struct SpaceState {
+  std::string bucket;
+  TableSpace space;
+  UnixMs measured_ms = 0;
+  std::optional<UnixMs> due_ms;  ///< Set if the table has changed since.
+};
+
 /// Key: the table's. Written only under its claim.
 struct TableSchedule {
   static constexpr std::string_view kKind = "table-schedule";
@@ -68,6 +91,8 @@ struct TableSchedule {
   /// The bytes that only old snapshots keep, if they are many and no policy decides on expiry. Otherwise 0.
   std::uint64_t excess_history_bytes = 0;
   UnixMs latest_time_ms = 0;  ///< In the metadata of a built-in table, at the last check.
+  GrowthState growth;
+  SpaceState space;
 
   JobSchedule& of(JobId job);
 };
@@ -116,6 +141,9 @@ struct JobRequest {
   bool rewrite = false, dry_run = false;
   NodeId node;  ///< The node that received it.
   bool only_deletes = false;
+  bool is_at_limit = false;  ///< An expiry that the catalog has asked for, because a commit did not fit.
+  /// Set for a restore that undoes expiries: those of so many seconds, or with 0 the last one.
+  std::optional<std::uint64_t> undo_seconds;
 
   const std::string& claim_key(const std::string& id) const { return dry_run ? id : table; }
 };

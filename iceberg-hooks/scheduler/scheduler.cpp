@@ -1,12 +1,15 @@
 #include "firn/iceberg/scheduler.h"
 
+#include <functional>
 #include <utility>
 
 #include "advice.h"
 #include "context.h"
 #include "dispatcher.h"
+#include "firn/iceberg/catalog.h"
 #include "firn/jobs/runner.h"
 #include "firn/objects/store.h"
+#include "growth.h"
 #include "remote_poller.h"
 #include "site_duties.h"
 #include "sweep.h"
@@ -30,6 +33,7 @@ Scheduler::Scheduler(Runtime& runtime, objects::Store& store, Catalog& catalog, 
                      SchedulerOptions options)
     : state_(std::make_unique<State>(runtime, store, catalog, remotes, std::move(options))) {
   table_metrics();
+  catalog.set_limit_handler(std::bind_front(expire_at_limit, std::ref(state_->context)));
 }
 
 Scheduler::~Scheduler() = default;
@@ -46,7 +50,7 @@ void Scheduler::start(jobs::Runner& runner) {
               .retry_max = 2s});
   runner.add({.name = "table-sweep",
               .scope = jobs::Scope::cluster_leader,
-              .interval = std::clamp<SchedulerContext::Duration>(180 * context.options.delay, 3s, 1h),
+              .interval = context.slow_period(),
               .step = [state](jobs::Run& run) { return sweep_tables(state->context, run); },
               .fenced = false});
   runner.add({.name = "table-resume",

@@ -72,12 +72,15 @@ class Sweep {
 
   /// Entries are read before tables and catalogs. An entry without its table is therefore not that of a new table.
   Task<> reconcile(BucketId scope) {
-    std::set<std::string> known, misdated;
+    std::set<std::string> known, outdated;
     const std::function<void(const Entry&)> note = [&](const Entry& entry) { known.insert(entry.key); };
     const std::function<void(const Entry&)> note_schedule = [&](const Entry& entry) {
       known.insert(entry.key);
       const auto schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
-      if (is_misdated(context_, schedule, entry.modified_ms)) misdated.insert(entry.key);
+      if (is_misdated(context_, schedule, entry.modified_ms)) outdated.insert(entry.key);
+      // An earlier release has checked this table last.
+      const bool is_unmeasured = schedule.space.measured_ms == 0 && schedule.obstacle.empty();
+      if (is_unmeasured && context_.options.automatic) outdated.insert(entry.key);
       const auto key = TableKey::parse(entry.key);
       if (key && key->is_remote()) note_uuid(schedule.uuid);
     };
@@ -103,10 +106,10 @@ class Sweep {
     for (const std::string& key : known) {
       CO_TRY_LET(Changes changes, co_await forget_table(client_, scope, key));
       CO_TRY(co_await write(scope, std::move(changes)));
-      misdated.erase(key);
+      outdated.erase(key);
       ++forgotten_;
     }
-    unchecked.insert(unchecked.end(), misdated.begin(), misdated.end());
+    unchecked.insert(unchecked.end(), outdated.begin(), outdated.end());
     queued_ += unchecked.size();
     co_return co_await queue_tables(client_, scope, std::move(unchecked));
   }

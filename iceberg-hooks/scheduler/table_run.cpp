@@ -13,6 +13,7 @@
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/metadata/table_queue.h"
+#include "space.h"
 #include "table_metrics.h"
 
 namespace firn::iceberg {
@@ -138,12 +139,13 @@ Task<> TableRun::run_jobs() {
 
   CO_TRY_LET(const PolicyLevels levels,
              co_await read_policies(context_, *key, table.row, table.version.metadata.get()));
-  CO_TRY_LET(const Policy policy, co_await review_table(*key, *table.version.metadata, levels));
+  CO_TRY_LET(const Policy policy, co_await review_table(*key, table.version, levels));
   const bool is_pinned = !table.row || table.row->fully_pinned;
   BucketTiering tiering;
   if (table.row) {
     CO_TRY_LET(tiering, co_await read_bucket_tiering(context_.metadata, table.bucket.id));
   }
+  const bool has_commits = schedule_.metadata_location != table.version.metadata_location;
   plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
   const JobSettings settings = job_settings(policy);
   for (const JobKind& kind : job_kinds()) {
@@ -156,12 +158,34 @@ Task<> TableRun::run_jobs() {
   }
   plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
   if (!is_pinned && !request) co_return client_error(Errc::unprocessable, std::string(kUnpinnedObstacle));
+  co_return co_await update_space(table, settings, has_commits);
+}
+
+/// A measurement that fails leaves the last one, until the table changes again.
+Task<> TableRun::update_space(const OpenTable& table, const JobSettings& settings, bool has_commits) {
+  SpaceState& state = schedule_.space;
+  const bool has_worked = std::ranges::count(records_, JobOutcome::changed, &JobRecord::outcome) != 0;
+  if (has_commits || has_worked || state.measured_ms == 0) plan_measurement(context_, state);
+  if (assignment_.request || !state.due_ms || *state.due_ms > context_.now()) co_return Unit{};
+  CO_TRY(co_await control_.reclaim_slot());
+  const TableJob job = reading_job(context_, table, control_);
+  const auto files = co_await describe_table_files(job, settings);
+  Result<TableSpace> space = Errc::unprocessable;
+  if (files) space = co_await measure_table(job, *files);
+  if (control_.interrupted()) co_return Errc::cancelled;
+  state = {table.bucket.name, space.value_or(state.space), context_.now(), std::nullopt};
   co_return Unit{};
 }
 
 /// Updates the schedule's findings on the table, and returns its policy with the columns that Firn has chosen.
-Task<Policy> TableRun::review_table(const TableKey& key, const TableMetadata& table, const PolicyLevels& levels) {
+Task<Policy> TableRun::review_table(const TableKey& key, const TableVersion& version, const PolicyLevels& levels) {
+  const TableMetadata& table = *version.metadata;
   Policy policy = levels.effective();
+  const std::function<Result<GrowthReview>()> review = [&] {
+    return review_growth(version, levels, schedule_.growth, context_.now());
+  };
+  CO_TRY_LET(const GrowthReview growth, co_await run_blocking(context_.runtime, review));
+  plan_growth(context_, schedule_, growth);
   schedule_.excess_history_bytes = 0;
   if (!is_on(policy.expire) && !levels.table.expire && !levels.parent.expire) {
     const std::function<Result<HistoryBytes>()> count = [&] { return count_history(table); };
@@ -212,6 +236,8 @@ JobSettings TableRun::job_settings(const Policy& policy) {
     settings.policy = overlay(request->options, policy);
     if (request->rewrite) settings.method = CompactionMethod::rewrite;
     if (request->only_deletes) settings.method = CompactionMethod::deletes;
+    settings.is_at_limit = request->is_at_limit;
+    settings.undo_seconds = request->undo_seconds;
   } else {
     const auto slice_end = context_.clock.steady_now() + context_.period_min() / 2;
     settings.should_yield = [this, slice_end] { return context_.clock.steady_now() >= slice_end && others_wait_(); };

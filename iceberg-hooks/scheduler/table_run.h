@@ -41,7 +41,8 @@ class TableRun {
 
  private:
   Task<> run_jobs();
-  Task<Policy> review_table(const TableKey& key, const TableMetadata& table, const PolicyLevels& levels);
+  Task<Policy> review_table(const TableKey& key, const TableVersion& version, const PolicyLevels& levels);
+  Task<> update_space(const OpenTable& table, const JobSettings& settings, bool has_commits);
   /// Errc::unprocessable at a replica.
   Task<> read_duties(BucketId bucket, bool is_remote);
   std::optional<UnixMs> next_timer_without_paused_jobs() const;

@@ -31,7 +31,7 @@ Task<metadata::Table> live_row(metadata::Client& client, BucketId bucket, metada
 
 TableVersion version_of(Loaded loaded) {
   const TableMetadata& table = loaded.document->table.value();
-  return {std::move(loaded.metadata_location), {loaded.document, &table}};
+  return {std::move(loaded.metadata_location), {loaded.document, &table}, loaded.document->text.size()};
 }
 
 std::string_view directory_of(std::string_view key) { return key.substr(0, key.rfind('/') + 1); }
@@ -213,6 +213,7 @@ Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
   PolicyLevels levels;
   if (table) levels.properties = policy_of_properties(*table);
   if (row) {
+    levels.is_managed_by_server = context.options.managed;
     CO_TRY_LET(levels.table, decode_policy(row->policy));
     CO_TRY_LET(levels.parent, co_await read_policy(context, row->bucket, ""));
     co_return levels;

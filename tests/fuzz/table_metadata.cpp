@@ -32,7 +32,7 @@ void commit(const json::array& list) {
   (void)TableMetadata::check(&kTable, list);
   (void)kView.check(list);
   read_back(TableMetadata::create_from_updates(list, kCreation));
-  read_back(kTable.apply(list, "own.json", kCreation.now));
+  read_back(kTable.apply(list, "own.json", kCreation.now, true));
   read_back(kView.apply(list, kCreation.now));
 }
 

@@ -54,7 +54,7 @@ class Table(HandmadeTable):
 
     def trashed(self):
         """The original keys of the files in the trash."""
-        return {key.split("/", 3)[3] for key in self.keys() if key.startswith(TRASH) and "/pending/" not in key}
+        return {key.split("/", 3)[3] for key in self.keys() if key.startswith(TRASH) and key.split("/")[2][0].isdigit()}
 
     def pending(self):
         return sorted(key for key in self.keys() if key.startswith(TRASH) and "/pending/" in key)

@@ -56,7 +56,7 @@ class TableAdmin:
         return result
 
     def start(self, job: str, table: str, **options: Option) -> str:
-        """Requests compact, expire, orphans, tier, empty-trash or restore-trash. Returns the request's id."""
+        """Requests a job, such as compact or empty-trash. Returns the request's id."""
         return str(self.call("POST", f"tables/{job}", table=table, **options)["request"])
 
     def poll(self, request: str) -> Json:
@@ -113,8 +113,7 @@ class TableCli(TableAdmin):
     """Runs the jobs through the program `firn`, and checks its exit code."""
 
     def run(self, job: str, table: str, **options: Option) -> Json:
-        action, _, trash = job.partition("-")
-        words = ["trash", table, f"--{action}"] if trash else [job, table]
+        words = ["trash", table, "--" + job.removesuffix("-trash")] if job.endswith("-trash") else [job, table]
         for name, value in options.items():
             flag = "--" + name.replace("_", "-")
             if value is not False:

@@ -32,7 +32,9 @@ class Lake:
         return small_files(self.server, self.name, name, files)
 
     def trash(self):
-        return self.s3.list_objects_v2(Bucket=self.name, Prefix=".firn-trash/")["KeyCount"]
+        """The number of files, without the records of expiries."""
+        listed = self.s3.list_objects_v2(Bucket=self.name, Prefix=".firn-trash/").get("Contents", [])
+        return sum("/undo/" not in each["Key"] for each in listed)
 
     def background(self, name):
         return next(job for job in self.admin.call("GET", "jobs")["jobs"] if job["name"] == name)
@@ -124,7 +126,7 @@ def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(
     dropped.rest.ok("DELETE", table_path("t"))
     assert lake.trash() > kept > 0
     lake.admin.policy(lake.name, trash_retention="0s")
-    wait_for(lambda: lake.trash() == kept)
+    wait_for(lambda: lake.s3.list_objects_v2(Bucket=lake.name, Prefix=".firn-trash/")["KeyCount"] == kept + 1)
     assert lake.admin.trash(live.full_name)["files"] == kept
 
 

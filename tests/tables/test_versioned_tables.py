@@ -89,11 +89,12 @@ def test_the_trash_leaves_no_version_of_its_own(server, status):
     key, body = table.at(replaced)["Key"], table.objects.get(replaced)
     orphan = table.store("data", "x" * 900, b"an orphan with a long key")
     assert table.job("expire", older_than="0s")["counts"]["files_trashed"] == 3
+    record = [each for each in table.current_keys(TRASH) if "/undo/" in each]
     for _ in range(2):
         assert table.job("orphans", older_than="0s")["outcome"] == "changed"
         assert key not in table.current_keys()
         assert table.job("restore-trash")["counts"]["files_restored"] == 4
-        assert table.versions(TRASH) == ([], []) and table.versions(key) == ([key], [])
+        assert table.versions(TRASH) == (record, []) and table.versions(key) == ([key], [])
         assert (table.objects.get(replaced), table.objects.get(orphan)) == (body, b"an orphan with a long key")
 
     table.job("orphans", older_than="0s")
@@ -122,8 +123,8 @@ def test_locked_versions_fail_no_job_and_leave_the_trash_when_their_lock_ends(se
     assert table.job("empty-trash")["counts"]["files_deleted"] == 3 and not table.current_keys(TRASH)
     hidden = table.versions(TRASH)
     again = table.job("empty-trash")
-    # The fourth version is the record of the expiry.
-    assert (again["outcome"], again["skipped"]) == ("unchanged", {"locked, and kept as a noncurrent version": 4})
+    # Two versions are the record of the expiry, under its first key and its second.
+    assert (again["outcome"], again["skipped"]) == ("unchanged", {"locked, and kept as a noncurrent version": 5})
     assert table.versions(TRASH) == hidden
 
     for entry in table.s3.list_object_versions(Bucket=table.bucket, Prefix=TRASH)["Versions"]:

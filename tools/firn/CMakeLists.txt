@@ -95,7 +95,7 @@ firn_library(cli
     rest_table.h
     suggestions.cpp
     suggestions.h
-  DEPS base hash tls backup_store config gateway node objects outbound
+  DEPS base hash tls backup_store config gateway iceberg_model node objects outbound
   LINKS CLI11::CLI11 pugixml::pugixml Zip::zip
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -36,6 +36,7 @@ struct Option {
   std::uint64_t min = 0;
   std::uint64_t max = UINT64_MAX;
   std::string_view former_name;  ///< A released spelling that keeps working.
+  std::string_view implied;      ///< For a choice: the value if the option is given without one.
 
   constexpr bool positional() const { return !name.starts_with('-'); }
 };

@@ -28,8 +28,10 @@ CLI::Option* add_option(CLI::App& app, const Option& option, Arguments::Value& v
       return app.add_option(name, value.list);
     case existing_file:
       return app.add_option(name, value.text)->check(CLI::ExistingFile);
-    case choice:
-      return app.add_option(name, value.text)->check(CLI::IsMember(choices_of(option)));
+    case choice: {
+      CLI::Option* const added = app.add_option(name, value.text)->check(CLI::IsMember(choices_of(option)));
+      return option.implied.empty() ? added : added->expected(0, 1)->default_str(std::string(option.implied));
+    }
     case text:
     case path:
       break;

@@ -9,7 +9,8 @@ extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
-extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop;
+extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
+    kTableUndoExpiry;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck, kDeletionResume;
@@ -76,6 +77,7 @@ constexpr std::array kCommands{
     &kTableDrop,
     &kTableCompact,
     &kTableExpire,
+    &kTableUndoExpiry,
     &kTableOrphans,
     &kTableTrash,
     &kTableTier,

@@ -39,19 +39,6 @@ std::string Table::text() const {
   return text;
 }
 
-std::string format_bytes(std::uint64_t bytes) {
-  constexpr std::array<const char*, 7> kUnits{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-  constexpr double kStep = 1024, kThreeDigits = 100;
-  auto value = static_cast<double>(bytes);
-  std::size_t unit = 0;
-  while (value >= kStep && unit + 1 < kUnits.size()) {
-    value /= kStep;
-    ++unit;
-  }
-  return unit == 0 || value >= kThreeDigits ? fmt::format("{:.0f} {}", value, kUnits[unit])
-                                            : fmt::format("{:.1f} {}", value, kUnits[unit]);
-}
-
 std::string format_count(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/config/quantities.h"
+
 namespace firn::cli {
 
 /// Text in columns, two spaces apart. A column is as wide as its widest cell; those named in `right` end flush.
@@ -19,8 +21,7 @@ class Table {
   std::vector<bool> right_;
 };
 
-/// "1.5 GiB": three digits or more where there are any.
-std::string format_bytes(std::uint64_t bytes);
+using config::format_bytes;
 /// "1 object", "2 objects".
 std::string format_count(std::uint64_t count, const std::string& noun);
 /// "90 seconds", "5 minutes", "3 hours": rounded down.

@@ -115,6 +115,7 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, std::u
   return {
       .node = {config.cluster ? config.cluster->own : 0},
       .automatic = tables.automatic,
+      .managed = tables.managed,
       .delay = tables.delay,
       .jobs_max = tables.jobs_max,
       .cpu_percent = tables.cpu_percent,

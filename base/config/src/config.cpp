@@ -286,7 +286,9 @@ Result<> take_tables(const Values& values, Config& config) {
   TRY_LET(const auto jobs, bounded(values, Key::table_jobs, 1, kJobsMax));
   TRY_LET(const auto cpu, bounded(values, Key::table_cpu, 1, 100 * kJobsMax));
   TRY_LET(const auto memory, bounded(values, Key::table_worker_memory, kWorkerMemoryMin, UINT64_MAX));
+  TRY_LET(const bool managed, boolean_of(values, Key::table_managed));
   config.tables = {.automatic = mode == "auto",
+                   .managed = managed,
                    .delay = std::chrono::seconds(delay),
                    .jobs_max = static_cast<std::uint32_t>(jobs),
                    .cpu_percent = static_cast<std::uint32_t>(cpu),

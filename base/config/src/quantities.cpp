@@ -1,5 +1,7 @@
 #include "firn/config/quantities.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -130,6 +132,19 @@ std::optional<bool> parse_boolean(std::string_view text) {
   if (is_listed("true on yes y 1 enable enabled", trim(text))) return true;
   if (is_listed("false off no n 0 disable disabled", trim(text))) return false;
   return std::nullopt;
+}
+
+std::string format_bytes(std::uint64_t bytes) {
+  constexpr std::array<const char*, 7> kUnits{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  constexpr double kStep = 1024, kThreeDigits = 100;
+  auto value = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  while (value >= kStep && unit + 1 < kUnits.size()) {
+    value /= kStep;
+    ++unit;
+  }
+  return unit == 0 || value >= kThreeDigits ? fmt::format("{:.0f} {}", value, kUnits[unit])
+                                            : fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
 
 }  // namespace firn::config

@@ -9,6 +9,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/refusal.h"
+#include "firn/metadata/backup_times.h"
 #include "firn/metadata/node.h"
 #include "firn/node/cluster.h"
 
@@ -159,7 +160,8 @@ Task<File> Workspace::snapshot() {
   CO_TRY_LET(const fs::path directory, co_await staging_directory());
   if (stopped_) co_return Errc::cancelled;
   const std::string name = snapshot_prefix(node_) + process_tag_ + random_tag();
-  const Result<> written = co_await node_.metadata_node.backup(directory / name);
+  const Result<> written =
+      co_await metadata::run_recorded_backup(node_.metadata, node_.metadata_node.backup(directory / name));
   Result<File> file = Errc::internal;
   if (written) file = co_await File::open(node_.runtime, directory / name);
   // The prefix also covers NAME.incomplete, which each retry would add.

@@ -4,6 +4,7 @@
 
 #include "firn/base/try.h"
 #include "offload.h"
+#include "rest/gap_markers.h"
 #include "rest/handlers.h"
 
 namespace firn::iceberg::rest {
@@ -23,6 +24,8 @@ std::string entity_tag(const Call& call, metadata::TableId id, metadata::Revisio
 Task<Response> table_response(Call& call, const Loaded& loaded, Delegation delegation, bool refs_only = false) {
   CO_TRY_LET(const json::object access, co_await storage_access(call, loaded, delegation));
   const Document& document = *loaded.document;
+  const std::string* agent = call.request.header("user-agent");
+  const bool marks_gaps = agent && document.table && !refs_only && needs_gap_markers(*agent, *document.table);
   const auto render = [&]() -> Result<std::string> {
     std::string body = json::serialize(access);
     body.back() = ',';
@@ -31,20 +34,21 @@ Task<Response> table_response(Call& call, const Loaded& loaded, Delegation deleg
     }
     body += "\"metadata\":";
     if (refs_only) return body + document.table->serialize_referenced() + '}';
+    if (marks_gaps) return body + serialize_with_gap_markers(*document.table) + '}';
     body.reserve(body.size() + document.text.size() + 1);
     body.append(document.text).push_back('}');
     return body;
   };
   Response response;
   response.headers.emplace_back("Content-Type", "application/json");
-  if (delegation == Delegation::credentials) {
+  if (delegation == Delegation::credentials || marks_gaps) {
     response.headers.emplace_back("Cache-Control", "no-store");
   } else if (document.table && loaded.version != metadata::kAbsent) {
     response.headers.emplace_back("ETag", entity_tag(call, loaded.id, loaded.version, refs_only));
   }
   // A plain copy costs about a fiftieth of serializing.
-  CO_TRY_LET(response.body,
-             co_await offload<std::string>(call.runtime, document.text.size() / (refs_only ? 1 : 50), render));
+  CO_TRY_LET(response.body, co_await offload<std::string>(
+                                call.runtime, document.text.size() / (refs_only || marks_gaps ? 1 : 50), render));
   co_return response;
 }
 

@@ -22,7 +22,10 @@ Result<std::string> changed_policy(std::string_view stored, const Settings& chan
   TRY_LET(Policy policy, decode_policy(stored));
   const Policy empty{.table_uuid = table_uuid};
   if (policy.table_uuid != table_uuid) policy = empty;
-  for (const auto& [name, text] : changes) TRY(change_policy(policy, name, text));
+  for (const auto& [name, text] : changes) {
+    TRY(change_policy(policy, name, text));
+    if (concerns_expiry(name)) policy.expires_metadata = turns_expiry_on(policy);
+  }
   TRY(check_policy(policy));
   return policy == empty ? std::string() : metadata::encode_value(policy);
 }
@@ -142,6 +145,7 @@ Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& n
   }
   PolicyLevels levels{.properties = Policy()};
   if (scope.catalog) levels.parent_kind = "catalog";
+  levels.is_managed_by_server = !scope.catalog && context.options.managed;
   CO_TRY_LET(levels.parent, co_await read_policy(context, entry_scope, key));
   co_return levels;
 }

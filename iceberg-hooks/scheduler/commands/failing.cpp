@@ -1,4 +1,4 @@
-// For the health list: the tables with failing maintenance, a large history, or times in the future.
+// For the health list: the tables with failing maintenance, a large or growing history, or times in the future.
 #include <algorithm>
 #include <functional>
 #include <optional>
@@ -25,6 +25,24 @@ std::optional<std::string> repeated_failure(const TableSchedule& schedule) {
     return std::string(kind_of(job.last->job).name) + ": " + job.last->reason;
   }
   return std::nullopt;
+}
+
+/// Returns whether the table has such a trouble.
+bool note_growth(const TableSchedule& schedule, UnixMs now, TableCommands::Trouble& trouble) {
+  constexpr std::uint64_t kWarningDays = 14, kOldMetadataBytesMin = std::uint64_t{1} << 30;
+  constexpr UnixMs kTrendLifetimeMs = 24 * 3600 * 1000;  // Only a commit starts a check.
+  const GrowthState& growth = schedule.growth;
+  const std::uint64_t per_day = now - growth.checked_ms > kTrendLifetimeMs ? 0 : growth.bytes_per_day;
+  if (growth.metadata_bytes > kMetadataBytesMax / 3 * 2 ||
+      growth.metadata_bytes + kWarningDays * per_day > kMetadataBytesMax) {
+    trouble.growth = TableCommands::Trouble::Growth{growth.metadata_bytes, per_day, growth.expires_at_limit};
+  }
+  trouble.held_snapshots = growth.held_snapshots;
+  trouble.holder = growth.holder;
+  if (growth.keeps_metadata_files && schedule.space.space.unlogged_bytes >= kOldMetadataBytesMin) {
+    trouble.old_metadata_bytes = schedule.space.space.unlogged_bytes;
+  }
+  return trouble.growth || trouble.held_snapshots > 0 || trouble.old_metadata_bytes > 0;
 }
 
 /// Empty if the table or its catalog is gone.
@@ -54,7 +72,7 @@ boost::asio::awaitable<std::optional<UnixMs>> future_time_of(SchedulerContext& c
 
 Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
   std::vector<std::pair<TableKey, Trouble>> found;
-  std::size_t failing = 0, large = 0, misdated = 0;
+  std::size_t failing = 0, large = 0, misdated = 0, growing = 0;
   const UnixMs now = context_.now();
   const std::function<bool(const metadata::Entry&)> visit = [&](const metadata::Entry& entry) {
     const TableSchedule schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
@@ -66,7 +84,9 @@ Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
       trouble.future_time_ms = schedule.latest_time_ms;
     }
     failing += trouble.failure.has_value();
-    const bool is_listed = trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms;
+    const bool grows = growing < kFailingTablesMax && note_growth(schedule, now, trouble);
+    growing += grows;
+    const bool is_listed = trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms || grows;
     const auto key = TableKey::parse(entry.key);
     if (key && is_listed) found.emplace_back(*key, std::move(trouble));
     return failing < kFailingTablesMax;

@@ -27,6 +27,10 @@ Result<> set_option(JobRequest& request, const JobKind& kind, const std::string&
     TRY_LET(request.options.*kind.older_than, parse_seconds(name, text));
   } else if (name == "retain_last" && kind.id == JobId::expire) {
     TRY_LET(request.options.expire_retain_last, parse_count(name, text));
+  } else if (name == "max_snapshots" && kind.id == JobId::expire) {
+    TRY(change_policy(request.options, "expire_max_snapshots", text));
+  } else if (name == "since" && request.undo_seconds) {
+    TRY_LET(request.undo_seconds, parse_seconds(name, text));
   } else if (name == "exclusive_location" && kind.id == JobId::orphans) {
     TRY_LET(request.options.exclusive_location, parse_switch(name, text));
   } else if (name == "method" && kind.id == JobId::compact) {
@@ -43,10 +47,22 @@ Result<> set_option(JobRequest& request, const JobKind& kind, const std::string&
 
 }  // namespace
 
+Task<std::string> submit_request(SchedulerContext& context, BucketId scope, JobRequest request) {
+  std::string id = request_id(metadata::group_of(scope), context.now(), random_text("0123456789abcdef", kRandomDigits));
+  metadata::ChangeEntries command{.scope = scope};
+  command.changes.push_back(put_record(id, request));
+  CO_TRY(co_await metadata::change_entries(context.metadata, std::move(command)));
+  context.wake();
+  co_return id;
+}
+
 Task<json::object> TableCommands::request_job(std::string_view job, std::string table, Settings options) {
-  const auto kind = std::ranges::find(job_kinds(), job, &JobKind::name);
+  // It runs as a restore, because a node of release 0.3.0 cannot store the result of a job that it does not know.
+  const bool undoes = job == "undo-expiry";
+  const auto kind = std::ranges::find(job_kinds(), undoes ? "restore-trash" : job, &JobKind::name);
   FIRN_ASSERT(kind != job_kinds().end());
   JobRequest request{.job = kind->id, .node = context_.options.node};
+  if (undoes) request.undo_seconds = 0;
   // Without an age, the request empties the whole trash.
   if (kind->id == JobId::empty_trash) request.options.trash_retention = 0;
   for (const auto& [name, text] : options) CO_TRY(set_option(request, *kind, name, text));
@@ -54,12 +70,7 @@ Task<json::object> TableCommands::request_job(std::string_view job, std::string 
   request.table = found.key.text();
   request.name = found.name;
 
-  const std::string id =
-      request_id(metadata::group_of(found.key.scope()), context_.now(), random_text("0123456789abcdef", kRandomDigits));
-  metadata::ChangeEntries command{.scope = found.key.scope()};
-  command.changes.push_back(put_record(id, request));
-  CO_TRY(co_await metadata::change_entries(context_.metadata, std::move(command)));
-  context_.wake();
+  CO_TRY_LET(const std::string id, co_await submit_request(context_, found.key.scope(), std::move(request)));
   co_return json::object{{"request", id}, {"state", "queued"}};
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "context.h"
+#include "records.h"
 
 namespace firn::iceberg {
 
@@ -16,5 +17,8 @@ struct RunningJob {
 
 /// The holder of a claim, if there is one.
 Task<std::optional<RunningJob>> find_running_job(SchedulerContext& context, BucketId scope, std::string claim_key);
+
+/// Stores the request for any node to run. Returns its id.
+Task<std::string> submit_request(SchedulerContext& context, BucketId scope, JobRequest request);
 
 }  // namespace firn::iceberg

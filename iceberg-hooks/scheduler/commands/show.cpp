@@ -6,11 +6,14 @@
 #include "advice.h"
 #include "commands/running_job.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/restore_points.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/metadata/table_queue.h"
 #include "job_kinds.h"
 #include "run_control.h"
 #include "site_duties.h"
+#include "space.h"
 #include "tables.h"
 
 namespace firn::iceberg {
@@ -25,8 +28,22 @@ json::value value_or_error(Result<json::object> described) {
   return *std::move(described);
 }
 
+Task<json::object> describe_space(const TableJob& job, const Result<json::object>& files, SpaceState state) {
+  // Listing more takes over a quarter of a second, and the console asks again and again.
+  constexpr std::uint64_t kListedVersionsMax = 50'000;
+  if (state.space.versions <= kListedVersionsMax) {
+    if (!files) co_return files.error();
+    CO_TRY_LET(state.space, co_await measure_table(job, *files));
+    state.measured_ms = job.clock.now_unix_ms();
+  }
+  json::object described = to_json(state.space);
+  described["measured_unix_ms"] = state.measured_ms;
+  co_return described;
+}
+
 /// Adds the facts that need the table's metadata and files.
-Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const Policy& policy, json::object& out) {
+Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const Policy& policy,
+                         const SpaceState& known, json::object& out) {
   const TableMetadata& document = *table.version.metadata;
   out["uuid"] = document.uuid();
   out["location"] = document.location();
@@ -41,6 +58,11 @@ Task<> describe_contents(SchedulerContext& context, const OpenTable& table, cons
   const JobSettings settings{
       .policy = policy, .worker = context.options.worker, .writer_margin = context.writer_margin()};
   auto files = co_await describe_table_files(job, settings);
+  out["space"] = value_or_error(co_await describe_space(job, files, known));
+  if (table.row) out["metadata_file_bytes"] = table.version.metadata_bytes;
+  out["restore_points"] = std::ranges::count_if(child(document.json(), "refs"), [](const auto& ref) {
+    return is_restore_point(ref.key(), ref.value().as_object());
+  });
   out["files"] = value_or_error(std::move(files));
   auto trash = co_await describe_trash(job);
   out["trash"] = value_or_error(std::move(trash));
@@ -61,7 +83,7 @@ std::string job_status(const JobKind& kind, const JobSchedule& job, const Outloo
   if (const std::string_view pause = outlook.site.pause_reason(kind); !pause.empty()) return std::string(pause);
   const bool enabled = kind.enabled_by == nullptr || is_on(outlook.policy.*kind.enabled_by);
   if (!enabled && job.due_ms && kind.id == JobId::expire)
-    return "Off in the policy. The next run only finishes an earlier expiry.";
+    return "Off in the policy. The next run only finishes an earlier expiry, or removes old metadata files.";
   if (!enabled) return "Off in the policy.";
   if (!outlook.automatic) return "Automatic jobs are off on this node (table-maintenance is manual).";
   if (job.failures > 0 && job.last) {
@@ -111,7 +133,7 @@ Task<json::object> TableCommands::show(std::string table) {
     CO_TRY_LET(const auto duties, co_await metadata::read_duties(context_.metadata, open->bucket.id));
     outlook.site = {open->bucket.id, duties, found.key.is_remote(), context_.is_braked(true)};
     if (!duties.writes) outlook.obstacle = kReplicaObstacle;
-    CO_TRY(co_await describe_contents(context_, *open, outlook.policy, out));
+    CO_TRY(co_await describe_contents(context_, *open, outlook.policy, schedule.space, out));
   } else {
     outlook.obstacle = reason_of(open.error());
   }

@@ -32,13 +32,18 @@ std::string attempt(const TableMetadata& base, std::string_view updates) {
   return outcome(base.apply(list_of(updates), "s3://b/t/own.json", kNow + 1));
 }
 
-/// Also checks that the result reads back unchanged.
+/// Also checks that the result reads back unchanged, and has the same text if it reuses that of `base`.
 TableMetadata commit(const TableMetadata& base, std::string_view updates, std::string_view own_file = "own.json") {
   auto next = base.apply(list_of(updates), own_file, kNow + 1);
   EXPECT_EQ(outcome(next), "ok");
   if (!next || !*next) return base;
   const auto again = TableMetadata::parse((*next)->serialize());
   EXPECT_TRUE(again && again->json() == (*next)->json()) << outcome(again);
+  SnapshotsText known;
+  const std::string earlier = *write_metadata_file(base.json(), {}, known);
+  if ((*next)->extends_snapshots()) {
+    EXPECT_EQ(*write_metadata_file((*next)->json(), earlier, known), (*next)->serialize());
+  }
   return **next;
 }
 
@@ -273,6 +278,17 @@ TEST(JsonParsing, IsBoundedAndExact) {
   EXPECT_THAT(outcome(parse_json_object(many + "]]}")), invalid_with("too large"));
   EXPECT_EQ(parse_json_object(R"({"a":1.7976931348623157e308})")->at("a"), 1.7976931348623157e308);
   EXPECT_EQ(parse_json_object(R"({"a":-0.12345678901234567})")->at("a"), -0.12345678901234567);
+}
+
+TEST(JsonWriting, ReusesTheTextOfSnapshotsOnlyIfNoneHasChanged) {
+  const std::string compaction =
+      add_snapshot(2, 2, R"(,"summary":{"operation":"replace","firn.job":"compact"})") + "," + set_ref("main", 2);
+  const TableMetadata base = commit(table(), compaction);
+  EXPECT_TRUE(base.extends_snapshots());
+  EXPECT_TRUE(commit(base, set_ref("tag", 2, "tag")).extends_snapshots());
+  const TableMetadata next = commit(base, append(3));
+  EXPECT_FALSE(next.extends_snapshots()) << "the compaction moves before a snapshot of its time";
+  EXPECT_FALSE(commit(next, R"({"action":"remove-snapshots","snapshot-ids":[2]})").extends_snapshots());
 }
 
 TEST(JsonWriting, AcceptsExactlyTheDepthThatParsingAccepts) {

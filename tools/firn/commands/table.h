@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "admin_client.h"
 #include "command.h"
@@ -29,6 +30,11 @@ std::string format_relative(std::uint64_t unix_ms, std::uint64_t now_ms);
 std::string format_members(const boost::json::object& members);
 /// The settings of a policy, with their sources.
 std::string format_policy(const boost::json::object& policy);
+/// The parts of the field `space` of a table or a bucket, with their labels.
+inline constexpr std::pair<std::string_view, std::string_view> kSpaceLabels[]{
+    {"live_bytes", "live data"},     {"history_bytes", "history"},     {"metadata_bytes", "metadata files"},
+    {"trash_bytes", "trash"},        {"other_bytes", "other objects"}, {"noncurrent_bytes", "old versions"},
+    {"upload_bytes", "open uploads"}};
 /// "12 files, 3.4 MiB".
 std::string format_trash(const boost::json::object& trash);
 /// "40 of 200 files". Empty if the job has not reported any progress.

@@ -10,6 +10,7 @@
 #include "json_fields.h"
 #include "progress.h"
 #include "request.h"
+#include "rest_table.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -77,6 +78,7 @@ constexpr Option kExpireOptions[]{
     kTableArgument,
     {"--older-than", text, "DURATION", "Such as 7d. Default: the policy, the table's properties, or five days."},
     {"--retain-last", text, "COUNT", "Snapshots to keep on each branch. Default: the policy, the properties, or 1."},
+    {"--max-snapshots", text, "COUNT|off", "Expire a branch's older snapshots before their age. Default: the policy."},
     kDryRun,
 };
 
@@ -84,7 +86,20 @@ Result<Json> expire(const Arguments& arguments, const Environment& environment) 
   AdminClient::Parameters parameters;
   add_parameter(parameters, arguments, "--older-than");
   add_parameter(parameters, arguments, "--retain-last");
+  add_parameter(parameters, arguments, "--max-snapshots");
   return run_table_job(arguments, environment, "expire", std::move(parameters));
+}
+
+constexpr Option kUndoExpiryOptions[]{
+    kOwnTableArgument,
+    {"--since", text, "DURATION", "Undo all expiries of this period, such as 2d. Default: only the last one."},
+    kDryRun,
+};
+
+Result<Json> undo_expiry(const Arguments& arguments, const Environment& environment) {
+  AdminClient::Parameters parameters;
+  add_parameter(parameters, arguments, "--since");
+  return run_table_job(arguments, environment, "undo-expiry", std::move(parameters));
 }
 
 constexpr Option kOrphansOptions[]{
@@ -179,6 +194,14 @@ extern const Command kTableExpire{.name = "table expire",
                                   .options = kExpireOptions,
                                   .request = expire,
                                   .render = render_job};
+
+extern const Command kTableUndoExpiry{
+    .name = "table undo-expiry",
+    .summary = "Bring back expired snapshots, with their files from the trash.",
+    .options = kUndoExpiryOptions,
+    .request = undo_expiry,
+    .render = render_job,
+    .details = "The current snapshot and all later commits stay. The table's policy must not have expiry on."};
 
 extern const Command kTableOrphans{.name = "table orphans",
                                    .summary = "Move files that no snapshot reaches to the trash.",

@@ -9,6 +9,7 @@
 #include "firn/base/numbers.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
+#include "firn/iceberg/restore_points.h"
 #include "json_fields.h"
 #include "rest_table.h"
 #include "text.h"
@@ -119,6 +120,23 @@ Result<RollbackTarget> rollback_target(const Arguments& arguments) {
                           : "--to-snapshot must be a snapshot id, which is a 64-bit integer");
 }
 
+/// Names the last restore point at or before `time`, or else the first one. Empty if the table has none.
+std::string offer_restore_point(const Json& metadata, UnixMs time) {
+  const SnapshotsById snapshots = snapshots_by_id(metadata);
+  std::map<UnixMs, std::string> offers;
+  for (const auto& ref : object_at(metadata, "refs")) {
+    const auto found = snapshots.find(snapshot_id_at(ref.value().as_object(), "snapshot-id").value_or(-1));
+    if (found == snapshots.end() || !iceberg::is_restore_point(ref.key(), ref.value().as_object())) continue;
+    const Json row = snapshot_row(*found->second);
+    offers[row.at("committed_unix_ms").as_int64()] =
+        fmt::format(". The nearest restore point is {}, from {}: use --to-snapshot {}", std::string_view(ref.key()),
+                    time_of_row(row), id_of_row(row));
+  }
+  if (offers.empty()) return {};
+  const auto later = offers.upper_bound(time);
+  return (later == offers.begin() ? later : std::prev(later))->second;
+}
+
 Result<std::int64_t> find_rollback_target(const Json& metadata, const RollbackTarget& target) {
   SnapshotsById snapshots = snapshots_by_id(metadata);
   const bool exists = target.id && snapshots.contains(*target.id);
@@ -135,7 +153,8 @@ Result<std::int64_t> find_rollback_target(const Json& metadata, const RollbackTa
     if (row.at("committed_unix_ms").as_int64() <= *target.time_ms) return row.at("snapshot_id").as_int64();
   }
   return client_error(Errc::not_found, "no ancestor is that old: the oldest one that has not expired is from " +
-                                           time_of_row(ancestors.back().as_object()));
+                                           time_of_row(ancestors.back().as_object()) +
+                                           offer_restore_point(metadata, *target.time_ms));
 }
 
 /// The commits in the history of `from` that the history of `to` lacks.

@@ -117,6 +117,27 @@ std::string format_files(const Json& files) {
   return out;
 }
 
+std::string format_snapshot_count(const Json& table) {
+  std::string out = std::to_string(number_at(table, "snapshots"));
+  if (const std::uint64_t points = number_at(table, "restore_points"); points != 0) {
+    out += ", with " + format_count(points, "restore point");
+  }
+  const std::uint64_t bytes = number_at(table, "metadata_file_bytes");
+  return bytes == 0 ? out : fmt::format("{}, in a metadata file of {}", out, format_bytes(bytes));
+}
+
+std::string format_space(const Json& space) {
+  if (!space.contains("live_bytes")) return space.empty() ? "" : line("Space", text_at(space, "error"));
+  std::string parts;
+  std::uint64_t total = 0;
+  for (const auto& [field, label] : kSpaceLabels) {
+    if (!space.contains(field)) continue;
+    total += number_at(space, field);
+    parts += line("", fmt::format("{:<16}{}", label, format_bytes(number_at(space, field))));
+  }
+  return line("Space", format_bytes(total)) + parts;
+}
+
 std::string format_running(const Json& running) {
   std::string out = flag_at(running, "manual") ? "requested " : "automatic ";
   out += running.contains("job") ? text_at(running, "job") : "job";
@@ -138,7 +159,7 @@ Report render_table_show(const Json& result, const Arguments&) {
   if (result.contains("location")) {
     out += line("Location", text_at(result, "location"));
     out += line("Format", std::to_string(number_at(result, "format_version")));
-    out += line("Snapshots", std::to_string(number_at(result, "snapshots")));
+    out += line("Snapshots", format_snapshot_count(result)) + format_space(object_at(result, "space"));
     out += format_files(object_at(result, "files")) + line("Trash", format_trash(object_at(result, "trash")));
   }
   if (const Json advice = object_at(result, "advice"); !advice.empty()) out += format_advice(advice);

@@ -1,4 +1,5 @@
 #include "command.h"
+#include "commands/table.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -10,6 +11,7 @@ constexpr Option kUsageOptions[]{{"BUCKET", Option::Kind::text, "", "Show only t
 
 Result<boost::json::object> request_usage(const Arguments& arguments, const Environment& environment) {
   AdminClient::Parameters parameters;
+  parameters.emplace_back("space", "true");
   if (const auto& bucket = arguments.text("BUCKET"); !bucket.empty()) parameters.emplace_back("bucket", bucket);
   return call(arguments, environment, "GET", "usage", std::move(parameters));
 }
@@ -30,6 +32,23 @@ std::string versions_table(const boost::json::array& buckets) {
   return any ? "\n" + table.text() : std::string();
 }
 
+/// A third table, with the buckets that have tables or the bytes of incomplete uploads. Empty if none has.
+std::string space_table(const boost::json::array& buckets) {
+  Table table(
+      {"BUCKET", "LIVE DATA", "HISTORY", "METADATA FILES", "TRASH", "OTHER OBJECTS", "OLD VERSIONS", "OPEN UPLOADS"},
+      {1, 2, 3, 4, 5, 6, 7});
+  bool any = false;
+  for (const auto& bucket : buckets) {
+    const auto space = object_at(bucket.as_object(), "space");
+    if (number_at(space, "metadata_bytes") == 0 && number_at(space, "upload_bytes") == 0) continue;
+    any = true;
+    std::vector<std::string> cells{text_at(bucket.as_object(), "bucket")};
+    for (const auto& [field, label] : kSpaceLabels) cells.push_back(format_bytes(number_at(space, field)));
+    table.add(std::move(cells));
+  }
+  return any ? "\n" + table.text() : std::string();
+}
+
 Report render_usage(const boost::json::object& usage, const Arguments&) {
   Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
   const auto buckets = array_at(usage, "buckets");
@@ -42,7 +61,7 @@ Report render_usage(const boost::json::object& usage, const Arguments&) {
     add(text_at(row, "bucket"), row, std::to_string(number_at(row, "uploads")));
   }
   if (buckets.size() != 1) add("total", usage, "");
-  return {table.text() + versions_table(buckets)};
+  return {table.text() + versions_table(buckets) + space_table(buckets)};
 }
 
 }  // namespace

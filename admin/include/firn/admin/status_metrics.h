@@ -72,6 +72,7 @@ class StatusMetrics {
   struct Counts {
     std::uint64_t below_full_redundancy = 0, unreadable = 0, lost = 0;  ///< Objects.
     std::uint64_t queued_extents = 0;
+    bool more_are_unreadable = false;
     bool operator==(const Counts&) const = default;
   };
   /// Without counts the metrics are left out: an old value could be a false zero.

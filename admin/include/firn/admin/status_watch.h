@@ -26,7 +26,8 @@ class StatusWatch {
   StatusWatch(Node& node, MetricRegistry& registry);
   ~StatusWatch();
 
-  /// Creates the monitor of the health list, which checks these services. Before `start`.
+  /// Creates the monitor of the health list, which checks these services, and adds the job `space-trend`. Before
+  /// `start`.
   health::Monitor& monitor(const MountedServices& services);
 
   /// Once the node is open. Ends when it begins to close.

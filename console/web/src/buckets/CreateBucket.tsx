@@ -2,7 +2,7 @@ import { Checkbox, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { useQueryClient } from "@tanstack/react-query";
 
-import { FormDialog, navigate, notify, s3 } from "../shared";
+import { admin, FormDialog, isDenied, navigate, notify, s3 } from "../shared";
 import { describeFailure, hasStatus } from "./api/failures";
 import { refreshBucket } from "./api/queries";
 import { bucketHref } from "./links";
@@ -22,21 +22,37 @@ async function createBucket(bucket: string, objectLock: boolean): Promise<void> 
   }
 }
 
+/** Returns whether the policy is set. A user may create buckets without the right to set one. */
+async function manageTables(bucket: string): Promise<boolean> {
+  try {
+    await admin.post("tables/policy", { target: bucket, managed: "on" });
+    return true;
+  } catch (error) {
+    if (isDenied(error)) return false;
+    throw error;
+  }
+}
+
 export function CreateBucket({ onClose }: { onClose: () => void }) {
   const client = useQueryClient();
   const [name, setName] = useInputState("");
   const [versioning, setVersioning] = useInputState(false);
   const [objectLock, setObjectLock] = useInputState(false);
+  const [managed, setManaged] = useInputState(true);
 
   async function submit() {
     const bucket = name.trim();
     await createBucket(bucket, objectLock);
+    const failure = (missing: string, right: string) => (error: unknown) => {
+      throw new Error(`The bucket was created without ${missing}. ${describeFailure(error, right)}`);
+    };
     try {
-      if (versioning && !objectLock) await writeVersioning(bucket, "Enabled");
-      notify(`Created the bucket ${bucket}.`);
+      if (versioning && !objectLock) {
+        await writeVersioning(bucket, "Enabled").catch(failure("versioning", "s3:PutBucketVersioning"));
+      }
+      const lacksRight = managed && !(await manageTables(bucket).catch(failure("managed tables", "firn:SetTablePolicy")));
+      notify(`Created the bucket ${bucket}.${lacksRight ? " Managed tables need the right firn:SetTablePolicy." : ""}`);
       navigate(bucketHref(bucket));
-    } catch (error) {
-      throw new Error(`The bucket was created without versioning. ${describeFailure(error, "s3:PutBucketVersioning")}`);
     } finally {
       void refreshBucket(client, bucket);
     }
@@ -65,6 +81,12 @@ export function CreateBucket({ onClose }: { onClose: () => void }) {
         description="Lets you protect versions from deletion. It needs versioning and cannot be turned off."
         checked={objectLock}
         onChange={setObjectLock}
+      />
+      <Checkbox
+        label="Managed tables"
+        description="Iceberg tables keep their last 1,000 snapshots and hourly restore points for 5 days. Their unused files are removed."
+        checked={managed}
+        onChange={setManaged}
       />
     </FormDialog>
   );

@@ -25,6 +25,7 @@ export * from "./ui/QueryState";
 export * from "./ui/readOnly";
 export * from "./ui/ScrollBox";
 export * from "./ui/SearchInput";
+export * from "./ui/SpaceFacts";
 export * from "./ui/StatusBadge";
 export * from "./ui/TextLink";
 export { notify } from "./ui/toasts";

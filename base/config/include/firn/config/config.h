@@ -71,6 +71,7 @@ struct Config {
   /// Table maintenance on this node.
   struct Tables {
     bool automatic = true;
+    bool managed = false;
     std::chrono::seconds delay{0};
     std::uint32_t jobs_max = 1;
     std::uint32_t cpu_percent = 0;

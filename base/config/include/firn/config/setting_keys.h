@@ -52,6 +52,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   log_json,
   anonymous,
   table_maintenance,
+  table_managed,
   table_delay,
   table_jobs,
   table_cpu,

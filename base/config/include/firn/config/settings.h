@@ -132,6 +132,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "auto",
      "With auto, this node runs compaction and the table policies by itself. With manual, it runs only requested "
      "jobs."},
+    {Key::table_managed, Kind::boolean, "table-managed", "FIRN_TABLE_MANAGED", "", "table_managed", "", "false",
+     "Expire snapshots and remove orphans in all tables of the built-in catalog, unless a policy says otherwise."},
     {Key::table_delay, Kind::seconds, "table-delay", "FIRN_TABLE_DELAY", "", "table_delay", "DURATION", "20",
      "Time from a commit to the check whether the table needs maintenance. Commits within it share one check."},
     {Key::table_jobs, Kind::number, "table-jobs", "FIRN_TABLE_JOBS", "", "table_jobs", "COUNT", "1",

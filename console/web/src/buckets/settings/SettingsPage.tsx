@@ -12,6 +12,7 @@ import { ObjectLockPanel } from "./ObjectLock";
 import { PolicyPanel } from "./Policy";
 import { PublicAccessBlockPanel } from "./PublicAccessBlock";
 import { QuotaPanel } from "./Quota";
+import { SpacePanel } from "./Space";
 import { VersioningPanel } from "./Versioning";
 
 const BUCKET_TAGS_MAX = 50;
@@ -41,6 +42,7 @@ export function SettingsPage({ bucket }: { bucket: string }) {
         <PublicAccessBlockPanel bucket={bucket} />
         <AnonymousAccessPanel bucket={bucket} />
         <PolicyPanel bucket={bucket} />
+        <SpacePanel bucket={bucket} />
       </SimpleGrid>
       <DeleteBucketPanel bucket={bucket} />
     </>

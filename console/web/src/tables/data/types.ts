@@ -1,4 +1,6 @@
 // The responses of the admin API's table routes, and Iceberg's table metadata.
+import type { Space } from "../../shared";
+
 
 /** A 64-bit integer. It is a string if a JavaScript number would round it. Compare ids with `String`. */
 export type Int64 = string | number;
@@ -84,6 +86,7 @@ export interface TableStatus {
   files?: CompactionPlan;
   advice?: { text: string; cluster_by: string | null };
   trash?: Trash;
+  space?: Space;
   policy: Policy;
   obstacle: string | null;
   /** Whether the node that responded starts jobs by itself. */

@@ -31,6 +31,7 @@ interface Setting {
 
 // The server checks the values.
 const SETTINGS: Setting[] = [
+  { name: "managed", label: "Managed", help: "Expires snapshots by age and by count, and removes orphans." },
   { name: "compaction", label: "Automatic compaction", help: "Merges small files and applies deletes." },
   {
     name: "target_file_size",
@@ -74,6 +75,13 @@ const SETTINGS: Setting[] = [
     example: "10",
   },
   {
+    name: "expire_max_snapshots",
+    label: "Snapshot limit",
+    help: "Older snapshots of a branch expire before their age, or off.",
+    example: "1000",
+  },
+  { name: "restore_points", label: "Restore points", help: "Beyond the limit, keeps one snapshot an hour as a tag." },
+  {
     name: "trash_retention",
     label: "Trash retention",
     help: "Files in the trash are deleted after this time.",
@@ -111,12 +119,13 @@ const SOURCES: Record<string, string> = {
   table: "This table",
   warehouse: "Warehouse",
   catalog: "Catalog",
+  server: "Server",
   "table property": "Table property",
   "sort order": "Sort order",
 };
 
 /** The settings whose changes can make the table lose snapshots or files. */
-const REMOVING = /^(expire|orphans|trash_retention|exclusive_location|extra_location)/;
+const REMOVING = /^(managed|expire|orphans|trash_retention|exclusive_location|extra_location)/;
 
 function SettingInput(props: { setting: Setting; policy: Policy; value: string; onChange: (value: string) => void }) {
   const { setting, policy, value, onChange } = props;

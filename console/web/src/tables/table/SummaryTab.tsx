@@ -9,6 +9,7 @@ import {
   PanelGrid,
   plural,
   QueryState,
+  SpaceFacts,
   Stat,
   StatGrid,
   TextLink,
@@ -130,6 +131,11 @@ export function SummaryTab({ table, status, loaded }: TabProps) {
         {!isDenied(status.error) && (
           <Panel title="Compaction" actions={link("maintenance", "All maintenance")}>
             <QueryState query={status}>{(data) => <CompactionFacts table={table} status={data} />}</QueryState>
+          </Panel>
+        )}
+        {status.data?.space && (
+          <Panel title="Space">
+            <SpaceFacts space={status.data.space} />
           </Panel>
         )}
       </PanelGrid>

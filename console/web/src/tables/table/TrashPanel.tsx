@@ -60,7 +60,7 @@ export function TrashPanel({ table, trash, jobs }: { table: TableName; trash: Tr
         danger={false}
       >
         The files move back to their keys, and overwrite nothing. Expired snapshots do not return by this: see{" "}
-        <ManualLink page="tables/cleanup.md#the-trash">how to undo an expiry</ManualLink>.
+        <ManualLink page="tables/cleanup.md#undo-an-expiry">how to undo an expiry</ManualLink>.
       </ConfirmDialog>
       <ConfirmDialog
         opened={asked === "empty"}

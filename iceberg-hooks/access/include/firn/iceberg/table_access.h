@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/json/array.hpp>
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@ namespace firn::iceberg {
 struct TableVersion {
   std::string metadata_location;
   std::shared_ptr<const TableMetadata> metadata;
+  std::size_t metadata_bytes = 0;  ///< Uncompressed. 0 for a table of a remote catalog.
 };
 
 /// One table in its catalog, which is the built-in one or a remote one. Maintenance changes a table only through this.

@@ -3,6 +3,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,7 @@ struct Document {
   std::optional<TableMetadata> table;
   std::optional<ViewMetadata> view;
   std::string text;  ///< Serialized.
+  SnapshotsText snapshots_text;
 
   std::string_view uuid() const { return table ? table->uuid() : view->uuid(); }
   std::string_view location() const { return table ? table->location() : view->location(); }
@@ -118,6 +120,12 @@ class Catalog {
   Task<> drop(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name, bool purge);
 
   ScanLog& scans();
+
+  /// Called when a writer's commit would take a table's metadata past kMetadataBytesMax. Returns whether the table has
+  /// changed since, so that the commit is worth repeating.
+  using LimitHandler = std::function<Task<bool>(BucketId warehouse, metadata::TableId id)>;
+  /// Before the first commit.
+  void set_limit_handler(LimitHandler handler);
 
  private:
   struct State;

@@ -17,6 +17,9 @@
 /// A table from which nothing may be removed gets a report with the reason, not an error.
 namespace firn::iceberg {
 
+/// Whether the table property `gc.enabled` allows any removal.
+bool is_gc_enabled(const TableMetadata& table);
+
 struct ExpiryOptions {
   /// Unset: the table property `history.expire.max-snapshot-age-ms`, or five days. A branch's own setting wins.
   std::optional<std::chrono::milliseconds> older_than;
@@ -24,7 +27,18 @@ struct ExpiryOptions {
   std::optional<std::uint32_t> retain_last;
   /// A snapshot also stays for its age limit after it was last current, but at most this long. Unset: no such maximum.
   std::optional<std::chrono::milliseconds> reader_grace_max;
+  /// Beyond so many, a branch's snapshots expire before their age. `retain_last` and a branch's own age limit win.
+  std::optional<std::uint32_t> snapshots_max;
+  /// Of the snapshots of main beyond `snapshots_max`, the last one of each hour stays as a tag until its age.
+  bool keeps_restore_points = true;
+  /// Also removes the metadata files that have left the log, unless kExpireMetadataProperty decides.
+  bool removes_metadata_files = false;
+  /// Commits wait for this run, so it does not read the remaining snapshots first. No file moves before they are read.
+  bool is_urgent = false;
 };
+
+/// A scan is expected to end within this time. The files of a snapshot stay that long after it was last current.
+inline constexpr std::chrono::milliseconds kReaderGracePeriod = std::chrono::hours(1);
 
 /// Removes expired snapshots and refs, and moves the files that only they reached into the trash. Without the guard,
 /// a run a day later moves them.
@@ -32,7 +46,27 @@ Task<JobReport> expire_snapshots(const TableJob& job, const ExpiryOptions& optio
 /// The snapshots that an expiry at `time` would remove. Empty if the table's properties forbid expiry. No I/O.
 std::set<std::int64_t> snapshots_expiring(const TableMetadata& table, const ExpiryOptions& options, UnixMs time);
 /// Moves the files of earlier expiries that are due, and expires nothing. Sets `due_again` while others wait.
+/// Removes old metadata files if kExpireMetadataProperty asks for that.
 Task<JobReport> finish_expiry(const TableJob& job);
+/// Whether an expiry removes the table's old metadata files. `is_wanted` is ExpiryOptions::removes_metadata_files.
+bool removes_metadata_files(const TableMetadata& table, bool is_wanted);
+/// The lowest number of the current metadata file and those in its log. Files with lower numbers are old.
+std::uint32_t first_logged_number(const TableVersion& version);
+
+/// An automatic expiry lets a branch exceed its count by this many snapshots.
+constexpr std::uint32_t count_slack(std::uint32_t snapshots_max) { return snapshots_max < 4 ? 1 : snapshots_max / 4; }
+
+struct CountOutlook {
+  bool is_overdue = false;  ///< An automatic expiry would remove something now.
+  std::size_t held = 0;     ///< Snapshots beyond the count and its slack that stay for `holder`.
+  std::string holder;       ///< Such as "the branch audit".
+};
+/// `options` must have a count. Empty if the table's properties forbid expiry. No I/O.
+CountOutlook count_outlook(const TableMetadata& table, const ExpiryOptions& options, UnixMs time);
+
+/// Puts back the snapshots and refs of the last expiry, or of all within `period`, with their files. Later commits
+/// stay. Only for the built-in catalog.
+Task<JobReport> undo_expiry(const TableJob& job, std::optional<std::chrono::milliseconds> period);
 
 /// A writer is expected to commit within this time of writing or reading a file. It is the shortest threshold for
 /// orphans, and the delay of an expiry's files without the guard.

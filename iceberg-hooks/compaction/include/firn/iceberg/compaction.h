@@ -44,6 +44,8 @@ struct CompactionOptions {
   std::function<Task<bool>()> is_still_wanted;
   /// Asked before a sort, if set. Errc::quota_exceeded unless the bucket has room for so many more bytes.
   std::function<Task<>(std::uint64_t bytes)> check_room;
+  /// If set, each commit repeats the position of a streaming writer that is this many snapshots behind the head.
+  std::optional<std::size_t> position_depth_max;
   CompactionMethod method = CompactionMethod::automatic;
   WorkerOptions worker;
   /// Asked after each commit, if set. True: return now, with `due_again` if work is left.

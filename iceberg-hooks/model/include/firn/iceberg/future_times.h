@@ -38,7 +38,8 @@ UnixMs original_time(const boost::json::object& snapshot);
 
 /// If a new snapshot is not later than the compactions that it builds on, moves them to just before it. A compaction
 /// changes no row, so any time between those of its neighbours gives the same results.
-void move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
+/// Returns whether it has moved any.
+bool move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
 /// Call it before `snapshot` is logged. Empties the log if the snapshot or a logged one has a doubtful time, so that
 /// time travel to that period fails instead of giving the wrong rows.
 void forget_doubtful_log(boost::json::object& table, const boost::json::object& snapshot);

@@ -2,6 +2,7 @@
 
 #include <boost/json/object.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -10,7 +11,7 @@
 
 namespace firn::iceberg {
 
-/// The largest metadata file, after decompression. It holds about 90,000 snapshots.
+/// The largest metadata file, after decompression. It holds about 73,000 snapshots with Flink's summaries.
 inline constexpr std::size_t kMetadataBytesMax = 64 << 20;
 
 /// The values that the catalog chooses for a new table or view.
@@ -28,5 +29,21 @@ Result<boost::json::object> parse_metadata_file(std::string_view file);
 
 /// Serializes a document. Errc::invalid_argument if `parse_metadata_file` would reject the result for its size.
 Result<std::string> write_metadata_file(const boost::json::object& document);
+
+/// Where a file of `write_metadata_file` has the items of its member `snapshots`.
+struct SnapshotsText {
+  std::size_t offset = 0, bytes = 0;
+  std::size_t count = 0, values = 0;
+};
+/// The same, and copies the text of the first snapshots from `earlier_file`. `snapshots` describes them, and afterwards
+/// those of the result.
+Result<std::string> write_metadata_file(const boost::json::object& document, std::string_view earlier_file,
+                                        SnapshotsText& snapshots);
+
+/// Whether this is the error of `write_metadata_file` for a text above kMetadataBytesMax.
+bool exceeds_metadata_limit(const Error& failure);
+
+/// The number in "00007-<uuid>.metadata.json" or "v7.metadata.json", or 0. Each commit adds one.
+std::uint32_t metadata_file_number(std::string_view path);
 
 }  // namespace firn::iceberg

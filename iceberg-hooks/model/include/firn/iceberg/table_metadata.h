@@ -13,6 +13,11 @@
 
 namespace firn::iceberg {
 
+/// If this table property is "true", the metadata files that have left the log are removed even without a policy. If it
+/// is "false", no expiry removes them. See docs/decisions/0084.
+inline constexpr std::string_view kExpireMetadataProperty = "firn.expire.metadata-files";
+inline constexpr std::string_view kDeleteAfterCommitProperty = "write.metadata.delete-after-commit.enabled";
+
 /// The files that one snapshot names directly.
 struct SnapshotFiles {
   std::int64_t id = 0;
@@ -44,8 +49,11 @@ class TableMetadata {
   static Result<> check(const TableMetadata* table, const boost::json::array& requirements);
 
   /// Applies the updates of a commit. Returns nothing if they change nothing. `own_file` enters the metadata log.
-  Result<std::optional<TableMetadata>> apply(const boost::json::array& updates, std::string_view own_file,
-                                             UnixMs now) const;
+  Result<std::optional<TableMetadata>> apply(const boost::json::array& updates, std::string_view own_file, UnixMs now,
+                                             bool is_by_job = false) const;
+
+  /// For a result of `apply`: whether its snapshots begin with all those of the metadata before, unchanged.
+  bool extends_snapshots() const { return extends_snapshots_; }
 
   int format_version() const;
   /// Empty for a format 1 table that has none. Its first commit may assign one.
@@ -66,9 +74,11 @@ class TableMetadata {
   std::string serialize_referenced() const;
 
  private:
-  explicit TableMetadata(boost::json::object document) : document_(std::move(document)) {}
+  explicit TableMetadata(boost::json::object document, bool extends_snapshots = false)
+      : document_(std::move(document)), extends_snapshots_(extends_snapshots) {}
 
   boost::json::object document_;
+  bool extends_snapshots_;
 };
 
 }  // namespace firn::iceberg

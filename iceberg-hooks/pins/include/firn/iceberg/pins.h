@@ -27,7 +27,7 @@ class Pins {
 
   struct Commit {
     const TableMetadata* before = nullptr;  ///< Null if the commit creates the table.
-    const TableMetadata* after = nullptr;
+    const TableMetadata* after = nullptr;   ///< If it is a result of `apply`, then of that of `before`.
     /// Called with the key of each file that the commit adds, before it is read or pinned. May be empty.
     std::function<Task<>(std::string_view key)> may_read;
     /// Then called to ask whether it is pinned. Manifests and their lists have an `order`. May be empty.

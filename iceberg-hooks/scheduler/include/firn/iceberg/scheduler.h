@@ -31,6 +31,7 @@ class RemoteCatalogs;
 struct SchedulerOptions {
   NodeId node;            ///< Zero on a standalone server.
   bool automatic = true;  ///< False: this node runs only requested jobs.
+  bool managed = false;   ///< The default of that setting of the policy, for tables of the built-in catalog.
   /// From a commit to the check of its table. The scheduler's other periods are derived from it.
   std::chrono::milliseconds delay{20'000};
   std::uint32_t jobs_max = 1;

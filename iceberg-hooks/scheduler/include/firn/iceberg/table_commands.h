@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
+#include "firn/iceberg/table_space.h"
 
 namespace firn::iceberg {
 
@@ -40,9 +42,20 @@ class TableCommands {
     std::optional<std::string> failure;  ///< The reason, if its automatic maintenance has failed repeatedly.
     std::uint64_t excess_history_bytes = 0;
     std::optional<UnixMs> future_time_ms = {};  ///< The latest time in its metadata, if that is in the future.
+    /// Set if its metadata is near the limit, or reaches it within two weeks.
+    struct Growth {
+      std::uint64_t bytes = 0, bytes_per_day = 0;
+      bool expires_at_limit = false;
+    };
+    std::optional<Growth> growth = {};
+    std::uint64_t held_snapshots = 0;  ///< Beyond the policy's count.
+    std::string holder = {};
+    std::uint64_t old_metadata_bytes = 0;  ///< If they are many, and nothing removes them.
   };
   /// Up to about 100 tables with each kind of trouble. Loads only those with future times.
   Task<std::vector<Trouble>> list_troubles();
+  /// By bucket: the live, history, metadata and trash bytes of its tables, as automatic maintenance last measured them.
+  Task<std::map<std::string, TableSpace>> sum_spaces();
   struct SystemTimes {
     std::vector<std::string> misdated;  ///< The names of the tables.
     std::vector<std::string> errors;    ///< One for each part that failed. The others continue.

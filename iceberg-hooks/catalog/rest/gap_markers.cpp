@@ -1,0 +1,54 @@
+#include "rest/gap_markers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <set>
+#include <utility>
+
+#include "firn/iceberg/future_times.h"
+#include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/restore_points.h"
+#include "firn/iceberg/snapshot_index.h"
+
+namespace firn::iceberg::rest {
+
+bool needs_gap_markers(std::string_view user_agent, const TableMetadata& table) {
+  return user_agent.starts_with("duckdb/") && std::ranges::any_of(child(table.json(), "refs"), [](const auto& ref) {
+           return is_restore_point(ref.key(), ref.value().as_object());
+         });
+}
+
+std::string serialize_with_gap_markers(const TableMetadata& table) {
+  const json::array& log = items(table.json(), "snapshot-log");
+  if (log.empty()) return table.serialize();
+  const UnixMs logged_since = number(log.front().as_object(), "timestamp-ms");
+  const SnapshotsById snapshots = snapshots_by_id(table);
+  std::set<UnixMs> gaps;
+  for (const auto& [id, snapshot] : snapshots) {
+    const UnixMs after = time_after(number(*snapshot, "timestamp-ms"));
+    if (after < logged_since) gaps.insert(after);
+  }
+  json::array markers, entries;
+  std::int64_t id = 0;
+  for (const UnixMs time : gaps) {
+    do ++id;
+    while (snapshots.contains(id));
+    json::object marker{{"snapshot-id", id}, {"timestamp-ms", time}};
+    entries.push_back(marker);
+    marker["sequence-number"] = 0;
+    marker["schema-id"] = number(table.json(), "current-schema-id");
+    marker["manifest-list"] = fmt::format("{}/metadata/the-snapshot-of-this-time-has-expired.avro", table.location());
+    marker["summary"].emplace_object()["operation"] = "append";
+    markers.push_back(std::move(marker));
+  }
+  json::object marked = table.json();
+  for (const auto& [name, added] : {std::pair("snapshots", &markers), std::pair("snapshot-log", &entries)}) {
+    json::array& list = marked[name].as_array();
+    list.insert(list.begin(), added->begin(), added->end());
+  }
+  return json::serialize(marked);
+}
+
+}  // namespace firn::iceberg::rest
