@@ -50,7 +50,8 @@ export function CreateBucket({ onClose }: { onClose: () => void }) {
       if (versioning && !objectLock) {
         await writeVersioning(bucket, "Enabled").catch(failure("versioning", "s3:PutBucketVersioning"));
       }
-      const lacksRight = managed && !(await manageTables(bucket).catch(failure("managed tables", "firn:SetTablePolicy")));
+      const lacksRight =
+        managed && !(await manageTables(bucket).catch(failure("managed tables", "firn:SetTablePolicy")));
       notify(`Created the bucket ${bucket}.${lacksRight ? " Managed tables need the right firn:SetTablePolicy." : ""}`);
       navigate(bucketHref(bucket));
     } finally {

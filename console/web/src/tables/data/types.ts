@@ -1,7 +1,6 @@
 // The responses of the admin API's table routes, and Iceberg's table metadata.
 import type { Space } from "../../shared";
 
-
 /** A 64-bit integer. It is a string if a JavaScript number would round it. Compare ids with `String`. */
 export type Int64 = string | number;
 
