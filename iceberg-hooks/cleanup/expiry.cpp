@@ -140,7 +140,7 @@ class Expiry {
       if (!options_->is_urgent) CO_TRY(co_await live.refresh());
       CO_TRY_LET(ExpiryRecord record, co_await expire(version, first));
       if (!job_.dry_run) live.assume_expired({});
-      if (!first.snapshots.empty()) records.push_back(std::move(record));
+      records.push_back(std::move(record));
     }
     if (!scope_.is_pinned) {
       if (!records.empty()) run_again(now_);
@@ -180,6 +180,7 @@ class Expiry {
 
  private:
   void report_additions() {
+    if (is_by_count_) report_.reason += fmt::format(" The limit is {}.", counted(*options_->snapshots_max, "snapshot"));
     if (restore_points_ != 0) {
       report_.counts["restore_points_created"] = restore_points_;
       report_.reason +=
@@ -223,13 +224,11 @@ class Expiry {
       count_removal(first);
       co_return record;
     }
-    if (!first.snapshots.empty()) {
-      const auto key = co_await store_record(job_, scope_, *version.metadata, first);
-      // Expiry must work on full drives. With the guard, the files can move at once, without a record.
-      if (!key && !(scope_.guarded && scope_.is_pinned && key.code() == Errc::insufficient_storage))
-        co_return key.error();
-      record.key = key.value_or("");
-    }
+    const auto key = co_await store_record(job_, scope_, *version.metadata, first);
+    // Expiry must work on full drives. With the guard, the files can move at once, without a record.
+    if (!key && !(scope_.guarded && scope_.is_pinned && key.code() == Errc::insufficient_storage))
+      co_return key.error();
+    record.key = key.value_or("");
     const Result<> committed = co_await commit(first.snapshots);
     if (!committed && ambiguous_commits_ == 0) CO_TRY(co_await delete_record(job_, record.key));
     CO_TRY(committed);
@@ -268,6 +267,7 @@ class Expiry {
     report_.counts["snapshots_removed"] = removed.snapshots.size();
     report_.counts["refs_removed"] = removed.refs.size();
     restore_points_ = removed.restore_points.size();
+    is_by_count_ = removed.current_until.has_value();
   }
 
   Task<> move_files(LiveFiles& live, std::vector<ExpiryRecord> records) {
@@ -301,10 +301,7 @@ class Expiry {
     ExpiredFiles files(job_, live, mover);
     CO_TRY(co_await files.move(due));
     if (job_.dry_run) co_return Unit{};
-    for (const ExpiryRecord& record : due) {
-      // Only the built-in catalog can undo an expiry.
-      CO_TRY(co_await (job_.table.id() ? retire_record(job_, scope_, record.key) : delete_record(job_, record.key)));
-    }
+    for (const ExpiryRecord& record : due) CO_TRY(co_await retire_record(job_, scope_.uuid, record.key));
     co_return Unit{};
   }
 
@@ -317,7 +314,7 @@ class Expiry {
   std::uint64_t kept_for_writers_ = 0, restore_points_ = 0;
   OldMetadata old_metadata_;
   int ambiguous_commits_ = 0;
-  bool deferred_ = false;
+  bool deferred_ = false, is_by_count_ = false;
 };
 
 Task<JobReport> run_expiry(const TableJob& job, const ExpiryOptions* options) {

@@ -74,10 +74,10 @@ Task<std::string> store_record(const TableJob& job, const TableScope& scope, con
   co_return key;
 }
 
-Task<> retire_record(const TableJob& job, const TableScope& scope, std::string key) {
-  if (key.empty()) co_return Unit{};
+Task<> retire_record(const TableJob& job, std::string_view uuid, std::string key) {
+  if (key.empty() || !job.table.id()) co_return co_await delete_record(job, std::move(key));
   metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key};
-  rename.key = fmt::format("{}{}{}", trash_prefix(scope.uuid), kUndoFolder, key.substr(key.rfind('/') + 1));
+  rename.key = fmt::format("{}{}{}", trash_prefix(uuid), kUndoFolder, key.substr(key.rfind('/') + 1));
   rename.cause = maintenance_cause();
   const auto renamed = co_await job.store.rename(std::move(rename));
   // Expiry must work on full drives, even if it cannot be undone then.

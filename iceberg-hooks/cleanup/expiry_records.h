@@ -33,8 +33,8 @@ Task<> load_roots(const TableJob& job, ExpiryRecord& record);
 /// Returns the key.
 Task<std::string> store_record(const TableJob& job, const TableScope& scope, const TableMetadata& table,
                                const ExpiryPlan& plan);
-/// Moves a pending record to kUndoFolder.
-Task<> retire_record(const TableJob& job, const TableScope& scope, std::string key);
+/// Moves a pending record to kUndoFolder. Deletes that of a remote table, whose expiry cannot be undone.
+Task<> retire_record(const TableJob& job, std::string_view uuid, std::string key);
 Task<> delete_record(const TableJob& job, std::string key);
 
 }  // namespace firn::iceberg::cleanup

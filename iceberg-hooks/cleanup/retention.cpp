@@ -96,6 +96,7 @@ class Retention {
 
   ExpiryPlan plan() {
     for (const auto& ref : child(table_, "refs")) apply_ref(ref.key(), ref.value().as_object());
+    count_former_heads();
     apply_restore_points();
     for (const auto& [id, snapshot] : snapshots_) {
       if (snapshot.kept) continue;
@@ -182,7 +183,7 @@ class Retention {
       held_by_writer += is_beyond && i < needed;
       if (!stays || !is_beyond || i < std::max(uncounted, needed)) continue;
       snapshot.beyond_count = true;
-      if (name == "main" && limits_.keeps_restore_points) propose_restore_point(snapshot, *chain[i - 1]);
+      if (name == "main") propose_restore_point(snapshot, chain[i - 1]->time);
     }
     note_holder(held_by_branch, fmt::format("the branch {}", name));
     note_holder(held_by_writer, writer);
@@ -199,23 +200,44 @@ class Retention {
     return base == chain.end() ? 0 : static_cast<std::size_t>(base - chain.begin());
   }
 
+  /// Applies the count to the snapshots that a replacement of the table or a rollback has taken out of main.
+  void count_former_heads() {
+    const json::array& log = items(table_, "snapshot-log");
+    std::set<std::int64_t> seen;
+    for (std::size_t i = log.size(); i-- > 0;) {
+      const auto found = snapshots_.find(number(log[i].as_object(), "snapshot-id"));
+      if (found == snapshots_.end() || found->second.referenced || !seen.insert(found->first).second) continue;
+      if (std::cmp_less(log.size() - 1 - i, std::max(limits_.snapshots_min, limits_.snapshots_max))) continue;
+      found->second.referenced = found->second.beyond_count = true;
+      propose_restore_point(found->second, number(log[i + 1].as_object(), "timestamp-ms"));
+    }
+  }
+
   void note_holder(std::size_t held, const std::string& holder) {
     if (held <= plan_.held) return;
     plan_.held = held;
     plan_.holder = holder;
   }
 
-  void propose_restore_point(Snapshot& snapshot, const Snapshot& next) {
-    if (snapshot.time > now_ || snapshot.time / kRestorePointPeriodMs == next.time / kRestorePointPeriodMs) return;
+  void propose_restore_point(Snapshot& snapshot, UnixMs next_time) {
+    const bool ends_hour = snapshot.time / kRestorePointPeriodMs != next_time / kRestorePointPeriodMs;
+    if (!limits_.keeps_restore_points || !ends_hour || snapshot.time > now_) return;
     std::string name = restore_point_name(snapshot.time);
     if (!child(table_, "refs").contains(name)) restore_points_.emplace(std::move(name), &snapshot);
   }
 
   void apply_restore_points() {
+    if (restore_points_.empty()) return;
+    std::set<UnixMs> times;
+    for (const auto& [id, snapshot] : snapshots_) times.insert(snapshot.time);
+    const std::int64_t age_ms = std::min(limits_.snapshot_age_ms, limits_.ref_age_ms);
     std::size_t newer = restore_points_.size();
     for (const auto& [name, snapshot] : restore_points_) {
-      const bool stays = --newer < kRestorePointsMax &&
-                         is_within(snapshot->time, std::min(limits_.snapshot_age_ms, limits_.ref_age_ms));
+      // Once its child has expired, the next snapshot that remains bounds the time at which it was replaced.
+      const auto next = times.upper_bound(snapshot->time);
+      if (!snapshot->replaced && next != times.end()) snapshot->replaced = *next;
+      const bool stays =
+          --newer < kRestorePointsMax && (is_within(snapshot->time, age_ms) || may_have_readers(*snapshot, age_ms));
       const bool exists = child(table_, "refs").contains(name);
       snapshot->referenced = true;
       snapshot->kept = snapshot->kept || stays;

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
-#include <limits>
 #include <utility>
 
+#include "expiry_records.h"
 #include "firn/base/gather.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/own_objects.h"
@@ -131,6 +131,11 @@ Task<> delete_records(const TrashBucket& bucket, std::string_view uuid, std::str
   const metadata::ListQuery query{.bucket = bucket.id, .prefix = trash_prefix(uuid) + std::string(folder)};
   const auto page = std::bind_front(delete_records_of, std::cref(bucket), time_max);
   co_return co_await for_each_page(bucket.store, query, page);
+}
+
+Task<> retire_records(const TableJob& job, std::string_view uuid, metadata::ListPage page) {
+  for (metadata::ListEntry& entry : page.entries) CO_TRY(co_await retire_record(job, uuid, std::move(entry.key)));
+  co_return Unit{};
 }
 
 /// Deletes the old part of one table's trash.
@@ -364,11 +369,13 @@ Task<std::vector<std::string>> list_trash_owners(const TrashBucket& bucket) {
 }
 
 Task<JobReport> restore_trash(const TableJob& job) {
-  const TrashBucket bucket = cleanup::bucket_of(job);
   CO_TRY_LET(const TableVersion version, co_await job.table.load());
   CO_TRY_LET(const std::string uuid, cleanup::uuid_of(*version.metadata));
   if (!job.dry_run) {
-    CO_TRY(co_await cleanup::delete_records(bucket, uuid, cleanup::kPendingFolder, std::numeric_limits<UnixMs>::max()));
+    const metadata::ListQuery pending{.bucket = job.bucket.id,
+                                      .prefix = cleanup::trash_prefix(uuid) + std::string(cleanup::kPendingFolder)};
+    const auto retire = std::bind_front(cleanup::retire_records, std::cref(job), std::string_view(uuid));
+    CO_TRY(co_await cleanup::for_each_page(job.store, pending, retire));
   }
   JobReport report;
   CO_TRY(co_await cleanup::restore_since(job, uuid, 0, report));

@@ -27,7 +27,13 @@ struct Undoing {
   UnixMs since = 0;       ///< The time of the oldest.
 };
 
-/// Skips the expiries whose snapshots the table has: those that never committed, and those that were undone.
+bool lacks_a_ref(const TableMetadata& table, const TableMetadata& history) {
+  const json::value* removed = find_member(history.json(), kRemovedRefsMember);
+  const auto is_missing = [&table](const auto& ref) { return !child(table.json(), "refs").contains(ref.key()); };
+  return removed != nullptr && removed->is_object() && std::ranges::any_of(removed->get_object(), is_missing);
+}
+
+/// Skips the expiries whose snapshots and refs the table has: those that never committed, and those that were undone.
 Task<Undoing> select_expiries(const TableJob& job, const TableScope& scope, const TableVersion& version,
                               std::optional<std::chrono::milliseconds> period) {
   CO_TRY_LET(std::vector<ExpiryRecord> records, co_await list_records(job, scope, kUndoFolder));
@@ -48,7 +54,7 @@ Task<Undoing> select_expiries(const TableJob& job, const TableScope& scope, cons
     for (const SnapshotFiles& snapshot : history->snapshots()) {
       if (!present.contains(snapshot.id)) undoing.snapshots.insert(snapshot.id);
     }
-    if (undoing.snapshots.size() == known) continue;
+    if (undoing.snapshots.size() == known && !lacks_a_ref(*version.metadata, *history)) continue;
     bytes += file.size();
     if (bytes + version.metadata_bytes > kMetadataBytesMax) {
       co_return refusal(fmt::format("With the expiry of {}, the metadata would exceed its limit of {} MiB.",
@@ -73,7 +79,7 @@ Task<JobReport> undo_expiry(const TableJob& job, std::optional<std::chrono::mill
   CO_TRY(co_await cleanup::restore_since(job, scope.uuid, undoing.since, report));
   report.changed = true;
   report.counts["snapshots_restored"] = undoing.snapshots.size();
-  report.reason = fmt::format("{} {} that expired since {}, and {} from the trash.",
+  report.reason = fmt::format("{} the refs and {} that expired since {}, and {} from the trash.",
                               job.dry_run ? "Would restore" : "Restored", counted(undoing.snapshots.size(), "snapshot"),
                               readable_utc(undoing.since), counted(report.counts["files_restored"], "file"));
   if (job.dry_run) co_return report;

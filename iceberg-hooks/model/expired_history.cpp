@@ -10,7 +10,6 @@
 namespace firn::iceberg {
 namespace {
 
-constexpr std::string_view kRemovedRefsMember = "firn.refs";
 /// The entries that the expiry cuts from the log, and the first one that stays.
 constexpr std::string_view kRemovedLogMember = "firn.snapshot-log";
 

@@ -45,9 +45,12 @@ class History {
       const bool replaces = optional_text(summary, "operation") == "replace";
       const std::int64_t id = snapshots[i].id;
       // The time is compared with those of objects, so it must be that of Firn's clock.
-      nodes_[id] = {std::move(snapshots[i]), replaces, summary.contains("firn.job"),
+      nodes_[id] = {std::move(snapshots[i]),
+                    replaces,
+                    summary.contains("firn.job"),
                     original_time(described[i].as_object()),
-                    parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or("")).value_or(0)};
+                    parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or("")).value_or(0),
+                    optional_number(described[i].as_object(), "sequence-number").value_or(0)};
     }
   }
 
@@ -73,6 +76,19 @@ class History {
     return found;
   }
 
+  bool is_replace(std::int64_t id) const { return nodes_.contains(id) && nodes_.at(id).replaces; }
+
+  /// If ancestors of the last day have expired, its writer may be unaware of a compaction that has expired too.
+  /// Returns the sequence number of the oldest ancestor that remains.
+  std::optional<std::int64_t> recent_cut_before(std::int64_t id) const {
+    constexpr UnixMs kStatementMaxMs = 24 * 3600 * 1000;
+    const auto all = select_ancestors(id, nodes_.size(), [](const Node&) { return true; });
+    if (all.empty() || !all.back()->parent_id) return std::nullopt;
+    const Node& oldest = nodes_.at(all.back()->id);
+    return oldest.time > nodes_.at(id).time - kStatementMaxMs ? std::optional(oldest.sequence_number) : std::nullopt;
+  }
+
+  const SnapshotFiles& files_of(std::int64_t id) const { return nodes_.at(id).files; }
   UnixMs time_of(const SnapshotFiles& snapshot) const { return nodes_.at(snapshot.id).time; }
 
  private:
@@ -80,7 +96,7 @@ class History {
     SnapshotFiles files;
     bool replaces = false, by_firn = false;
     UnixMs time = 0;
-    std::int64_t converted = 0;
+    std::int64_t converted = 0, sequence_number = 0;
   };
 
   template <class Selects>
@@ -184,6 +200,11 @@ Task<> check_compaction(const WarehouseFiles& files, const History& history, con
     if (!manifest.lists_data || manifest.encrypted || manifest.added_snapshot_id != snapshot.id) continue;
     CO_TRY(co_await files.read(Kind::manifest, manifest.key, lower));
   }
+  if (start < history.recent_cut_before(snapshot.id).value_or(0) - 1) {
+    co_return client_error(Errc::commit_conflict,
+                           "Cannot commit the compaction: snapshots that followed its start have expired. Compact "
+                           "again from the current snapshot.");
+  }
   const std::vector<const SnapshotFiles*> itself(1, &snapshot);
   for (const SnapshotFiles* conversion : history.conversions_after(snapshot.id, start)) {
     CO_TRY_LET(const SnapshotManifests converted, co_await manifests_of(files, *conversion));
@@ -197,17 +218,31 @@ Task<> check_compaction(const WarehouseFiles& files, const History& history, con
   co_return Unit{};
 }
 
-Task<> check_snapshot(const WarehouseFiles& files, const SnapshotFiles& snapshot,
-                      const std::vector<const SnapshotFiles*>& replaces) {
+Task<> erase_live(const WarehouseFiles& files, const SnapshotManifests& manifests, Keys& keys) {
+  const WarehouseFiles::Batch erase = std::bind_front(erase_keys, std::ref(keys));
+  for (const NamedFile& manifest : manifests.files) {
+    if (manifest.lists_data && !keys.empty()) CO_TRY(co_await files.read(Kind::manifest, manifest.key, erase));
+  }
+  co_return Unit{};
+}
+
+Task<> check_snapshot(const WarehouseFiles& files, const History& history, const SnapshotFiles& snapshot) {
+  const std::vector<const SnapshotFiles*> replaces = history.replaces_before(snapshot.id);
+  const bool is_cut = !history.is_replace(snapshot.id) && history.recent_cut_before(snapshot.id);
+  if (replaces.empty() && !is_cut) co_return Unit{};
   CO_TRY_LET(const SnapshotManifests manifests, co_await manifests_of(files, snapshot));
   if (std::ranges::any_of(manifests.files, &NamedFile::encrypted)) co_return Unit{};
   CO_TRY_LET(const Keys targets, co_await added_delete_targets(files, manifests, snapshot.id));
   if (targets.empty()) co_return Unit{};
-  CO_TRY_LET(Keys stale, co_await select_removed(files, targets, replaces));
+  Keys stale = targets;
+  if (!is_cut) {
+    CO_TRY_LET(stale, co_await select_removed(files, targets, replaces));
+  }
   // A file may have been added again, and hashes may collide.
-  const WarehouseFiles::Batch erase = std::bind_front(erase_keys, std::ref(stale));
-  for (const NamedFile& manifest : manifests.files) {
-    if (manifest.lists_data && !stale.empty()) CO_TRY(co_await files.read(Kind::manifest, manifest.key, erase));
+  CO_TRY(co_await erase_live(files, manifests, stale));
+  if (is_cut && !stale.empty()) {  // The commit may remove a file itself.
+    CO_TRY_LET(const SnapshotManifests before, co_await manifests_of(files, history.files_of(*snapshot.parent_id)));
+    CO_TRY(co_await erase_live(files, before, stale));
   }
   if (stale.empty()) co_return Unit{};
   co_return client_error(Errc::commit_conflict,
@@ -316,7 +351,8 @@ Task<> reject_stale_compactions(const WarehouseFiles& files, const TableMetadata
   const std::function<Result<History>()> index = [&table] { return History(table); };
   CO_TRY_LET(const History history, co_await run_blocking(files.context().runtime, index));
   for (const SnapshotFiles& snapshot : added) {
-    if (!history.is_foreign_compaction(snapshot.id) || history.conversions_after(snapshot.id, 0).empty()) continue;
+    if (!history.is_foreign_compaction(snapshot.id)) continue;
+    if (history.conversions_after(snapshot.id, 0).empty() && !history.recent_cut_before(snapshot.id)) continue;
     const Result<> checked = co_await check_compaction(files, history, snapshot);
     if (!checked && !is_damage(checked.error())) co_return checked;
   }
@@ -328,9 +364,7 @@ Task<> reject_stale_deletes(const WarehouseFiles& files, const TableMetadata& ta
   const std::function<Result<History>()> index = [&table] { return History(table); };
   CO_TRY_LET(const History history, co_await run_blocking(files.context().runtime, index));
   for (const SnapshotFiles& snapshot : std::span(added).last(std::min(added.size(), kSnapshotsMax))) {
-    const std::vector<const SnapshotFiles*> replaces = history.replaces_before(snapshot.id);
-    if (replaces.empty()) continue;
-    const Result<> checked = co_await check_snapshot(files, snapshot, replaces);
+    const Result<> checked = co_await check_snapshot(files, history, snapshot);
     if (!checked && !is_damage(checked.error())) co_return checked;
   }
   co_return Unit{};

@@ -6,6 +6,7 @@
 
 #include "commands/running_job.h"
 #include "firn/base/log.h"
+#include "firn/base/runtime.h"
 #include "firn/base/sleep.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/json_shape.h"
@@ -22,7 +23,7 @@ constexpr std::uint32_t kOldMetadataFilesPerRun = 50;
 /// Java's client waits for a response for three minutes.
 constexpr std::chrono::seconds kWaitAtLimitMax{50};
 constexpr std::chrono::milliseconds kPollAtLimit{100};
-/// As a policy's longest age. An expiry at the limit removes nothing by age.
+/// As a policy's longest age. At the limit, only the age limits of refs apply.
 constexpr std::uint64_t kCenturySeconds = std::uint64_t{36'500} * 86'400;
 
 /// By the snapshots of the last day. 0 if expiry by age takes as many away before the limit.
@@ -58,6 +59,17 @@ bool review_count(const TableVersion& version, const Policy& policy, UnixMs now,
 
 bool may_expire_at_limit(const TableMetadata& table, const PolicyLevels& levels) {
   return !levels.forbids_expiry() && is_gc_enabled(table);
+}
+
+/// The most snapshots that a count applies to: those of one branch, or those of the snapshot log.
+std::size_t longest_history(const TableMetadata& table) {
+  std::size_t longest = items(table.json(), "snapshot-log").size();
+  for (const auto& member : child(table.json(), "refs")) {
+    const json::object& ref = member.value().as_object();
+    if (text(ref, "type") != "branch") continue;
+    longest = std::max(longest, ancestors_of(table, number(ref, "snapshot-id")).size());
+  }
+  return longest;
 }
 
 /// Returns whether the table has changed before the request has ended.
@@ -126,8 +138,9 @@ Task<bool> expire_at_limit(SchedulerContext& context, BucketId warehouse, metada
   request.node = context.options.node;
   request.is_at_limit = true;
   request.options.expire_older_than = kCenturySeconds;
-  const std::size_t ancestors = ancestors_of(document, document.current_snapshot_id()).size();
-  request.options.expire_max_snapshots = std::max<std::size_t>(ancestors / 4 * 3, 1);
+  const std::function<Result<std::size_t>()> measure = [&document] { return longest_history(document); };
+  CO_TRY_LET(const std::size_t longest, co_await run_blocking(context.runtime, measure));
+  request.options.expire_max_snapshots = std::max<std::size_t>(longest / 4 * 3, 1);
   log::warn("table {}: the metadata is at its limit of {} MiB; expiring the oldest snapshots", request.name,
             kMetadataBytesMax >> 20);
   CO_TRY_LET(std::string submitted, co_await submit_request(context, key.scope(), std::move(request)));

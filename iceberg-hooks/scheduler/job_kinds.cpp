@@ -17,11 +17,10 @@ std::chrono::milliseconds duration_of(const Policy::Value& seconds) {
 }
 
 /// A restarted Flink job has a new id, and its old position would keep a week of snapshots from expiring by count.
-std::optional<std::size_t> position_depth_max(const Policy& policy) {
+std::size_t position_depth_max(const Policy& policy) {
   // An expiry at the limit of the metadata keeps more than twice as many.
-  constexpr std::size_t kDepthWithoutPolicy = 20'000;
-  if (!is_on(policy.expire)) return kDepthWithoutPolicy;
-  if (!is_on(policy.expire_max_snapshots)) return std::nullopt;
+  constexpr std::size_t kDepthWithoutCount = 20'000;
+  if (!is_on(policy.expire) || !is_on(policy.expire_max_snapshots)) return kDepthWithoutCount;
   return (*policy.expire_max_snapshots + 1) / 2;
 }
 

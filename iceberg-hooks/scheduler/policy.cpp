@@ -102,14 +102,14 @@ Policy with_implied(Policy policy) {
   return policy;
 }
 
-/// The parent's settings. A table that has `managed` off does not inherit those that it stands for.
+/// The parent's settings. A table that has `managed` off inherits none of those that it stands for.
 Policy inherited_settings(const PolicyLevels& levels) {
-  Policy parent = levels.parent;
+  Policy parent = with_implied(levels.parent);
   if (levels.table.managed == 0) {
-    parent.managed.reset();
-    parent.expires_metadata = parent.expires_metadata && turns_expiry_on(parent);
+    parent.managed = parent.expire_max_snapshots = parent.expire = parent.orphans = std::nullopt;
+    parent.expires_metadata = false;
   }
-  return with_implied(std::move(parent));
+  return parent;
 }
 
 Policy server_settings(const PolicyLevels& levels) {
@@ -291,8 +291,6 @@ Result<> change_policy(Policy& policy, std::string_view name, std::string_view t
   }
   return {};
 }
-
-bool concerns_expiry(std::string_view name) { return name.starts_with("expire") || name == "managed"; }
 
 bool turns_expiry_on(const Policy& policy) { return is_on(with_implied(policy).expire); }
 

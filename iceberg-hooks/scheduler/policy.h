@@ -77,8 +77,6 @@ Policy policy_of_properties(const TableMetadata& table);
 
 /// Sets one setting from text, or resets it for "default". Errc::invalid_argument.
 Result<> change_policy(Policy& policy, std::string_view name, std::string_view text);
-/// Whether a change of this setting renews the choice of expiry.
-bool concerns_expiry(std::string_view name);
 /// Whether this level turns expiry on.
 bool turns_expiry_on(const Policy& policy);
 /// Errc::invalid_argument if the settings of one level contradict each other.

@@ -8,6 +8,7 @@
 #include "due_times.h"
 #include "firn/base/log.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/metadata/backup_times.h"
 #include "firn/metadata/binding_list.h"
 #include "firn/metadata/former_replicas.h"
 #include "firn/metadata/sites.h"
@@ -206,6 +207,7 @@ class Sweep {
 
 Task<jobs::Outcome> sweep_tables(SchedulerContext& context, jobs::Run& run) {
   if (!context.options.brake.clock_agrees()) co_return jobs::Outcome{};
+  CO_TRY(co_await metadata::begin_backup_times(context.metadata));
   Sweep sweep(context, run);
   co_return co_await sweep.run();
 }

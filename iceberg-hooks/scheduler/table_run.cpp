@@ -233,7 +233,8 @@ JobSettings TableRun::job_settings(const Policy& policy) {
   settings.is_compaction_on = [this] { return is_compaction_on(); };
   settings.tiering.stopping = [this] { return control_.interrupted(); };
   if (const std::optional<JobRequest>& request = assignment_.request) {
-    settings.policy = overlay(request->options, policy);
+    if (!is_on(policy.expire)) settings.policy.expire_max_snapshots = 0;
+    settings.policy = overlay(request->options, settings.policy);
     if (request->rewrite) settings.method = CompactionMethod::rewrite;
     if (request->only_deletes) settings.method = CompactionMethod::deletes;
     settings.is_at_limit = request->is_at_limit;

@@ -1,5 +1,6 @@
 """Expiry by count, restore points, and the switch `--managed`."""
 
+import functools
 import time
 
 import duckdb
@@ -10,6 +11,7 @@ from harness.firn import Firn
 from harness.health import cleared, raised
 from harness.streams import DAY_MS, HOUR_MS, MINUTE_MS, Stream, now_ms
 from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
+from harness.table_writer import Conflict
 
 
 def hour_name(time_ms):
@@ -167,6 +169,58 @@ def test_a_policy_keeps_the_count_of_a_stream_bounded_and_names_what_holds_it(ma
     assert stream.committed_checkpoint(old_job) == 30 and stream.ids_at() == list(range(1, 51))
 
 
+def test_the_state_of_an_idle_table_before_a_burst_becomes_a_restore_point(make_server):
+    stream = Stream(make_server(environment=AUTOMATIC).start()).create()
+    stream.admin.policy(stream.warehouse, expire_max_snapshots=4, compaction="off")
+    stream.time_ms = now_ms() - 9 * DAY_MS
+    [idle] = stream.checkpoint()
+    stream.time_ms = None
+    for _ in range(2):
+        first = stream.checkpoint(8)[0]
+        wait_for(lambda gone=first: gone not in stream.snapshot_ids() or gone in stream.tags().values())
+        assert idle in stream.tags().values()
+
+
+def test_the_count_covers_the_snapshots_that_replacements_of_the_table_leave(stream):
+    stream.snapshot = lambda ref="main": None  # Each commit has no parent.
+    stream.update = functools.partial(lambda send, *updates, requirements: send(*updates), stream.update)
+    ids = stream.checkpoint(6)
+    stream.admin.policy(stream.full_name, restore_points="off")
+    stream.job("expire", max_snapshots=2)
+    assert stream.snapshot_ids() == ids[-2:]
+
+
+def test_a_requested_expiry_takes_no_count_from_a_policy_that_is_off(stream):
+    ids = stream.checkpoint(4)
+    stream.admin.policy(stream.warehouse, expire_max_snapshots=2)
+    stream.admin.policy(stream.full_name, expire="off")
+    assert stream.job("expire")["outcome"] == "unchanged" and stream.snapshot_ids() == ids
+
+
+def test_duckdb_reads_no_time_in_the_gap_behind_a_tag(server, stream):
+    stream.time_ms = start = now_ms() - 10 * HOUR_MS
+    stream.set_ref("release", "tag", stream.checkpoint(5, every_ms=HOUR_MS)[0])
+    stream.admin.policy(stream.full_name, restore_points="off")
+    stream.job("expire", max_snapshots=2)
+    with duckdb_session(server, stream.warehouse) as db, pytest.raises(duckdb.Error, match="has-expired"):
+        db.sql(f"from lake.db.t at (timestamp => timestamp '{text_of(start + 2 * HOUR_MS)[:-1]}')").fetchall()
+
+
+def test_a_slow_writer_is_rejected_also_after_the_compaction_has_expired(stream):
+    stream.checkpoint(3)
+    first = stream.files()[0]
+    deletes = stream.position_delete_file([(first, 0)])
+    stream.job("compact")
+    compacted, [output] = stream.refresh().metadata, stream.files()
+    stream.checkpoint(4)
+    stream.job("expire", max_snapshots=2)
+    with pytest.raises(Conflict):
+        stream.commit([deletes], attempts=1)
+    with pytest.raises(Conflict):
+        stream.compact_from(compacted, output)
+    assert stream.delete_where(lambda row: row["id"] == 1) == 1 and stream.ids_at() == list(range(2, 8))
+
+
 def settings(policy, *names):
     names = names or ("managed", "expire", "expire_max_snapshots", "orphans")
     return [(policy["policy"][name]["value"], policy["policy"][name]["source"]) for name in names]
@@ -186,6 +240,7 @@ def test_managed_stands_for_the_settings_that_its_level_leaves_unset(server, str
         ("on", "default"),
     ]
     assert settings(admin.policy(table, expire_max_snapshots="off"))[1:3] == [("on", "warehouse"), ("off", "table")]
+    admin.policy(stream.warehouse, expire_older_than="7d")
     assert settings(firn.json("table", "policy", table, "--managed", "off")) == [
         ("off", "table"),
         ("off", "default"),
@@ -232,6 +287,20 @@ def test_an_expiry_is_undone_and_later_commits_stay(thinned):
     assert thinned.job("undo-expiry", since="1d")["outcome"] == "unchanged"
     first_list = thinned.snapshot(before[0])["manifest-list"].split("/", 3)[3]
     assert thinned.server.wire().delete(f"/{thinned.warehouse}/{first_list}").status == 403, "it is guarded again"
+
+
+def test_an_expiry_of_only_a_tag_is_undone_and_a_restore_of_the_trash_loses_no_undo(stream):
+    stream.time_ms = now_ms() - 2 * MINUTE_MS
+    ids = stream.checkpoint(3)
+    stream.job("expire", max_snapshots=1)
+    stream.job("restore-trash")
+    tag = {"ref-name": "brief", "type": "tag", "snapshot-id": ids[-1], "max-ref-age-ms": 1}
+    stream.update({"action": "set-snapshot-ref"} | tag)
+    assert stream.job("expire")["counts"]["refs_removed"] == 1
+    stream.job("undo-expiry")
+    assert (stream.tags(), stream.snapshot_ids()) == ({"brief": ids[-1]}, ids[-1:])
+    stream.job("undo-expiry")
+    assert stream.snapshot_ids() == ids
 
 
 def test_no_expiry_is_undone_under_a_policy_or_without_its_files(thinned):

@@ -2,34 +2,33 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <set>
 #include <utility>
 
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
-#include "firn/iceberg/restore_points.h"
 #include "firn/iceberg/snapshot_index.h"
 
 namespace firn::iceberg::rest {
 
-bool needs_gap_markers(std::string_view user_agent, const TableMetadata& table) {
-  return user_agent.starts_with("duckdb/") && std::ranges::any_of(child(table.json(), "refs"), [](const auto& ref) {
-           return is_restore_point(ref.key(), ref.value().as_object());
-         });
+std::set<UnixMs> find_gaps(const TableMetadata& table) {
+  const json::array& log = items(table.json(), "snapshot-log");
+  if (log.empty()) return {};
+  SnapshotsById childless = snapshots_by_id(table);
+  for (const json::value& snapshot : items(table.json(), "snapshots")) {
+    childless.erase(optional_number(snapshot.as_object(), "parent-snapshot-id").value_or(-1));
+  }
+  for (const json::value& entry : log) childless.erase(number(entry.as_object(), "snapshot-id"));
+  std::set<UnixMs> gaps;
+  for (const auto& [id, snapshot] : childless) {
+    const UnixMs after = time_after(number(*snapshot, "timestamp-ms"));
+    if (after < number(log.front().as_object(), "timestamp-ms")) gaps.insert(after);
+  }
+  return gaps;
 }
 
-std::string serialize_with_gap_markers(const TableMetadata& table) {
-  const json::array& log = items(table.json(), "snapshot-log");
-  if (log.empty()) return table.serialize();
-  const UnixMs logged_since = number(log.front().as_object(), "timestamp-ms");
+std::string serialize_with_gap_markers(const TableMetadata& table, const std::set<UnixMs>& gaps) {
   const SnapshotsById snapshots = snapshots_by_id(table);
-  std::set<UnixMs> gaps;
-  for (const auto& [id, snapshot] : snapshots) {
-    const UnixMs after = time_after(number(*snapshot, "timestamp-ms"));
-    if (after < logged_since) gaps.insert(after);
-  }
   json::array markers, entries;
   std::int64_t id = 0;
   for (const UnixMs time : gaps) {

@@ -15,17 +15,22 @@ constexpr auto kTableActions = std::to_array<std::string_view>(
     {"s3tables:GetTableData", "s3tables:PutTableData", "s3tables:GetTableMetadataLocation",
      "s3tables:UpdateTableMetadataLocation", "s3tables:DeleteTable"});
 
-/// Identifies the response body: the version, and the two request options that shape the body.
+bool wants_gap_markers(const Call& call) {
+  const std::string* agent = call.request.header("user-agent");
+  return agent != nullptr && needs_gap_markers(*agent);
+}
+
+/// Identifies the response body: the version, and the properties of the request that shape the body.
 std::string entity_tag(const Call& call, metadata::TableId id, metadata::Revision version, bool refs_only) {
-  return fmt::format("\"{}-{:x}{}{}\"", to_string(id), version, refs_only ? "-refs" : "",
-                     delegation_of(call) == Delegation::signing ? "-signed" : "");
+  return fmt::format("\"{}-{:x}{}{}{}\"", to_string(id), version, refs_only ? "-refs" : "",
+                     delegation_of(call) == Delegation::signing ? "-signed" : "",
+                     wants_gap_markers(call) ? "-gaps" : "");
 }
 
 Task<Response> table_response(Call& call, const Loaded& loaded, Delegation delegation, bool refs_only = false) {
   CO_TRY_LET(const json::object access, co_await storage_access(call, loaded, delegation));
   const Document& document = *loaded.document;
-  const std::string* agent = call.request.header("user-agent");
-  const bool marks_gaps = agent && document.table && !refs_only && needs_gap_markers(*agent, *document.table);
+  const bool marks_gaps = document.table && !refs_only && wants_gap_markers(call);
   const auto render = [&]() -> Result<std::string> {
     std::string body = json::serialize(access);
     body.back() = ',';
@@ -34,14 +39,15 @@ Task<Response> table_response(Call& call, const Loaded& loaded, Delegation deleg
     }
     body += "\"metadata\":";
     if (refs_only) return body + document.table->serialize_referenced() + '}';
-    if (marks_gaps) return body + serialize_with_gap_markers(*document.table) + '}';
+    const std::set<UnixMs> gaps = marks_gaps ? find_gaps(*document.table) : std::set<UnixMs>();
+    if (!gaps.empty()) return body + serialize_with_gap_markers(*document.table, gaps) + '}';
     body.reserve(body.size() + document.text.size() + 1);
     body.append(document.text).push_back('}');
     return body;
   };
   Response response;
   response.headers.emplace_back("Content-Type", "application/json");
-  if (delegation == Delegation::credentials || marks_gaps) {
+  if (delegation == Delegation::credentials) {
     response.headers.emplace_back("Cache-Control", "no-store");
   } else if (document.table && loaded.version != metadata::kAbsent) {
     response.headers.emplace_back("ETag", entity_tag(call, loaded.id, loaded.version, refs_only));

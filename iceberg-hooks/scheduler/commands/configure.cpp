@@ -22,10 +22,12 @@ Result<std::string> changed_policy(std::string_view stored, const Settings& chan
   TRY_LET(Policy policy, decode_policy(stored));
   const Policy empty{.table_uuid = table_uuid};
   if (policy.table_uuid != table_uuid) policy = empty;
+  Policy asked;
   for (const auto& [name, text] : changes) {
     TRY(change_policy(policy, name, text));
-    if (concerns_expiry(name)) policy.expires_metadata = turns_expiry_on(policy);
+    TRY(change_policy(asked, name, text));
   }
+  policy.expires_metadata = turns_expiry_on(policy) && (policy.expires_metadata || turns_expiry_on(asked));
   TRY(check_policy(policy));
   return policy == empty ? std::string() : metadata::encode_value(policy);
 }

@@ -15,6 +15,8 @@ namespace firn::iceberg {
 
 /// Its member `histories` lists results of `expired_history`, newest first. Only Firn's jobs may send it.
 inline constexpr std::string_view kRestoreHistoryAction = "firn-restore-history";
+/// The member of a history with the branches and tags that its expiry removed.
+inline constexpr std::string_view kRemovedRefsMember = "firn.refs";
 
 /// A valid metadata document with only these snapshots. Members of Firn's own hold the refs and the log entries.
 boost::json::object expired_history(const TableMetadata& table, const std::set<std::int64_t>& snapshots,
