@@ -97,6 +97,7 @@ class Retention {
   ExpiryPlan plan() {
     for (const auto& ref : child(table_, "refs")) apply_ref(ref.key(), ref.value().as_object());
     count_former_heads();
+    if (limits_.keeps_restore_points) propose_restore_points();
     apply_restore_points();
     for (const auto& [id, snapshot] : snapshots_) {
       if (snapshot.kept) continue;
@@ -181,9 +182,7 @@ class Retention {
       snapshot.kept = snapshot.kept || (stays && (!is_beyond || i < uncounted));
       held_by_branch += stays && is_beyond && i < uncounted;
       held_by_writer += is_beyond && i < needed;
-      if (!stays || !is_beyond || i < std::max(uncounted, needed)) continue;
-      snapshot.beyond_count = true;
-      if (name == "main") propose_restore_point(snapshot, chain[i - 1]->time);
+      if (stays && is_beyond && i >= std::max(uncounted, needed)) snapshot.beyond_count = true;
     }
     note_holder(held_by_branch, fmt::format("the branch {}", name));
     note_holder(held_by_writer, writer);
@@ -209,7 +208,6 @@ class Retention {
       if (found == snapshots_.end() || found->second.referenced || !seen.insert(found->first).second) continue;
       if (std::cmp_less(log.size() - 1 - i, std::max(limits_.snapshots_min, limits_.snapshots_max))) continue;
       found->second.referenced = found->second.beyond_count = true;
-      propose_restore_point(found->second, number(log[i + 1].as_object(), "timestamp-ms"));
     }
   }
 
@@ -219,25 +217,29 @@ class Retention {
     plan_.holder = holder;
   }
 
-  void propose_restore_point(Snapshot& snapshot, UnixMs next_time) {
-    const bool ends_hour = snapshot.time / kRestorePointPeriodMs != next_time / kRestorePointPeriodMs;
-    if (!limits_.keeps_restore_points || !ends_hour || snapshot.time > now_) return;
-    std::string name = restore_point_name(snapshot.time);
-    if (!child(table_, "refs").contains(name)) restore_points_.emplace(std::move(name), &snapshot);
+  /// For each hour that ends in the part of the snapshot log that the count cuts off.
+  void propose_restore_points() {
+    const json::array& log = items(table_, "snapshot-log");
+    const auto hour_of = [&log](std::size_t i) {
+      return number(log[i].as_object(), "timestamp-ms") / kRestorePointPeriodMs * kRestorePointPeriodMs;
+    };
+    bool is_cut = false;
+    for (std::size_t next = log.size(); next-- > 1;) {
+      const auto found = snapshots_.find(number(log[next - 1].as_object(), "snapshot-id"));
+      if (found == snapshots_.end()) continue;
+      is_cut = is_cut || found->second.beyond_count;
+      if (!is_cut || hour_of(next) <= hour_of(next - 1) || hour_of(next) > now_) continue;
+      std::string name = restore_point_name(hour_of(next) - 1);
+      if (!restore_point_time(name) || child(table_, "refs").contains(name)) continue;
+      restore_points_.emplace(std::move(name), &found->second);
+    }
   }
 
   void apply_restore_points() {
-    if (restore_points_.empty()) return;
-    std::set<UnixMs> times;
-    for (const auto& [id, snapshot] : snapshots_) times.insert(snapshot.time);
     const std::int64_t age_ms = std::min(limits_.snapshot_age_ms, limits_.ref_age_ms);
     std::size_t newer = restore_points_.size();
     for (const auto& [name, snapshot] : restore_points_) {
-      // Once its child has expired, the next snapshot that remains bounds the time at which it was replaced.
-      const auto next = times.upper_bound(snapshot->time);
-      if (!snapshot->replaced && next != times.end()) snapshot->replaced = *next;
-      const bool stays =
-          --newer < kRestorePointsMax && (is_within(snapshot->time, age_ms) || may_have_readers(*snapshot, age_ms));
+      const bool stays = --newer < kRestorePointsMax && is_within(restore_point_time(name).value(), age_ms);
       const bool exists = child(table_, "refs").contains(name);
       snapshot->referenced = true;
       snapshot->kept = snapshot->kept || stays;

@@ -27,10 +27,17 @@ struct Undoing {
   UnixMs since = 0;       ///< The time of the oldest.
 };
 
-bool lacks_a_ref(const TableMetadata& table, const TableMetadata& history) {
+/// A ref can return only to a snapshot that is `present` or `returning`.
+bool lacks_a_ref(const TableMetadata& table, const TableMetadata& history, const SnapshotsById& present,
+                 const SnapshotIds& returning) {
   const json::value* removed = find_member(history.json(), kRemovedRefsMember);
-  const auto is_missing = [&table](const auto& ref) { return !child(table.json(), "refs").contains(ref.key()); };
-  return removed != nullptr && removed->is_object() && std::ranges::any_of(removed->get_object(), is_missing);
+  const auto can_return = [&](const auto& ref) {
+    if (!ref.value().is_object() || child(table.json(), "refs").contains(ref.key())) return false;
+    const json::value* id = find_member(ref.value().get_object(), "snapshot-id");
+    return id != nullptr && id->is_int64() &&
+           (present.contains(id->get_int64()) || returning.contains(id->get_int64()));
+  };
+  return removed != nullptr && removed->is_object() && std::ranges::any_of(removed->get_object(), can_return);
 }
 
 /// Skips the expiries whose snapshots and refs the table has: those that never committed, and those that were undone.
@@ -54,7 +61,8 @@ Task<Undoing> select_expiries(const TableJob& job, const TableScope& scope, cons
     for (const SnapshotFiles& snapshot : history->snapshots()) {
       if (!present.contains(snapshot.id)) undoing.snapshots.insert(snapshot.id);
     }
-    if (undoing.snapshots.size() == known && !lacks_a_ref(*version.metadata, *history)) continue;
+    if (undoing.snapshots.size() == known && !lacks_a_ref(*version.metadata, *history, present, undoing.snapshots))
+      continue;
     bytes += file.size();
     if (bytes + version.metadata_bytes > kMetadataBytesMax) {
       co_return refusal(fmt::format("With the expiry of {}, the metadata would exceed its limit of {} MiB.",

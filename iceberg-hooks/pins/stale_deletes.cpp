@@ -245,10 +245,11 @@ Task<> check_snapshot(const WarehouseFiles& files, const History& history, const
     CO_TRY(co_await erase_live(files, before, stale));
   }
   if (stale.empty()) co_return Unit{};
-  co_return client_error(Errc::commit_conflict,
-                         fmt::format("Cannot commit deletes for the data file {}: a compaction has replaced it. "
-                                     "Plan the deletes again on the current snapshot.",
-                                     *stale.begin()));
+  co_return client_error(
+      Errc::commit_conflict,
+      fmt::format("Cannot commit deletes for the data file {}: {} it. "
+                  "Plan the deletes again on the current snapshot.",
+                  *stale.begin(), is_cut ? "another commit has removed" : "a compaction has replaced"));
 }
 
 /// When the oldest of the objects was written.

@@ -62,7 +62,7 @@ def test_restore_points_expire_by_the_age_of_snapshots_unless_they_have_their_ow
             "max-ref-age-ms": 365 * DAY_MS,
         }
     )
-    age = (now_ms() - thinned.first_hour - 2 * HOUR_MS) // 1000
+    age = (now_ms() - thinned.first_hour - 150 * MINUTE_MS) // 1000
     assert thinned.job("expire", older_than=f"{age}s")["counts"]["refs_removed"] == 1
     assert set(thinned.tags()) == {first, third} and thinned.written[5] not in thinned.snapshot_ids(), second
 
@@ -87,6 +87,10 @@ def test_clients_read_a_restore_point_and_no_time_in_a_gap(server, thinned):
     assert f"The nearest restore point is {name}" in refusal and f"--to-snapshot {thinned.written[5]}" in refusal
     firn.text("table", "rollback", thinned.full_name, "--to-snapshot", str(thinned.written[5]), "--force")
     assert thinned.ids_at() == list(range(1, 7))
+    with duckdb_session(server, thinned.warehouse) as db:
+        assert db.sql("select count(*) from lake.db.t").fetchone() == (6,)
+        with pytest.raises(duckdb.Error, match="has-expired"):
+            db.sql(as_of.format(text_of(in_gap)[:-1])).fetchone()
 
 
 def test_without_restore_points_the_count_keeps_only_the_newest(stream):
@@ -173,12 +177,31 @@ def test_the_state_of_an_idle_table_before_a_burst_becomes_a_restore_point(make_
     stream = Stream(make_server(environment=AUTOMATIC).start()).create()
     stream.admin.policy(stream.warehouse, expire_max_snapshots=4, compaction="off")
     stream.time_ms = now_ms() - 9 * DAY_MS
-    [idle] = stream.checkpoint()
+    [idle] = stream.checkpoint(every_ms=DAY_MS)
+    stream.set_ref("dev", "branch", idle)
+    stream.checkpoint(branch="dev")
     stream.time_ms = None
     for _ in range(2):
         first = stream.checkpoint(8)[0]
         wait_for(lambda gone=first: gone not in stream.snapshot_ids() or gone in stream.tags().values())
         assert idle in stream.tags().values()
+    stream.job("expire")
+    assert idle in stream.tags().values()
+
+
+def test_a_restore_point_holds_what_main_showed_at_the_end_of_its_hour(stream):
+    stream.time_ms = now_ms() - 9 * DAY_MS
+    [idle] = stream.checkpoint(every_ms=9 * DAY_MS - 5 * HOUR_MS)
+    stream.set_ref("audit", "branch", idle)
+    staged = stream.checkpoint(3, every_ms=HOUR_MS, branch="audit")
+    stream.set_ref("main", "branch", staged[-1])
+    published_ms = stream.refresh().metadata["snapshot-log"][-1]["timestamp-ms"]
+    stream.update({"action": "remove-snapshot-ref", "ref-name": "audit"})
+    stream.time_ms = None
+    stream.checkpoint(4)
+    stream.job("expire", max_snapshots=2)
+    assert stream.tags()[hour_name(published_ms - HOUR_MS)] == idle
+    assert not set(staged[:-1]) & set(stream.snapshot_ids())
 
 
 def test_the_count_covers_the_snapshots_that_replacements_of_the_table_leave(stream):
@@ -301,6 +324,28 @@ def test_an_expiry_of_only_a_tag_is_undone_and_a_restore_of_the_trash_loses_no_u
     assert (stream.tags(), stream.snapshot_ids()) == ({"brief": ids[-1]}, ids[-1:])
     stream.job("undo-expiry")
     assert stream.snapshot_ids() == ids
+
+
+def test_undo_passes_an_expiry_whose_tag_has_lost_its_snapshot(stream):
+    stream.time_ms = now_ms() - 2 * MINUTE_MS
+    ids = stream.checkpoint(4)
+    stream.admin.policy(stream.full_name, restore_points="off")
+    stream.job("expire", max_snapshots=2)
+    tag = {"ref-name": "brief", "type": "tag", "snapshot-id": ids[2], "max-ref-age-ms": 1}
+    stream.update({"action": "set-snapshot-ref"} | tag)
+    stream.job("expire")
+    stream.update({"action": "remove-snapshots", "snapshot-ids": [ids[2]]})
+    assert stream.job("undo-expiry")["counts"]["snapshots_restored"] == 2
+
+
+def test_a_policy_removes_metadata_files_again_after_expiry_was_off(make_server):
+    stream = Stream(make_server(environment=AUTOMATIC).start())
+    stream.create(properties={"write.metadata.previous-versions-max": "3"}).unmark()
+    for change in ({"managed": "on", "compaction": "off"}, {"expire": "off"}):
+        stream.admin.policy(stream.full_name, **change)
+    stream.refresh().checkpoint(9)
+    stream.admin.policy(stream.full_name, expire="default")
+    wait_for(lambda: len(stream.metadata_files()) == 4)
 
 
 def test_no_expiry_is_undone_under_a_policy_or_without_its_files(thinned):

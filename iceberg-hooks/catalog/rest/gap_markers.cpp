@@ -14,14 +14,9 @@ namespace firn::iceberg::rest {
 std::set<UnixMs> find_gaps(const TableMetadata& table) {
   const json::array& log = items(table.json(), "snapshot-log");
   if (log.empty()) return {};
-  SnapshotsById childless = snapshots_by_id(table);
-  for (const json::value& snapshot : items(table.json(), "snapshots")) {
-    childless.erase(optional_number(snapshot.as_object(), "parent-snapshot-id").value_or(-1));
-  }
-  for (const json::value& entry : log) childless.erase(number(entry.as_object(), "snapshot-id"));
   std::set<UnixMs> gaps;
-  for (const auto& [id, snapshot] : childless) {
-    const UnixMs after = time_after(number(*snapshot, "timestamp-ms"));
+  for (const json::value& snapshot : items(table.json(), "snapshots")) {
+    const UnixMs after = time_after(number(snapshot.as_object(), "timestamp-ms"));
     if (after < number(log.front().as_object(), "timestamp-ms")) gaps.insert(after);
   }
   return gaps;

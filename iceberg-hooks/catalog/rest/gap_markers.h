@@ -13,7 +13,7 @@ namespace firn::iceberg::rest {
 
 inline bool needs_gap_markers(std::string_view user_agent) { return user_agent.starts_with("duckdb/"); }
 
-/// The times just after the snapshots that precede the log and whose children have expired.
+/// The times just after the snapshots that precede the log, which says nothing of what was current then.
 std::set<UnixMs> find_gaps(const TableMetadata& table);
 std::string serialize_with_gap_markers(const TableMetadata& table, const std::set<UnixMs>& gaps);
 

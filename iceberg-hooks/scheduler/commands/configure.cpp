@@ -22,12 +22,14 @@ Result<std::string> changed_policy(std::string_view stored, const Settings& chan
   TRY_LET(Policy policy, decode_policy(stored));
   const Policy empty{.table_uuid = table_uuid};
   if (policy.table_uuid != table_uuid) policy = empty;
+  // Only a policy of release 0.3.0 has expiry on and keeps metadata files. It does so until it is set again.
+  const bool keeps_metadata = turns_expiry_on(policy) && !policy.expires_metadata;
   Policy asked;
   for (const auto& [name, text] : changes) {
     TRY(change_policy(policy, name, text));
     TRY(change_policy(asked, name, text));
   }
-  policy.expires_metadata = turns_expiry_on(policy) && (policy.expires_metadata || turns_expiry_on(asked));
+  policy.expires_metadata = turns_expiry_on(policy) && (!keeps_metadata || turns_expiry_on(asked));
   TRY(check_policy(policy));
   return policy == empty ? std::string() : metadata::encode_value(policy);
 }
