@@ -1,7 +1,7 @@
 #include "tree_storage.h"
 
 #include <atomic>
-#include <boost/json/memory_resource.hpp>
+#include <boost/container/pmr/memory_resource.hpp>
 #include <cstddef>
 #include <cstring>
 #include <new>
@@ -73,7 +73,7 @@ class OpenTreeBlock {
   TreeBlock* block_ = TreeBlock::create(kTreeBlockBytes);
 };
 
-class LargeTreeResource final : public boost::json::memory_resource {
+class LargeTreeResource final : public boost::container::pmr::memory_resource {
   void* do_allocate(std::size_t bytes, std::size_t alignment) override {
     FIRN_ASSERT(alignment <= alignof(std::max_align_t));
     thread_local OpenTreeBlock open;
