@@ -347,7 +347,7 @@ TEST_F(Objects, OfAPlainBucketCostOneMetadataRead) {
   put("k", "text");
   for (const char* line : {"GET /bucket/k", "HEAD /bucket/k", "GET /bucket/missing"}) send(line);
   EXPECT_EQ(metadata.finds, 3U);
-  EXPECT_LE(metadata.typed_reads, 4U) << "only the caches of the bucket's settings and rules are filled";
+  EXPECT_LE(metadata.typed_reads, 5U) << "three reads of settings, one of lifecycle rules, one of replication rules";
   metadata.typed_reads = 0;
   send("GET /bucket/k");
   EXPECT_EQ(metadata.typed_reads, 0U);
