@@ -375,8 +375,11 @@ def test_usage_counts_what_the_buckets_hold(own, firn, rng):
     plain = dict.fromkeys(("noncurrent_versions", "noncurrent_bytes", "delete_markers", "tiered_versions", "tiered_bytes"), 0)
     first = {"bucket": "first", "objects": 2, "bytes": LARGE + 7, "uploads": 0, **plain}
     second = {"bucket": "first-too", "objects": 2, "bytes": 2 * SMALL, "uploads": 1, **plain}
-    assert firn.json("usage") == {"buckets": [first, second], "objects": 4, "bytes": LARGE + 7 + 2 * SMALL}
-    assert firn.json("usage", "first") == {"buckets": [first], "objects": 2, "bytes": LARGE + 7}
+    whole, one = firn.json("usage"), firn.json("usage", "first")
+    spaces = [row.pop("space") for row in whole["buckets"] + one["buckets"]]
+    assert [space["other_bytes"] for space in spaces] == [LARGE + 7, 2 * SMALL, LARGE + 7]
+    assert whole == {"buckets": [first, second], "objects": 4, "bytes": LARGE + 7 + 2 * SMALL}
+    assert one == {"buckets": [first], "objects": 2, "bytes": LARGE + 7}
     shown = firn.text("usage").splitlines()
     assert [line.split()[0] for line in shown] == ["BUCKET", "first", "first-too", "total"]
     assert str(LARGE + 7) in shown[1]
