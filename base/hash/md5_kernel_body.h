@@ -14,9 +14,10 @@ constexpr size_t kWords = kMd5BlockBytes / sizeof(uint32_t);
 #if FIRN_MD5_LANES == 1
 typedef uint32_t Vector;
 #elif FIRN_MD5_LANES == 2
-/// Two scalar registers.
+/// Two scalar registers. Without the padding, clang packs both words into one register, which halves the speed.
 struct Vector {
-  uint32_t first, second;
+  alignas(uint64_t) uint32_t first;
+  alignas(uint64_t) uint32_t second;
   friend Vector operator+(Vector a, Vector b) { return {a.first + b.first, a.second + b.second}; }
   friend Vector operator+(Vector a, uint32_t b) { return {a.first + b, a.second + b}; }
   friend Vector operator&(Vector a, Vector b) { return {a.first & b.first, a.second & b.second}; }
@@ -30,6 +31,7 @@ struct Vector {
 #else
 typedef uint32_t Vector __attribute__((vector_size(sizeof(uint32_t) * kLanes)));
 #endif
+constexpr size_t kLaneBytes = sizeof(Vector) / kLanes;
 
 /// RFC 1321: the integer part of 2^32 times |sin(i + 1)|, and how far each of a round's four steps rotates.
 constexpr uint32_t kSines[64] = {
@@ -202,7 +204,7 @@ void blocks(uint32_t (*states)[kMd5StateWords], const uint8_t* const* data, size
   Vector state[kMd5StateWords];
   for (size_t lane = 0; lane < kLanes; ++lane) {
     for (size_t i = 0; i < kMd5StateWords; ++i) {
-      memcpy(reinterpret_cast<char*>(&state[i]) + lane * sizeof(uint32_t), &states[lane][i], sizeof(uint32_t));
+      memcpy(reinterpret_cast<char*>(&state[i]) + lane * kLaneBytes, &states[lane][i], sizeof(uint32_t));
     }
   }
   Terms terms;
@@ -222,7 +224,7 @@ void blocks(uint32_t (*states)[kMd5StateWords], const uint8_t* const* data, size
   }
   for (size_t lane = 0; lane < kLanes; ++lane) {
     for (size_t i = 0; i < kMd5StateWords; ++i) {
-      memcpy(&states[lane][i], reinterpret_cast<const char*>(&state[i]) + lane * sizeof(uint32_t), sizeof(uint32_t));
+      memcpy(&states[lane][i], reinterpret_cast<const char*>(&state[i]) + lane * kLaneBytes, sizeof(uint32_t));
     }
   }
 }
