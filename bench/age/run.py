@@ -22,7 +22,6 @@ class Options:
     samples: int
     policy: dict[str, str]
     restarts: int = 0
-    flags: tuple[str, ...] = ()
 
 
 def take_sample(server: FirnServer, stream: TimedStream) -> Sample:
@@ -45,7 +44,7 @@ def run(folder: pathlib.Path, options: Options) -> Iterator[Sample]:
     """Yields the means over each of `samples` equal periods. They hide the sawtooth of jobs that work in batches."""
     clock = FastClock(folder)
     environment = clock.environment | {"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_CPU": "6400"}
-    server = FirnServer(folder / "firnd", flags=options.flags, environment=environment).start()
+    server = FirnServer(folder / "firnd", environment=environment).start()
     period = options.commits // options.samples
     try:
         with clock.signing():
