@@ -7,7 +7,7 @@
 /// Keeps the metadata of a table within its bounds, or finds out when it will pass them. See docs/decisions/0084.
 namespace firn::iceberg {
 
-/// What a table's metadata needs from expiry.
+/// The result of a growth check, which decides when expiry runs next.
 struct GrowthReview {
   GrowthState state;
   bool is_urgent = false;      ///< The snapshots or the old metadata files are so many that expiry should run now.

@@ -50,7 +50,7 @@ struct JobSchedule {
   std::optional<JobRecord> last;
 };
 
-/// What the last check found out about the growth of a table's metadata.
+/// The size and growth of a table's metadata at the last check.
 struct GrowthState {
   UnixMs checked_ms = 0;
   std::uint64_t metadata_bytes = 0;
@@ -62,7 +62,7 @@ struct GrowthState {
   bool keeps_metadata_files = false;  ///< Nothing removes those that leave the log, and nobody has chosen that.
   /// When the count last made expiry due without effect: the table's number of snapshots. Otherwise 0.
   std::uint64_t snapshots_at_trigger = 0;
-  std::uint32_t file_number = 0, swept_file_number = 0;  ///< Of the metadata file now, and at the last expiry.
+  std::uint32_t file_number = 0, swept_file_number = 0;  ///< The metadata file now, and at the last expiry.
 };
 
 struct SpaceState {

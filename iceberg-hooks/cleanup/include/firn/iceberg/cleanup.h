@@ -29,7 +29,7 @@ struct ExpiryOptions {
   std::optional<std::chrono::milliseconds> reader_grace_max;
   /// Beyond so many, a branch's snapshots expire before their age. `retain_last` and a branch's own age limit win.
   std::optional<std::uint32_t> snapshots_max;
-  /// Of the snapshots of main beyond `snapshots_max`, the last one of each hour stays as a tag until its age.
+  /// Creates a restore point for each hour of the history of main that `snapshots_max` removes.
   bool keeps_restore_points = true;
   /// Also removes the metadata files that have left the log, unless kExpireMetadataProperty decides.
   bool removes_metadata_files = false;

@@ -16,7 +16,7 @@ struct TableSpace {
   std::uint64_t noncurrent_bytes = 0;
   std::uint64_t upload_bytes = 0;
   std::uint64_t trash_bytes = 0;
-  std::uint64_t unlogged_bytes = 0;  ///< Of `metadata_bytes`: the metadata files that have left the log.
+  std::uint64_t unlogged_bytes = 0;  ///< Metadata files that have left the log. Included in `metadata_bytes`.
   std::uint64_t versions = 0;        ///< The number of objects, old versions and delete markers.
 };
 

@@ -9,8 +9,8 @@
 
 #include "firn/iceberg/table_metadata.h"
 
-/// A streaming writer stores its position in the summary of each snapshot. After a restart it reads back from the head
-/// of its branch to the first summary that names it, and commits again whatever it does not find there.
+/// A streaming writer stores its position in the summary of each snapshot. After a restart it resumes from the newest
+/// such summary on its branch. If that snapshot has expired, the writer may commit the same rows twice.
 namespace firn::iceberg {
 
 inline constexpr std::string_view kWriterAgeProperty = "firn.expire.max-writer-age-ms";
