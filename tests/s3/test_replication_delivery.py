@@ -180,13 +180,14 @@ def test_a_damaged_transfer_is_not_stored_and_a_failed_upload_is_aborted(source,
             request.body = bytes([request.body[0] ^ 1]) + request.body[1:]
 
     proxy.script = damage
+    # As a crash leaves it. Created first, because an attempt looks for such uploads only when it starts.
+    link.remote_s3.create_multipart_upload(Bucket=link.destination, Key="parts")
     link.put("small")
     put_in_parts(link, "parts", rng.randbytes(5 * MIB + 1))
     row = link.wait_for(lambda row: len(row["failures"]) == 2)
     assert all("BadDigest" in failure["error"] for failure in row["failures"])
     assert link.versions() == []
     eventually(lambda: "Uploads" not in link.remote_s3.list_multipart_uploads(Bucket=link.destination))
-    link.remote_s3.create_multipart_upload(Bucket=link.destination, Key="parts")  # As a crash leaves it.
     heal(proxy)
     link.settle()
     assert link.is_equal()
