@@ -43,6 +43,8 @@ firn_library(node
     packing/pack_recovery.cpp
     packing/pack_recovery.h
     packing/pack_recovery_job.cpp
+    packing/pack_rests.cpp
+    packing/pack_rests.h
     packing/pack_writer.cpp
     packing/pack_writer.h
     peers.cpp

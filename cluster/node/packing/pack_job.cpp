@@ -7,7 +7,9 @@
 
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
+#include "firn/jobs/records.h"
 #include "firn/node/packing.h"
+#include "packing/pack_rests.h"
 #include "packing/pack_writer.h"
 
 namespace firn::server {
@@ -19,11 +21,12 @@ using TimePoint = std::chrono::steady_clock::time_point;
 constexpr milliseconds kIntervalMax = std::chrono::hours(1);
 /// In units of the age: how long a pack that is at least half full may keep deleted data before it is due.
 constexpr int kRepackAges = 7;
-/// In units of the age: the period of the scans of a bucket whose usage does not change.
-constexpr int kRescanAges = 30;
 /// Rate limits: at most 16 MiB of bodies and 100,000 records a second.
 constexpr std::uint64_t kBytesPerMillisecond = 16 << 10;
 constexpr milliseconds kPagePause{10};
+/// A page of 1,000 says only whether it has versions that are too young to pack. With this guess, a bucket does not
+/// rest if a tenth of its pages have some.
+constexpr std::uint64_t kYoungVersionsPerPage = 100;
 
 struct Counters {
   Counter& versions = metrics().counter("firn_packed_versions_total", "Versions moved to a pack, repacking included.");
@@ -78,6 +81,7 @@ class Packer {
   /// Continues after a bucket that fails, and returns the first failure.
   Task<> pack_group(jobs::Run& run) {
     ++pass_;
+    CO_TRY_LET(rests_, co_await jobs::load_record<PackRests>(run.context().metadata, rests_row(run)));
     Result<> result;
     metadata::ListPackBuckets query{metadata::group_scope(run.group()), {}};
     for (bool more = true; more;) {
@@ -87,11 +91,9 @@ class Packer {
         query.after = bucket.id;
         Scan& last = scans_[bucket.id];
         last.pass = pass_;
-        const TimePoint now = run.context().clock.steady_now();
-        if (!is_due(last, bucket, now)) continue;
-        const auto deferred = co_await pack_bucket(run, bucket.id);
-        if (deferred) last = Scan{now, bucket.usage, *deferred, pass_};
-        if (!deferred && deferred.code() != Errc::no_such_bucket && result) result = deferred.error();
+        if (!is_due(last, bucket, run.context().clock.steady_now())) continue;
+        const Result<> packed = co_await pack_bucket(run, bucket, last);
+        if (!packed && packed.code() != Errc::no_such_bucket && result) result = packed.error();
       }
       more = page.truncated;
     }
@@ -99,20 +101,33 @@ class Packer {
     co_return result;
   }
 
-  /// Returns whether work was left for a later scan.
-  Task<bool> pack_bucket(jobs::Run& run, BucketId bucket) {
+  static std::string rests_row(jobs::Run& run) { return "packs/rests/" + std::to_string(run.group().value); }
+
+  Task<> pack_bucket(jobs::Run& run, const metadata::PackBucket& bucket, Scan& last) {
+    const TimePoint began = run.context().clock.steady_now();
+    CO_TRY_LET(const metadata::BucketUsage usage, co_await run.context().metadata.usage(bucket.id));
+    const PackCandidate candidate{bucket.id.value, usage.objects + usage.noncurrent_versions + usage.delete_markers,
+                                  run.context().clock.now_unix_ms(), age_};
+    if (is_resting(rests_, candidate)) co_return Unit{};
     counters_.scans.add();
     PackWriter writer(run.context().store, run.group(), false);
-    const auto deferred = co_await scan(run, bucket, writer);
+    const auto deferred = co_await scan(run, bucket.id, writer);
     counters_.versions.add(writer.committed_versions());
     packed_ += writer.committed_versions();
-    co_return deferred;
+    if (!deferred) co_return deferred.error();
+    last = Scan{began, bucket.usage, *deferred, pass_};
+    const PackRests before = rests_;
+    note_pack_scan(rests_, candidate, writer.committed_versions() + young_);
+    if (rests_ == before) co_return Unit{};
+    co_return co_await jobs::store_record(run.context().metadata, rests_row(run), rests_);
   }
 
+  /// Returns whether work was left for a later scan.
   Task<bool> scan(jobs::Run& run, BucketId bucket, PackWriter& writer) {
     const UnixMs now = run.context().clock.now_unix_ms();
     metadata::FindPackable query{bucket, {}, now - age_.count(), now - kRepackAges * age_.count()};
     bool deferred = false, must_commit = false;
+    young_ = 0;
     for (bool more = true; more;) {
       CO_TRY_LET(const auto page, co_await run.context().metadata.read(query));
       std::uint64_t page_bytes = 0;
@@ -131,6 +146,7 @@ class Packer {
         co_await run.pause(milliseconds(std::exchange(page_bytes, 0) / kBytesPerMillisecond));
       }
       deferred |= page.deferred;
+      if (page.deferred) young_ += kYoungVersionsPerPage;
       run.set_progress({.done = packed_ + writer.committed_versions()});
       query.after = page.next;
       more = page.next.has_value();
@@ -146,6 +162,8 @@ class Packer {
   std::function<Task<>()> reconciled_;
   Counters counters_;
   std::map<BucketId, Scan> scans_;
+  PackRests rests_;
+  std::uint64_t young_ = 0;  ///< Versions that the current scan leaves for a later one, by a guess.
   std::uint64_t pass_ = 0;
   std::uint64_t packed_ = 0;  ///< Versions, in the current step.
 };

@@ -5,6 +5,7 @@ firn_test(node_test
     drive_plan_test.cpp
     node_plan_test.cpp
     open_files_test.cpp
+    pack_rests_test.cpp
     replace_drive_test.cpp
     resource_plan_test.cpp
     restore_mark_test.cpp

@@ -1,0 +1,35 @@
+#include "packing/pack_rests.h"
+
+#include <algorithm>
+
+namespace firn::server {
+namespace {
+
+/// A bucket rests for one packing age for each so many versions.
+constexpr std::uint64_t kVersionsPerAge = 100'000;
+/// A scan that packs one of so many versions was worth its cost.
+constexpr std::uint64_t kVersionsPerPackedMax = 100;
+/// About 25 KB. Further buckets do not rest.
+constexpr std::size_t kRestsMax = 1000;
+
+/// A rest that is too long began under another age, or under a wrong clock.
+bool is_over(const PackRests::Rest& rest, const PackCandidate& at) {
+  return rest.until_ms <= at.now_ms || rest.until_ms - at.now_ms > kRescanAges * at.age.count();
+}
+
+}  // namespace
+
+bool is_resting(const PackRests& all, const PackCandidate& bucket) {
+  const auto rest = std::ranges::find(all.rests, bucket.bucket, &PackRests::Rest::bucket);
+  if (rest == all.rests.end() || is_over(*rest, bucket)) return false;
+  return std::max(rest->versions, bucket.versions) - std::min(rest->versions, bucket.versions) < rest->versions / 10;
+}
+
+void note_pack_scan(PackRests& all, const PackCandidate& bucket, std::uint64_t packed_versions) {
+  std::erase_if(all.rests, [&](const auto& rest) { return rest.bucket == bucket.bucket || is_over(rest, bucket); });
+  const auto ages = static_cast<UnixMs>(std::min<std::uint64_t>(bucket.versions / kVersionsPerAge, kRescanAges));
+  if (ages == 0 || packed_versions >= bucket.versions / kVersionsPerPackedMax || all.rests.size() >= kRestsMax) return;
+  all.rests.push_back({bucket.bucket, bucket.now_ms + ages * bucket.age.count(), bucket.versions});
+}
+
+}  // namespace firn::server
