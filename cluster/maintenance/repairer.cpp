@@ -150,7 +150,7 @@ Repairer::Extents Repairer::choose(Extents::const_iterator& next, Extents::const
   const auto map = context_.volumes.map();
   Extents chosen;
   std::uint64_t bytes = 0;
-  for (; next != end && chosen.size() < kAtOnce; ++next) {
+  for (; next != end && chosen.size() < kSmallAtOnce; ++next) {
     const auto* set = map ? map->find_set(next->set) : nullptr;
     if (!set) continue;
     const erasure::ShardMask out = map->shards_out(*set);
@@ -163,7 +163,8 @@ Repairer::Extents Repairer::choose(Extents::const_iterator& next, Extents::const
     turns_seen_ |= 1U << own_turn;
     if (own_turn > turn) continue;
     bytes += std::min(extent.extent_bytes, kStripeBytes);
-    if (!chosen.empty() && bytes > options_.stripes_at_once * kStripeBytes) break;
+    const std::uint64_t stripes_max = chosen.size() < kAtOnce ? options_.stripes_at_once : 1;
+    if (!chosen.empty() && bytes > stripes_max * kStripeBytes) break;
     chosen.push_back(extent);
   }
   return chosen;

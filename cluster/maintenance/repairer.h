@@ -24,8 +24,8 @@ namespace firn::objects {
 /// Durability: what is found damaged is recorded missing in metadata before it is rebuilt, and taken off only after the
 /// rebuilt shard was synced and read back, so the count below full redundancy is never too low.
 /// Memory: `kReportsMax` reports; past that they are dropped, for the next read or scrub finds the damage again. One
-/// page of the list for each of two walks, and `Options::stripes_at_once`: up to `kAtOnce` extents are repaired
-/// together, of which small ones share a stripe's memory.
+/// page of the list for each of two walks, and `Options::stripes_at_once`: up to `kSmallAtOnce` extents are
+/// repaired together, of which small ones share a stripe's memory.
 class Repairer final : public Repair {
  public:
   static constexpr std::string_view kJobName = "repair";
@@ -42,6 +42,8 @@ class Repairer final : public Repair {
   static constexpr std::size_t kBatch = 1'000;
   static constexpr std::uint64_t kStripeBytes = 4ULL << 20;  ///< Of 4+2, in a large extent.
   static constexpr std::size_t kAtOnce = 8;                  ///< Enough to share flushes; more would hold up clients.
+  /// So many small extents, which together fill at most a stripe. Flushes, and not bytes, bound their repair.
+  static constexpr std::size_t kSmallAtOnce = 64;
   /// An extent's turn is how many further shards it can lose. Those that have lost more than parity makes good come
   /// last: most can't be rebuilt, and trying takes as long as a repair.
   static constexpr unsigned kLastTurn = erasure::kParityShardsMax;

@@ -80,6 +80,16 @@ TEST_F(Repairing, FillsAnEmptyReplacementFromItsPeers) {
   EXPECT_EQ(repairer.progress().repairs_failed, 0U);
 }
 
+TEST_F(Repairing, TakesManySmallExtentsAtOnce) {
+  put_short_of(0b010000, 1, 20'000);
+  for (std::uint64_t counter = 2; counter <= 70; ++counter) put_short_of(0b100000, counter, 20'000);
+  cluster.drive(4).hang_appends();
+  start();
+  EXPECT_TRUE(eventually([&] { return repairer.progress().extents_repaired == 63; }));
+  cluster.drive(4).release_appends();
+  EXPECT_TRUE(eventually([&] { return repairer.progress().extents_repaired == 70; }));
+}
+
 TEST_F(Repairing, RecordsWhatWasReportedBeforeItIsRebuilt) {
   const auto extent = put(extent_id(1, 1), 100'000);
   cluster.drive(2).flip({extent.id, 0, 2}, kPageBytes + 5);
