@@ -1,5 +1,7 @@
 #include "firn/base/clock.h"
 
+#include <ctime>
+
 namespace firn {
 namespace {
 
@@ -17,6 +19,12 @@ class SystemClock final : public Clock {
 Clock& system_clock_source() {
   static SystemClock clock;
   return clock;
+}
+
+std::chrono::nanoseconds thread_cpu_time() {
+  timespec now{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
 }
 
 }  // namespace firn

@@ -1,7 +1,6 @@
 # The view that a maintenance job has of a table: its catalog, its files and the scheduler.
 firn_library(iceberg_access
   SOURCES
-    charged.cpp
     table_files.cpp
     table_rights.cpp
   HEADERS

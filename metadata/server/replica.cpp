@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "files/crash_point.h"
+#include "firn/base/clock.h"
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/base/runtime.h"
@@ -18,6 +19,16 @@ namespace {
 /// They bound the delay of the batch's first answer, and of the read barriers that wait for it.
 constexpr std::size_t kApplyBatchBytesMax = 1 << 20;
 constexpr std::chrono::milliseconds kApplyBatchTimeMax{1};
+
+/// Counts the thread's CPU time since its last batch, which needs only one system call for each.
+void note_batch_cpu() {
+  static Histogram& seconds =
+      metrics().histogram("firn_metadata_apply_cpu_seconds", "CPU time of a batch of metadata log entries", {},
+                          {0.001, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 1});
+  thread_local std::chrono::nanoseconds last = thread_cpu_time();
+  const std::chrono::nanoseconds now = thread_cpu_time();
+  seconds.observe(std::chrono::duration<double>(now - std::exchange(last, now)).count());
+}
 
 struct Touched {
   bool identity = false, bucket_settings = false;
@@ -149,6 +160,7 @@ void Replica::finish_batch() {
   }
   deliver_answers(std::exchange(answers_, {}));
   if (events_.batch_applied) events_.batch_applied();
+  note_batch_cpu();
 }
 
 void Replica::apply(std::vector<CommittedEntry>& entries) {

@@ -17,4 +17,7 @@ class Clock {
 };
 Clock& system_clock_source();
 
+/// The CPU time that the calling thread has used. Costs a system call.
+std::chrono::nanoseconds thread_cpu_time();
+
 }  // namespace firn

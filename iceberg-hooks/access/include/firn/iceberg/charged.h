@@ -4,12 +4,11 @@
 #include <functional>
 #include <utility>
 
+#include "firn/base/clock.h"
 #include "firn/base/runtime.h"
 #include "firn/iceberg/table_job.h"
 
 namespace firn::iceberg {
-
-std::chrono::nanoseconds thread_cpu_time();
 
 /// Runs `work` on the blocking pool, and charges its CPU time to the job.
 template <class T>
