@@ -126,6 +126,14 @@ Result<> free_unless_held(Context& context, const Slice& slice) {
   return other ? Result<>() : free_extent(context, slice);
 }
 
+/// A pack has up to a thousand holders, which mostly go oldest first. A search from the first one would step over all
+/// that were deleted before.
+Result<bool> has_later_holder(const Reader& state, const ExtentId& extent, const std::string& holder_key) {
+  const auto cursor = state.scan(Family::extents, holder_key, end_of_prefix(keys::holders_prefix(extent)));
+  TRY(cursor->status());
+  return cursor->valid();
+}
+
 }  // namespace
 
 Result<std::optional<HolderRow>> find_held(const Reader& state, const ExtentId& extent) {
@@ -173,7 +181,12 @@ Result<> release(Context& context, const Holder& holder, const std::vector<Slice
   const std::vector<Slice> distinct = distinct_extents(slices);
   read_holders_ahead(context, distinct);
   for (const Slice& slice : distinct) {
-    context.state.erase(Family::extents, keys::holder(slice.extent, holder.kind, holder.order));
+    const std::string key = keys::holder(slice.extent, holder.kind, holder.order);
+    context.state.erase(Family::extents, key);
+    if (has_pack_length(slice.extent_bytes)) {
+      TRY_LET(const bool is_held, has_later_holder(context.state, slice.extent, key));
+      if (is_held) continue;
+    }
     TRY(free_unless_held(context, slice));
   }
   return {};
