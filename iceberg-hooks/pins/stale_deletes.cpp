@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <limits>
 #include <map>
+#include <memory>
 #include <set>
 #include <span>
-#include <unordered_map>
 #include <utility>
 
 #include "file_walk.h"
@@ -34,85 +35,99 @@ constexpr std::size_t kRecentCompactions = 4;
 
 std::size_t hash_of(std::string_view key) { return std::hash<std::string_view>()(key); }
 
-/// The snapshots of a table, by ancestry.
+/// The snapshots of a table, by ancestry. Most commits build one, so it copies only from the few that rewrite files.
+/// The table must outlive it.
 class History {
  public:
   explicit History(const TableMetadata& table) {
-    const json::array& described = items(table.json(), "snapshots");
-    std::vector<SnapshotFiles> snapshots = table.snapshots();
-    for (std::size_t i = 0; i < snapshots.size(); ++i) {
-      const json::object& summary = child(described[i].as_object(), "summary");
+    const json::array& snapshots = items(table.json(), "snapshots");
+    nodes_.reserve(snapshots.size());
+    for (const json::value& each : snapshots) {
+      const json::object& snapshot = each.as_object();
+      const json::object& summary = child(snapshot, "summary");
+      Node& node = nodes_[number(snapshot, "snapshot-id")];
+      node = {&snapshot, optional_number(snapshot, "parent-snapshot-id")};
       const bool replaces = optional_text(summary, "operation") == "replace";
-      const std::int64_t id = snapshots[i].id;
-      // The time is compared with those of objects, so it must be that of Firn's clock.
-      nodes_[id] = {std::move(snapshots[i]),
-                    replaces,
-                    summary.contains("firn.job"),
-                    original_time(described[i].as_object()),
-                    parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or("")).value_or(0),
-                    optional_number(described[i].as_object(), "sequence-number").value_or(0)};
+      const auto converted = parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or(""));
+      if (!replaces && !converted) continue;
+      node.rewrite = std::make_unique<Rewrite>(
+          Rewrite{files_of_snapshot(snapshot), replaces, summary.contains("firn.job"), converted.value_or(0)});
     }
   }
 
   /// Newest first. None for a snapshot that is a `replace` itself: it may carry deletes that apply to nothing.
   std::vector<const SnapshotFiles*> replaces_before(std::int64_t id) const {
-    if (!nodes_.contains(id) || nodes_.at(id).replaces) return {};
-    return select_ancestors(id, kReplacesMax, [](const Node& node) { return node.replaces; });
+    if (!nodes_.contains(id) || is_replace(id)) return {};
+    return select_rewrites(id, kReplacesMax, [](const Rewrite& each) { return each.replaces; });
   }
 
-  bool is_foreign_compaction(std::int64_t id) const {
-    return nodes_.contains(id) && nodes_.at(id).replaces && !nodes_.at(id).by_firn;
-  }
+  bool is_foreign_compaction(std::int64_t id) const { return is_replace(id) && !nodes_.at(id).rewrite->by_firn; }
 
   /// The ancestors that have converted an equality delete with a higher sequence number.
   std::vector<const SnapshotFiles*> conversions_after(std::int64_t id, std::int64_t sequence_number) const {
-    return select_ancestors(id, nodes_.size(), [=](const Node& node) { return node.converted > sequence_number; });
+    return select_rewrites(id, nodes_.size(), [=](const Rewrite& each) { return each.converted > sequence_number; });
   }
 
   /// Those of `replaces_before` that Firn committed.
   std::vector<const SnapshotFiles*> compactions_before(std::int64_t id) const {
     std::vector<const SnapshotFiles*> found = replaces_before(id);
-    std::erase_if(found, [this](const SnapshotFiles* replace) { return !nodes_.at(replace->id).by_firn; });
+    std::erase_if(found, [this](const SnapshotFiles* replace) { return is_foreign_compaction(replace->id); });
     return found;
   }
 
-  bool is_replace(std::int64_t id) const { return nodes_.contains(id) && nodes_.at(id).replaces; }
+  bool is_replace(std::int64_t id) const {
+    return nodes_.contains(id) && nodes_.at(id).rewrite && nodes_.at(id).rewrite->replaces;
+  }
 
   /// If ancestors of the last day have expired, its writer may be unaware of a compaction that has expired too.
   /// Returns the sequence number of the oldest ancestor that remains.
   std::optional<std::int64_t> recent_cut_before(std::int64_t id) const {
     constexpr UnixMs kStatementMaxMs = 24 * 3600 * 1000;
-    const auto all = select_ancestors(id, nodes_.size(), [](const Node&) { return true; });
-    if (all.empty() || !all.back()->parent_id) return std::nullopt;
-    const Node& oldest = nodes_.at(all.back()->id);
-    return oldest.time > nodes_.at(id).time - kStatementMaxMs ? std::optional(oldest.sequence_number) : std::nullopt;
+    const Node* oldest = nullptr;
+    visit_ancestors(id, [&](const Node& node) { return oldest = &node, true; });
+    if (oldest == nullptr || !oldest->parent_id) return std::nullopt;
+    if (original_time(*oldest->snapshot) <= time_of(id) - kStatementMaxMs) return std::nullopt;
+    return optional_number(*oldest->snapshot, "sequence-number").value_or(0);
   }
 
-  const SnapshotFiles& files_of(std::int64_t id) const { return nodes_.at(id).files; }
-  UnixMs time_of(const SnapshotFiles& snapshot) const { return nodes_.at(snapshot.id).time; }
+  SnapshotFiles files_of(std::int64_t id) const { return files_of_snapshot(*nodes_.at(id).snapshot); }
+  /// By Firn's clock, because it is compared with the times of objects.
+  UnixMs time_of(std::int64_t id) const { return original_time(*nodes_.at(id).snapshot); }
 
  private:
-  struct Node {
+  /// A `replace`, or a conversion of equality deletes, which may have another operation.
+  struct Rewrite {
     SnapshotFiles files;
     bool replaces = false, by_firn = false;
-    UnixMs time = 0;
-    std::int64_t converted = 0, sequence_number = 0;
+    std::int64_t converted = 0;
+  };
+  struct Node {
+    const json::object* snapshot = nullptr;
+    std::optional<std::int64_t> parent_id;
+    std::unique_ptr<Rewrite> rewrite = {};
   };
 
-  template <class Selects>
-  std::vector<const SnapshotFiles*> select_ancestors(std::int64_t id, std::size_t most, const Selects& selects) const {
-    std::vector<const SnapshotFiles*> found;
+  /// Newest first, while `visit` returns true.
+  template <class Visit>
+  void visit_ancestors(std::int64_t id, const Visit& visit) const {
     auto node = nodes_.find(id);
-    for (std::size_t steps = 0; steps < nodes_.size() && found.size() < most; ++steps) {
-      const auto parent = node->second.files.parent_id;
-      node = parent ? nodes_.find(*parent) : nodes_.end();
-      if (node == nodes_.end()) break;
-      if (selects(node->second)) found.push_back(&node->second.files);
+    for (std::size_t steps = 0; steps < nodes_.size() && node->second.parent_id; ++steps) {
+      node = nodes_.find(*node->second.parent_id);
+      if (node == nodes_.end() || !visit(node->second)) return;
     }
+  }
+
+  template <class Selects>
+  std::vector<const SnapshotFiles*> select_rewrites(std::int64_t id, std::size_t most, const Selects& selects) const {
+    std::vector<const SnapshotFiles*> found;
+    visit_ancestors(id, [&](const Node& node) {
+      if (node.rewrite && selects(*node.rewrite)) found.push_back(&node.rewrite->files);
+      return found.size() < most;
+    });
     return found;
   }
 
-  std::unordered_map<std::int64_t, Node> nodes_;
+  boost::unordered_flat_map<std::int64_t, Node> nodes_;
 };
 
 Task<> insert_keys(Keys& keys, std::vector<NamedFile> batch) {
@@ -241,7 +256,8 @@ Task<> check_snapshot(const WarehouseFiles& files, const History& history, const
   // A file may have been added again, and hashes may collide.
   CO_TRY(co_await erase_live(files, manifests, stale));
   if (is_cut && !stale.empty()) {  // The commit may remove a file itself.
-    CO_TRY_LET(const SnapshotManifests before, co_await manifests_of(files, history.files_of(*snapshot.parent_id)));
+    const SnapshotFiles parent = history.files_of(*snapshot.parent_id);
+    CO_TRY_LET(const SnapshotManifests before, co_await manifests_of(files, parent));
     CO_TRY(co_await erase_live(files, before, stale));
   }
   if (stale.empty()) co_return Unit{};
@@ -320,7 +336,7 @@ Task<std::string> find_repeat(const WarehouseFiles& files, const History& histor
   if (compactions.size() > kRecentCompactions) {
     // An ordinary append has new files, and must not pay for the table's whole history.
     CO_TRY_LET(const UnixMs oldest, co_await oldest_write(files, added_data));
-    while (compactions.size() > kRecentCompactions && history.time_of(*compactions.back()) < oldest)
+    while (compactions.size() > kRecentCompactions && history.time_of(compactions.back()->id) < oldest)
       compactions.pop_back();
   }
   CO_TRY_LET(Keys compacted, co_await select_removed(files, added_data, compactions));

@@ -13,6 +13,9 @@ namespace {
 /// Not a whole block, so that the buffer is on the heap.
 constexpr std::uint64_t kFooterBytesMax = kCacheBlockBytes + kPageBytes;
 constexpr std::uint64_t kMetadataBytesMax = 4 << 20;
+/// A larger one belongs to a table with frequent commits. Its readers get it from the catalog, and the next commit
+/// replaces it.
+constexpr std::uint64_t kIcebergDocumentBytesMax = 384 << 10;
 /// Engines guess a footer's length: Arrow reads 64 KiB, Trino 48 KiB, and DuckDB a 256th of the file.
 constexpr std::uint64_t kGuessedBytes = 64 << 10;
 constexpr std::uint64_t kGuessedFraction = 256;
@@ -59,8 +62,8 @@ class TailKeeper final : public volume::ExtentWriter {
         extent_bytes_(extent_bytes),
         is_fragment_(body.is_fragment),
         is_encrypted_(body.is_encrypted) {
-    is_metadata_ =
-        names_table_metadata(body.key) && extent_bytes <= std::min(kMetadataBytesMax, cache_.capacity_bytes() / 16);
+    const std::uint64_t bytes_max = body.key.ends_with(".metadata.json") ? kIcebergDocumentBytesMax : kMetadataBytesMax;
+    is_metadata_ = names_table_metadata(body.key) && extent_bytes <= std::min(bytes_max, cache_.capacity_bytes() / 16);
     is_named_ = is_metadata_ || names_file_with_footer(body.key);
     tail_offset_ = is_metadata_ ? 0 : extent_bytes - std::min(extent_bytes, kFooterBytesMax);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "firn/base/lru_cache.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg::avro {
@@ -29,6 +30,19 @@ Result<Codec> codec_of(const FileMetadata& metadata) {
   const auto found = std::ranges::find(kCodecNames, entry->second);
   if (found != kCodecNames.end()) return static_cast<Codec>(found - kCodecNames.begin());
   return client_error(Errc::not_implemented, "unsupported Avro codec; use null, deflate, snappy or zstandard");
+}
+
+/// A job reads thousands of small files with the same few schemas, and parsing one costs more than its records.
+Result<std::shared_ptr<const Schema>> parse_or_reuse(const std::string& text, Schema::Definitions definitions) {
+  constexpr std::size_t kKeptSchemasMax = 4, kKeptSchemaBytesMax = 16 << 10;
+  using Key = std::pair<Schema::Definitions, std::string>;
+  thread_local LruCache<Key, std::shared_ptr<const Schema>> kept(kKeptSchemasMax);
+  const Key key(definitions, text);
+  if (const auto* const found = kept.find(key)) return *found;
+  TRY_LET(Schema parsed, Schema::parse(text, definitions));
+  auto schema = std::make_shared<const Schema>(std::move(parsed));
+  if (text.size() <= kKeptSchemaBytesMax) kept.put(key, schema);
+  return schema;
 }
 
 }  // namespace
@@ -60,7 +74,7 @@ Result<bool> ContainerReader::read_header() {
   if (schema == metadata_.end()) return invalid_container("the header has no schema");
   TRY_LET(const Codec codec, codec_of(metadata_));
   decompressor_.emplace(codec);
-  TRY_LET(schema_, Schema::parse(schema->second, definitions_));
+  TRY_LET(schema_, parse_or_reuse(schema->second, definitions_));
   return true;
 }
 

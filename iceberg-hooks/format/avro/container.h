@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,7 +40,7 @@ class ContainerReader {
   Result<> finish() const;
 
   /// Null until the header is read.
-  const Schema* schema() const { return schema_ ? &*schema_ : nullptr; }
+  const Schema* schema() const { return schema_.get(); }
   const FileMetadata& metadata() const { return metadata_; }
 
  private:
@@ -52,7 +53,7 @@ class ContainerReader {
   std::string input_;
   std::size_t consumed_bytes_ = 0;
   FileMetadata metadata_;
-  std::optional<Schema> schema_;
+  std::shared_ptr<const Schema> schema_;
   std::optional<Decompressor> decompressor_;
   std::string sync_;
   std::string block_;

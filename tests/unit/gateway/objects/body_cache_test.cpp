@@ -160,6 +160,9 @@ TEST_F(CachingStore, KeepsFootersAndTableMetadataFromTheirPut) {
     ASSERT_TRUE(put(key, other));
     EXPECT_EQ(cost(key, other), 0U);
   }
+  const std::string history = text_of(400 << 10);
+  ASSERT_TRUE(put("t/metadata/v2.metadata.json", history));
+  EXPECT_EQ(cost("t/metadata/v2.metadata.json", history), history.size());
   ASSERT_TRUE(put("other.parquet", other));
   EXPECT_EQ(cost("other.parquet", other), other.size());
 }
