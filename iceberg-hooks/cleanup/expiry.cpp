@@ -26,6 +26,8 @@ constexpr int kCommitAttemptsMax = 30;
 constexpr int kAmbiguousCommitsMax = 3;
 /// Snapshots of a streaming table pass their age limit every second, and each run reads all manifests.
 constexpr UnixMs kRunIntervalMinMs = 3600 * 1000;
+/// With more, a run waits until it can expire about a tenth of them, so that its cost for each commit stays constant.
+constexpr std::size_t kBatchedSnapshotsMin = 1000;
 /// About 20 MiB. Beyond it, a dry run may count a file twice.
 constexpr std::size_t kNominatedKeysMax = 500'000;
 
@@ -199,7 +201,8 @@ class Expiry {
   Task<ExpiryPlan> plan(const TableMetadata& table) {
     if (!options_) co_return ExpiryPlan{};
     const std::function<Result<ExpiryPlan>()> work = [&] {
-      if (options_->snapshots_max && !job_.manual) {
+      const bool is_long = items(table.json(), "snapshots").size() > kBatchedSnapshotsMin;
+      if ((options_->snapshots_max || is_long) && !job_.manual) {
         Result<ExpiryPlan> overdue = plan_overdue(table, *options_, now_);
         if (!overdue || overdue->empty()) return overdue;
       }

@@ -35,7 +35,8 @@ struct ExpiryPlan {
 Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
 /// The part of that plan that is beyond the count by its slack, or beyond the age by a tenth of it. An expiry reads all
-/// retained snapshots, so an automatic one with a count waits for this. Its cost then follows the number of commits.
+/// retained snapshots, so an automatic one with a count or a long history waits for this. Its cost then follows the
+/// number of commits.
 Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
 }  // namespace firn::iceberg::cleanup
