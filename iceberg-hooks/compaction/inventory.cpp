@@ -9,6 +9,7 @@
 
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/compaction.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "firn/iceberg/table_files.h"
@@ -28,7 +29,7 @@ constexpr std::int64_t kBytesPerCheckpoint = 1 << 20;
 /// So few entries take less time than a switch of threads.
 constexpr std::size_t kInlineEntriesMax = 16;
 
-/// Holds about 300,000 files, so that a run after one commit reads one manifest.
+/// Lets a run after one commit read one manifest. The initial size holds about 300,000 files.
 NodeCache<ManifestIndex>& shared_indexes() {
   static NodeCache<ManifestIndex> cache(48 << 20);
   return cache;
@@ -319,3 +320,5 @@ Task<IdMap<ManifestEntry>> Inventory::entries_of(std::span<const LiveFile* const
 }
 
 }  // namespace firn::iceberg::compaction
+
+void firn::iceberg::set_manifest_cache_bytes(std::size_t bytes) { compaction::shared_indexes().resize(bytes); }

@@ -30,6 +30,11 @@ class NodeCache {
     cache_.put(key, std::move(value), bytes);
   }
 
+  void resize(std::size_t bytes_max) {
+    const MutexLock lock(mutex_);
+    cache_.resize(bytes_max);
+  }
+
   void erase(const std::string& key) {
     const MutexLock lock(mutex_);
     cache_.erase(key);

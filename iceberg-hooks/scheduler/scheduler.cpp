@@ -7,6 +7,7 @@
 #include "context.h"
 #include "dispatcher.h"
 #include "firn/iceberg/catalog.h"
+#include "firn/iceberg/compaction.h"
 #include "firn/jobs/runner.h"
 #include "firn/objects/store.h"
 #include "growth.h"
@@ -33,6 +34,7 @@ Scheduler::Scheduler(Runtime& runtime, objects::Store& store, Catalog& catalog, 
                      SchedulerOptions options)
     : state_(std::make_unique<State>(runtime, store, catalog, remotes, std::move(options))) {
   table_metrics();
+  set_manifest_cache_bytes(state_->context.options.manifest_cache_bytes);
   catalog.set_limit_handler(std::bind_front(expire_at_limit, std::ref(state_->context)));
 }
 

@@ -122,7 +122,8 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, std::u
       .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes, .processes_max = workers},
       .brake = brake,
       .mover = &mover,
-      .lifecycle_day = config.lifecycle_day};
+      .lifecycle_day = config.lifecycle_day,
+      .manifest_cache_bytes = config.metadata_cache_bytes / 16 * 3};
 }
 
 /// Names may come up later than the node.

@@ -29,6 +29,16 @@ TEST(LruCache, EvictsTheLeastRecentlyUsedUntilTheNewEntryFits) {
   EXPECT_EQ(letters_of(cache.put('f', 0, 10)), "dae");
 }
 
+TEST(LruCache, EvictsWhenItShrinksAndTakesMoreWhenItGrows) {
+  LetterCache cache(3);
+  for (const char key : {'a', 'b', 'c'}) cache.put(key, key);
+  cache.resize(2);
+  EXPECT_EQ(cache.peek('a'), nullptr);
+  cache.resize(4);
+  EXPECT_EQ(letters_of(cache.put('d', 0, 2)), "");
+  EXPECT_EQ(letters_of(cache.put('e', 0)), "b");
+}
+
 TEST(LruCache, PeekDoesNotCountAsAUse) {
   LetterCache cache(2);
   cache.put('a', 1);

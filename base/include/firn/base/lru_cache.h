@@ -52,6 +52,13 @@ class LruCache {
     return removed;
   }
 
+  /// Evicts entries until the rest fits.
+  void resize(std::size_t cost_max) {
+    cost_max_ = cost_max;
+    Entries removed;
+    while (cost_ > cost_max_) move_out(newest_first_.back().key, removed);
+  }
+
   void erase(const Key& key) {
     Entries removed;
     move_out(key, removed);
@@ -66,7 +73,7 @@ class LruCache {
     index_.erase(found);
   }
 
-  const std::size_t cost_max_;
+  std::size_t cost_max_;
   std::size_t cost_ = 0;
   Entries newest_first_;
   std::map<Key, typename Entries::iterator> index_;

@@ -59,6 +59,9 @@ Task<JobReport> compact(const TableJob& job, const CompactionOptions& options);
 /// only manifests.
 Task<boost::json::object> describe_files(const TableJob& job, const CompactionOptions& options);
 
+/// The memory in which this process keeps the file lists of manifests between jobs: about 160 bytes a file. Any thread.
+void set_manifest_cache_bytes(std::size_t bytes);
+
 bool has_sort_order(const TableMetadata& table);
 /// The columns whose filters the order of compacted files already serves, with the policy's `cluster_by`.
 std::vector<std::int32_t> ordered_columns(const TableMetadata& table, std::vector<std::string> cluster_by);

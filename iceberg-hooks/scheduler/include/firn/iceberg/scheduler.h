@@ -40,6 +40,7 @@ struct SchedulerOptions {
   const jobs::Brake& brake;
   tiers::Mover* mover = nullptr;
   std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);
+  std::size_t manifest_cache_bytes = 48 << 20;
 };
 
 /// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/decisions/0046.
