@@ -23,7 +23,8 @@ endif()
 
 # One binary for every x86-64 server since 2009; loops that gain from more are dispatched at run time.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
-  add_compile_options(-march=x86-64-v2)
+  # For this level clang would tune for Sandy Bridge, and rotate with SHLD, which is several times slower on AMD.
+  add_compile_options(-march=x86-64-v2 -mtune=generic)
 elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
   # Compute as x86-64 does: arm64 defaults to an unsigned char and to fused multiply-add.
   add_compile_options(-fsigned-char -ffp-contract=off)
