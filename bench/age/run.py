@@ -1,18 +1,22 @@
-"""Runs the workloads against one server under a fast clock, and samples what could grow."""
+"""Runs the steady loads under a fast clock, and samples what could grow."""
 
 import dataclasses
 import os
 import pathlib
 import statistics
 from collections.abc import Iterator
+from typing import Any
 
-from age.workloads import TimedStream, VersionedBucket
-from harness.fast_clock import FastClock
-from harness.server import FirnServer
+from harness.aged_store import WAREHOUSE, AgedStore
+from harness.metadata_rows import count_rows
+from harness.space import disk_usage
+from lib import processes
 from tables.meter import cpu_seconds
 
 Sample = dict[str, float]
-COMMITS_PER_OBJECT = 10
+COMMITS_PER_OTHER_STEP = 50
+# Prime, so that the points do not keep step with a job that works in batches.
+COMMITS_PER_POINT = 211
 
 
 @dataclasses.dataclass
@@ -20,57 +24,82 @@ class Options:
     commits: int
     interval_seconds: int
     samples: int
-    policy: dict[str, str]
-    restarts: int = 0
+    restarts: int
+    only_stream: bool
 
 
-def take_sample(server: FirnServer, stream: TimedStream) -> Sample:
-    shown = stream.admin.show(stream.full_name)
-    usage = {row["bucket"]: row for row in stream.admin.call("GET", "usage")["buckets"]}
-    versioned = usage[VersionedBucket.NAME]
-    return {
+def take_point(store: AgedStore) -> Sample:
+    shown, usage = store.admin.show(store.stream.full_name), store.usage()
+    point = {
         "snapshots": shown["snapshots"],
         "metadata_file_bytes": shown["metadata_file_bytes"],
-        "table_objects": usage[stream.warehouse]["objects"],
-        "bytes_beside_data": usage[stream.warehouse]["bytes"] - shown["files"]["data_bytes"],
-        "old_versions": versioned["noncurrent_versions"],
-        "open_uploads": versioned["uploads"],
-        "resident_bytes": server.resident_bytes(),
-        "threads": len(os.listdir(f"/proc/{server.process.pid}/task")),
+        "bytes_beside_data": usage[WAREHOUSE]["bytes"] - shown["files"]["data_bytes"],
+        "open_files": len(store.server.open_files()),
+        "threads": len(os.listdir(f"/proc/{store.server.process.pid}/task")),
     }
+    for bucket, row in usage.items():
+        point[f"{bucket}: versions"] = row["objects"] + row["noncurrent_versions"] + row["uploads"]
+    for name, server in store.servers.items():
+        point[f"{name}: resident_bytes"] = server.resident_bytes()
+    return point
+
+
+def count_stored(store: AgedStore) -> Sample:
+    """These figures cost too much for each point."""
+    figures: Sample = {}
+    for name, server in store.servers.items():
+        figures[f"{name}: drive_bytes"] = disk_usage(*server.drives)
+        rows = count_rows(server)
+        figures[f"{name}: metadata_rows"] = rows.total()
+        figures |= {f"{name}: rows {kind}": count for kind, count in rows.items()}
+    return figures
+
+
+def time_commits(store: AgedStore) -> list[float]:
+    """The list receives the server's CPU time during each commit request, which includes that of jobs beside it."""
+    seconds, update = [], store.stream.update
+
+    def timed(*updates: Any, **options: Any) -> None:
+        before = processes.cpu_seconds(store.server.process.pid)
+        update(*updates, **options)
+        seconds.append(processes.cpu_seconds(store.server.process.pid) - before)
+
+    store.stream.update = timed
+    return seconds
+
+
+def run_period(store: AgedStore, commits: int, interval_seconds: int) -> Sample:
+    """Most figures are means, which hide the sawtooth of jobs that work in batches."""
+    cpu = {name: cpu_seconds(server.process.pid) for name, server in store.servers.items()}
+    points = []
+    for commit in range(1, commits + 1):
+        store.clock.advance(interval_seconds)
+        store.stream.step()
+        if store.stream.checkpoints % COMMITS_PER_OTHER_STEP == 0:
+            store.step_other_loads()
+        if commit % COMMITS_PER_POINT == 0 or commit == commits:
+            points.append(take_point(store))
+    sample = {name: statistics.mean(point.get(name, 0) for point in points) for name in points[-1]}
+    sample["largest_metadata_file_bytes"] = max(point["metadata_file_bytes"] for point in points)
+    for name, server in store.servers.items():
+        sample[f"{name}: cpu_ms_per_commit"] = (cpu_seconds(server.process.pid) - cpu[name]) * 1000 / commits
+    return sample
 
 
 def run(folder: pathlib.Path, options: Options) -> Iterator[Sample]:
-    """Yields the means over each of `samples` equal periods. They hide the sawtooth of jobs that work in batches."""
-    clock = FastClock(folder)
-    environment = clock.environment | {"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_CPU": "6400"}
-    server = FirnServer(folder / "firnd", environment=environment).start()
+    """Yields a sample for each of `samples` equal periods."""
     period = options.commits // options.samples
-    try:
-        with clock.signing():
-            stream, bucket = TimedStream(server, clock).create(), VersionedBucket(server)
-            stream.admin.policy(stream.warehouse, **options.policy)
-            for number in range(1, options.samples + 1):
-                cpu, points = cpu_seconds(server.process.pid), []
-                for commit in range(1, period + 1):
-                    clock.advance(options.interval_seconds)
-                    stream.step()
-                    if commit % COMMITS_PER_OBJECT == 0:
-                        bucket.step()
-                    if commit % max(period // 7, 1) == 0:
-                        points.append(take_sample(server, stream))
-                yield {
-                    "commits": number * period,
-                    "day": number * period * options.interval_seconds / 86_400,
-                    "cpu_ms_per_commit": (cpu_seconds(server.process.pid) - cpu) * 1000 / period,
-                    "commit_request_cpu_ms": statistics.quantiles(stream.commit_seconds[-period:])[0] * 1000,
-                    "largest_metadata_file_bytes": max(point["metadata_file_bytes"] for point in points),
-                    "conflicts": stream.conflicts,
-                } | {name: statistics.mean(point[name] for point in points) for name in points[0]}
-                if options.restarts and number % max(options.samples // (options.restarts + 1), 1) == 0:
-                    server.kill()
-                    stream.connect(server.start())
-            records = stream.admin.show(stream.full_name)["files"]["records"]
-            assert records == stream.checkpoints, f"the table has {records} rows after {stream.checkpoints} commits"
-    finally:
-        server.kill()
+    crashes = {options.samples * (number + 1) // (options.restarts + 1) for number in range(options.restarts)}
+    with AgedStore(folder, options.only_stream) as store:
+        commit_seconds = time_commits(store)
+        for number in range(1, options.samples + 1):
+            sample = run_period(store, period, options.interval_seconds)
+            yield {
+                "commits": number * period,
+                "day": number * period * options.interval_seconds / 86_400,
+                "conflicts": store.stream.conflicts,
+                "commit_request_cpu_ms": statistics.quantiles(commit_seconds[-period:])[0] * 1000,
+            } | sample | count_stored(store)
+            if number in crashes:
+                store.crash()
+        store.check_rows()

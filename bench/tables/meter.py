@@ -6,7 +6,7 @@ import pathlib
 import shutil
 import time
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Self
 
 from harness.catalog import Rest
 from harness.server import FirnServer
@@ -37,7 +37,7 @@ class Server:
         self.firnd = FirnServer(folder / "firnd", flags=["--metrics-public"], environment=environment)
         self.admin = TableAdmin(self.firnd)
 
-    def __enter__(self) -> "Server":
+    def __enter__(self) -> Self:
         self.firnd.start().client().create_bucket(Bucket=WAREHOUSE)
         Rest(self.firnd, WAREHOUSE).create_namespace("db")
         return self

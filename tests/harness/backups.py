@@ -71,10 +71,10 @@ class Bucket(Target):
         return self.s3.list_multipart_uploads(Bucket="vault").get("Uploads", [])
 
 
-def offline(*words, environment=None, stdin=b""):
+def offline(*words, environment=None, stdin=b"", seconds=120):
     """Runs `firn metadata` without a server. The ended process."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("FIRN_", "MINIO_", "AWS_"))}
-    done = subprocess.run([find_binary("firn"), "metadata", *map(str, words)], capture_output=True, timeout=120,
+    done = subprocess.run([find_binary("firn"), "metadata", *map(str, words)], capture_output=True, timeout=seconds,
                           env=kept | (environment or {}), input=stdin, check=False)
     return subprocess.CompletedProcess(done.args, done.returncode, done.stdout.decode(), done.stderr.decode())
 

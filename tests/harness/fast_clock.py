@@ -36,7 +36,7 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
 
 
 class FastClock:
-    """Servers with `environment` follow it. Within `signing()`, so do the signatures of the harness's own requests."""
+    """Servers with `environment` follow it. Within `signing()`, so do the signatures of Wire and boto3."""
 
     def __init__(self, folder):
         library, shared = folder / "fast_clock.so", folder / "fast_clock"
@@ -57,9 +57,14 @@ class FastClock:
     def now_ms(self):
         return int(time.time() * 1000) + self.offset_ms[0]
 
+    def now(self, **_):
+        return datetime.datetime.fromtimestamp(self.now_ms() / 1000, datetime.UTC)
+
     @contextlib.contextmanager
     def signing(self):
-        with mock.patch.object(
-            sigv4, "now", lambda: datetime.datetime.fromtimestamp(self.now_ms() / 1000, datetime.UTC)
+        with (
+            mock.patch.object(sigv4, "now", self.now),
+            mock.patch("botocore.auth.get_current_datetime", self.now),
+            mock.patch("botocore.crt.auth.get_current_datetime", self.now),
         ):
             yield self

@@ -173,6 +173,15 @@ def test_a_policy_keeps_the_count_of_a_stream_bounded_and_names_what_holds_it(ma
     assert stream.committed_checkpoint(old_job) == 30 and stream.ids_at() == list(range(1, 51))
 
 
+def test_a_long_history_expires_by_age_only_when_a_tenth_of_it_is_due(make_server):
+    stream = Stream(make_server(environment=AUTOMATIC).start()).create().register_history(1100, 400_000, MINUTE_MS)
+    stream.admin.policy(stream.warehouse, expire_older_than="1050m", compaction="off")
+    wait_for(lambda: stream.admin.show(stream.full_name)["jobs"]["expire"]["last"])
+    assert len(stream.snapshot_ids()) == 1100
+    stream.admin.policy(stream.warehouse, expire_older_than="900m")
+    wait_for(lambda: len(stream.snapshot_ids()) <= 901)
+
+
 def test_the_state_of_an_idle_table_before_a_burst_becomes_a_restore_point(make_server):
     stream = Stream(make_server(environment=AUTOMATIC).start()).create()
     stream.admin.policy(stream.warehouse, expire_max_snapshots=4, compaction="off")
