@@ -1,6 +1,9 @@
+#include <algorithm>
 #include <chrono>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "firn/metadata/catalog.h"
 #include "firn/metadata/site_settings.h"
@@ -50,6 +53,30 @@ Task<bool> may_expire(Services& services, metadata::BucketQueue queue, const Clo
   co_return true;
 }
 
+/// All writes of the metadata group wait for a command. In a large bucket, a step costs up to 100 µs.
+constexpr std::size_t kStepsPerCommand = 250;
+
+struct PlannedStep {
+  KeyPlan* plan;
+  const Step* step;
+};
+
+Task<> expire_steps(Services& services, BucketId bucket, Batch& batch, std::span<const PlannedStep> steps) {
+  metadata::ExpireVersions command{.bucket = bucket, .rules = batch.fence().revision};
+  for (const auto& [plan, step] : steps) {
+    if (step->action.kind == Action::Kind::abort_upload) {
+      command.uploads.push_back(step->upload);
+    } else {
+      command.versions.push_back(step->version);
+    }
+  }
+  if (services.options.brake.stops()) co_return error(Errc::cancelled, kBrakedReason);
+  CO_TRY_LET(const auto failures, co_await services.metadata.execute(std::move(command)));
+  auto failure = failures.begin();
+  for (const auto& [plan, step] : steps) batch.note_result(*plan, *step, *failure++);
+  co_return Unit{};
+}
+
 /// One batch of an expiry or upload queue.
 Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock& clock) {
   CO_TRY_LET(const bool writes, co_await may_expire(services, queue, clock));
@@ -60,23 +87,14 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
   if (!writes) {
     for (KeyPlan& plan : batch.plans()) plan.postpone({}, clock.now_unix_ms());
   }
-  metadata::ExpireVersions command{.bucket = queue.bucket, .rules = batch.fence().revision};
-  for (const KeyPlan& plan : batch.plans()) {
-    for (const Step& step : plan.steps()) {
-      if (step.action.kind == Action::Kind::abort_upload) {
-        command.uploads.push_back(step.upload);
-      } else {
-        command.versions.push_back(step.version);
-      }
-    }
+  std::vector<PlannedStep> steps;
+  for (KeyPlan& plan : batch.plans()) {
+    for (const Step& step : plan.steps()) steps.push_back({&plan, &step});
   }
-  if (!command.versions.empty() || !command.uploads.empty()) {
-    if (services.options.brake.stops()) co_return error(Errc::cancelled, kBrakedReason);
-    CO_TRY_LET(const auto failures, co_await services.metadata.execute(std::move(command)));
-    auto failure = failures.begin();
-    for (KeyPlan& plan : batch.plans()) {
-      for (const Step& step : plan.steps()) batch.note_result(plan, step, *failure++);
-    }
+  for (std::span<const PlannedStep> rest = steps; !rest.empty();) {
+    const auto some = rest.first(std::min(rest.size(), kStepsPerCommand));
+    CO_TRY(co_await expire_steps(services, queue.bucket, batch, some));
+    rest = rest.subspan(some.size());
   }
   co_return co_await batch.finish();
 }

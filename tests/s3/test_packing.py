@@ -92,6 +92,13 @@ def test_clients_see_no_change(machine, rng):
     assert_healthy(machine)
 
 
+def test_one_command_packs_at_most_400_small_objects(machine, rng):
+    objects = SmallObjects(machine, rng)
+    objects.put("key", [KIB] * 800)
+    pack(machine, 800, 2)
+    assert machine.run_job("fsck")["extents"] == 2 and objects.wrong() == []
+
+
 def test_large_tiny_and_shared_bodies_stay(machine, rng):
     objects = SmallObjects(machine, rng)
     objects.put("packed", [60_000] * 5)

@@ -28,6 +28,8 @@ constexpr std::uint32_t kVersion = 1;
 constexpr std::size_t kBlockBytes = 4096;
 constexpr std::size_t kPayloadBytesMax = metadata::kPackBytesMax - metadata::kPackLengthGap - sizeof(PackHeader) -
                                          metadata::kPackSlicesMax * sizeof(PackItem);
+/// All writes of the metadata group wait while one command moves them. 1,000 can take over 100 ms in a large bucket.
+constexpr std::size_t kSlicesPerPack = 400;
 
 std::uint32_t payload_offset(std::size_t items) {
   return static_cast<std::uint32_t>(sizeof(PackHeader) + items * sizeof(PackItem));
@@ -107,7 +109,10 @@ Task<std::string> read_slice(objects::Store& store, const metadata::PackSlice& s
 
 Task<> PackWriter::add(const metadata::PackSlice& slice, std::string_view bytes) {
   if (bytes.size() != slice.slice.length) co_return error(Errc::corrupt, "a slice to pack has the wrong length");
-  if (pending_.items.size() == metadata::kPackSlicesMax || pending_.payload.size() + bytes.size() > kPayloadBytesMax) {
+  const bool has_enough =
+      pending_.items.size() >= kSlicesPerPack && pending_.payload.size() >= metadata::kPackPayloadBytesMin;
+  if (has_enough || pending_.items.size() == metadata::kPackSlicesMax ||
+      pending_.payload.size() + bytes.size() > kPayloadBytesMax) {
     CO_TRY(co_await commit());
   }
   auto offset = static_cast<std::uint32_t>(pending_.payload.size());
