@@ -4,6 +4,7 @@ import dataclasses
 import os
 import pathlib
 import statistics
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -71,7 +72,7 @@ def time_commits(store: AgedStore) -> list[float]:
 def run_period(store: AgedStore, commits: int, interval_seconds: int) -> Sample:
     """Most figures are means, which hide the sawtooth of jobs that work in batches."""
     cpu = {name: cpu_seconds(server.process.pid) for name, server in store.servers.items()}
-    points = []
+    own_cpu, points = time.process_time(), []
     for commit in range(1, commits + 1):
         store.clock.advance(interval_seconds)
         store.stream.step()
@@ -80,6 +81,7 @@ def run_period(store: AgedStore, commits: int, interval_seconds: int) -> Sample:
         if commit % COMMITS_PER_POINT == 0 or commit == commits:
             points.append(take_point(store))
     sample = {name: statistics.mean(point.get(name, 0) for point in points) for name in points[-1]}
+    sample["client_cpu_ms"] = (time.process_time() - own_cpu) * 1000 / commits
     sample["largest_metadata_file_bytes"] = max(point["metadata_file_bytes"] for point in points)
     for name, server in store.servers.items():
         sample[f"{name}: cpu_ms_per_commit"] = (cpu_seconds(server.process.pid) - cpu[name]) * 1000 / commits

@@ -1,8 +1,8 @@
 #pragma once
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <functional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,7 +52,7 @@ class SnapshotWalk {
   const TableJob& job_;
   Sink sink_;
   Options options_;
-  std::set<std::string> visited_;
+  boost::unordered_flat_set<std::string> visited_;
   bool sink_failed_ = false;
 };
 

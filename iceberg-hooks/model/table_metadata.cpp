@@ -245,15 +245,17 @@ std::string TableMetadata::serialize() const { return json::serialize(document_)
 std::string TableMetadata::serialize_referenced() const {
   std::set<std::int64_t> named;
   for (const auto& ref : child(document_, "refs")) named.insert(number(ref.value().as_object(), "snapshot-id"));
-  json::object reduced;
+  std::string out = "{";
   for (const auto& member : document_) {
-    if (member.key() != "snapshots") reduced.emplace(member.key(), member.value());
+    if (member.key() != "snapshots") out += json::serialize(member.key()) + ':' + json::serialize(member.value()) + ',';
   }
-  json::array& kept = list_in(reduced, "snapshots");
+  out += R"("snapshots":[)";
   for (const json::value& snapshot : items(document_, "snapshots")) {
-    if (named.contains(number(snapshot.as_object(), "snapshot-id"))) kept.push_back(snapshot);
+    if (!named.contains(number(snapshot.as_object(), "snapshot-id"))) continue;
+    if (!out.ends_with('[')) out += ',';
+    out += json::serialize(snapshot);
   }
-  return json::serialize(reduced);
+  return out + "]}";
 }
 
 }  // namespace firn::iceberg

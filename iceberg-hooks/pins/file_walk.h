@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -65,7 +66,8 @@ class FileWalk {
   const WarehouseFiles& files_;
   Sink sink_;
   Options options_;
-  std::set<std::string> visited_;  // Truncated SHA-256 of kind and key: a collision would leave files unpinned.
+  boost::unordered_flat_set<std::string>
+      visited_;  // Truncated SHA-256 of kind and key: a collision would leave files unpinned.
   std::optional<Error> damage_;
   bool saw_position_deletes_ = false, saw_backdated_data_ = false;
 };
