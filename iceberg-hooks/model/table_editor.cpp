@@ -110,7 +110,6 @@ void put_statistics(json::array& files, json::object file) {
 
 TableEditor::TableEditor(json::object& table, UnixMs now, bool is_by_job)
     : table_(table), now_(now), is_by_job_(is_by_job), main_before_(ref_snapshot_id(table, kMainBranch)) {
-  snapshots_.reserve(items(table, "snapshots").size() + 1);
   for (const json::value& item : items(table, "snapshots")) snapshots_.insert(number(item.as_object(), "snapshot-id"));
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -62,7 +61,7 @@ class TableEditor {
   std::optional<std::int64_t> last_spec_;
   std::optional<std::int64_t> last_order_;
   // Ordered sets, because clients choose the ids and could make them collide in a hash table.
-  boost::unordered_flat_set<std::int64_t> snapshots_;  // Those that the table has now.
+  std::set<std::int64_t> snapshots_;  // Those that the table has now.
   std::set<std::int64_t> added_;
   std::set<std::int64_t> removed_;  // They stay in the document until `finish`.
 };
