@@ -3,7 +3,6 @@
 import json
 import pathlib
 import re
-import resource
 import time
 from collections.abc import Callable
 from typing import Any
@@ -38,14 +37,6 @@ def longest_apply_ms(before: dict[float, float], after: dict[float, float]) -> f
     added = {bound: count - before.get(bound, 0) for bound, count in after.items()}
     most = max(added.values(), default=0)
     return min([10, *(bound for bound, count in added.items() if count == most)]) * 1000 if most else 0
-
-
-def tool_cpu_seconds(run: Callable[[], object]) -> float:
-    """Of the child processes that end within `run`."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    run()
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
 class SizedServer(Server):

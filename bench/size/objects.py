@@ -11,8 +11,8 @@ from harness import backups, lifecycle_rules
 from harness.cluster import Cluster
 from harness.console_client import ConsoleClient
 from harness.server import lose
-from lib import generator
-from size.meter import WAIT_SECONDS_MAX, SizedServer, await_true, tool_cpu_seconds
+from lib import generator, processes
+from size.meter import WAIT_SECONDS_MAX, SizedServer, await_true
 from tables.meter import WAREHOUSE, Figures, cpu_seconds
 
 Steps = Iterator[tuple[str, Figures]]
@@ -118,7 +118,9 @@ def deletion(bucket: Bucket) -> Steps:
 def restore(bucket: Bucket, backup: pathlib.Path) -> Steps:
     """Brings back the deleted objects, which were inline."""
     backups.lose_metadata(bucket.firnd)
-    seconds = tool_cpu_seconds(lambda: offline("restore", backup, "--drives", *bucket.firnd.drives))
+    before = processes.children_cpu_seconds()
+    offline("restore", backup, "--drives", *bucket.firnd.drives)
+    seconds = processes.children_cpu_seconds() - before
     yield "restore", {"units": bucket.count, "cpu_us_each": seconds / bucket.count * 1e6}
     backup.unlink()
     yield "start after the restore", bucket.server.start_step(bucket.count, lambda: bucket.objects() == bucket.count)

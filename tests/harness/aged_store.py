@@ -2,7 +2,7 @@
 
 import contextlib
 
-from harness import events, system_tables
+from harness import events
 from harness.backups import Directory
 from harness.catalog import Rest
 from harness.fast_clock import FastClock
@@ -69,7 +69,6 @@ class AgedStore:
         expiry = {"RecordExpiration": {"Expiration": "ENABLED", "Days": JOURNAL_DAYS}}
         s3.create_bucket_metadata_configuration(Bucket=VersionedBucket.NAME,
                                                 MetadataConfiguration={"JournalTableConfiguration": expiry})
-        self.journal = system_tables.journal_of(VersionedBucket.NAME)
         replica = self.new_server("replica", self.settings, credentials=("west-root", "west-root-secret-key"))
         Site("east", self.server).add(Site("west", replica.start()))
 
