@@ -100,6 +100,13 @@ Result<json::object> item_in(const json::object& update, std::string_view name, 
   return item;
 }
 
+std::vector<std::int64_t> sorted_snapshot_ids(const json::object& table) {
+  std::vector<std::int64_t> ids;
+  for (const json::value& item : items(table, "snapshots")) ids.push_back(number(item.as_object(), "snapshot-id"));
+  std::ranges::sort(ids);
+  return ids;
+}
+
 /// A snapshot has at most one statistics file of each kind.
 void put_statistics(json::array& files, json::object file) {
   remove_by_id(files, "snapshot-id", {number(file, "snapshot-id")});
@@ -109,8 +116,14 @@ void put_statistics(json::array& files, json::object file) {
 }  // namespace
 
 TableEditor::TableEditor(json::object& table, UnixMs now, bool is_by_job)
-    : table_(table), now_(now), is_by_job_(is_by_job), main_before_(ref_snapshot_id(table, kMainBranch)) {
-  for (const json::value& item : items(table, "snapshots")) snapshots_.insert(number(item.as_object(), "snapshot-id"));
+    : table_(table),
+      now_(now),
+      is_by_job_(is_by_job),
+      main_before_(ref_snapshot_id(table, kMainBranch)),
+      earlier_(sorted_snapshot_ids(table)) {}
+
+bool TableEditor::has_snapshot(std::int64_t id) const {
+  return (std::ranges::binary_search(earlier_, id) || added_.contains(id)) && !removed_.contains(id);
 }
 
 Result<> TableEditor::apply(const json::array& updates) {
@@ -204,7 +217,7 @@ Result<> TableEditor::finish_removals() {
   // A gap in the log would send time travel to the wrong snapshot, so everything before the gap goes too.
   json::array& log = list_in(table_, "snapshot-log");
   const auto gap = std::find_if(log.rbegin(), log.rend(), [this](const json::value& entry) {
-    return !snapshots_.contains(number(entry.as_object(), "snapshot-id"));
+    return !has_snapshot(number(entry.as_object(), "snapshot-id"));
   });
   log.erase(log.begin(), gap.base());
   return {};
@@ -314,12 +327,11 @@ Result<> TableEditor::set_default_sort_order(const json::object& update) {
 Result<> TableEditor::add_snapshot(const json::object& update) {
   TRY_LET(json::object snapshot, item_in(update, "snapshot", normalize_snapshot));
   const std::int64_t id = number(snapshot, "snapshot-id");
-  if (snapshots_.contains(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
+  if (has_snapshot(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
   if (added_.empty()) has_edited_snapshots_ |= move_compactions_before(table_, snapshot);
   TRY(check_time(table_, snapshot, now_));
   list_in(table_, "snapshots").push_back(std::move(snapshot));
-  snapshots_.insert(id);
   added_.insert(id);
   return {};
 }
@@ -354,7 +366,7 @@ Result<> TableEditor::assign_sequence_and_rows(json::object& snapshot) {
 Result<> TableEditor::remove_snapshots(const json::object& update) {
   TRY_LET(const auto ids, ids_in(update, "snapshot-ids"));
   for (const std::int64_t id : ids) {
-    if (snapshots_.erase(id) > 0) removed_.insert(id);
+    if (has_snapshot(id)) removed_.insert(id);
   }
   return {};
 }
@@ -363,7 +375,7 @@ Result<> TableEditor::restore_history(const json::object& update) {
   TRY(check_shape(update, kRestoreHistoryAction, {{"histories", Shape::object_list}}));
   has_edited_snapshots_ = true;
   TRY(restore_histories(table_, items(update, "histories")));
-  for (const json::value& item : items(table_, "snapshots")) snapshots_.insert(number(item.as_object(), "snapshot-id"));
+  earlier_ = sorted_snapshot_ids(table_);
   return {};
 }
 
@@ -375,7 +387,7 @@ Result<> TableEditor::set_snapshot_ref(const json::object& update) {
   ref.erase("ref-name");
   TRY(normalize_ref(name, ref));
   const std::int64_t id = number(ref, "snapshot-id");
-  if (!snapshots_.contains(id)) return invalid("Cannot set {} to unknown snapshot: {}", name, id);
+  if (!has_snapshot(id)) return invalid("Cannot set {} to unknown snapshot: {}", name, id);
   map_in(table_, "refs")[name] = std::move(ref);
   return {};
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "firn/base/clock.h"
 #include "firn/iceberg/json_shape.h"
@@ -22,6 +23,7 @@ class TableEditor {
   bool has_kept_snapshots() const { return !has_edited_snapshots_ && removed_.empty(); }
 
  private:
+  bool has_snapshot(std::int64_t id) const;
   Result<> apply_one(std::string_view action, const json::object& update);
   Result<> finish();
   Result<> check_defaults();
@@ -60,8 +62,8 @@ class TableEditor {
   std::optional<std::int64_t> last_schema_;
   std::optional<std::int64_t> last_spec_;
   std::optional<std::int64_t> last_order_;
-  // Ordered sets, because clients choose the ids and could make them collide in a hash table.
-  std::set<std::int64_t> snapshots_;  // Those that the table has now.
+  // Snapshot ids. They are ordered, because clients choose them and could make them collide in a hash table.
+  std::vector<std::int64_t> earlier_;  // Those that the table had, or that were restored.
   std::set<std::int64_t> added_;
   std::set<std::int64_t> removed_;  // They stay in the document until `finish`.
 };

@@ -192,11 +192,12 @@ Result<> TableMetadata::check(const TableMetadata* table, const json::array& req
 Result<std::optional<TableMetadata>> TableMetadata::apply(const json::array& updates, std::string_view own_file,
                                                           UnixMs now, bool is_by_job) const {
   constexpr std::size_t kLargeSnapshotsMin = 100;
-  const bool is_large = items(document_, "snapshots").size() >= kLargeSnapshotsMin;
-  json::object next(document_, is_large ? large_tree_storage() : json::storage_ptr());
+  const std::size_t snapshots = items(document_, "snapshots").size();
+  json::object next(document_, snapshots >= kLargeSnapshotsMin ? large_tree_storage() : json::storage_ptr());
   TableEditor editor(next, now, is_by_job);
   TRY(editor.apply(updates));
-  if (next == document_) return std::optional<TableMetadata>();
+  // Boost 1.81 copies each member that it compares, so most commits are told apart by their snapshot count.
+  if (items(next, "snapshots").size() == snapshots && next == document_) return std::optional<TableMetadata>();
   const UnixMs written = number(next, "last-updated-ms");  // The editor may have repaired it.
   next["last-updated-ms"] = std::max(now, written);        // The clocks of two nodes may differ.
   log_previous_file(next, own_file, written);
