@@ -8,7 +8,6 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/slice_transform.h>
-#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
@@ -21,6 +20,7 @@
 #include <cerrno>
 #include <condition_variable>
 #include <mutex>
+#include <string_view>
 #include <system_error>
 
 #include "firn/base/await_descriptor.h"
@@ -106,6 +106,7 @@ class QuietLogger final : public rocksdb::Logger {
   [[gnu::format(printf, 3, 0)]] void Logv(const rocksdb::InfoLogLevel level, const char* format,
                                           va_list arguments) override {
     if (level < rocksdb::InfoLogLevel::WARN_LEVEL || level == rocksdb::InfoLogLevel::HEADER_LEVEL) return;
+    if (std::string_view(format).find("free space [") != std::string_view::npos) return;  // Every 5 s while full.
     char text[512];
     vsnprintf(text, sizeof text, format, arguments);
     log::warn("drive index: {}", text);
@@ -192,8 +193,8 @@ rocksdb::Options make_options(const Index::Options& options) {
   // A crash must look the same as a stop: only flush() makes rows durable.
   made.avoid_flush_during_shutdown = true;
   // After a flush that found no space RocksDB takes no writes, looks for space every five seconds, and goes on by
-  // itself. Without a log: it would say each time that there is none. Never call Resume: it may wait forever.
-  made.sst_file_manager.reset(rocksdb::NewSstFileManager(made.env));
+  // itself. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/rocksdb.md.
+  if (options.listener) made.listeners.push_back(options.listener);
   // Nothing of ours runs when nothing is asked.
   made.stats_dump_period_sec = 0;
   made.stats_persist_period_sec = 0;

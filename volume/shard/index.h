@@ -13,6 +13,7 @@
 namespace rocksdb {
 class DB;
 class Env;
+class EventListener;
 class WriteBatch;
 }  // namespace rocksdb
 
@@ -55,6 +56,7 @@ class Index {
     rocksdb::Env* env = nullptr;  ///< Tests keep the index in memory. Null: the machine's files.
     /// A table file is opened again when needed; each open one holds its filter and block index in memory.
     int open_files_max = 64;
+    std::shared_ptr<rocksdb::EventListener> listener = nullptr;  ///< For tests.
   };
 
   /// May block. Errc::corrupt when it can't be used: rebuild it.

@@ -3,11 +3,14 @@
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/listener.h>
 
 #include <atomic>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <random>
+#include <thread>
 
 #include "drive_rig.h"
 
@@ -114,6 +117,53 @@ TEST(Index, IsNotWrittenAnewForAFewRemovals) {
   }
   constexpr std::uint64_t kIndexBytes = kRecords * 60;
   EXPECT_LT(environment.written_bytes - before, kFlushes * kIndexBytes / 10) << "of " << kIndexBytes;
+}
+
+/// In memory. Has no space for its first table.
+class BrieflyFullFiles final : public rocksdb::FileSystemWrapper {
+ public:
+  BrieflyFullFiles()
+      : FileSystemWrapper(std::unique_ptr<rocksdb::Env>(rocksdb::NewMemEnv(rocksdb::Env::Default()))->GetFileSystem()) {
+  }
+  const char* Name() const override { return "firn.briefly_full_files"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* context) override {
+    if (name.ends_with(".sst") && is_full_.exchange(false)) return rocksdb::IOStatus::NoSpace();
+    return target()->NewWritableFile(name, options, file, context);
+  }
+  rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, std::uint64_t* bytes,
+                                 rocksdb::IODebugContext*) override {
+    *bytes = 1U << 30;
+    return rocksdb::IOStatus::OK();
+  }
+
+ private:
+  std::atomic<bool> is_full_{true};
+};
+
+/// Delays the recovery thread after it has declared the recovery finished.
+struct SlowRecoveryEnd final : rocksdb::EventListener {
+  void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo&) override {
+    begun.set_value();
+    std::this_thread::sleep_for(std::chrono::milliseconds(300));
+    has_ended = true;
+  }
+  std::promise<void> begun;
+  std::atomic<bool> has_ended{false};
+};
+
+TEST(Index, ClosesWhileItRecoversFromAFullDrive) {
+  const auto environment = rocksdb::NewCompositeEnv(std::make_shared<BrieflyFullFiles>());
+  const auto recovery = std::make_shared<SlowRecoveryEnd>();
+  auto index = *Index::open({.directory = "/index", .env = environment.get(), .listener = recovery});
+  IndexBatch batch;
+  batch.put({{LeaseId{1}, 1}, 0, 0}, RecordRow{});
+  ASSERT_TRUE(index->write_blocking(batch));
+  (void)index->flush();  // It succeeds if the recovery is faster.
+  ASSERT_EQ(recovery->begun.get_future().wait_for(std::chrono::seconds(60)), std::future_status::ready);
+  index.reset();
+  EXPECT_TRUE(recovery->has_ended);
 }
 
 TEST(Index, IsNotOpenedAgainOnceACompactionHasMetDamage) {
