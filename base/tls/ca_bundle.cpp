@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <mutex>
+#include <sstream>
 #include <system_error>
 #include <utility>
 
@@ -79,6 +80,16 @@ bool trust_system_authorities(ssl_ctx_st* context, const char* directory) {
 const char* system_ca_bundle() {
   const char* const named = secure_getenv(X509_get_default_cert_file_env());
   return named != nullptr && access(named, R_OK) == 0 ? named : host_bundle();
+}
+
+std::string system_ca_directory() {
+  const char* const named = secure_getenv(X509_get_default_cert_dir_env());
+  std::istringstream list(named != nullptr ? named : "");
+  std::error_code ignored;
+  for (std::string path; std::getline(list, path, ':');) {
+    if (std::filesystem::is_directory(path, ignored)) return path;
+  }
+  return {};
 }
 
 const char* openssl_fallback_ca_bundle() {

@@ -157,15 +157,19 @@ Result<> Connection::secure(const Options& options) {
   LDAP* const handle = handle_.get();
   const int demand = options.verifies_certificate ? LDAP_OPT_X_TLS_HARD : LDAP_OPT_X_TLS_NEVER;
   const char* const ca_file = options.ca_file.empty() ? system_ca_bundle() : options.ca_file.c_str();
-  const char* const ca_directory = options.ca_directory.empty() ? nullptr : options.ca_directory.c_str();
+  const bool names_ca = !options.ca_file.empty() || !options.ca_directory.empty();
+  const std::string ca_directory = names_ca ? options.ca_directory : system_ca_directory();
   // With GnuTLS, libldap ignores the minimum version.
   const LibraryText package = text_option(handle, LDAP_OPT_X_TLS_PACKAGE);
   const bool is_gnutls = package != nullptr && std::string_view(package.get()) == "GnuTLS";
   constexpr int kVersionMin = LDAP_OPT_X_TLS_PROTOCOL_TLS1_2, kIsServer = 0;
+  // By default libldap accepts a matching common name even if the subjectAltName lists only other hosts.
+  constexpr int kAltNamesDecide = LDAP_OPT_X_TLS_TRY;
   const std::pair<int, const void*> settings[]{
       {LDAP_OPT_X_TLS_REQUIRE_CERT, &demand},
+      {LDAP_OPT_X_TLS_REQUIRE_SAN, &kAltNamesDecide},
       {LDAP_OPT_X_TLS_CACERTFILE, ca_file},
-      {LDAP_OPT_X_TLS_CACERTDIR, ca_directory},
+      {LDAP_OPT_X_TLS_CACERTDIR, ca_directory.empty() ? nullptr : ca_directory.c_str()},
       {LDAP_OPT_X_TLS_PROTOCOL_MIN, &kVersionMin},
       {LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1" : nullptr},
       {LDAP_OPT_X_TLS_NEWCTX, &kIsServer}};
@@ -173,7 +177,7 @@ Result<> Connection::secure(const Options& options) {
     if (ldap_set_option(handle, option, value) != LDAP_OPT_SUCCESS) return unavailable("cannot load the CAs for LDAP");
   }
   if (package != nullptr && std::string_view(package.get()) == "OpenSSL")
-    TRY(extend_openssl_trust(handle, options.ca_directory));
+    TRY(extend_openssl_trust(handle, ca_directory));
   const int code = options.transport == Options::Transport::start_tls ? ldap_start_tls_s(handle, nullptr, nullptr)
                                                                       : ldap_install_tls(handle);
   if (code == LDAP_SUCCESS) return {};

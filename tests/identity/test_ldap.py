@@ -310,6 +310,30 @@ def test_tls_is_the_default_and_verifies_the_certificate(make_server, slapd, tmp
         assert server.stop() == 0
 
 
+def accepts_certificate(server):
+    accepted = Firn(server.start()).run("ldap", "check", "ann").returncode == 0
+    assert server.stop() == 0
+    return accepted
+
+
+@pytest.mark.parametrize(("extensions", "works"), [
+    ("subjectAltName=DNS:other.example\n", False), ("subjectAltName=DNS:other.example,IP:127.0.0.1\n", True),
+    ("extendedKeyUsage=serverAuth\n", True)])
+def test_the_common_name_counts_only_without_alternative_names(make_server, slapd, extensions, works):
+    slapd.stop()
+    slapd.certificate, slapd.key = slapd.authority.issue("127.0.0.1", extensions)
+    slapd.start()
+    assert accepts_certificate(make_server(environment=slapd.settings())) == works
+
+
+def test_ssl_cert_dir_applies_unless_a_ca_is_named(make_server, slapd, tmp_path):
+    stranger = Authority(tmp_path / "stranger")
+    server, directories = make_server(), f"{tmp_path / 'missing'}:{slapd.folder}"
+    for ca, works in [("", True), (str(stranger.file), False)]:
+        server.environment = slapd.settings(CA=ca) | {"SSL_CERT_DIR": directories}
+        assert accepts_certificate(server) == works, ca
+
+
 def test_groups_by_login_name_in_several_bases(start, slapd):
     unix = slapd.add(f"ou=unix,{BASE}", "organizationalUnit", ou="unix")
     staff = slapd.add(f"cn=staff,{unix}", "posixGroup", cn="staff", gidNumber="50", memberUid="ann")

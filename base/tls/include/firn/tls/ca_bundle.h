@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 struct ssl_ctx_st;
 
 // libcurl and OpenSSL look for CAs where the distribution that built them keeps them. The release tarball brings both
@@ -12,6 +14,9 @@ bool trust_system_authorities(ssl_ctx_st* context, const char* directory);
 
 /// SSL_CERT_FILE, or else the host's CA bundle, for a library that takes one file. Null if there is neither.
 const char* system_ca_bundle();
+
+/// The first existing directory in SSL_CERT_DIR, for a library that takes one directory. Empty if there is none.
+std::string system_ca_directory();
 
 /// The host's CA bundle, looked up once. Null if OpenSSL finds CAs by itself, or if the host has no bundle.
 const char* openssl_fallback_ca_bundle();
