@@ -105,7 +105,7 @@ def test_an_option_that_would_be_ignored_is_rejected(server):
 
 def test_replace_drive_waits_for_the_rebuild(make_server, rng):
     server = make_server(flags=["--repair-rate", "1MiB"]).start()
-    fill(server, rng)
+    fill(server, rng, count=320, size=20_000)  # The rate sets the pause between batches of 64 small extents.
     server.stop()
     lose(server, 1)
     server.start().drives[1].mkdir()

@@ -48,6 +48,8 @@ def cases_that_count(report, folder=None):
 def describe(case):
     failure = case.find("failure")
     why = " ".join((failure.get("message") or "").split()) if failure is not None else ""
+    if not why:  # A binary that crashed or hung has only its output.
+        why = " ".join((case.findtext("system-out") or "").split())[-DETAIL_MAX:]
     return f"failed: {case.get('classname')}.{case.get('name')} {why[:DETAIL_MAX]}"
 
 
