@@ -16,8 +16,8 @@ from size.meter import WAIT_SECONDS_MAX, SizedServer, await_true
 from tables.meter import WAREHOUSE, Figures, cpu_seconds
 
 Steps = Iterator[tuple[str, Figures]]
-# By prefix: the percentage of the objects, and their size. All but the last are inline.
-KINDS = {"expire/": (50, 100), "delete/": (39, 100), "pack/": (10, 2048), "shards/": (1, 140_000)}
+# By prefix: the objects in each thousand, and their size. All but the last are inline.
+KINDS = {"expire/": (500, 100), "delete/": (397, 100), "pack/": (100, 2048), "shards/": (3, 140_000)}
 REQUESTS = 20_000
 BATCH_KEYS = 1000
 
@@ -25,7 +25,7 @@ BATCH_KEYS = 1000
 class Bucket:
     def __init__(self, server: SizedServer, folder: pathlib.Path, count: int) -> None:
         self.server, self.firnd, self.count = server, server.firnd, count
-        self.counts = {prefix: count * percent // 100 for prefix, (percent, _) in KINDS.items()}
+        self.counts = {prefix: count * share // 1000 for prefix, (share, _) in KINDS.items()}
         cpus = ",".join(map(str, os.sched_getaffinity(0)))
         self.generator = generator.Generator(generator.build(folder / "load"), cpus)
 
@@ -154,7 +154,7 @@ def join(bucket: Bucket, folder: pathlib.Path) -> Steps:
 
 def run(folder: pathlib.Path, count: int) -> Steps:
     with SizedServer(folder) as server:
-        bucket, backup = Bucket(server, folder, count // 100 * 100), folder / "size.backup"
+        bucket, backup = Bucket(server, folder, count // 1000 * 1000), folder / "size.backup"
         for steps in (requests, administration, rebuild, packing):
             yield from steps(bucket)
         query = [("file", str(backup))]
