@@ -24,9 +24,6 @@ constexpr int kRepackAges = 7;
 /// Rate limits: at most 16 MiB of bodies and 100,000 records a second.
 constexpr std::uint64_t kBytesPerMillisecond = 16 << 10;
 constexpr milliseconds kPagePause{10};
-/// A page of 1,000 says only whether it has versions that are too young to pack. With this guess, a bucket does not
-/// rest if a tenth of its pages have some.
-constexpr std::uint64_t kYoungVersionsPerPage = 100;
 
 struct Counters {
   Counter& versions = metrics().counter("firn_packed_versions_total", "Versions moved to a pack, repacking included.");
@@ -56,8 +53,9 @@ class Packer {
     if (reconciled.code() == Errc::invalid_request) co_return idle("paused while a reconciliation is pending");
     CO_TRY(reconciled);
     if (!all_drives_in(*run.context().volumes.map())) co_return idle("paused while a drive is out");
-    packed_ = 0;
+    packed_ = resting_ = 0;
     CO_TRY(co_await pack_group(run));
+    if (packed_ == 0 && resting_ > 0) co_return idle("large buckets between scans: " + std::to_string(resting_));
     if (packed_ == 0) co_return idle("nothing to pack");
     jobs::Outcome outcome{jobs::Outcome::Kind::worked, "packed " + std::to_string(packed_) + " versions"};
     co_return outcome;
@@ -108,26 +106,28 @@ class Packer {
     CO_TRY_LET(const metadata::BucketUsage usage, co_await run.context().metadata.usage(bucket.id));
     const PackCandidate candidate{bucket.id.value, usage.objects + usage.noncurrent_versions + usage.delete_markers,
                                   run.context().clock.now_unix_ms(), age_};
-    if (is_resting(rests_, candidate)) co_return Unit{};
+    if (is_resting(rests_, candidate)) {
+      ++resting_;
+      co_return Unit{};
+    }
     counters_.scans.add();
     PackWriter writer(run.context().store, run.group(), false);
-    const auto deferred = co_await scan(run, bucket.id, writer);
+    const auto found = co_await scan(run, bucket.id, writer);
     counters_.versions.add(writer.committed_versions());
     packed_ += writer.committed_versions();
-    if (!deferred) co_return deferred.error();
-    last = Scan{began, bucket.usage, *deferred, pass_};
+    if (!found) co_return found.error();
+    last = Scan{began, bucket.usage, found->has_deferred, pass_};
     const PackRests before = rests_;
-    note_pack_scan(rests_, candidate, writer.committed_versions() + young_);
+    note_pack_scan(rests_, candidate, *found);
     if (rests_ == before) co_return Unit{};
     co_return co_await jobs::store_record(run.context().metadata, rests_row(run), rests_);
   }
 
-  /// Returns whether work was left for a later scan.
-  Task<bool> scan(jobs::Run& run, BucketId bucket, PackWriter& writer) {
+  Task<PackScan> scan(jobs::Run& run, BucketId bucket, PackWriter& writer) {
     const UnixMs now = run.context().clock.now_unix_ms();
     metadata::FindPackable query{bucket, {}, now - age_.count(), now - kRepackAges * age_.count()};
-    bool deferred = false, must_commit = false;
-    young_ = 0;
+    PackScan found;
+    bool must_commit = false;
     for (bool more = true; more;) {
       CO_TRY_LET(const auto page, co_await run.context().metadata.read(query));
       std::uint64_t page_bytes = 0;
@@ -136,7 +136,7 @@ class Packer {
         const auto bytes = co_await read_slice(run.context().store, slice, page.next_freed);
         if (!bytes) {
           log::debug("cannot read {} to pack it: {}", slice.version.key, to_string(bytes.error().code));
-          deferred = true;
+          found.has_deferred = true;
           continue;
         }
         CO_TRY(co_await writer.add(slice, *bytes));
@@ -145,8 +145,7 @@ class Packer {
         if (page_bytes < metadata::kPackBytesMax) continue;
         co_await run.pause(milliseconds(std::exchange(page_bytes, 0) / kBytesPerMillisecond));
       }
-      deferred |= page.deferred;
-      if (page.deferred) young_ += kYoungVersionsPerPage;
+      found.add(page);
       run.set_progress({.done = packed_ + writer.committed_versions()});
       query.after = page.next;
       more = page.next.has_value();
@@ -155,7 +154,8 @@ class Packer {
     }
     // A small rest waits for more versions.
     if (must_commit || writer.pending_bytes() >= metadata::kPackPayloadBytesMin) CO_TRY(co_await writer.commit());
-    co_return deferred;
+    found.versions += writer.committed_versions();
+    co_return found;
   }
 
   milliseconds age_;
@@ -163,9 +163,9 @@ class Packer {
   Counters counters_;
   std::map<BucketId, Scan> scans_;
   PackRests rests_;
-  std::uint64_t young_ = 0;  ///< Versions that the current scan leaves for a later one, by a guess.
   std::uint64_t pass_ = 0;
-  std::uint64_t packed_ = 0;  ///< Versions, in the current step.
+  std::uint64_t packed_ = 0;   ///< Versions, in the current step.
+  std::uint64_t resting_ = 0;  ///< Buckets, in the current step.
 };
 
 }  // namespace

@@ -9,6 +9,9 @@ namespace {
 constexpr std::uint64_t kVersionsPerAge = 100'000;
 /// A scan that packs one of so many versions was worth its cost.
 constexpr std::uint64_t kVersionsPerPackedMax = 100;
+/// A page of 1,000 says only whether it has versions that are too young to pack. With this guess, a bucket does not
+/// rest if a tenth of its pages have some.
+constexpr std::uint64_t kYoungVersionsPerPage = 100;
 /// About 25 KB. Further buckets do not rest.
 constexpr std::size_t kRestsMax = 1000;
 
@@ -19,16 +22,25 @@ bool is_over(const PackRests::Rest& rest, const PackCandidate& at) {
 
 }  // namespace
 
+void PackScan::add(const metadata::PackSlicePage& page) {
+  if (!page.deferred) return;
+  has_deferred = true;
+  versions += kYoungVersionsPerPage;
+  // While the change log holds too many bytes, the query returns such a page in place of the rest of the bucket.
+  if (page.slices.empty() && !page.next) is_complete = false;
+}
+
 bool is_resting(const PackRests& all, const PackCandidate& bucket) {
   const auto rest = std::ranges::find(all.rests, bucket.bucket, &PackRests::Rest::bucket);
   if (rest == all.rests.end() || is_over(*rest, bucket)) return false;
   return std::max(rest->versions, bucket.versions) - std::min(rest->versions, bucket.versions) < rest->versions / 10;
 }
 
-void note_pack_scan(PackRests& all, const PackCandidate& bucket, std::uint64_t packed_versions) {
+void note_pack_scan(PackRests& all, const PackCandidate& bucket, const PackScan& scan) {
   std::erase_if(all.rests, [&](const auto& rest) { return rest.bucket == bucket.bucket || is_over(rest, bucket); });
   const auto ages = static_cast<UnixMs>(std::min<std::uint64_t>(bucket.versions / kVersionsPerAge, kRescanAges));
-  if (ages == 0 || packed_versions >= bucket.versions / kVersionsPerPackedMax || all.rests.size() >= kRestsMax) return;
+  const bool found_little = scan.is_complete && scan.versions < bucket.versions / kVersionsPerPackedMax;
+  if (ages == 0 || !found_little || all.rests.size() >= kRestsMax) return;
   all.rests.push_back({bucket.bucket, bucket.now_ms + ages * bucket.age.count(), bucket.versions});
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "firn/base/clock.h"
+#include "firn/metadata/packs.h"
 
 namespace firn::server {
 
@@ -34,9 +35,18 @@ struct PackCandidate {
   std::chrono::milliseconds age{};  ///< At which versions are packed.
 };
 
+/// What a scan of a bucket has found so far.
+struct PackScan {
+  std::uint64_t versions = 0;  ///< Those that it packed, and by a guess those that are too young.
+  bool has_deferred = false;   ///< It left work for a later scan.
+  bool is_complete = true;     ///< False if it may have stopped before the end of the bucket.
+
+  void add(const metadata::PackSlicePage& page);
+};
+
 /// A rest ends early if the number of versions has changed by a tenth.
 bool is_resting(const PackRests& all, const PackCandidate& bucket);
 /// Begins or ends the bucket's rest, and forgets the rests that are over.
-void note_pack_scan(PackRests& all, const PackCandidate& bucket, std::uint64_t packed_versions);
+void note_pack_scan(PackRests& all, const PackCandidate& bucket, const PackScan& scan);
 
 }  // namespace firn::server

@@ -13,7 +13,7 @@ PackCandidate on_day(int day, std::uint64_t versions, std::uint64_t bucket = 1) 
 
 PackRests after_scan(std::uint64_t versions, std::uint64_t packed) {
   PackRests all;
-  note_pack_scan(all, on_day(0, versions), packed);
+  note_pack_scan(all, on_day(0, versions), {.versions = packed});
   return all;
 }
 
@@ -29,7 +29,18 @@ TEST(PackRests, LastInProportionToTheBucketAndAtMostThirtyAges) {
 TEST(PackRests, DoNotFollowAScanThatPackedMuch) {
   PackRests all = after_scan(1'000'000, 9'999);
   EXPECT_TRUE(is_resting(all, on_day(1, 1'000'000)));
-  note_pack_scan(all, on_day(1, 1'000'000), 10'000);
+  note_pack_scan(all, on_day(1, 1'000'000), {.versions = 10'000});
+  EXPECT_TRUE(all.rests.empty());
+}
+
+TEST(PackRests, DoNotFollowAScanThatWasBlocked) {
+  PackRests all;
+  PackScan scan;
+  scan.add({.next = metadata::ScanPoint{}, .deferred = true});
+  note_pack_scan(all, on_day(0, 1'000'000), scan);
+  EXPECT_TRUE(is_resting(all, on_day(1, 1'000'000))) << "a few versions were too young";
+  scan.add({.deferred = true});
+  note_pack_scan(all, on_day(0, 1'000'000), scan);
   EXPECT_TRUE(all.rests.empty());
 }
 
@@ -42,7 +53,7 @@ TEST(PackRests, EndWhenTheBucketGrowsOrShrinksByATenth) {
 TEST(PackRests, ThatBeganUnderAClockFarAheadAreOverAndForgotten) {
   PackRests all = after_scan(1'000'000, 0);
   EXPECT_FALSE(is_resting(all, on_day(-365, 1'000'000)));
-  note_pack_scan(all, on_day(-365, 10, 2), 0);
+  note_pack_scan(all, on_day(-365, 10, 2), {});
   EXPECT_TRUE(all.rests.empty());
 }
 
