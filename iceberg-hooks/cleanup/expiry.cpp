@@ -158,7 +158,7 @@ class Expiry {
     const std::string removed = fmt::format("{} and {}", counted(report_.counts["snapshots_removed"], "snapshot"),
                                             counted(report_.counts["refs_removed"], "ref"));
     if (!report_.changed) {
-      report_.reason = "No snapshot or ref has expired.";
+      report_.reason = awaits_batch_ ? "Too little has expired for a batch." : "No snapshot or ref has expired.";
     } else if (job_.dry_run) {
       report_.reason = fmt::format("Would remove {}, and move {} to the trash.", removed, files);
     } else {
@@ -204,7 +204,8 @@ class Expiry {
       const bool is_long = items(table.json(), "snapshots").size() > kBatchedSnapshotsMin;
       if ((options_->snapshots_max || is_long) && !job_.manual) {
         Result<ExpiryPlan> overdue = plan_overdue(table, *options_, now_);
-        if (!overdue || overdue->empty()) return overdue;
+        awaits_batch_ = overdue && overdue->empty();
+        if (!overdue || awaits_batch_) return overdue;
       }
       return plan_expiry(table, *options_, now_);
     };
@@ -317,7 +318,7 @@ class Expiry {
   std::uint64_t kept_for_writers_ = 0, restore_points_ = 0;
   OldMetadata old_metadata_;
   int ambiguous_commits_ = 0;
-  bool deferred_ = false, is_by_count_ = false;
+  bool deferred_ = false, is_by_count_ = false, awaits_batch_ = false;
 };
 
 Task<JobReport> run_expiry(const TableJob& job, const ExpiryOptions* options) {

@@ -60,6 +60,16 @@ Result<Limits> limits_of(const TableMetadata& table, const ExpiryOptions& option
   return limits;
 }
 
+std::int64_t shortest_age_ms(const TableMetadata& table, const Limits& limits) {
+  std::int64_t shortest = std::min(limits.snapshot_age_ms, limits.ref_age_ms);
+  for (const auto& ref : child(table.json(), "refs")) {
+    for (const std::string_view limit : {"max-snapshot-age-ms", "max-ref-age-ms"}) {
+      shortest = std::min(shortest, optional_number(ref.value().as_object(), limit).value_or(kForever));
+    }
+  }
+  return shortest;
+}
+
 /// Whether the summary has a property other than Iceberg's counts and the labels that engines add to each commit.
 bool may_hold_position(const json::object& summary) {
   constexpr auto kRoutinePrefixes = std::to_array<std::string_view>(
@@ -291,7 +301,7 @@ Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& 
 Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now) {
   TRY_LET(Limits limits, limits_of(table, options));
   if (options.snapshots_max) limits.snapshots_max += count_slack(*options.snapshots_max) - 1;
-  const std::int64_t lag_ms = std::min(limits.snapshot_age_ms / 10, kDayMs);
+  const std::int64_t lag_ms = std::min(shortest_age_ms(table, limits) / 10, kDayMs);
   ExpiryPlan plan = Retention(table, limits, now - lag_ms).plan();
   if (plan.next_change) plan.next_change = std::min(*plan.next_change, kForever - lag_ms) + lag_ms;
   return plan;

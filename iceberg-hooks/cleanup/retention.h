@@ -34,9 +34,9 @@ struct ExpiryPlan {
 /// Applies the snapshot retention policy of the Iceberg specification. Errc::unprocessable for an invalid property.
 Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
-/// The part of that plan that is beyond the count by its slack, or beyond the age by a tenth of it. An expiry reads all
-/// retained snapshots, so an automatic one with a count or a long history waits for this. Its cost then follows the
-/// number of commits.
+/// The part of that plan that is beyond the count by its slack, or beyond its age by a tenth of the table's shortest
+/// age limit. An expiry reads all retained snapshots, so an automatic one with a count or a long history waits for
+/// this. Its cost then follows the number of commits.
 Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
 }  // namespace firn::iceberg::cleanup

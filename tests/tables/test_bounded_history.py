@@ -182,6 +182,15 @@ def test_a_long_history_expires_by_age_only_when_a_tenth_of_it_is_due(make_serve
     wait_for(lambda: len(stream.snapshot_ids()) <= 901)
 
 
+def test_a_tag_with_a_short_age_does_not_wait_for_a_tenth_of_the_tables_age(make_server):
+    stream = Stream(make_server(environment=AUTOMATIC).start()).create().register_history(1100, 400_000, MINUTE_MS)
+    stream.update({"action": "set-snapshot-ref", "ref-name": "brief", "type": "tag", "snapshot-id": 1000,
+                   "max-ref-age-ms": HOUR_MS})
+    assert "brief" in stream.tags()
+    stream.admin.policy(stream.warehouse, expire="on", compaction="off")
+    wait_for(lambda: "brief" not in stream.tags())
+
+
 def test_the_state_of_an_idle_table_before_a_burst_becomes_a_restore_point(make_server):
     stream = Stream(make_server(environment=AUTOMATIC).start()).create()
     stream.admin.policy(stream.warehouse, expire_max_snapshots=4, compaction="off")
