@@ -70,16 +70,21 @@ std::string_view state_of_repair(const Shortfall& shortfall) {
   return owed.lost > 0 ? "stuck" : "idle";
 }
 
+Shortfall reuse_counts(Owed owed, const Result<StatusMetrics::Counts>& known) {
+  Shortfall shortfall{.owed = std::move(owed)};
+  shortfall.is_reused = shortfall.owed.more && known && known->below_full_redundancy > 0;
+  if (!shortfall.is_reused) return shortfall;
+  shortfall.objects = known->below_full_redundancy;
+  shortfall.unreadable.objects = known->unreadable;
+  shortfall.unreadable.lost = known->lost;
+  shortfall.unreadable.more = known->more_are_unreadable;
+  return shortfall;
+}
+
 Task<Shortfall> count_shortfall(const NodeServices& node, Result<StatusMetrics::Counts> known) {
-  Shortfall shortfall;
-  CO_TRY_LET(shortfall.owed, co_await count_owed(node));
-  if (shortfall.owed.more && known && known->below_full_redundancy > 0) {
-    shortfall.is_reused = true;
-    shortfall.objects = known->below_full_redundancy;
-    shortfall.unreadable.objects = known->unreadable;
-    shortfall.unreadable.lost = known->lost;
-    shortfall.unreadable.more = known->more_are_unreadable;
-  } else {
+  CO_TRY_LET(Owed owed, co_await count_owed(node));
+  Shortfall shortfall = reuse_counts(std::move(owed), known);
+  if (!shortfall.is_reused) {
     CO_TRY_LET(shortfall.objects, co_await node.metadata.count_below_full_redundancy());
     CO_TRY_LET(shortfall.unreadable, co_await metadata::count_unreadable(node.runtime, node.metadata_node));
   }

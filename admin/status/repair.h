@@ -46,7 +46,9 @@ std::string_view state_of_repair(const Shortfall& shortfall);
 void add_unreadable(boost::json::object& json, const Result<metadata::UnreadableCount>& count);
 
 /// While the repair queue is long, counting the objects takes seconds or minutes. Their numbers then come from `known`,
-/// which the status watch renews at its own pace.
+/// which the status watch renews at its own pace. Unless the result `is_reused`, they are still to be counted.
+Shortfall reuse_counts(Owed owed, const Result<StatusMetrics::Counts>& known);
+
 Task<Shortfall> count_shortfall(const NodeServices& node, Result<StatusMetrics::Counts> known);
 
 /// The `repair` field of the status. The counts are null if `counted` is an error.

@@ -39,6 +39,18 @@ TEST(AStatus, HasRepairWaitForADriveAsLongAsObjectsLackOne) {
   EXPECT_EQ(state_of_repair({.objects = 3, .owed = {.extents = 2, .waiting = 1}}), "queued");
 }
 
+TEST(AStatus, ReusesTheLastCountsOnlyWhileTheRepairQueueIsLong) {
+  const StatusMetrics::Counts known{.below_full_redundancy = 19'000'000, .unreadable = 5, .lost = 2};
+  const Shortfall reused = reuse_counts({.more = true}, known);
+  EXPECT_TRUE(reused.is_reused);
+  EXPECT_EQ(reused.objects, 19'000'000U);
+  EXPECT_EQ(reused.unreadable.objects, 5U);
+  EXPECT_EQ(reused.unreadable.lost, 2U);
+  EXPECT_FALSE(reuse_counts({.extents = 99'999}, known).is_reused);
+  EXPECT_FALSE(reuse_counts({.more = true}, error(Errc::request_timeout, "not counted")).is_reused);
+  EXPECT_FALSE(reuse_counts({.more = true}, StatusMetrics::Counts{}).is_reused) << "counted before the loss";
+}
+
 TEST(AFeatureLevel, IsNotRaisedWhileANodeMayRunAnOlderRelease) {
   std::map<NodeId, Result<Hello>> others;
   EXPECT_TRUE(check_releases(others));
