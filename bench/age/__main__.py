@@ -45,7 +45,9 @@ def parse_arguments() -> argparse.Namespace:
                         default=ROOT / "build" / "bench-results" / time.strftime("%Y%m%d-%H%M%S-age.json"))
     arguments = parser.parse_args()
     if not 0 <= arguments.restarts < arguments.samples <= arguments.commits // 2:
-        parser.error("there must be more samples than restarts, and at least two commits for each sample")
+        parser.error("--samples must be above --restarts, and at most half of --commits")
+    if arguments.interval < 1:
+        parser.error("--interval must be at least 1")
     return arguments
 
 

@@ -2,6 +2,7 @@
 
 import argparse
 import json
+import math
 import os
 import pathlib
 import sys
@@ -42,8 +43,8 @@ def parse_arguments() -> argparse.Namespace:
     options = parser.parse_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"no such part: {', '.join(sorted(unknown))}")
-    if not options.scale >= SCALE_MIN:
-        parser.error(f"--scale must be at least {SCALE_MIN}")
+    if not SCALE_MIN <= options.scale < math.inf:
+        parser.error(f"--scale must be finite, and at least {SCALE_MIN}")
     return options
 
 
@@ -51,7 +52,8 @@ def main() -> None:
     options = parse_arguments()
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     options.output.parent.mkdir(parents=True, exist_ok=True)
-    results = json.loads(options.output.read_text()) if options.output.exists() else {}
+    options.output.touch()
+    results = json.loads(options.output.read_text() or "{}")
     for part in options.parts or PARTS:
         run, smaller = PARTS[part]
         sizes = round(smaller * options.scale), round(smaller * options.scale) * FACTOR
