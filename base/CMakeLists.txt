@@ -53,6 +53,7 @@ firn_library(base
     include/firn/base/gate.h
     include/firn/base/gather.h
     include/firn/base/guess_limit.h
+    include/firn/base/harmless_entries.h
     include/firn/base/held_memory.h
     include/firn/base/ids.h
     include/firn/base/log.h

@@ -4,6 +4,7 @@
 
 #include "disk/drive_calls.h"
 #include "firn/base/digest.h"
+#include "firn/base/harmless_entries.h"
 #include "firn/volume/drive_lock.h"
 #include "firn/volume/record.h"
 #include "firn/volume/space.h"
@@ -15,7 +16,7 @@ namespace {
 
 /// What a file system, or a format that was cut short, leaves in a directory that is empty for our purposes.
 bool may_be_in_an_empty_one(const std::string& name) {
-  return name == "lost+found" || name == kLockFile || name == kIdentityTemporary || name == kRestoreMark;
+  return is_harmless_entry(name) || name == kLockFile || name == kIdentityTemporary || name == kRestoreMark;
 }
 
 /// Whether the place of some segment's first record has ever been written.

@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <array>
 #include <system_error>
 #include <utility>
 
 #include "console_settings.h"
+#include "firn/base/harmless_entries.h"
 #include "firn/base/try.h"
 #include "firn/config/config.h"
 #include "firn/config/services.h"
@@ -21,10 +21,6 @@ namespace firn::config {
 namespace {
 
 namespace fs = std::filesystem;
-
-/// File systems, desktops and version control leave these in a directory that is otherwise empty.
-constexpr auto kHarmlessEntries = std::to_array<std::string_view>(
-    {"lost+found", ".snapshot", ".snapshots", ".zfs", ".DS_Store", ".gitkeep", ".gitignore", ".keep"});
 
 constexpr std::uint64_t kPackAfterSecondsMax = 3650ULL * 24 * 3600;
 
@@ -145,7 +141,7 @@ std::string adopt_folders(Config& config) {
   for (fs::directory_iterator at(config.data_directory, failure), end; !failure && at != end; at.increment(failure)) {
     auto name = at->path().filename().string();
     const bool drive = std::ranges::find(config.drives, at->path()) != config.drives.end();
-    if (drive || std::ranges::count(kHarmlessEntries, name) != 0) continue;
+    if (drive || is_harmless_entry(name)) continue;
     if (!is_bucket_folder(at->path())) return name;
     config.default_buckets.push_back(std::move(name));
   }

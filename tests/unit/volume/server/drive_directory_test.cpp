@@ -44,7 +44,9 @@ TEST(DriveDirectory, IsNotCalledEmptyWhenItDoesNotAnswer) {
 
 TEST(DriveDirectory, MayHoldWhatAFileSystemPutsThere) {
   DriveRig rig(test_seed());
-  ASSERT_TRUE(rig.run(rig.disk().make_directories("/sim/mount/lost+found")));
+  for (const std::string name : {"lost+found", ".snapshot", ".zfs"}) {
+    ASSERT_TRUE(rig.run(rig.disk().make_directories("/sim/mount/" + name)));
+  }
   EXPECT_EQ(rig.run(Drive::inspect(rig.disk(), "/sim/mount"))->state, DriveInspection::State::empty);
   EXPECT_EQ(rig.run(Drive::inspect(rig.disk(), "/sim/nowhere"))->state, DriveInspection::State::absent);
   DriveIdentity identity;
