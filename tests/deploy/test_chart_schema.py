@@ -51,7 +51,7 @@ RELEASED = sorted(pathlib.Path(__file__).parent.glob("values-*.yaml"))
     ("buckets[0].name=lake,buckets[1].name=lake", "lake is listed twice"),
     ("users[0].accessKey=spark,users[0].secretKey=long-enough,users[0].existingSecret=s", "has both")])
 def test_a_mistake_is_rejected_with_its_cause(values, message):
-    done = render(f"--set={values}")
+    done = render(f"--set={values},generateSecretsOffline=true")
     assert done.returncode != 0
     assert message in done.stderr
 
@@ -81,7 +81,8 @@ def test_the_values_of_a_released_chart_give_the_same_cluster(values, tmp_path):
         assert (stateful["replicas"], claims) == (4, {f"data{number}": "1Ti" for number in range(1, 5)})
         assert environment(documents)["FIRN_NODES"] == (
             "http://store-firn-{0...3}.store-firn-nodes.storage.svc.cluster.local:9000")
-    assert {} not in only(reused, "NetworkPolicy")["spec"]["egress"], "reused values keep their restriction"
+    is_restricted = yaml.safe_load(values.read_text())["networkPolicy"].get("restrictEgress", True)
+    assert ({} not in only(reused, "NetworkPolicy")["spec"]["egress"]) == is_restricted
 
 
 def test_reused_values_may_be_null(tmp_path):

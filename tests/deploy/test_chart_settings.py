@@ -7,12 +7,13 @@ import subprocess
 import pytest
 
 from deploy.schema import document_faults
-from deploy.test_kubernetes import TLS, container, documents_of, environment, only, render, rendered
+from deploy.test_kubernetes import GIVEN, TLS, container, documents_of, environment, only, render, rendered
 from harness.server import find_binary
 
 pytestmark = pytest.mark.engines
 
 STANDALONE = "--set=mode=standalone"
+OPENSHIFT = "--api-versions=security.openshift.io/v1"
 HOSTS = "--set=ingress.enabled=true,ingress.hosts={*.s3.example.com,s3.example.com}"
 
 
@@ -29,7 +30,7 @@ def test_standalone_mode_is_one_pod_without_cluster_settings(drives, setting):
 
 
 def test_only_missing_secrets_are_generated_and_the_pods_do_not_depend_on_them():
-    first, second = (documents_of(render("--set=rootUser=admin").stdout) for _ in range(2))
+    first, second = (documents_of(render("--set=rootUser=admin,generateSecretsOffline=true").stdout) for _ in range(2))
     one, other = (only(documents, "Secret") for documents in (first, second))
     assert base64.b64decode(one["data"]["rootUser"]) == b"admin"
     for key in ("rootPassword", "clusterKey"):
@@ -37,6 +38,38 @@ def test_only_missing_secrets_are_generated_and_the_pods_do_not_depend_on_them()
     assert one["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
     assert only(first, "StatefulSet") == only(second, "StatefulSet")
     assert "annotations" not in only(rendered(), "Secret")["metadata"], "given secrets are deleted with the release"
+
+
+@pytest.mark.parametrize("flags, missing", [
+    ([], "rootUser"), (["--set=rootUser=admin,rootPassword=long-enough"], "clusterKey"),
+    ([*GIVEN, "--set=users[0].accessKey=spark"], "the secretKey of spark")])
+def test_no_secret_is_generated_where_the_next_rendering_would_replace_it(flags, missing):
+    done = render(*flags)
+    assert done.returncode != 0 and f"{missing}: this rendering cannot read the cluster" in done.stderr
+
+
+@pytest.mark.parametrize("flags, user", [
+    ([], 10001), ([OPENSHIFT], None), (["--set=openShift=true"], None), ([OPENSHIFT, "--set=openShift=false"], 10001),
+    ([OPENSHIFT, "--set=securityContext.runAsUser=1000680000"], 1000680000)])
+def test_openshift_assigns_the_ids(flags, user):
+    documents = rendered("--set=buckets[0].name=lake", *flags)
+    assert [fault for document in documents for fault in document_faults(document)] == []
+    for kind in ("StatefulSet", "Job"):
+        context = only(documents, kind)["spec"]["template"]["spec"]["securityContext"]
+        assert context.get("runAsUser") == user
+        assert ("runAsGroup" in context) == ("fsGroup" in context) == bool(user)
+        assert (context["runAsNonRoot"], context["fsGroupChangePolicy"]) == (True, "OnRootMismatch")
+
+
+def test_backups_can_use_the_role_of_the_service_account():
+    role = "arn:aws:iam::111122223333:role/firn"
+    flags = [f"--set=backup.target=s3://backups/firn,backup.roleArn={role}",
+             rf"--set=serviceAccount.annotations.eks\.amazonaws\.com/role-arn={role}"]
+    documents = rendered(*flags)
+    assert only(documents, "ServiceAccount")["metadata"]["annotations"] == {"eks.amazonaws.com/role-arn": role}
+    given = environment(documents)
+    assert given["FIRN_BACKUP_ROLE_ARN"] == role and "FIRN_BACKUP_ACCESS_KEY" not in given
+    assert "either roleArn or the keys" in render(*GIVEN, *flags, "--set=backup.accessKey=key").stderr
 
 
 def test_a_changed_secret_restarts_the_pods():

@@ -26,7 +26,7 @@ environment:
 
 def render_values(tmp_path, text, *flags):
     (tmp_path / "values.yaml").write_text(text)
-    return render("--values", str(tmp_path / "values.yaml"), *flags)
+    return render("--values", str(tmp_path / "values.yaml"), "--set=generateSecretsOffline=true", *flags)
 
 
 def test_values_are_rendered_as_they_were_written(tmp_path):

@@ -32,7 +32,7 @@ maintenance: false
 
 # The root credential, and the key that authenticates nodes to each other (at least 16 random characters).
 # The chart generates those that are empty, and keeps them in its Secret across upgrades.
-# With `helm template` or Argo CD, set them or use existingSecret. Otherwise every rendering generates new ones.
+# With `helm template` or Argo CD, set them or use existingSecret.
 rootUser: ""
 rootPassword: ""
 clusterKey: ""
@@ -40,6 +40,8 @@ clusterKey: ""
 masterKey: ""
 # A Secret with the keys rootUser, rootPassword, clusterKey (not in standalone mode) and optionally masterKey.
 existingSecret: ""
+# Lets `helm template` generate secrets. Each rendering has new ones, so apply only the first.
+generateSecretsOffline: false
 
 # A Job applies these three lists after each installation, upgrade and rollback. Removing an entry deletes nothing.
 buckets: []
@@ -63,6 +65,7 @@ backup:
   # With existingSecret, put these into that Secret's keys backupAccessKey and backupSecretKey instead.
   accessKey: ""
   secretKey: ""
+  roleArn: ""  # In place of keys: the IAM role of the service account.
 
 persistence:
   # false uses emptyDir volumes, for trials. Deleting a pod then deletes its data. ephemeral-storage in resources is ignored.
@@ -134,6 +137,8 @@ securityContext:
   runAsGroup: 10001
   fsGroup: 10001
   fsGroupChangePolicy: OnRootMismatch
+# true omits the three ids above, so that OpenShift assigns them. Default: true for a new installation there, with runAsUser 10001.
+openShift:
 containerSecurityContext:
   readOnlyRootFilesystem: true
 
@@ -165,6 +170,7 @@ networkPolicy:
 serviceAccount:
   create: true
   name: ""
+  annotations: {}  # On EKS, eks.amazonaws.com/role-arn.
 
 # Default: each node runs on a different machine.
 affinity: {}

@@ -61,6 +61,22 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- toJson $names -}}
 {{- end -}}
 
+{{/*
+The pod's ids and other settings of `securityContext`, as JSON. OpenShift assigns the ids, and by default rejects a pod with
+others. An installation that runs with fixed ids keeps them, because its files have that owner.
+*/}}
+{{- define "firn.podSecurityContext" -}}
+{{- $context := .Values.securityContext.enabled | default false | ternary (omit .Values.securityContext "enabled") dict -}}
+{{- $omitsIds := .Values.openShift -}}
+{{- if and (kindIs "invalid" $omitsIds) (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .) -}}
+{{- $hasFixedIds := dig "spec" "template" "spec" "securityContext" "runAsUser" false $installed -}}
+{{- $omitsIds = and (eq (int $context.runAsUser) 10001) (not $hasFixedIds) -}}
+{{- end -}}
+{{- if $omitsIds }}{{ $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}{{ end -}}
+{{- toJson $context -}}
+{{- end -}}
+
 {{/* Not empty if egress is restricted. Values reused from a chart before 0.3.0 lack the switch, and keep that chart's policy. */}}
 {{- define "firn.restrictsEgress" -}}
 {{- with .Values.networkPolicy -}}

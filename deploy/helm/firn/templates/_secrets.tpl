@@ -34,10 +34,12 @@
 {{- $_ := set $data "metricsToken" (include "firn.secretText" (list "metrics.token" .) | b64enc) -}}
 {{- end -}}
 {{- $backup := .Values.backup | default dict -}}
-{{- if hasPrefix "s3://" ($backup.target | default "") -}}
+{{- if and $backup.roleArn (or $backup.accessKey $backup.secretKey) -}}
+{{- fail "backup: set either roleArn or the keys" -}}
+{{- else if and (hasPrefix "s3://" ($backup.target | default "")) (not $backup.roleArn) -}}
 {{- range $key := list "accessKey" "secretKey" -}}
 {{- $text := include "firn.secretText" (list (print "backup." $key) (get $backup $key)) -}}
-{{- $_ := set $data (print "backup" (title $key)) (required (printf "backup.%s is needed, or existingSecret" $key) $text | b64enc) -}}
+{{- $_ := set $data (print "backup" (title $key)) (required (printf "backup.%s is needed, or backup.roleArn or existingSecret" $key) $text | b64enc) -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $data -}}
@@ -54,5 +56,14 @@
 {{- fail (printf "%s: the release is running, but the Secret %s lacks this key. Set it, or existingSecret" $key (include "firn.secret" $root)) -}}
 {{- else if and (eq $key "clusterKey") (lookup "v1" "PersistentVolumeClaim" $root.Release.Namespace $claim) -}}
 {{- fail (printf "clusterKey: the claim %s exists, and its data needs the earlier key. Set it or existingSecret, or delete the claims" $claim) -}}
+{{- end -}}
+{{- include "firn.checkCanKeepSecret" (list $root $key) -}}
+{{- end -}}
+
+{{/* Takes (list ROOT WHAT). A cluster answers even an empty listing with an object. Without one, lookup returns nothing. */}}
+{{- define "firn.checkCanKeepSecret" -}}
+{{- $root := first . -}}
+{{- if not (or $root.Values.generateSecretsOffline (lookup "v1" "Service" $root.Release.Namespace "")) -}}
+{{- fail (printf "%s: this rendering cannot read the cluster, as with Argo CD, helm template or --dry-run=client, so the next one would replace a generated secret. Set it, or existingSecret. If you apply the output only once, set generateSecretsOffline=true" (last .)) -}}
 {{- end -}}
 {{- end -}}

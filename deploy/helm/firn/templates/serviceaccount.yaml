@@ -5,5 +5,8 @@ metadata:
   name: {{ include "firn.serviceAccount" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "firn.labels" . | nindent 4 }}
+  {{- with .Values.serviceAccount.annotations }}
+  annotations: {{- include "firn.strings" . | nindent 4 }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- end }}

@@ -70,8 +70,8 @@ spec:
           {{- else }}
           {{- omit .Values.seccompProfile "localhostProfile" | toYaml | nindent 10 }}
           {{- end }}
-        {{- if .Values.securityContext.enabled }}
-        {{- omit .Values.securityContext "enabled" | toYaml | nindent 8 }}
+        {{- with include "firn.podSecurityContext" . | fromJson }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
       affinity:
         {{- if .Values.affinity }}
@@ -176,7 +176,10 @@ spec:
             - name: FIRN_BACKUP_{{ upper $key }}
               value: {{ include "firn.text" (list (print "backup." $key) (get $backup $key)) | quote }}
             {{- end }}
-            {{- if hasPrefix "s3://" $backup.target }}
+            {{- if $backup.roleArn }}
+            - name: FIRN_BACKUP_ROLE_ARN
+              value: {{ $backup.roleArn | quote }}
+            {{- else if hasPrefix "s3://" $backup.target }}
             - name: FIRN_BACKUP_ACCESS_KEY
               valueFrom:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: backupAccessKey}

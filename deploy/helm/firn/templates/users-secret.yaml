@@ -9,6 +9,7 @@
 {{- $_ := set $data .accessKey (b64enc .secretKey) }}
 {{- else if not .existingSecret }}
 {{- $generates = true }}
+{{- include "firn.checkCanKeepSecret" (list $ (printf "users: the secretKey of %s" .accessKey)) }}
 {{- $stored := (lookup "v1" "Secret" $.Release.Namespace $name).data | default dict }}
 {{- $_ := set $data .accessKey (get $stored .accessKey | default (randAlphaNum 40 | b64enc)) }}
 {{- end }}
