@@ -54,6 +54,7 @@ firn_library(base
     include/firn/base/gather.h
     include/firn/base/guess_limit.h
     include/firn/base/harmless_entries.h
+    include/firn/base/heap_trimmer.h
     include/firn/base/held_memory.h
     include/firn/base/ids.h
     include/firn/base/log.h

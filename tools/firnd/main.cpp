@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "firn/base/heap_trimmer.h"
 #include "firn/base/log.h"
 #include "firn/base/log_format.h"
 #include "firn/config/config.h"
@@ -81,13 +82,19 @@ sigset_t block_answered_signals() {
 }
 
 /// SIGHUP, until one comes that ends the server. A thread waits for them: a start may have to be ended, too.
+/// Between signals, that thread trims the heap.
 class Signals {
  public:
   explicit Signals(const sigset_t& answered)
       : waiter_([this, answered] {
+          constexpr timespec kTrimPeriod{.tv_sec = 10, .tv_nsec = 0};
+          firn::HeapTrimmer heap;
           while (!ending()) {
-            int received = 0;
-            sigwait(&answered, &received);
+            const int received = sigtimedwait(&answered, nullptr, &kTrimPeriod);
+            if (received < 0) {
+              heap.trim_if_grown();
+              continue;
+            }
             received_ = received;
             received_.notify_all();
           }

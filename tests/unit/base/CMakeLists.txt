@@ -10,6 +10,7 @@ firn_test(base_test
     file_versions_test.cpp
     gate_test.cpp
     guess_limit_test.cpp
+    heap_trimmer_test.cpp
     ids_test.cpp
     log_test.cpp
     lru_cache_test.cpp
