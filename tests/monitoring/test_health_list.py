@@ -104,8 +104,9 @@ def test_too_many_lost_drives_reject_writes(make_server, rng):
         server.wire().put("/lake/key", body=rng.randbytes(SIZE))
     raised(server, "writes_rejected")
     for place in (4, 5):
-        server.drives[place].mkdir(exist_ok=True)
-        Firn(server).text("replace-drive", place + 1)
+        spare = server.root / f"spare{place}"  # A drive that is still open could make files in its old place.
+        spare.mkdir()
+        Firn(server).text("replace-drive", place + 1, spare)
     cleared(server, "writes_rejected")
 
 

@@ -92,9 +92,12 @@ def test_both_sides_report_a_removal_that_only_one_has_made(linked):
     east, west, to_east, to_west = linked
     to_east.cut()
     assert "--force" in west.firn.refused("site", "remove", "west")
+    to_west.cut()  # A poll during the removal would tell east of it.
     west.firn.json("site", "remove", "west", "--force")
+    to_west.heal()
+    eventually(lambda: "no set of sites" in member(east, "west")["problem"])
     assert replica(east)["state"] == "unknown"
-    assert not member(east, "west")["reachable"] and "set" in member(east, "west")["problem"]
+    assert not member(east, "west")["reachable"]
 
     west.s3.delete_object(Bucket="lake", Key="first")
     west.s3.delete_bucket(Bucket="lake")
