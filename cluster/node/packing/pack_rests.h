@@ -35,7 +35,7 @@ struct PackCandidate {
   std::chrono::milliseconds age{};  ///< At which versions are packed.
 };
 
-/// What a scan of a bucket has found so far.
+/// The running totals of one scan of a bucket.
 struct PackScan {
   std::uint64_t versions = 0;  ///< Those that it packed, and by a guess those that are too young.
   bool has_deferred = false;   ///< It left work for a later scan.

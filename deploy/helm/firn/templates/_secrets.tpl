@@ -60,7 +60,7 @@
 {{- include "firn.checkCanKeepSecret" (list $root $key) -}}
 {{- end -}}
 
-{{/* Takes (list ROOT WHAT). A cluster answers even an empty listing with an object. Without one, lookup returns nothing. */}}
+{{/* Takes (list ROOT WHAT). With a cluster, lookup returns an object even for an empty list. Without one, it returns nothing. */}}
 {{- define "firn.checkCanKeepSecret" -}}
 {{- $root := first . -}}
 {{- if not (or $root.Values.generateSecretsOffline (lookup "v1" "Service" $root.Release.Namespace "")) -}}

@@ -146,6 +146,7 @@ class BrieflyFullFiles final : public rocksdb::FileSystemWrapper {
 struct SlowRecoveryEnd final : rocksdb::EventListener {
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo&) override {
     begun.set_value();
+    // No event marks the point where a close joins this thread. Too short a delay can only make the test pass.
     std::this_thread::sleep_for(std::chrono::milliseconds(300));
     has_ended = true;
   }
