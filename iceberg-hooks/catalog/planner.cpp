@@ -175,7 +175,10 @@ Task<> Planner::check_clock(const Plan& plan) {
   const TableMetadata& before = *plan.before->table;
   const auto head = plan.after->table->current_snapshot_id();
   const auto is_head = [head](const json::value& each) { return number(each.as_object(), "snapshot-id") == head; };
-  if (head == before.current_snapshot_id() || std::ranges::none_of(items(before.json(), "snapshots"), is_head)) {
+  // The usual commit appends its head, which needs no search.
+  const json::array &known = items(before.json(), "snapshots"), &all = items(plan.after->table->json(), "snapshots");
+  const bool is_appended = plan.after->table->extends_snapshots() && all.size() > known.size() && is_head(all.back());
+  if (head == before.current_snapshot_id() || is_appended || std::ranges::none_of(known, is_head)) {
     co_return Unit{};
   }
   CO_TRY_LET(const auto trusted,

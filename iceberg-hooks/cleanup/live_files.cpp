@@ -1,9 +1,11 @@
 #include "live_files.h"
 
 #include <algorithm>
+#include <iterator>
 #include <random>
 #include <utility>
 
+#include "firn/base/assert.h"
 #include "firn/base/digest.h"
 #include "firn/base/percent_decoding.h"
 #include "firn/iceberg/charged.h"
@@ -17,6 +19,8 @@ namespace {
 /// 32 MiB and 8 MiB. If the names overflow, the keys whose names fall out of range count as live.
 constexpr std::size_t kKeysMax = 4 << 20;
 constexpr std::size_t kNamesMax = 1 << 20;
+/// A stream's manifests have one file each, and a call on the blocking pool costs more than adding it.
+constexpr std::size_t kAddedPathsMin = 1000;
 /// How often a walk may lose a manifest to another expiry.
 constexpr int kWalksMax = 3;
 /// A partition value is encoded once by Iceberg, and at most twice more on its way into a URI.
@@ -103,6 +107,7 @@ Task<> LiveFiles::refresh() {
   for (; kept_visited_ < kept_.size(); ++kept_visited_) CO_TRY(co_await kept_walk_->visit(kept_[kept_visited_]));
   CO_TRY(co_await add_unpinned_tables());
   const std::function<Result<>()> sort = [this] {
+    add_batch();
     keys_.sort();
     names_.sort();
     return Unit{};
@@ -146,12 +151,14 @@ Task<> LiveFiles::add_unpinned_tables() {
 }
 
 Task<> LiveFiles::add(SnapshotWalk::Level, std::vector<std::string> paths) {
-  if (paths.empty()) co_return Unit{};
-  const std::function<Result<>()> add_all = [&] {
-    for (const std::string& path : paths) add_path(path);
-    return Unit{};
-  };
+  std::ranges::move(paths, std::back_inserter(unadded_));
+  if (unadded_.size() < kAddedPathsMin) co_return Unit{};
+  const std::function<Result<>()> add_all = [this] { return add_batch(), Unit{}; };
   co_return co_await run_charged(job_, add_all);
+}
+
+void LiveFiles::add_batch() {
+  for (const std::string& path : std::exchange(unadded_, {})) add_path(path);
 }
 
 void LiveFiles::add_path(std::string_view path) {
@@ -166,6 +173,7 @@ void LiveFiles::add_path(std::string_view path) {
 }
 
 bool LiveFiles::is_unreachable(std::string_view key) const {
+  FIRN_ASSERT(unadded_.empty());
   const std::string form = canonical(key);
   return keys_.excludes(form) && names_.excludes(file_name(form));
 }

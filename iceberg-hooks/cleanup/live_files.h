@@ -52,6 +52,7 @@ class LiveFiles {
   Task<> add_table(const TableVersion& version);
   Task<> add_unpinned_tables();
   Task<> add(SnapshotWalk::Level level, std::vector<std::string> paths);
+  void add_batch();
   void add_path(std::string_view path);
 
   const TableJob& job_;
@@ -59,7 +60,8 @@ class LiveFiles {
   SnapshotIds expired_;
   std::vector<Roots> kept_;
   ReachableSet keys_;
-  ReachableSet names_;  // The file names of paths that are not plainly in the bucket.
+  ReachableSet names_;                // The file names of paths that are not plainly in the bucket.
+  std::vector<std::string> unadded_;  // Paths that are in neither set yet.
   bool first_pass_ = true;
   std::optional<SnapshotWalk> table_walk_, kept_walk_;
   std::size_t kept_visited_ = 0;

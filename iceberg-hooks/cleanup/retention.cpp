@@ -301,7 +301,7 @@ Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& 
 Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now) {
   TRY_LET(Limits limits, limits_of(table, options));
   if (options.snapshots_max) limits.snapshots_max += count_slack(*options.snapshots_max) - 1;
-  const std::int64_t lag_ms = std::min(shortest_age_ms(table, limits) / 10, kDayMs);
+  const std::int64_t lag_ms = age_slack_ms(shortest_age_ms(table, limits));
   ExpiryPlan plan = Retention(table, limits, now - lag_ms).plan();
   if (plan.next_change) plan.next_change = std::min(*plan.next_change, kForever - lag_ms) + lag_ms;
   return plan;

@@ -1,6 +1,9 @@
 #include "release.h"
 
+#include <algorithm>
+#include <iterator>
 #include <random>
+#include <utility>
 
 #include "file_walk.h"
 #include "firn/base/log.h"
@@ -107,13 +110,16 @@ class ReleasePass {
   }
 
  private:
+  /// Any addition may sort the set, so it needs the blocking pool. A stream's files arrive one by one, and are batched.
   Task<> add_reachable(std::vector<metadata::PinnedFile> files) {
-    const std::function<Result<>()> add = [&] {
-      for (const metadata::PinnedFile& file : files) reachable_.add(file.key);
-      return Unit{};
-    };
-    // Any addition may sort the set.
+    std::ranges::move(files, std::back_inserter(unadded_));
+    if (unadded_.size() < metadata::kPinFilesMax) co_return Unit{};
+    const std::function<Result<>()> add = [this] { return add_batch(), Unit{}; };
     co_return co_await run_blocking(files_.context().runtime, add);
+  }
+
+  void add_batch() {
+    for (const metadata::PinnedFile& file : std::exchange(unadded_, {})) reachable_.add(file.key);
   }
 
   /// Adds what the table reaches now. Lists and manifests that were visited before are not read again.
@@ -121,7 +127,11 @@ class ReleasePass {
     CO_TRY_LET(const TableRoots roots, co_await files_.read_roots(table_.pointer.metadata_location));
     CO_TRY(co_await walk_.visit_all(roots));
     CO_TRY(co_await walk_.visit_path(table_.pointer.metadata_location));
-    const std::function<Result<>()> sort = [this] { return reachable_.sort(), Unit{}; };
+    const std::function<Result<>()> sort = [this] {
+      add_batch();
+      reachable_.sort();
+      return Unit{};
+    };
     co_return co_await run_blocking(files_.context().runtime, sort);
   }
 
@@ -144,6 +154,7 @@ class ReleasePass {
   const WarehouseFiles& files_;
   Table& table_;
   ReachableSet reachable_;
+  std::vector<metadata::PinnedFile> unadded_;
   FileWalk walk_;
 };
 

@@ -35,7 +35,7 @@ std::uint64_t daily_growth(const TableVersion& version, const Policy& policy, Un
   const std::uint64_t growth = recent == 0 ? 0 : version.metadata_bytes * recent / snapshots.size();
   if (!is_on(policy.expire)) return growth;
   const std::uint64_t age_seconds = policy.expire_older_than.value_or(5 * 86'400);
-  const std::uint64_t batch_seconds = std::min<std::uint64_t>(age_seconds / 10, 86'400);  // See plan_overdue.
+  const auto batch_seconds = static_cast<std::uint64_t>(age_slack_ms(static_cast<UnixMs>(age_seconds) * 1000)) / 1000;
   return growth * (age_seconds + batch_seconds) / 86'400 > kMetadataBytesMax ? growth : 0;
 }
 

@@ -9,6 +9,7 @@
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "firn/base/log.h"
 #include "firn/hash/checksum.h"
@@ -43,6 +44,13 @@ constexpr std::size_t kRemovalTrigger = 1'024;
 constexpr double kBodyRemovalShare = 0.9;
 /// No volume that can hold a store has a smaller reserve.
 constexpr std::uint64_t kScaledReserveBytesMin = 4 << 20;
+
+/// A table's filter is one block of up to some MiB. In RocksDB's default shards of a small cache, such blocks evict
+/// each other, and each lookup reads one again.
+constexpr std::size_t kCacheShardBytesMin = 16 << 20, kCacheShardsMax = 64;
+
+/// In one cache with the rows, bodies that are read once would evict those.
+std::size_t blob_cache_bytes(const RocksStore::Options& options) { return options.block_cache_bytes / 8; }
 
 /// XXH3-64 of each file as it is written, kept in the manifest: what copies on several drives are compared with.
 class Xxh3Generator final : public rocksdb::FileChecksumGenerator {
@@ -88,7 +96,11 @@ const char* family_name(Family family) {
   return kNames[static_cast<std::size_t>(family)];
 }
 
-std::size_t blob_cache_bytes(const RocksStore::Options& options) { return options.block_cache_bytes / 8; }
+std::shared_ptr<rocksdb::Cache> make_block_cache(const RocksStore::Options& options) {
+  const std::size_t bytes = options.block_cache_bytes - blob_cache_bytes(options);
+  const std::size_t shards = std::clamp<std::size_t>(bytes / kCacheShardBytesMin, 1, kCacheShardsMax);
+  return rocksdb::NewLRUCache(bytes, std::countr_zero(std::bit_floor(shards)));
+}
 
 rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   rocksdb::DBOptions db;

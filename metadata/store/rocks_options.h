@@ -16,7 +16,7 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
 /// The family's name in RocksDB. `config` is RocksDB's default family.
 const char* family_name(Family family);
 
-/// The share of the cache for inline bodies. In one cache with the rows, bodies that are read once would evict those.
-std::size_t blob_cache_bytes(const RocksStore::Options& options);
+/// For rows, indexes and filters. Inline bodies have a cache of their own.
+std::shared_ptr<rocksdb::Cache> make_block_cache(const RocksStore::Options& options);
 
 }  // namespace firn::metadata

@@ -1,6 +1,5 @@
 #include "store/rocks_store.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/metadata.h>
@@ -109,8 +108,7 @@ Result<> RocksStore::open() {
   }
   listener_ = std::make_shared<Listener>(events_);
   db_options.listeners.push_back(listener_);
-  const std::shared_ptr<rocksdb::Cache> cache =
-      rocksdb::NewLRUCache(options_.block_cache_bytes - blob_cache_bytes(options_));
+  const std::shared_ptr<rocksdb::Cache> cache = make_block_cache(options_);
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (std::size_t i = 0; i < kFamilies; ++i) {
     const auto family = static_cast<Family>(i);

@@ -101,7 +101,10 @@ Result<> VersionEditor::destroy(std::string_view key, const Object& version, con
 /// Both lists are held under one name, so the old one goes first. A temporary reference keeps the extents of both.
 Result<> VersionEditor::replace_slices(const Object& before, const Object& after) {
   const Holder temporary{keys::HolderKind::part, context_.order};
-  const bool may_share = !before.slices.empty() && !after.slices.empty();
+  // Packing does this for each version, and the temporary reference would cost two more scans.
+  const bool swaps_extent =
+      before.slices.size() == 1 && after.slices.size() == 1 && before.slices[0].extent != after.slices[0].extent;
+  const bool may_share = !before.slices.empty() && !after.slices.empty() && !swaps_extent;
   if (may_share) TRY(hold(context_, temporary, after.slices));
   TRY(release(context_, holder_of(before), before.slices));
   TRY(hold(context_, holder_of(after), after.slices));

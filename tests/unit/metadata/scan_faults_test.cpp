@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <rocksdb/cache.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 #if ROCKSDB_MAJOR >= 8
@@ -393,6 +394,26 @@ TEST_F(LeveledState, RestoreRebuildsExtentReferencesThatTheBackupLacks) {
   EXPECT_EQ(query::check(reader).value().problems, std::vector<std::string>());
   const Object object = query::find_object(reader, bucket, key(1), false).value().object;
   EXPECT_EQ(query::needed(reader, {object.slices[0].extent}).value(), std::vector{true});
+}
+
+TEST(BlockCache, KeepsTheFilterOfALargeTable) {
+  const test::TempDirectory folder;
+  const auto store = *RocksStore::open({.directory = folder.path(), .block_cache_bytes = 2 << 20}, {});
+  rocksdb::ColumnFamilyHandle* const family = store->handle(Family::extents);
+  const auto key = [](int number) { return fmt::format("h{:07}", number); };
+  rocksdb::WriteBatch batch;
+  for (int number = 0; number < 750'000; ++number) ASSERT_TRUE(batch.Put(family, key(number), "").ok());
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  ASSERT_TRUE(store->db().Write(unlogged, &batch).ok());
+  ASSERT_TRUE(store->db().CompactRange({}, family, nullptr, nullptr).ok());
+  rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+  rocksdb::get_perf_context()->Reset();
+  std::string value;
+  for (int number = 0; number < 500; ++number) {
+    ASSERT_TRUE(store->db().Get({}, family, key(number * 1'499), &value).ok());
+  }
+  EXPECT_LE(rocksdb::get_perf_context()->filter_block_read_count, 2U);
 }
 
 TEST(Restore, GivesOutNewLeasesEachTimeTheSameBackupIsRestored) {

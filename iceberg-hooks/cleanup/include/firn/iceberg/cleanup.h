@@ -55,6 +55,8 @@ std::uint32_t first_logged_number(const TableVersion& version);
 
 /// An automatic expiry lets a branch exceed its count by this many snapshots.
 constexpr std::uint32_t count_slack(std::uint32_t snapshots_max) { return snapshots_max < 4 ? 1 : snapshots_max / 4; }
+/// On a long history, it lets snapshots exceed their age by this much.
+constexpr std::int64_t age_slack_ms(std::int64_t age_ms) { return age_ms < 10 * 86'400'000 ? age_ms / 10 : 86'400'000; }
 
 struct CountOutlook {
   bool is_overdue = false;  ///< An automatic expiry would remove something now.
