@@ -15,6 +15,8 @@ firn_library(admin
     on_demand_jobs.h
     process_usage.cpp
     process_usage.h
+    rollout_gate.cpp
+    rollout_gate.h
     route.cpp
     route.h
     route_table.cpp

@@ -4,7 +4,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "firn/cluster/health/availability.h"
+#include "firn/cluster/health/stop_rules.h"
 #include "firn/node/node.h"
 
 namespace firn::server {
@@ -12,7 +12,6 @@ namespace {
 
 using gateway::ClusterHealth;
 using gateway::ClusterProbe;
-using Heartbeats = std::map<NodeId, Result<Hello>>;
 
 /// Anyone may send a probe, so it reads only this much of the repair queue. A longer queue fails a maintenance probe.
 constexpr std::size_t kRepairQueueReadMax = 10'000;

@@ -91,6 +91,7 @@ JsonTask grant_access(const RouteRequest&, identity::Directory&, objects::Store&
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
+JsonTask check_stop(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
 Task<> retire_node(const RouteRequest&, Controller*, iceberg::SystemTables*);
@@ -164,6 +165,7 @@ constexpr Route kRoutes[]{
     {"POST", "drives/{name}/take", "firn:ReplaceDrive", then_status<replace_drive>},  // 400 for an invalid number.
     {"POST", "drives/{id}/drain", "firn:DrainDrive", then_status<drain_drive>},
     {"POST", "drives/{id}/retire", "firn:RetireDrive", then_status<retire_drive>},
+    {"GET", "nodes/{id}/may-stop", "firn:GetStatus", respond<check_stop>},
     {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},

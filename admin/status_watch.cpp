@@ -14,6 +14,7 @@
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/space_budget.h"
 #include "health/monitor.h"
+#include "rollout_gate.h"
 #include "space/trend.h"
 
 namespace firn::server {
@@ -71,11 +72,17 @@ health::Monitor& StatusWatch::monitor(const MountedServices& services) {
   return *health_;
 }
 
-void StatusWatch::start() { spawn_quiet(node_.runtime().io(0), run()); }
+void StatusWatch::start() {
+  spawn_quiet(node_.runtime().io(0), run());
+  if (node_.cluster() == nullptr) return;
+  rollout_ = std::make_unique<RolloutGate>(node_, *health_);
+  rollout_->start();
+}
 
 boost::asio::awaitable<void> StatusWatch::close() {
   pause_.cancel();
   co_await gate_.close();
+  if (rollout_) co_await rollout_->close();
   if (health_) co_await health_->close();
 }
 
@@ -198,7 +205,10 @@ boost::asio::awaitable<void> StatusWatch::ask_drive(DriveIndex index, std::share
   const auto own = node_.services().drives.find(index);
   if (usage && !(own && own->fenced())) {
     summary_.spaces[index] = *usage;
-    if (own) metrics_.show_space(index, *usage);
+    if (own) {
+      metrics_.show_space(index, *usage);
+      node_.services().drives.raise_capacity(index, usage->capacity_bytes);
+    }
   } else {
     summary_.spaces.erase(index);
   }

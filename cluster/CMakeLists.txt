@@ -3,6 +3,7 @@ firn_library(cluster
   SOURCES
     health/availability.cpp
     health/rebuild_forecast.cpp
+    health/stop_rules.cpp
     map/map_keeper.cpp
     map/watched_volumes.cpp
     membership/clocks.cpp
@@ -29,6 +30,7 @@ firn_library(cluster
   HEADERS
     include/firn/cluster/health/availability.h
     include/firn/cluster/health/rebuild_forecast.h
+    include/firn/cluster/health/stop_rules.h
     include/firn/cluster/map/map_keeper.h
     include/firn/cluster/map/until_led.h
     include/firn/cluster/map/watched_volumes.h

@@ -205,6 +205,14 @@ void Monitor::describe(boost::json::object& status) {
   }
 }
 
+std::optional<Problem> Monitor::find_own(Code code) const {
+  for (const Slot& slot : slots_) {
+    const auto found = std::ranges::find(slot.problems, code.row().name, &Problem::code);
+    if (found != slot.problems.end()) return *found;
+  }
+  return std::nullopt;
+}
+
 std::string Monitor::message_of(Code code, std::string_view subject) {
   const std::vector<Problem> problems = list(true);
   const Problem* const problem = find_problem(problems, code, subject);

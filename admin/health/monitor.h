@@ -37,6 +37,8 @@ class Monitor {
   void describe(boost::json::object& status);
   /// The current message of a problem. Empty if it is not listed.
   std::string message_of(Code code, std::string_view subject);
+  /// A problem with this code that one of this node's checks found in its last run.
+  std::optional<Problem> find_own(Code code) const;
 
   /// After the node has closed, which ends the checks' requests.
   boost::asio::awaitable<void> close() { return gate_.close(); }

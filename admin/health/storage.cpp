@@ -108,6 +108,15 @@ void check_clock(const Cluster& cluster, Findings& findings) {
       fmt::format("The clock of node {} differs from most other nodes' by more than a minute", cluster.own().value));
 }
 
+void check_stops(const StopState& stops, const std::string& node, Findings& findings) {
+  if (stops.is_probed && stops.holds_rollout && !stops.why_unsettled.empty()) {
+    findings.add("rollout_held", node, fmt::format("Node {} holds the rollout: {}", node, stops.why_unsettled));
+  }
+  if (!stops.why_waiting.empty()) {
+    findings.add("stop_waiting", node, fmt::format("Node {} waits to stop: {}", node, stops.why_waiting));
+  }
+}
+
 void check_metadata_copies(const Context& context, const std::string& subject, Findings& findings) {
   const NodeServices& services = context.node.services();
   const DrivePlan plan = services.local_drives.plan();
@@ -151,7 +160,7 @@ void check_redundancy(const Context& context, const Result<StatusMetrics::Counts
 }
 
 Task<> check_node(const Context& context, Findings& findings) {
-  const Cluster* const cluster = context.node.cluster();
+  Cluster* const cluster = context.node.cluster();
   const std::string subject = cluster == nullptr ? "" : std::to_string(cluster->own().value);
   check_metadata_copies(context, subject, findings);
   if (const auto failing = context.node.jobs().repair().progress().extents_failing; failing > 0) {
@@ -160,6 +169,7 @@ Task<> check_node(const Context& context, Findings& findings) {
   if (cluster != nullptr) {
     check_peers(*cluster, context.node.services().metadata_node, findings);
     check_clock(*cluster, findings);
+    check_stops(cluster->stops(), subject, findings);
   }
   co_return Unit{};
 }

@@ -1,7 +1,9 @@
-// Draining and retiring drives and nodes.
+// Stopping, draining and retiring drives and nodes.
 #include "firn/base/refusal.h"
 #include "firn/iceberg/system_tables.h"
+#include "firn/node/cluster.h"
 #include "firn/node/controller.h"
+#include "firn/node/planned_stop.h"
 #include "route.h"
 
 namespace firn::server {
@@ -32,6 +34,15 @@ Task<> retire(const RouteRequest& request, Controller* controller, Leaving targe
 }
 
 }  // namespace
+
+Task<boost::json::object> check_stop(const RouteRequest& request, const NodeServices& node) {
+  if (node.cluster == nullptr) co_return denial("This is a standalone server.");
+  const NodeId candidate{request.path.id};
+  if (!node.cluster->roster().find(candidate)) co_return denial("There is no such node.");
+  const Heartbeats heartbeats = co_await node.cluster->ask_all();
+  CO_TRY_LET(const std::string why, co_await why_needed(node, heartbeats, candidate));
+  co_return boost::json::object{{"may_stop", why.empty()}, {"why", why}};
+}
 
 Task<> drain_drive(const RouteRequest& request, Controller* controller) {
   return drain(request, controller, drive_of(request));

@@ -121,6 +121,8 @@ void read_later(Fields& fields, Hello& hello) {
   if (fields.has("writes_since")) hello.writes_since = fields.number("writes_since", UINT64_MAX);
   if (fields.has("unreached")) read_ids(fields, "unreached", hello.unreached);
   if (fields.has("leaving")) hello.leaving = fields.flag("leaving");
+  if (fields.has("waiting")) hello.waiting = fields.flag("waiting");
+  if (fields.has("unsettled")) hello.unsettled = fields.flag("unsettled");
   if (fields.has("host")) hello.host = fields.text("host");
   if (fields.has("port")) hello.port = static_cast<std::uint16_t>(fields.number("port", UINT16_MAX));
   if (fields.has("zone")) hello.zone = fields.text("zone");
@@ -267,6 +269,8 @@ std::string encode(const Hello& hello) {
                       {"uptime_seconds", hello.uptime_seconds}};
   if (hello.feature_level != hello.release) object["feature_level"] = hello.feature_level;
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
+  if (hello.waiting) object["waiting"] = true;
+  if (hello.unsettled) object["unsettled"] = true;
   if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
   if (hello.metadata_groups > 1) {
     json::array leases;

@@ -23,6 +23,15 @@ bool has_stranger(const std::optional<Hello>& hello, const metadata::DriveRecord
          });
 }
 
+/// Whether a drive has grown while its node was running.
+bool has_resized(const Hello& before, const Hello& now) {
+  return now.uptime_seconds >= before.uptime_seconds && std::ranges::any_of(now.drives, [&](const Hello::Drive& drive) {
+           const auto was = std::ranges::find(before.drives, drive.uuid, &Hello::Drive::uuid);
+           return was != before.drives.end() && was->capacity_bytes != 0 &&
+                  noted_capacity(was->capacity_bytes, drive.capacity_bytes) > was->capacity_bytes;
+         });
+}
+
 }  // namespace
 
 bool Liveness::stops(const Seen& seen) { return seen.last && (seen.last->leaving || seen.last->closing); }
@@ -49,6 +58,7 @@ void Liveness::heard(Hello hello, Time now) {
     unreached.emplace(node, before == found->second.unreached.end() ? now : before->second);
   }
   found->second.unreached = std::move(unreached);
+  if (found->second.last && has_resized(*found->second.last, hello)) resizing_until_ = now + kResizePatience;
   found->second.last = std::move(hello);
 }
 
@@ -134,7 +144,8 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     const bool in = said != nullptr;
     // With the change that puts it in, so that no drive takes part whose size nobody knows.
     const std::uint64_t capacity = in ? noted_capacity(drive.capacity_bytes, said->capacity_bytes) : 0;
-    if (in && capacity != drive.capacity_bytes) changes.capacities.emplace_back(drive.index, capacity);
+    const bool is_deferred = now < resizing_until_ && drive.capacity_bytes != 0;
+    if (in && capacity != drive.capacity_bytes && !is_deferred) changes.capacities.emplace_back(drive.index, capacity);
     if (in && drive.out && !last->closing && may_return(node, now)) changes.in.push_back(drive.index);
     if (!in && !drive.out) changes.out.push_back(drive.index);
     if (!in || drive.out) continue;

@@ -49,6 +49,7 @@ firn_library(node
     packing/pack_writer.h
     peers.cpp
     peers.h
+    planned_stop.cpp
     rebalance.cpp
     rebalance.h
     resources/cgroup_limits.cpp
@@ -80,6 +81,7 @@ firn_library(node
     include/firn/node/offline/restore.h
     include/firn/node/options.h
     include/firn/node/packing.h
+    include/firn/node/planned_stop.h
     include/firn/node/resources/cgroup_limits.h
     include/firn/node/resources/open_files.h
     include/firn/node/resources/resource_limits.h
@@ -88,6 +90,7 @@ firn_library(node
     include/firn/node/run_state.h
     include/firn/node/services.h
     include/firn/node/startup.h
+    include/firn/node/stop_state.h
   DEPS base config erasure metadata metadata_client metadata_transport objects volume volume_client volume_remote
        placement jobs maintenance cluster
   PUBLIC_LINKS Boost::json

@@ -15,6 +15,7 @@
 #include "firn/node/background_jobs.h"
 #include "firn/node/controller.h"
 #include "firn/node/packing.h"
+#include "firn/node/planned_stop.h"
 #include "firn/node/startup.h"
 #include "map_startup.h"
 #include "metadata_options.h"
@@ -226,6 +227,12 @@ Task<> Node::start_background(PendingDrives pending) {
   state_.spawn(watch_missing_drives(node, *drive_changes_, std::move(pending.assigned)));
   state_.spawn(watch_drive_indexes(node, *drive_changes_, jobs_->repair()));
   co_return Unit{};
+}
+
+void Node::await_turn(std::chrono::seconds limit) {
+  cluster_->stops().waits = true;
+  state_.begin_departure();
+  wait_on(runtime_.io(0), server::await_turn(*services_, limit));
 }
 
 void Node::leave() {

@@ -49,7 +49,10 @@ void Peers::describe(Hello& heartbeat) const {
   heartbeat.uptime_seconds = (std::chrono::steady_clock::now() - kProcessStart) / std::chrono::seconds(1);
   heartbeat.serving = store != nullptr;
   heartbeat.leaving = leaving_.load();
-  heartbeat.closing = node_.state.departing();
+  const bool departing = node_.state.departing();
+  heartbeat.waiting = departing && node_.cluster->stops().waits;
+  heartbeat.closing = departing && !heartbeat.waiting;
+  heartbeat.unsettled = node_.cluster->stops().unsettled;
   heartbeat.history = node_.metadata_node.history();
   heartbeat.writes_since = volumes_.oldest_write();
   for (const auto& peer : node_.cluster->peers()) {

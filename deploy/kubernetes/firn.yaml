@@ -102,7 +102,7 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # Gives a node's drives time to be marked in before the next pod stops.
+  # Gives a node's drives time to be marked in, with an image whose probe does not wait for that.
   minReadySeconds: 15
   selector:
     matchLabels: {app.kubernetes.io/name: firn}
@@ -116,8 +116,8 @@ spec:
       serviceAccountName: firn
       enableServiceLinks: false  # Their variables would begin with FIRN_.
       automountServiceAccountToken: false
-      # 5 s of preStop, 10 s for requests in progress, and time to flush.
-      terminationGracePeriodSeconds: 60
+      # 5 s of preStop, FIRN_STOP_WAIT, 10 s for requests in progress, and time to flush.
+      terminationGracePeriodSeconds: 600
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -157,6 +157,8 @@ spec:
               value: "9001"
             - name: FIRN_STOP_GRACE
               value: "10"
+            - name: FIRN_STOP_WAIT
+              value: "540"
             - name: FIRN_CLUSTER_KEY
               valueFrom:
                 secretKeyRef: {name: firn, key: clusterKey}
@@ -185,9 +187,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # The node has joined, its drives are open, the metadata is readable, and it is not stopping.
+          # The node serves clients and is not stopping. A new pod also waits until the next one may stop.
           readinessProbe:
-            httpGet: {path: /firn/health/ready, port: s3}
+            httpGet: {path: "/firn/health/ready?settled=true", port: s3}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2

@@ -61,7 +61,10 @@ class HealthService final : public Service {
   }
 
   Task<ServiceResponse> handle(const ServiceRequest& request, const ServiceRoute& /*route*/) override {
-    if (request.path == "/ready") co_return context_.health.ready() ? ServiceResponse{} : offline(kUnavailable);
+    if (request.path == "/ready") {
+      const bool holds_rollout = is_true(request, "settled") && !context_.health.settled();
+      co_return context_.health.ready() && !holds_rollout ? ServiceResponse{} : offline(kUnavailable);
+    }
     const bool serving = context_.serving.load();
     if (request.path == "/live") co_return serving ? ServiceResponse{} : offline(200);
     if (!serving) co_return offline(kUnavailable);

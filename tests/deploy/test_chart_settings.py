@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from deploy.schema import document_faults
-from deploy.test_kubernetes import GIVEN, TLS, container, documents_of, environment, only, render, rendered
+from deploy.test_kubernetes import GIVEN, TLS, container, documents_of, environment, is_preparation, only, render, rendered
 from harness.server import find_binary
 
 pytestmark = pytest.mark.engines
@@ -27,6 +27,30 @@ def test_standalone_mode_is_one_pod_without_cluster_settings(drives, setting):
     assert given.keys().isdisjoint({"FIRN_NODES", "FIRN_CLUSTER_KEY", "FIRN_PEER_TLS_CA"})
     assert [port["name"] for port in container(documents)["ports"]] == ["s3", "console"]
     assert "PodDisruptionBudget" not in {document["kind"] for document in documents}
+
+
+def test_a_forced_rollout_neither_waits_nor_holds():
+    documents = rendered("--set=rollout.force=true")
+    assert "FIRN_STOP_WAIT" not in environment(documents)
+    assert container(documents)["readinessProbe"]["httpGet"]["path"] == "/firn/health/ready"
+    assert only(documents, "StatefulSet")["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] == 60
+    assert "--force" in only(documents, "Job", is_preparation)["spec"]["template"]["spec"]["containers"][0]["args"]
+
+
+def test_the_hook_needs_no_object_of_the_release_and_is_omitted_where_no_cluster_runs():
+    pod = only(rendered(*TLS), "Job", is_preparation)["spec"]["template"]["spec"]
+    secrets = [each["valueFrom"]["secretKeyRef"] for each in pod["containers"][0]["env"] if "valueFrom" in each]
+    assert all(each["optional"] for each in [*secrets, pod["volumes"][0]["secret"]])
+    assert "serviceAccountName" not in pod
+    for flag in (STANDALONE, "--set=maintenance=true"):
+        assert not any(map(is_preparation, rendered(flag)))
+
+
+def test_the_budget_of_the_founding_release_covers_the_pods_of_a_pool():
+    pool = documents_of(render(*GIVEN, "--set=joins.releases={store},joins.nodes={http://a:9000}", name="big").stdout)
+    assert "PodDisruptionBudget" not in {document["kind"] for document in pool}
+    selector = only(rendered(), "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]
+    assert selector.items() <= only(pool, "StatefulSet")["spec"]["template"]["metadata"]["labels"].items()
 
 
 def test_only_missing_secrets_are_generated_and_the_pods_do_not_depend_on_them():

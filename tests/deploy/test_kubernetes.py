@@ -54,7 +54,11 @@ def documents(request):
     return VARIANTS[request.param]()
 
 
-def only(documents, kind, fits=lambda document: True):
+def is_preparation(document):
+    return "pre-upgrade" in document["metadata"].get("annotations", {}).get("helm.sh/hook", "")
+
+
+def only(documents, kind, fits=lambda document: not is_preparation(document)):
     (found,) = [document for document in documents if document["kind"] == kind and fits(document)]
     return found
 
@@ -212,10 +216,11 @@ def test_there_is_time_to_stop(documents):
     pod = only(documents, "StatefulSet")["spec"]["template"]["spec"]
     pause = int(container(documents)["lifecycle"]["preStop"]["exec"]["command"][1])
     grace = int(environment(documents)["FIRN_STOP_GRACE"])
-    assert pod["terminationGracePeriodSeconds"] >= pause + grace + 30
+    wait = int(environment(documents)["FIRN_STOP_WAIT"])
+    assert pod["terminationGracePeriodSeconds"] >= pause + wait + grace + 30
     probes = container(documents)
     assert probes["livenessProbe"]["httpGet"]["path"] == "/firn/health/live"
-    assert probes["readinessProbe"]["httpGet"]["path"] == "/firn/health/ready"
+    assert probes["readinessProbe"]["httpGet"]["path"] == "/firn/health/ready?settled=true"
 
 
 @needs_tools

@@ -1,15 +1,12 @@
 """Upgrades from released charts, and the checks that read the cluster. The pods are never scheduled."""
 
 import json
-import subprocess
 
 import pytest
 
-from harness.kubernetes.installation import DEPLOY
-from harness.server import REPOSITORY
+from harness.kubernetes.installation import DEPLOY, released_chart
 
 CHART = DEPLOY / "helm" / "firn"
-RELEASES = {"0.1.0": "29113470f482813ec3ce93726001994c745fe6a3", "0.2.0": "a82d9ab3ff747975fcd8e8997b5906e4bb5fe48d"}
 UNSCHEDULED = "--set=nodeSelector.machine=none"
 INGRESS = "--set=ingress.enabled=true,ingress.hosts={s3.example.com}"
 SECRETS = "--set=rootUser=admin,rootPassword=a-long-password,clusterKey=0123456789abcdef"
@@ -23,11 +20,9 @@ def cluster(machine):
     machine.kubectl("delete", "pod,pvc,secret", "--all", "--timeout=120s")
 
 
-def released_chart(version, folder):
-    archive = subprocess.run(["git", "archive", f"{RELEASES[version]}:deploy/helm"], cwd=REPOSITORY,
-                             capture_output=True, check=True).stdout
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return folder / "firn"
+def upgrade(cluster, *flags, **options):
+    """Without the hook, whose pod would not be scheduled either."""
+    return cluster.helm("upgrade", "firn", CHART, "--no-hooks", *flags, **options)
 
 
 def get(cluster, kind):
@@ -39,40 +34,47 @@ def server_url(cluster):
     return {each["name"]: each.get("value") for each in variables}.get("FIRN_SERVER_URL")
 
 
-@pytest.mark.parametrize("version", RELEASES)
+@pytest.mark.parametrize("version", ["0.1.0", "0.2.0"])
 def test_a_released_chart_upgrades_with_reused_and_with_repeated_values(cluster, version, tmp_path):
     values = (UNSCHEDULED, INGRESS, SECRETS)
     cluster.helm("install", "firn", released_chart(version, tmp_path), *values)
     secret, policy = get(cluster, "secret")["data"], get(cluster, "networkpolicy")["spec"]["egress"]
 
-    assert "WARNING: The network policy restricts outgoing" in cluster.helm("upgrade", "firn", CHART, "--reuse-values")
+    assert "WARNING: The network policy restricts outgoing" in upgrade(cluster, "--reuse-values")
     assert get(cluster, "networkpolicy")["spec"]["egress"] == policy
-    assert "WARNING" not in cluster.helm("upgrade", "firn", CHART, *values)
+    assert "WARNING" not in upgrade(cluster, *values)
     assert get(cluster, "networkpolicy")["spec"]["egress"] == [{}]
     assert get(cluster, "secret")["data"] == secret
     assert server_url(cluster) is None, "a load balancer may serve this host over HTTPS"
 
-    cluster.helm("upgrade", "firn", CHART, *values, "--set=ingress.hosts={new.example.com}")
-    cluster.helm("upgrade", "firn", CHART, "--reuse-values")
+    upgrade(cluster, *values, "--set=ingress.hosts={new.example.com}")
+    upgrade(cluster, "--reuse-values")
     assert server_url(cluster) == "http://new.example.com"
 
 
 def test_a_value_that_a_released_chart_ignored_can_be_removed(cluster, tmp_path):
     cluster.helm("install", "firn", released_chart("0.2.0", tmp_path), UNSCHEDULED, SECRETS, "--set=replica=6")
-    assert "'replica' not allowed" in cluster.helm("upgrade", "firn", CHART, "--reuse-values", fails=True)
+    assert "'replica' not allowed" in upgrade(cluster, "--reuse-values", fails=True)
     values = json.loads(cluster.helm("get", "values", "firn", "--output=json"))
     del values["replica"]
-    cluster.helm("upgrade", "firn", CHART, "--values=-", input=json.dumps(values))
+    upgrade(cluster, "--values=-", input=json.dumps(values))
 
 
 def test_secrets_that_the_values_omit_are_kept_and_never_replaced(cluster):
     cluster.helm("install", "firn", CHART, UNSCHEDULED, SECRETS, f"--set=masterKey={MASTER_KEY}")
     secret = get(cluster, "secret")["data"]
-    cluster.helm("upgrade", "firn", CHART, UNSCHEDULED)
+    upgrade(cluster, UNSCHEDULED)
     assert get(cluster, "secret")["data"] == secret
 
     cluster.kubectl("wait", "--for=create", "pvc/data1-firn-0", "--timeout=60s")
     cluster.kubectl("delete", "secret", "firn")
-    assert "the Secret firn lacks this key" in cluster.helm("upgrade", "firn", CHART, UNSCHEDULED, fails=True)
+    assert "the Secret firn lacks this key" in upgrade(cluster, UNSCHEDULED, fails=True)
     cluster.helm("uninstall", "firn", "--wait")
     assert "the claim data1-firn-0 exists" in cluster.helm("install", "firn", CHART, UNSCHEDULED, fails=True)
+
+
+def test_a_changed_volume_size_is_rejected_with_the_command_that_enlarges_a_claim(cluster):
+    cluster.helm("install", "firn", CHART, UNSCHEDULED, SECRETS)
+    upgrade(cluster, "--reuse-values", "--set=persistence.size=1024Gi", "--dry-run=server")
+    said = upgrade(cluster, "--reuse-values", "--set=persistence.size=2Ti", fails=True)
+    assert "Keep 1Ti" in said and "patch pvc data1-firn-0" in said

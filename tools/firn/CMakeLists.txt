@@ -36,6 +36,7 @@ firn_library(cli
     commands/lifecycle.cpp
     commands/manual.cpp
     commands/policies.cpp
+    commands/prepare.cpp
     commands/quota.cpp
     commands/raise_level.cpp
     commands/replication_target.cpp
@@ -102,5 +103,5 @@ firn_library(cli
 set_source_files_properties(help.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firn
-  SOURCES main.cpp
+  SOURCES main.cpp ${PROJECT_SOURCE_DIR}/tools/cpu_check.cpp
   DEPS base cli)

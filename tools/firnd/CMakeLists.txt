@@ -26,5 +26,5 @@ set_source_files_properties(banner.cpp console_service.cpp trace_service.cpp
   PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")
 
 firn_tool(firnd
-  SOURCES main.cpp
+  SOURCES main.cpp ${PROJECT_SOURCE_DIR}/tools/cpu_check.cpp
   DEPS base config server)

@@ -144,6 +144,12 @@ class NodeHealth final : public gateway::Health {
  public:
   explicit NodeHealth(Node& node) : node_(node) {}
   bool ready() const override { return node_.ready(); }
+  bool settled() override {
+    if (node_.cluster() == nullptr) return true;
+    StopState& stops = node_.cluster()->stops();
+    stops.is_probed = true;
+    return !stops.holds_rollout;
+  }
   boost::asio::awaitable<gateway::ClusterHealth> cluster(gateway::ClusterProbe probe) override {
     return probe_cluster(node_, probe);
   }
@@ -161,6 +167,7 @@ class Process final : public Server {
       : config_(std::move(config)),
         files_(files),
         table_workers_(resources.table_workers),
+        stop_requested_(std::move(stopping)),
         runtime_(config_.io_threads, resources.pools),
         node_(runtime_, {.drives = config_.drives,
                          .erasure = config_.erasure,
@@ -180,7 +187,7 @@ class Process final : public Server {
                          .open_segments_max = files_.segments,
                          .cluster = cluster_options(config_, files_, resources),
                          .literal_settings = config_.literal_settings,
-                         .stopping = std::move(stopping)}),
+                         .stopping = [this] { return !defers_stop_ && stop_requested_(); }}),
         security_(node_, config_),
         health_(node_),
         admin_(node_),
@@ -219,6 +226,9 @@ class Process final : public Server {
   const config::Config config_;
   const OpenFiles files_;
   const std::uint32_t table_workers_;
+  const std::function<bool()> stop_requested_;
+  std::atomic<bool> defers_stop_ = false;  // A signal ends no background work before the node has its turn.
+  std::chrono::seconds stop_wait_{0};
   Runtime runtime_;
   Node node_;
   SecurityServices security_;
@@ -300,6 +310,9 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
                                      security_.ldap()};
     console_.emplace(*gateway_, used, config_, with_openid_client(*services.console, services.openid));
   }
+  stop_wait_ = services.stop_wait;
+  defers_stop_ = config_.cluster && stop_wait_.count() > 0;
+  if (stop_requested_()) defers_stop_ = false;  // Some background work may have ended already.
   node_.set_serving();
   watch_.start();
   say_started();
@@ -438,6 +451,8 @@ void Process::await_stop(boost::asio::awaitable<void> work, std::chrono::seconds
 
 void Process::stop() {
   if (std::exchange(stopped_, true)) return;
+  if (defers_stop_) node_.await_turn(stop_wait_);
+  defers_stop_ = false;
   if (scheduler_) scheduler_->begin_stop();
   if (node_open_) node_.leave();
   node_.state().begin_close();

@@ -23,6 +23,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kPackAfterSecondsMax = 3650ULL * 24 * 3600;
+constexpr std::uint64_t kStopWaitSecondsMax = 30ULL * 24 * 3600;
 
 /// Keeps the first of equal lines: systemd's unit passes MINIO_OPTS both as arguments and as a variable.
 void append_new(Warnings& lines, const Warnings& more) {
@@ -100,6 +101,9 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   TRY_LET(const std::uint64_t pack_after, number_of(settings->values, Key::pack_after));
   if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");
   services.pack_after = std::chrono::seconds(pack_after);
+  TRY_LET(const std::uint64_t stop_wait, number_of(settings->values, Key::stop_wait));
+  if (stop_wait > kStopWaitSecondsMax) return bad_value(settings->values, Key::stop_wait, "write at most 30d");
+  services.stop_wait = std::chrono::seconds(stop_wait);
   TRY_LET(services.backup, understand_backup(settings->values));
   TRY(understand_records(settings->values, services));
   TRY_LET(services.ldap, understand_ldap(settings->values, config->warnings));

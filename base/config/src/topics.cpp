@@ -21,7 +21,8 @@ constexpr Key kClusterTopic[]{Key::nodes,
                               Key::cluster_key,
                               Key::metadata_groups,
                               Key::metadata_port_offset,
-                              Key::shard_port_offset};
+                              Key::shard_port_offset,
+                              Key::stop_wait};
 constexpr Key kConsoleTopic[]{Key::console_address,
                               Key::console,
                               Key::console_url,

@@ -1,5 +1,7 @@
 #include "firn/node/drives/drive_table.h"
 
+#include <algorithm>
+
 namespace firn::server {
 
 Drives DriveTable::local() const {
@@ -48,6 +50,12 @@ void DriveTable::add_remote(const volume::RemoteDrive& drive) {
 void DriveTable::set_capacity(DriveIndex drive, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   capacities_[drive] = bytes;
+}
+
+void DriveTable::raise_capacity(DriveIndex drive, std::uint64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  const auto found = capacities_.find(drive);
+  if (found != capacities_.end() && found->second != 0) found->second = std::max(found->second, bytes);
 }
 
 void DriveTable::set_replacing(DriveIndex drive, bool replacing) {

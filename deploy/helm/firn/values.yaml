@@ -14,7 +14,7 @@ imagePullSecrets: []
 # distributed: a cluster of several pods. standalone: one pod. Fixed at the installation.
 mode: distributed
 # Number of nodes. Default: 4, or 1 in standalone mode. With 4+2, three nodes write 3+3 while one is down.
-# Read docs/operations/deploying.md before you scale down: the number of a retired node is never reused.
+# A lower number drains and retires the last nodes. Read docs/operations/deploying.md before you raise it again.
 replicas:
 # Volumes for each node. Default: 4, or 1 in standalone mode. Fixed at the installation.
 drivesPerNode:
@@ -23,7 +23,7 @@ erasure: ""
 
 # Adds this release as a node pool to a cluster in the same namespace: docs/operations/deploying.md.
 joins:
-  releases: []  # The cluster's existing releases.
+  releases: []  # The cluster's existing releases, beginning with the one that founded it.
   nodes: []  # Their FIRN_NODES.
 
 # true stops firnd on all nodes. The pods NAME-0-maintenance and so on then mount the drives for offline commands:
@@ -151,7 +151,14 @@ resources:
     memory: 4Gi
     ephemeral-storage: 256Mi
 
-# Not used in standalone mode.
+# How a cluster's pods are restarted: docs/operations/restarts.md.
+rollout:
+  # How long a pod that is deleted waits until the cluster can do without it. It is added to terminationGracePeriodSeconds.
+  stopWaitSeconds: 540
+  # true restarts pods even if objects become unreadable meanwhile.
+  force: false
+
+# Covers all pools of the cluster. Not used in standalone mode, or in a release that joins another.
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1

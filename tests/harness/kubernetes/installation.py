@@ -4,6 +4,7 @@ import copy
 import dataclasses
 import json
 import shutil
+import subprocess
 import types
 
 import yaml
@@ -13,6 +14,8 @@ from harness.server import ACCESS_KEY, REPOSITORY, SECRET_KEY
 from harness.steady_clients import SteadyClients
 
 DEPLOY = REPOSITORY / "deploy"
+RELEASES = {"0.1.0": "29113470f482813ec3ce93726001994c745fe6a3", "0.2.0": "a82d9ab3ff747975fcd8e8997b5906e4bb5fe48d",
+            "0.3.0": "2eb47fbbe0ae4314922f8660971284f0447c4339"}
 DISKS = 24  # Six nodes with four drives each.
 REQUESTS = {"cpu": "100m", "memory": "256Mi"}
 
@@ -44,6 +47,13 @@ class Applications(SteadyClients):
 
     def through(self, clients, rng, call):
         return call(self.client(clients, self.one_up(rng)))
+
+
+def released_chart(version, folder):
+    archive = subprocess.run(["git", "archive", f"{RELEASES[version]}:deploy/helm"], cwd=REPOSITORY,
+                             capture_output=True, check=True).stdout
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    return folder / "firn"
 
 
 def documents(name):

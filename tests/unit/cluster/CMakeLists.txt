@@ -3,6 +3,7 @@ firn_test(cluster_test
     absences_test.cpp
     adoption_test.cpp
     availability_test.cpp
+    stop_rules_test.cpp
     clocks_test.cpp
     departure_test.cpp
     forming_test.cpp

@@ -96,6 +96,25 @@ TEST(Liveness, RecordsHowLargeADriveIsWithTheChangeThatPutsItIn) {
   EXPECT_TRUE(liveness.changes(map, kStart).empty()) << "what is known stays";
 }
 
+TEST(Liveness, RecordsTheGrowthOfRunningDrivesOnlyAfterAllHaveGrown) {
+  auto liveness = all_heard(4);
+  auto map = map_of(4);
+  for (auto& drive : map.drives) drive.capacity_bytes = 1ULL << 40;
+  const auto resized_at = [&](Liveness::Time time, std::uint32_t grown_nodes) {
+    for (std::uint32_t node = 1; node <= 4; ++node) {
+      Hello hello = serving(node);
+      for (auto& drive : hello.drives) drive.capacity_bytes = (node <= grown_nodes ? 2ULL : 1ULL) << 40;
+      liveness.heard(hello, time);
+    }
+    return liveness.changes(map, time).capacities.size();
+  };
+  EXPECT_EQ(resized_at(kStart, 0), 0U);
+  EXPECT_EQ(resized_at(kStart + 1s, 1), 0U);
+  EXPECT_EQ(resized_at(kStart + 8min, 4), 0U);
+  EXPECT_EQ(resized_at(kStart + 17min, 4), 0U);
+  EXPECT_EQ(resized_at(kStart + 18min, 4), 8U);
+}
+
 Hello standing_in(std::uint32_t node, const std::string& zone) {
   auto hello = serving(node);
   hello.zone = zone;

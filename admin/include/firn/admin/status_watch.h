@@ -16,6 +16,8 @@
 
 namespace firn::server {
 
+class RolloutGate;
+
 /// Looks at the node every few seconds, so that whoever reads the metrics gets numbers that are there and waits for
 /// nothing.
 ///
@@ -55,6 +57,7 @@ class StatusWatch {
   Node& node_;
   MetricRegistry& registry_;
   std::unique_ptr<health::Monitor> health_;
+  std::unique_ptr<RolloutGate> rollout_;  // Null on a single machine.
   StatusMetrics metrics_;
   TrafficHistory traffic_{gateway::s3_traffic()};
   Gate gate_;

@@ -21,6 +21,7 @@
 {{- include "firn.checkMode" . -}}
 {{- include "firn.checkErasure" . -}}
 {{- include "firn.checkVolumeSize" . -}}
+{{- include "firn.checkVolumeSizeIsKept" . -}}
 {{- end -}}
 
 {{/* The drives of one mode do not start in the other. Charts before 0.3.0 ignored `mode`. */}}
@@ -54,6 +55,17 @@
 {{- end -}}
 {{- else if gt $shards (mul $nodes $parity) -}}
 {{- fail (printf "replicas: erasure coding %s needs at least %d nodes, not %d. Add nodes, or set erasure" $coding (div (add $shards $parity -1) $parity) $nodes) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "firn.checkVolumeSizeIsKept" -}}
+{{- $name := include "firn.fullname" . -}}
+{{- $size := include "firn.volumeSize" . -}}
+{{- with dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
+{{- $installed := (first .).spec.resources.requests.storage | toString -}}
+{{- if ne (include "firn.mebibytes" $installed) (include "firn.mebibytes" $size) -}}
+{{- fail (printf "persistence.size: the claims of a StatefulSet cannot change. Keep %s, and enlarge each claim: kubectl -n %s patch pvc data1-%s-0 -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'" $installed $.Release.Namespace $name $size) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -103,6 +103,21 @@ others. An installation that runs with fixed ids keeps them, because its files h
 {{- append ((.Values.joins | default dict).nodes | default list) $own | join " " -}}
 {{- end -}}
 
+{{/* On the pods of all pools. Its value is the release that founded the cluster. */}}
+{{- define "firn.clusterLabel" -}}
+firn/cluster: {{ (.Values.joins | default dict).releases | default (list .Release.Name) | first | quote }}
+{{- end -}}
+
+{{/* Not empty if pods restart without regard for the cluster. Values reused from an older chart have no `rollout`. */}}
+{{- define "firn.forcesRollout" -}}
+{{- if (.Values.rollout | default dict).force }}true{{ end -}}
+{{- end -}}
+
+{{- define "firn.stopWaitSeconds" -}}
+{{- $given := (.Values.rollout | default dict).stopWaitSeconds -}}
+{{- if or (include "firn.standalone" .) (include "firn.forcesRollout" .) }}0{{ else if kindIs "invalid" $given }}540{{ else }}{{ int $given }}{{ end -}}
+{{- end -}}
+
 {{/* Selects the pods of all pools of the cluster. */}}
 {{- define "firn.allPools" -}}
 {{- if (.Values.joins | default dict).releases -}}

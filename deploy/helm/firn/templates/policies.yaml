@@ -1,6 +1,7 @@
 {{- $name := include "firn.fullname" . }}
 {{- $cluster := not (include "firn.standalone" .) }}
-{{- if and $cluster .Values.podDisruptionBudget.enabled }}
+{{- /* One budget covers all pools, because Kubernetes cannot evict a pod that is under two. */}}
+{{- if and $cluster .Values.podDisruptionBudget.enabled (not (.Values.joins | default dict).releases) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -10,7 +11,7 @@ metadata:
 spec:
   maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
   selector:
-    matchLabels: {{- include "firn.selector" . | nindent 6 }}
+    matchLabels: {{- include "firn.clusterLabel" . | nindent 6 }}
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---

@@ -2,6 +2,7 @@
 {{- include "firn.check" . }}
 {{- $cluster := not (include "firn.standalone" .) }}
 {{- $drives := include "firn.drivesPerNode" . | int }}
+{{- $stopWait := include "firn.stopWaitSeconds" . | int }}
 {{- /* An emptyDir counts as ephemeral storage, so a limit would evict the pods. */}}
 {{- $resources := deepCopy (.Values.resources | default dict) }}
 {{- if not .Values.persistence.enabled }}
@@ -28,7 +29,7 @@ spec:
   updateStrategy:
     type: RollingUpdate
   {{- if $cluster }}
-  # Gives a node's drives time to be marked in before the next pod stops.
+  # Gives a node's drives time to be marked in, where the probe does not wait for that.
   minReadySeconds: 15
   {{- end }}
   selector:
@@ -37,6 +38,9 @@ spec:
     metadata:
       labels:
         {{- include "firn.labels" . | nindent 8 }}
+        {{- if $cluster }}
+        {{- include "firn.clusterLabel" . | nindent 8 }}
+        {{- end }}
         {{- with .Values.podLabels }}
         {{- include "firn.strings" . | nindent 8 }}
         {{- end }}
@@ -61,7 +65,7 @@ spec:
       {{- with .Values.runtimeClassName }}
       runtimeClassName: {{ . }}
       {{- end }}
-      terminationGracePeriodSeconds: {{ include "firn.text" (list "terminationGracePeriodSeconds" .Values.terminationGracePeriodSeconds) }}
+      terminationGracePeriodSeconds: {{ include "firn.text" (list "terminationGracePeriodSeconds" .Values.terminationGracePeriodSeconds) | default 30 | add $stopWait }}
       securityContext:
         runAsNonRoot: true
         seccompProfile:
@@ -133,6 +137,10 @@ spec:
             {{- end }}
             - name: FIRN_STOP_GRACE
               value: {{ include "firn.text" (list "stopGraceSeconds" .Values.stopGraceSeconds) | quote }}
+            {{- if $stopWait }}
+            - name: FIRN_STOP_WAIT
+              value: {{ $stopWait | quote }}
+            {{- end }}
             {{- with .Values.erasure }}
             - name: FIRN_ERASURE
               value: {{ . | quote }}
@@ -213,9 +221,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # The node has joined, its drives are open, the metadata is readable, and it is not stopping.
+          # The node serves clients and is not stopping. With `settled`, a new pod also waits until the next one may stop.
           readinessProbe:
-            httpGet: {path: /firn/health/ready, port: s3, scheme: {{ include "firn.scheme" . | upper }}}
+            httpGet: {path: "/firn/health/ready{{ if and $cluster (not (include "firn.forcesRollout" .)) }}?settled=true{{ end }}", port: s3, scheme: {{ include "firn.scheme" . | upper }}}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2

@@ -73,6 +73,8 @@ class Health {
  public:
   virtual ~Health() = default;
   virtual bool ready() const = 0;  ///< Joined, drives open, metadata readable, and not about to stop.
+  /// False while a rollout must not go on to the next node.
+  virtual bool settled() { return true; }
   /// Not called before Server::serve.
   virtual boost::asio::awaitable<ClusterHealth> cluster(ClusterProbe probe) = 0;
   /// What the start waits for, for administrators alone: it may name hosts. Empty: it is at work.

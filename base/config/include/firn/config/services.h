@@ -26,6 +26,7 @@ struct Services {
   std::optional<Console> console;      ///< Set if the settings ask for one.
   bool has_console_path = false;       ///< Another node may serve it there.
   std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
+  std::chrono::seconds stop_wait{0};
   Backup backup;
   std::vector<OpenIdProvider> openid;
   std::optional<Ldap> ldap;

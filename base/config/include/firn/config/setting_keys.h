@@ -63,6 +63,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   tier_sweep_period,
   change_log_age,
   pack_after,
+  stop_wait,
   master_key,
   previous_cluster_key,
   vault_url,

@@ -155,6 +155,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "168h", "How long undelivered events are kept for a target that is down."},
     {Key::pack_after, Kind::seconds, "pack-after", "FIRN_PACK_AFTER", "", "pack_after", "DURATION", "24h",
      "Pack objects of 1 to 128 KiB into shared extents at this age. 0 turns packing and repacking off."},
+    {Key::stop_wait, Kind::seconds, "stop-wait", "FIRN_STOP_WAIT", "", "stop_wait", "DURATION", "0",
+     "After SIGTERM, serve for up to this long, until the cluster can do without this node."},
     {Key::master_key, Kind::secret, "", "FIRN_MASTER_KEY", "MINIO_KMS_SECRET_KEY", "master_key", "NAME:BASE64", "",
      "Master keys for encryption and stored secrets, each of 32 bytes. The first is the default. Same on every node."},
     {Key::previous_cluster_key, Kind::secret, "", "FIRN_PREVIOUS_CLUSTER_KEY", "", "previous_cluster_key", "SECRET", "",

@@ -69,6 +69,10 @@ struct Hello {
   bool recovered = false;             ///< The sender's map was restored or forced, and may lack drives.
   std::vector<DriveIndex> conflicts;  ///< The asker's `formatted` numbers that this map assigns to other nodes.
 
+  // For planned stops. Each is left out when it is false.
+  bool waiting = false;    ///< It was asked to stop, and remains a full member until its turn.
+  bool unsettled = false;  ///< It has a reason to hold a rollout.
+
   bool wants_report = false;
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };

@@ -36,6 +36,9 @@ class Liveness {
   /// How long the orphan sweep goes no further than what a node has open that falls silent: most are only restarted.
   static constexpr std::chrono::minutes kLeasePatience{5};
 
+  /// Volumes are enlarged one after another. Their sizes are recorded together, so that no shard moves in between.
+  static constexpr std::chrono::minutes kResizePatience{10};
+
   /// This node leads from now on.
   Liveness(const std::vector<NodeId>& nodes, Time now) { know(nodes, now); }
   /// Who is of the cluster now. Others are forgotten; who is new was not silent before.
@@ -107,6 +110,7 @@ class Liveness {
   std::vector<std::set<DriveIndex>> cut_off(const metadata::MapRecord& map, Time now) const;
   std::vector<std::pair<NodeId, std::string>> new_zones(const metadata::MapRecord& map) const;
   std::map<NodeId, Seen> nodes_;
+  Time resizing_until_ = Time::min();
   struct Stranger {
     Time since{};
     bool named = false;

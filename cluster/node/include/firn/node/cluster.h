@@ -21,6 +21,7 @@
 #include "firn/node/drives/drives.h"
 #include "firn/node/drives/node_plan.h"
 #include "firn/node/root_credential.h"
+#include "firn/node/stop_state.h"
 #include "firn/volume/remote_drives.h"
 #include "firn/volume/shard_server.h"
 
@@ -57,6 +58,7 @@ class Cluster {
   const std::string& zone() const { return options_.zone; }
   const Roster& roster() const { return roster_; }
   const ClockComparison& clocks() const { return clocks_; }
+  StopState& stops() { return stops_; }
 
   /// Peers are answered from now on.
   Result<> listen();
@@ -129,6 +131,7 @@ class Cluster {
   RootComparison roots_;
   ClockComparison clocks_;
   ReleaseGate releases_;
+  StopState stops_;
   std::unique_ptr<metadata::PeerTransport> transport_;
   std::unique_ptr<volume::ShardServer> shard_server_;
   std::unique_ptr<volume::RemoteDrives> remote_drives_;

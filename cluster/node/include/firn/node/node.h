@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <optional>
 
@@ -20,8 +21,8 @@ struct PendingDrives;
 /// Everything below the gateway, on a single machine or on one node of a cluster. Owns the parts, and starts and stops
 /// them in order.
 ///
-/// Threads: `open`, `leave` and `close` on the main thread, while the io threads run. The accessors from any thread;
-/// all but `runtime`, `state`, `cluster` and `ready` need a successful `open`.
+/// Threads: `open`, `await_turn`, `leave` and `close` on the main thread, while the io threads run. The accessors from
+/// any thread; all but `runtime`, `state`, `cluster` and `ready` need a successful `open`.
 class Node {
  public:
   Node(Runtime& runtime, NodeOptions options);
@@ -31,6 +32,8 @@ class Node {
   Result<> open();
   /// The gateway has begun to serve clients.
   void set_serving() { serving_ = true; }
+  /// Turns unready, and waits up to `limit` until the cluster can do without this node. Before `leave`.
+  void await_turn(std::chrono::seconds limit);
   /// Prepares a planned stop of a cluster's node while clients are still served: see Controller::depart.
   void leave();
   /// Waits for the background work, flushes and closes.

@@ -29,6 +29,8 @@ class DriveTable {
   void remove(DriveIndex drive);
   void add_remote(const volume::RemoteDrive& drive);
   void set_capacity(DriveIndex drive, std::uint64_t bytes);
+  /// Ignores a smaller size: that of a file system that shares a pool falls as the others fill.
+  void raise_capacity(DriveIndex drive, std::uint64_t bytes);
   /// A replacement is reported as unhealthy, and so stays out, until its missing shards are queued for repair.
   void set_replacing(DriveIndex drive, bool replacing);
 

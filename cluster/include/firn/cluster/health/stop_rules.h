@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "firn/cluster/health/availability.h"
+#include "firn/metadata/unreadable.h"
+
+/// When a node may stop, and when it holds a rollout: docs/decisions/0085. No I/O and no clock.
+namespace firn::server {
+
+/// Of the other nodes.
+using Heartbeats = std::map<NodeId, Result<Hello>>;
+
+/// Judges the stop of each of some nodes by itself. Every method returns the reason against it, or an empty text.
+///
+/// A loss counts only if the stop causes it, and if the same layout would avoid it with all drives in.
+class StopCheck {
+ public:
+  struct State {
+    metadata::MapRecord map;
+    std::uint32_t feature_level = 1;
+    std::vector<std::vector<metadata::Node::Member>> groups;
+    NodeSet down;
+  };
+  StopCheck(State state, NodeSet candidates);
+  StopCheck(const StopCheck&) = delete;
+  StopCheck& operator=(const StopCheck&) = delete;
+
+  /// Of metadata and of writes.
+  std::string quorum_loss() const;
+  /// For an extent of this set that lacks these shards.
+  std::string read_loss(SetId set, erasure::ShardMask missing) const;
+  /// If repair can rebuild one of those shards now.
+  std::string pending_repair(SetId set, erasure::ShardMask missing) const;
+
+ private:
+  struct Set {
+    const metadata::SetRecord* record = nullptr;
+    metadata::SetAvailability availability;
+    std::map<NodeId, erasure::ShardMask> candidate_shards;
+  };
+  std::string drives_of(const Set& set, erasure::ShardMask shards) const;
+
+  State state_;  // Its map has the drives of `down` marked out.
+  NodeSet candidates_;
+  std::map<SetId, Set> sets_;
+};
+
+/// Whether no other node that serves is going to stay, as when the whole cluster is stopped.
+bool all_others_stop(const Heartbeats& heartbeats);
+
+/// Whether this unsettled node may fail its probe. At most half of the serving nodes do, those with the highest
+/// numbers, so that clients always find a ready one.
+bool may_hold_rollout(NodeId own, const Heartbeats& heartbeats);
+
+}  // namespace firn::server

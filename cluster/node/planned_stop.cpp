@@ -1,0 +1,145 @@
+#include "firn/node/planned_stop.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/base/log.h"
+#include "firn/base/retry.h"
+#include "firn/base/sleep.h"
+#include "firn/base/spelled.h"
+#include "firn/cluster/recovery/state.h"
+#include "firn/node/cluster.h"
+#include "firn/placement/map_lookup.h"
+
+namespace firn::server {
+namespace {
+
+using Steady = std::chrono::steady_clock;
+
+constexpr std::size_t kStopCheckPageExtents = 1'000;
+constexpr std::chrono::milliseconds kTurnPause{200};
+constexpr int kTurnJitterMs = 600;
+/// Longer than an election. After it, the cluster is down whether this node stays or not.
+constexpr std::chrono::seconds kTurnLeaderlessMax{8};
+constexpr std::chrono::seconds kTurnLogPause{10};
+
+struct StopQuestion {
+  NodeSet candidates;
+  bool waits_for_repair = false;
+  Steady::time_point deadline = Steady::time_point::max();
+};
+
+/// The heartbeats, `map` and the repair queue must be read in this order. A node serves only after its replaced drives
+/// are marked out, and they are marked in only after their shards are in the queue.
+Task<std::string> find_stop_obstacle(const NodeServices& node, const Heartbeats& heartbeats,
+                                     const metadata::MapRecord& map, const StopQuestion& question) {
+  StopCheck::State state{map, node.metadata.applied_feature_level(), {}, nodes_down(heartbeats)};
+  for (const auto* const group : node.metadata_node.groups()) {
+    state.groups.push_back(group->members());
+    for (const auto& member : state.groups.back()) {
+      const bool is_retired = member.node != node.cluster->own() && !heartbeats.contains(member.node);
+      if (is_retired) state.down.insert(member.node);
+    }
+  }
+  const StopCheck check(std::move(state), question.candidates);
+  for (const metadata::SetRecord& set : map.sets) {
+    std::string loss = check.read_loss(set.id, 0);
+    if (loss.empty()) continue;
+    CO_TRY_LET(const auto extents, co_await node.metadata.list_extents(set.id, {}, 1));
+    if (!extents.empty()) co_return loss;
+  }
+  if (std::string loss = check.quorum_loss(); !loss.empty()) co_return loss;
+  for (ExtentId after;;) {
+    if (node.state.closing() || Steady::now() > question.deadline) co_return Errc::cancelled;
+    CO_TRY_LET(const auto page, co_await node.metadata.list_degraded(after, kStopCheckPageExtents));
+    for (const metadata::DegradedExtent& extent : page) {
+      std::string why = question.waits_for_repair ? check.pending_repair(extent.set, extent.missing) : "";
+      if (why.empty()) why = check.read_loss(extent.set, extent.missing);
+      if (!why.empty()) co_return why;
+    }
+    if (page.size() < kStopCheckPageExtents) co_return std::string();
+    after = page.back().extent;
+  }
+}
+
+Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate,
+                            Steady::time_point deadline) {
+  CO_TRY_LET(const metadata::MapRecord map, co_await node.metadata.cluster_map());
+  const StopQuestion question{.candidates = NodeSet{candidate}, .deadline = deadline};
+  co_return co_await find_stop_obstacle(node, heartbeats, map, question);
+}
+
+/// One attempt. A node first claims the turn in its heartbeat, and then checks again. Of two nodes that do so at once,
+/// at least one sees the other's claim.
+Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadline) {
+  StopState& state = node.cluster->stops();
+  while (true) {
+    const Heartbeats heartbeats = co_await node.cluster->ask_all();
+    if (all_others_stop(heartbeats)) co_return std::string();
+    for (const auto& [peer, heartbeat] : heartbeats) {
+      if (heartbeat && (heartbeat->closing || heartbeat->leaving)) {
+        co_return fmt::format("node {} is stopping", peer.value);
+      }
+    }
+    CO_TRY_LET(std::string why, co_await ask_about(node, heartbeats, node.cluster->own(), deadline));
+    if (!why.empty() || !state.waits.exchange(false)) co_return why;
+  }
+}
+
+}  // namespace
+
+Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate) {
+  return ask_about(node, heartbeats, candidate, Steady::time_point::max());
+}
+
+Task<std::string> why_unsettled(const NodeServices& node, const Heartbeats& heartbeats) {
+  CO_TRY_LET(const metadata::MapRecord map, co_await node.metadata.cluster_map());
+  for (const auto& [index, drive] : node.drives.local()) {
+    const metadata::DriveRecord* const record = find_drive(map, index);
+    if (record != nullptr && record->out && record->uuid == drive->identity().drive && !drive->fenced()) {
+      co_return spelled(index) + " is not marked in yet";
+    }
+  }
+  CO_TRY_LET(const Reconciliation reconciliation, co_await load_reconciliation(node.metadata, map));
+  if (reconciliation != Reconciliation::done) co_return std::string("the recovered metadata is not reconciled yet");
+  StopQuestion question{.waits_for_repair = true};
+  for (const NodeId each : node.cluster->roster().nodes()) question.candidates.insert(each);
+  co_return co_await find_stop_obstacle(node, heartbeats, map, question);
+}
+
+boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::seconds limit) {
+  StopState& state = node.cluster->stops();
+  const auto deadline = Steady::now() + limit;
+  const auto has_leader = [](const metadata::Node* group) { return group->leader().value != 0; };
+  std::string logged;
+  for (auto led = Steady::now(), next_log = led; !node.cluster->roster().retired(node.cluster->own());) {
+    const auto begun = Steady::now();
+    if (std::ranges::all_of(node.metadata_node.groups(), has_leader)) {
+      led = begun;
+      const Result<std::string> why = co_await claim_turn(node, deadline);
+      if (why && why->empty()) break;
+      state.waits = true;
+      if (why.code() != Errc::cancelled) state.why_waiting = why.value_or("the metadata cannot be read");
+    } else if (begun > led + kTurnLeaderlessMax) {
+      log::warn("stopping without a turn: the metadata has no leader");
+      break;
+    }
+    if (Steady::now() >= deadline) {
+      log::warn("stopping without a turn, because --stop-wait has passed: {}", state.why_waiting);
+      break;
+    }
+    if (state.why_waiting != logged && Steady::now() >= next_log) {
+      logged = state.why_waiting;
+      next_log = Steady::now() + kTurnLogPause;
+      log::info("waiting to stop: {}", logged);
+    }
+    const auto pause = kTurnPause + random_backoff(kTurnJitterMs) + (Steady::now() - begun);
+    co_await async_sleep_until(std::min(deadline, Steady::now() + pause));
+  }
+  state.waits = false;
+  state.why_waiting.clear();
+}
+
+}  // namespace firn::server

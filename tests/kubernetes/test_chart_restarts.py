@@ -1,0 +1,88 @@
+"""Restarts and scaling with only helm and kubectl, under a checked load and with slow repair. The tests run in order."""
+
+import json
+import shutil
+
+import pytest
+
+from harness.kubernetes.installation import DEPLOY, REQUESTS, released_chart
+
+CHART = DEPLOY / "helm" / "firn"
+# Nodes may share the one machine. The chart of 0.3.0 runs this build's image.
+VALUES = {"existingSecret": "firn", "persistence": {"storageClass": "firn-local"}, "affinity": {"nodeAffinity": {}},
+          "resources": {"requests": REQUESTS}, "drivesPerNode": 2, "image": {"tag": "0.4.0"}, "preStopSeconds": 2,
+          "environment": {"FIRN_REPAIR_RATE": "1MiB"}}
+
+
+@pytest.fixture(scope="module")
+def release(installation, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("chart")
+    (folder / "values.json").write_text(json.dumps(VALUES))
+    installation.machine.helm("install", "firn", released_chart("0.3.0", folder), "--values", folder / "values.json")
+    installation.await_rollout()
+    yield installation
+    installation.machine.helm("uninstall", "firn", "--wait")
+
+
+def upgrade(release, *values, **options):
+    flags = (f"--set={value}" for value in values)
+    return release.machine.helm("upgrade", "firn", CHART, "--reuse-values", "--timeout=10m", *flags, **options)
+
+
+def evict(release, pod):
+    """As `kubectl drain` does. False while the disruption budget forbids it."""
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+    path = release.machine.folder / "eviction.json"
+    path.write_text(json.dumps(eviction))
+    return release.machine.answers("create", "--raw", f"/api/v1/namespaces/default/pods/{pod}/eviction", "-f", path)
+
+
+def test_an_upgrade_from_the_chart_of_0_3_0_fails_no_request(release, serve):
+    clients = serve(release, "upgraded")
+    upgrade(release)
+    release.await_rollout()
+    assert "can be restarted" in release.kubectl("logs", "job/firn-prepare")
+    assert release.kubectl("get", "pod/firn-0", "-o", "jsonpath={.spec.terminationGracePeriodSeconds}") == "600"
+    clients.finish()
+
+
+def test_each_pod_gets_new_volumes_as_soon_as_the_budget_allows(release, serve):
+    clients = serve(release, "replaced")
+    clients.wait_for_more(8)
+    for ordinal in range(4):
+        pod = f"firn-{ordinal}"
+        claims = [f"pvc/data{drive}-{pod}" for drive in (1, 2)]
+        volumes = [release.kubectl("get", claim, "-o", "jsonpath={.spec.volumeName}") for claim in claims]
+        before = release.kubectl("get", "pod", pod, "-o", "jsonpath={.metadata.uid}")
+        release.kubectl("delete", *claims, "--wait=false")
+        release.machine.wait_until(lambda pod=pod: evict(release, pod), 600)
+
+        def has_new_volumes(pod=pod, before=before):
+            shown = release.machine.answers("get", "pod", pod, "-o", "jsonpath={.metadata.uid} {.status.phase}")
+            return shown and before not in shown and shown.endswith("Running")
+
+        release.machine.wait_until(has_new_volumes, 300)
+        for volume in volumes:
+            shutil.rmtree(release.drives / volume.removeprefix("machine-1-"))
+    release.await_rollout()
+    clients.finish()
+
+
+def test_replicas_go_to_six_and_back_to_four(release, serve):
+    clients = serve(release, "scaled")
+    upgrade(release, "replicas=6")
+    release.await_rollout()
+    upgrade(release, "replicas=4")
+    assert "Node 5 was drained and retired" in release.kubectl("logs", "job/firn-prepare")
+    release.await_rollout()
+    assert [drive["state"] for drive in release.status()["drives"]] == ["in"] * 8
+    clients.finish()
+
+
+def test_a_change_passes_with_a_credential_that_the_pods_do_not_have_yet_unless_it_removes_one(release):
+    release.kubectl("patch", "secret", "firn", "-p", '{"stringData": {"rootPassword": "another-root-password"}}')
+    upgrade(release)
+    assert "The cluster was not checked" in release.kubectl("logs", "job/firn-prepare")
+    upgrade(release, "replicas=3", fails=True)
+    assert "cannot be drained" in release.kubectl("logs", "job/firn-prepare")
+    assert release.kubectl("get", "statefulset/firn", "-o", "jsonpath={.spec.replicas}") == "4"

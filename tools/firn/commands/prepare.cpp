@@ -1,0 +1,190 @@
+// firn prepare: the step before a pool of nodes is restarted or shrunk.
+#include <fmt/format.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <vector>
+
+#include "command.h"
+#include "commands/await_data.h"
+#include "firn/base/try.h"
+#include "json_fields.h"
+#include "request.h"
+
+namespace firn::cli {
+namespace {
+
+using NodeNumbers = std::vector<std::uint64_t>;
+
+constexpr std::chrono::seconds kPreparePause{1};
+
+constexpr Option kPrepareOptions[]{
+    {.name = "--pool",
+     .kind = Option::Kind::text,
+     .placeholder = "PATTERN",
+     .help = "The pool's nodes, as a shell pattern for the addresses that 'firn status' shows.",
+     .required = true},
+    {.name = "--members",
+     .kind = Option::Kind::texts,
+     .placeholder = "PATTERN",
+     .help = "Those that stay. The others are drained and retired.",
+     .required = true},
+    {.name = "--patience",
+     .kind = Option::Kind::number,
+     .placeholder = "SECONDS",
+     .help = "How long to wait until a node may stop or retire. Default: 60.",
+     .min = 1,
+     .max = UINT32_MAX},
+    {.name = "--force", .help = "Do not check that the pool's last node may stop."},
+    {.name = kStallTimeout.name,
+     .kind = Option::Kind::number,
+     .placeholder = "SECONDS",
+     .help = "Exit with 1 if a drain makes no progress for this long. Default: as for drain-node.",
+     .min = 1,
+     .max = UINT32_MAX}};
+
+struct PoolPlan {
+  NodeNumbers staying, surplus;  // In ascending order.
+};
+
+PoolPlan plan_pool(const boost::json::object& status, const Arguments& arguments) {
+  PoolPlan plan;
+  for (const auto& each : array_at(status, "nodes")) {
+    const std::string address = text_at(each.as_object(), "address");
+    const auto matches = [&](const std::string& pattern) { return fnmatch(pattern.c_str(), address.c_str(), 0) == 0; };
+    if (!matches(arguments.text("--pool"))) continue;
+    const bool stays = std::ranges::any_of(arguments.list("--members"), matches);
+    (stays ? plan.staying : plan.surplus).push_back(number_at(each.as_object(), "node"));
+  }
+  return plan;
+}
+
+bool is_draining(const boost::json::object& status, std::uint64_t node) {
+  const DataState state = judge({DataGoal::Kind::drained_node, node}, status);
+  return state.phase != DataState::Phase::cancelled;
+}
+
+class Preparation {
+ public:
+  Preparation(const AdminClient& server, const Arguments& arguments) : server_(server), arguments_(arguments) {}
+
+  Result<> await_may_stop(std::uint64_t node) const {
+    return repeat([&]() -> Result<> {
+      TRY_LET(const std::string why, why_needed(node));
+      if (why.empty()) return Unit{};
+      return client_error(Errc::io_error, fmt::format("node {} cannot stop now: {}", node, why));
+    });
+  }
+
+  /// If the cluster rejects one drain, those that this call began are cancelled.
+  Result<> drain(const NodeNumbers& nodes, const boost::json::object& before) const {
+    for (const std::uint64_t node : nodes) {
+      const auto begun = server_.call("POST", fmt::format("nodes/{}/drain", node), {});
+      if (begun) continue;
+      for (const std::uint64_t other : nodes) {
+        if (!is_draining(before, other))
+          (void)server_.call("POST", fmt::format("nodes/{}/drain", other), {{"undo", "1"}});
+      }
+      return client_error(begun.error().code, fmt::format("cannot drain node {}: {}", node, begun.error().message));
+    }
+    for (const std::uint64_t node : nodes) {
+      TRY_LET(auto status, server_.call("POST", fmt::format("nodes/{}/drain", node), {}));
+      TRY(await_data(server_, arguments_, {DataGoal::Kind::drained_node, node}, std::move(status)));
+    }
+    return Unit{};
+  }
+
+  /// A retired node exits, and a request may have gone through it. So only the status tells whether it worked.
+  Result<> retire(std::uint64_t node) const {
+    return repeat([&]() -> Result<> {
+      TRY_LET(const auto status, server_.call("GET", "status", {}));
+      if (find_row(status, "nodes", "node", node).empty()) return Unit{};
+      TRY(await_may_stop(node));
+      TRY(server_.call("POST", fmt::format("nodes/{}/retire", node), {}));
+      return Unit{};
+    });
+  }
+
+ private:
+  Result<std::string> why_needed(std::uint64_t node) const {
+    const auto verdict = server_.call("GET", fmt::format("nodes/{}/may-stop", node), {});
+    if (verdict) return text_at(*verdict, "why");
+    if (verdict.code() != Errc::invalid_request) return verdict.error();
+    // Release 0.3.0 lacks that route, so all other nodes must be whole.
+    TRY_LET(const auto status, server_.call("GET", "status", {}));
+    const auto own = find_row(status, "nodes", "node", node);
+    if (text_at(own, "state") == "lost") return std::string();
+    for (const auto& each : array_at(status, "nodes")) {
+      if (text_at(each.as_object(), "state") != "lost") continue;
+      return fmt::format("node {} is unreachable", number_at(each.as_object(), "node"));
+    }
+    if (std::string why = text_at(status, "why_unknown"); !why.empty()) return why;
+    return std::string(number_at(status, "objects_below_full_redundancy") > 0 ? "some objects are degraded" : "");
+  }
+
+  template <class Attempt>
+  Result<> repeat(Attempt attempt) const {
+    const std::uint64_t seconds = arguments_.number("--patience");
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(seconds == 0 ? 60 : seconds);
+    for (;; std::this_thread::sleep_for(kPreparePause)) {
+      Result<> done = attempt();
+      if (done || done.code() == Errc::access_denied || std::chrono::steady_clock::now() >= deadline) return done;
+    }
+  }
+
+  const AdminClient& server_;
+  const Arguments& arguments_;
+};
+
+Result<boost::json::object> request_prepare(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(const auto status, server.call("GET", "status", {}));
+  if (!status.contains("nodes")) return usage("this is a standalone server");
+  const PoolPlan plan = plan_pool(status, arguments);
+  if (plan.staying.empty() && !plan.surplus.empty()) {
+    return usage("--members matches none of the pool's nodes. To remove a whole pool, use drain-node and retire-node");
+  }
+  const Preparation preparation(server, arguments);
+  TRY(preparation.drain(plan.surplus, status));
+  for (auto node = plan.surplus.rbegin(); node != plan.surplus.rend(); ++node) TRY(preparation.retire(*node));
+  // A StatefulSet restarts its last pod first. From then on, the pods hold the rollout themselves.
+  if (!plan.staying.empty() && !arguments.flag("--force")) TRY(preparation.await_may_stop(plan.staying.back()));
+  boost::json::array draining;
+  for (const std::uint64_t node : plan.staying) {
+    if (is_draining(status, node)) draining.emplace_back(node);
+  }
+  return boost::json::object{{"members", boost::json::array(plan.staying.begin(), plan.staying.end())},
+                             {"retired", boost::json::array(plan.surplus.begin(), plan.surplus.end())},
+                             {"draining", std::move(draining)}};
+}
+
+Report render_prepare(const boost::json::object& result, const Arguments&) {
+  std::string text;
+  for (const auto& node : array_at(result, "retired")) {
+    text += fmt::format("Node {} was drained and retired.\n", node.to_number<std::uint64_t>());
+  }
+  for (const auto& node : array_at(result, "draining")) {
+    text += fmt::format("Node {0} stays, but receives no data. To change that, run: firn drain-node {0} --undo\n",
+                        node.to_number<std::uint64_t>());
+  }
+  const boost::json::array members = array_at(result, "members");
+  if (members.empty()) return {text + "No node of the cluster matches --pool.\n"};
+  return {text + fmt::format("The pool can be restarted, beginning with its last node. Its nodes: {}.\n",
+                             format_numbers(members))};
+}
+
+}  // namespace
+
+extern const Command kPrepare{
+    .name = "prepare",
+    .summary = "Remove a pool's surplus nodes, and check that its restart may begin.",
+    .options = kPrepareOptions,
+    .request = request_prepare,
+    .render = render_prepare,
+    .details =
+        "The Helm chart runs this before each upgrade and rollback. If it is interrupted, the drains continue, and the "
+        "same command finishes the work."};
+
+}  // namespace firn::cli
