@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <ranges>
+#include <utility>
 
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
@@ -78,6 +80,18 @@ bool are_mostly_copies(const DriveBirths& stored, const DriveBirths& found) {
     if (known != stored.drives.end()) balance += known->second == birth ? -1 : 1;
   }
   return balance > 0;
+}
+
+/// Whether most nodes have been serving since before these drives were copied. Then only this node was moved.
+boost::asio::awaitable<bool> has_outlived_copy(Cluster& cluster, const DriveBirths& found, UnixMs now_ms) {
+  const UnixMs copied_ms = std::ranges::max(found.drives | std::views::values) / 1'000'000;
+  const auto heartbeats = co_await cluster.ask_all();
+  const auto older = std::ranges::count_if(heartbeats, [&](const auto& peer) {
+    const Result<Hello>& heartbeat = peer.second;
+    return heartbeat && heartbeat->serving &&
+           std::cmp_greater(heartbeat->uptime_seconds, std::max<UnixMs>(now_ms - copied_ms, 0) / 1000);
+  });
+  co_return 2 * older > std::ssize(heartbeats) + 1;
 }
 
 /// For a store that has no trusted time yet. Release 0.2.0 recorded when lifecycle last ran, and paused it for an
@@ -170,7 +184,7 @@ void DeletionWatch::publish(std::vector<jobs::Pause> pauses, UnixMs trusted_ms) 
 }
 
 Task<> DeletionWatch::check_drives(const metadata::MapRecord& map) {
-  const Cluster* const cluster = node_.cluster();
+  Cluster* const cluster = node_.cluster();
   const NodeId own = cluster == nullptr ? NodeId() : cluster->own();
   const std::string row = fmt::format("deletion/drives/{}", own.value);
   DriveBirths found;
@@ -186,6 +200,7 @@ Task<> DeletionWatch::check_drives(const metadata::MapRecord& map) {
   if (stored.drives.empty()) {
     CO_TRY_LET(is_copy, co_await are_recent_copies(node_, births_, clock_.now_unix_ms()));
   }
+  if (is_copy && cluster != nullptr) is_copy = !co_await has_outlived_copy(*cluster, found, clock_.now_unix_ms());
   // Once another node has paused for the copy, this one must not pause again after the operator has resumed.
   CO_TRY_LET(const jobs::PauseRecord known, co_await jobs::load_pause(metadata_, PauseReason::copy));
   if (known.since_ms == 0 && is_copy) {

@@ -23,6 +23,8 @@ constexpr std::chrono::milliseconds kTurnPause{200};
 constexpr int kTurnJitterMs = 600;
 /// Longer than an election. After it, the cluster is down whether this node stays or not.
 constexpr std::chrono::seconds kTurnLeaderlessMax{8};
+/// Longer than a heartbeat's timeout, so that one missed response does not end the turns.
+constexpr std::chrono::seconds kWholeStopWait{3};
 constexpr std::chrono::seconds kTurnLogPause{10};
 
 struct StopQuestion {
@@ -73,11 +75,17 @@ Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbea
 
 /// One attempt. A node first claims the turn in its heartbeat, and then checks again. Of two nodes that do so at once,
 /// at least one sees the other's claim.
-Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadline) {
+///
+/// `others_stayed` is the last time at which another node was seen to stay.
+Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {
   StopState& state = node.cluster->stops();
   while (true) {
     const Heartbeats heartbeats = co_await node.cluster->ask_all();
-    if (all_others_stop(heartbeats)) co_return std::string();
+    if (!all_others_stop(heartbeats)) others_stayed = Steady::now();
+    if (Steady::now() > others_stayed + kWholeStopWait) {
+      log::info("stopping at once: no other node stays");
+      co_return std::string();
+    }
     for (const auto& [peer, heartbeat] : heartbeats) {
       if (heartbeat && (heartbeat->closing || heartbeat->leaving)) {
         co_return fmt::format("node {} is stopping", peer.value);
@@ -114,11 +122,12 @@ boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::s
   const auto deadline = Steady::now() + limit;
   const auto has_leader = [](const metadata::Node* group) { return group->leader().value != 0; };
   std::string logged;
-  for (auto led = Steady::now(), next_log = led; !node.cluster->roster().retired(node.cluster->own());) {
+  for (auto led = Steady::now(), next_log = led, others_stayed = led;
+       !node.cluster->roster().retired(node.cluster->own());) {
     const auto begun = Steady::now();
     if (std::ranges::all_of(node.metadata_node.groups(), has_leader)) {
       led = begun;
-      const Result<std::string> why = co_await claim_turn(node, deadline);
+      const Result<std::string> why = co_await claim_turn(node, deadline, others_stayed);
       if (why && why->empty()) break;
       state.waits = true;
       if (why.code() != Errc::cancelled) state.why_waiting = why.value_or("the metadata cannot be read");

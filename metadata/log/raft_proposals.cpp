@@ -187,8 +187,7 @@ void RaftLog::on_tick() {
   }
   for (Pending& pending : late) {
     const bool sent = pending.sent != Clock::time_point{};
-    pending.proposal->fail(sent ? error(Errc::ambiguous, "the metadata leader is not responding")
-                                : error(Errc::durability_unavailable, "there is no metadata leader"));
+    pending.proposal->fail(sent ? error(Errc::ambiguous, "the metadata leader is not responding") : no_leader_error());
   }
   barriers_.tick(now);
   if (events_.tick) events_.tick();

@@ -77,8 +77,14 @@ void ReadBarriers::tick(Clock::time_point now) {
     if (!asked_.empty() && now - asked_at_ >= ask_again_) ask(now);
     if (asked_.empty() && !next_.empty()) ask(now);
   }
-  for (Waiting& waiting : late)
-    waiting.reached(error(Errc::durability_unavailable, "no response from a metadata leader"));
+  for (Waiting& waiting : late) waiting.reached(no_leader_error());
+}
+
+Error no_leader_error() {
+  Error failure =
+      client_error(Errc::durability_unavailable, "This node cannot reach a majority of the metadata nodes.");
+  failure.detail = "no response from a metadata leader";
+  return failure;
 }
 
 void ReadBarriers::leader_changed() {

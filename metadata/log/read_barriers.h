@@ -55,4 +55,7 @@ class ReadBarriers {
   Result<> closed_;
 };
 
+/// For a read or write that has waited for a leader in vain.
+Error no_leader_error();
+
 }  // namespace firn::metadata

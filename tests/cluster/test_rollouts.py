@@ -171,9 +171,9 @@ def test_a_wrong_master_key_stops_the_rollout_at_one_node(make_cluster):
     cluster.wait_until(lambda: all(map(is_ready, cluster.nodes)), 60)
 
 
-def prepare(cluster, members, *options):
+def prepare(cluster, members, *options, through=0):
     addresses = [f"{node.host}:{node.port}" for node in cluster.nodes[:members]]
-    first = cluster.nodes[0]
+    first = cluster.nodes[through]
     command = Firn(first).command("prepare", "--json", "--pool", "*", *options, "--members", *addresses)
     done = subprocess.run(command, env=first.full_environment(), capture_output=True, text=True, timeout=600)
     return done.returncode, done.stdout
@@ -185,8 +185,8 @@ def test_prepare_drains_and_retires_the_surplus_nodes(filled):
     code, said = prepare(cluster, 2)
     assert code == 1 and "cannot drain node" in said
     assert not any(drive["leaving"] for drive in cluster.nodes[0].status()["drives"])
-    for retired in ([5, 6], []):
-        code, said = prepare(cluster, 4)
+    for through, retired in ((5, [5, 6]), (0, [])):
+        code, said = prepare(cluster, 4, "--stall-timeout", "120", through=through)
         assert (code, json.loads(said)) == (0, {"members": [1, 2, 3, 4], "retired": retired, "draining": []})
     for node in cluster.nodes[4:]:
         assert node.process.wait(60) == 0
@@ -204,5 +204,5 @@ def test_prepare_rejects_a_restart_beside_a_dead_node_unless_that_one_is_first(f
     cluster.nodes[1].kill()
     cluster.leader()
     code, said = prepare(cluster, 4, "--patience", "3")
-    assert code == 1 and "node 4 cannot stop now" in said
+    assert code == 1 and "node 4 cannot stop now" in said and "--no-hooks" in said
     assert prepare(cluster, 4, "--force")[0] == 0

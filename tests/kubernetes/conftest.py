@@ -36,10 +36,10 @@ def serve(seed):
     """Begins the load on what is installed; it ends with the test."""
     begun = []
 
-    def begin(installation, bucket):
+    def begin(installation, bucket, pause=0.5):
         service = installation.service()
         default_client(service).create_bucket(Bucket=bucket)
-        begun.append(Applications(service, bucket, seed))
+        begun.append(Applications(service, bucket, seed, pause))
         begun[0].wait_for_more(4)
         return begun[0]
 

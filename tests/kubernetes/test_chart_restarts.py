@@ -11,7 +11,8 @@ CHART = DEPLOY / "helm" / "firn"
 # Nodes may share the one machine. The chart of 0.3.0 runs this build's image.
 VALUES = {"existingSecret": "firn", "persistence": {"storageClass": "firn-local"}, "affinity": {"nodeAffinity": {}},
           "resources": {"requests": REQUESTS}, "drivesPerNode": 2, "image": {"tag": "0.4.0"}, "preStopSeconds": 2,
-          "environment": {"FIRN_REPAIR_RATE": "1MiB"}}
+          "environment": {"FIRN_REPAIR_RATE": "2MiB"}}
+PAUSE_SECONDS = 3  # Of each client. More data would make each repair take minutes.
 
 
 @pytest.fixture(scope="module")
@@ -38,16 +39,27 @@ def evict(release, pod):
 
 
 def test_an_upgrade_from_the_chart_of_0_3_0_fails_no_request(release, serve):
-    clients = serve(release, "upgraded")
+    clients = serve(release, "upgraded", PAUSE_SECONDS)
     upgrade(release)
+    release.kubectl("wait", "--for=jsonpath={.status.updatedReplicas}=1", "statefulset/firn", "--timeout=120s")
+    assert not evict(release, "firn-0"), "a budget covers the pods of the earlier chart"
     release.await_rollout()
     assert "can be restarted" in release.kubectl("logs", "job/firn-prepare")
     assert release.kubectl("get", "pod/firn-0", "-o", "jsonpath={.spec.terminationGracePeriodSeconds}") == "600"
     clients.finish()
 
 
+def test_a_broken_pod_is_repaired_as_the_manual_says(release):
+    release.kubectl("set", "image", "pod/firn-1", "firnd=absent:1")
+    release.kubectl("wait", "--for=condition=Ready=false", "pod/firn-1", "--timeout=120s")
+    release.machine.wait_until(lambda: "lost" in str(release.status()["nodes"]), 120)
+    release.machine.helm("upgrade", "firn", CHART, "--reuse-values", "--no-hooks", "--set=podLabels.repaired=yes")
+    release.kubectl("delete", "pod", "firn-1")
+    release.await_rollout(400)
+
+
 def test_each_pod_gets_new_volumes_as_soon_as_the_budget_allows(release, serve):
-    clients = serve(release, "replaced")
+    clients = serve(release, "replaced", PAUSE_SECONDS)
     clients.wait_for_more(8)
     for ordinal in range(4):
         pod = f"firn-{ordinal}"
@@ -69,7 +81,7 @@ def test_each_pod_gets_new_volumes_as_soon_as_the_budget_allows(release, serve):
 
 
 def test_replicas_go_to_six_and_back_to_four(release, serve):
-    clients = serve(release, "scaled")
+    clients = serve(release, "scaled", PAUSE_SECONDS)
     upgrade(release, "replicas=6")
     release.await_rollout()
     upgrade(release, "replicas=4")

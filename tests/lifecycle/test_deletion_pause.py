@@ -161,6 +161,22 @@ def test_a_cluster_pauses_on_every_node_when_all_its_drives_are_copies(make_clus
     assert [reasons(node) for node in cluster.nodes] == [[]] * len(cluster.nodes)
 
 
+@pytest.mark.faults_only
+def test_moving_the_nodes_to_new_volumes_in_turn_causes_no_pause(make_cluster):
+    cluster = make_cluster(nodes=3).start()
+    for node in cluster.nodes:
+        await_turns(node, "deletion-pause", 2)
+    for _ in range(4):  # Each stop hands the lead to another node, which soon is one that was just moved.
+        node = cluster.leader()
+        assert node.stop(60) == 0
+        time.sleep(1)  # Heartbeats give the uptime in whole seconds.
+        move_by_copy(node.drives)
+        node.start(60)
+        cluster.wait_until_whole()
+        await_turns(node, "deletion-pause", 2)
+    assert [reasons(node) for node in cluster.nodes] == [[]] * 3
+
+
 def test_a_copy_commits_nothing_to_another_catalog(make_server):
     server = start_with_object(make_server)
     with contextlib.closing(CatalogProxy(SmallCatalog(server))) as proxy:

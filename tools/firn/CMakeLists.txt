@@ -37,6 +37,7 @@ firn_library(cli
     commands/manual.cpp
     commands/policies.cpp
     commands/prepare.cpp
+    commands/prepare.h
     commands/quota.cpp
     commands/raise_level.cpp
     commands/replication_target.cpp

@@ -13,8 +13,11 @@ namespace {
 /// Rejects a number that would be ignored without its flag.
 Result<> check_needs(const Command& command, const Arguments& arguments, const std::string& number,
                      const std::string& flag) {
-  const bool is_given = std::ranges::count(command.options, number, &Option::name) > 0 && arguments.number(number) != 0;
-  if (is_given && !arguments.flag(flag)) return usage(number + " needs " + flag);
+  const auto has = [&](const std::string& name) {
+    return std::ranges::count(command.options, name, &Option::name) > 0;
+  };
+  if (has(number) && has(flag) && arguments.number(number) != 0 && !arguments.flag(flag))
+    return usage(number + " needs " + flag);
   return {};
 }
 

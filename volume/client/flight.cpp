@@ -14,6 +14,11 @@ namespace firn::volume {
 
 namespace {
 
+constexpr std::chrono::milliseconds kResendPause{100};
+
+/// Longer than a new connection takes, and shorter than the leader needs to notice a silent node.
+std::chrono::milliseconds resend_period(const Client::Options& options) { return options.fence_wait * 2 / 5; }
+
 /// Failures that say nothing against the drive.
 bool drive_is_to_blame(Errc code) {
   return code != Errc::drive_full && code != Errc::stale_epoch && code != Errc::cancelled && code != Errc::slow_down;
@@ -65,7 +70,7 @@ boost::asio::awaitable<void> Flight::append(std::shared_ptr<Flight> self, std::s
 }
 
 Task<> Flight::try_append(RecordMemory& record, RecordPlace place, After after) {
-  std::optional<Core::SteadyTime> deadline;
+  std::optional<Core::SteadyTime> deadline, unreachable_since;
   for (;;) {
     CO_TRY_LET(const Target to, target(place.shard));
     const Append request = append_request(record, extent_, place, to.epoch);
@@ -74,6 +79,8 @@ Task<> Flight::try_append(RecordMemory& record, RecordPlace place, After after) 
       epoch_ = epoch_ ? std::min(*epoch_, to.epoch) : to.epoch;
       co_return appended;
     }
+    const bool again = co_await may_resend(appended, unreachable_since);
+    if (again) continue;
     if (appended.code() != Errc::stale_epoch) co_return appended;
     // The epoch may rise again before this map is there: one deadline for all of it.
     if (!deadline) deadline = std::chrono::steady_clock::now() + core_->options().fence_wait;
@@ -83,6 +90,19 @@ Task<> Flight::try_append(RecordMemory& record, RecordPlace place, After after) 
       co_return appended;
     }
   }
+}
+
+/// A drive takes a record twice without harm. A request names the drive's opening, so none that was reopened answers.
+boost::asio::awaitable<bool> Flight::may_resend(const Result<>& outcome, std::optional<Core::SteadyTime>& since) {
+  if (outcome.code() != Errc::drive_unreachable || failure_) co_return false;
+  const auto now = std::chrono::steady_clock::now();
+  if (!since) since = now;
+  if (now - *since >= resend_period(core_->options())) {
+    has_resent_in_vain_ = true;
+    co_return false;
+  }
+  (void)co_await core_->wait_for_map(core_->view()->map().version, now + kResendPause);
+  co_return true;
 }
 
 boost::asio::awaitable<bool> Flight::newer_epoch(SetEpoch epoch, Core::SteadyTime deadline) {
@@ -169,7 +189,12 @@ void Flight::start_syncs(erasure::ShardMask shards) {
 
 boost::asio::awaitable<void> Flight::sync(std::shared_ptr<Flight> self, DriveIndex drive, DriveService* service,
                                           erasure::ShardMask shards) {
-  const Result<> synced = co_await service->sync();
+  Result<> synced = co_await service->sync();
+  for (std::optional<Core::SteadyTime> since; !synced && self->core_->view()->map().is_in(drive);) {
+    const bool again = co_await self->may_resend(synced, since);
+    if (!again) break;
+    synced = co_await service->sync();
+  }
   if (!synced) self->lose(shards, drive, synced.error());
 }
 
@@ -180,6 +205,8 @@ void Flight::lose(erasure::ShardMask shards, DriveIndex drive, const Error& fail
     const Errc code = core_->drive_is_full(drive) ? Errc::slow_down : Errc::insufficient_storage;
     if (!failure_) failure_ = error(code, spelled(drive) + " is full");
   } else if (drive_is_to_blame(failure.code)) {
+    if (cause_.empty())
+      cause_ = ": " + spelled(drive) + " " + std::string(to_string(failure.code)) + " " + failure.detail;
     core_->drive_failed(drive, failure);
   }
 }
@@ -232,7 +259,7 @@ std::optional<Error> Flight::hopeless() const {
   // One domain holds at least one shard: no map can ask for less than k + 1.
   if (alive > extent_.shape.data) return std::nullopt;
   return error(Errc::durability_unavailable,
-               std::to_string(alive) + " shards of the stripe are writable, below the write quorum");
+               std::to_string(alive) + " shards of the stripe are writable, below the write quorum" + cause_);
 }
 
 Flight::Verdict Flight::judge(const View& view) {
@@ -253,7 +280,8 @@ Flight::Verdict Flight::judge(const View& view) {
 }
 
 boost::asio::awaitable<Flight::Verdict> Flight::failed_drives_out() {
-  const auto deadline = std::chrono::steady_clock::now() + core_->options().fence_wait;
+  auto deadline = std::chrono::steady_clock::now() + core_->options().fence_wait;
+  if (has_resent_in_vain_) deadline -= resend_period(core_->options());
   for (;;) {
     const auto view = core_->view();
     const Verdict verdict = judge(*view);
@@ -268,7 +296,7 @@ Task<WrittenExtent> Flight::settle() {
   const Verdict verdict = co_await failed_drives_out();
   if (auto reason = hopeless()) co_return std::move(*reason);
   if (verdict == Verdict::failed_drive_still_in) {
-    co_return error(Errc::durability_unavailable, "a failed drive was not fenced in time");
+    co_return error(Errc::durability_unavailable, "a failed drive was not fenced in time" + cause_);
   }
   if (verdict == Verdict::too_few) {
     co_return error(Errc::durability_unavailable, "too few shards were synced for write quorum");

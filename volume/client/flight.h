@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "core.h"
@@ -107,6 +108,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
   static boost::asio::awaitable<void> sync(std::shared_ptr<Flight> self, DriveIndex drive, DriveService* service,
                                            erasure::ShardMask shards);
   Task<> try_append(RecordMemory& record, RecordPlace place, After after);
+  /// After a failure of a connection, pauses and returns whether to send again. `since` is empty at the first failure.
+  boost::asio::awaitable<bool> may_resend(const Result<>& outcome, std::optional<Core::SteadyTime>& since);
   /// Waits for a map in which the set's epoch is beyond `epoch`.
   boost::asio::awaitable<bool> newer_epoch(SetEpoch epoch, Core::SteadyTime deadline);
   void lose(erasure::ShardMask shards, DriveIndex drive, const Error& failure);
@@ -124,10 +127,12 @@ class Flight : public std::enable_shared_from_this<Flight> {
 
   erasure::ShardMask begun_ = 0;  // A record was sent to drives_[shard].
   erasure::ShardMask lost_ = 0;
-  erasure::ShardMask fenced_ = 0;  // Of these, a map has had the drive out: they may be left out.
-  bool map_is_late_ = false;       // The last wait for one was in vain: what is hopeless waits no longer.
-  std::optional<SetEpoch> epoch_;  // The lowest a record was appended under.
-  std::optional<Error> failure_;   // Ends the write whatever the other drives do.
+  erasure::ShardMask fenced_ = 0;    // Of these, a map has had the drive out: they may be left out.
+  bool map_is_late_ = false;         // The last wait for one was in vain: what is hopeless waits no longer.
+  bool has_resent_in_vain_ = false;  // That time counts against `fence_wait`.
+  std::string cause_;                // Of the first loss that a drive is to blame for.
+  std::optional<SetEpoch> epoch_;    // The lowest a record was appended under.
+  std::optional<Error> failure_;     // Ends the write whatever the other drives do.
   std::size_t under_way_ = 0;
   std::uint64_t appending_bytes_ = 0;
   Event changed_;

@@ -33,8 +33,8 @@ class Service:
 class Applications(SteadyClients):
     """Their requests go to the service, and are tried again by the SDK alone."""
 
-    def __init__(self, service, bucket, seed):
-        super().__init__(types.SimpleNamespace(nodes=[service]), bucket, seed, pause=0.5)
+    def __init__(self, service, bucket, seed, pause):
+        super().__init__(types.SimpleNamespace(nodes=[service]), bucket, seed, pause=pause)
         self.service = service
 
     def check_all(self):

@@ -7,6 +7,7 @@
 
 #include "bundle_file.h"
 #include "commands/await_data.h"
+#include "commands/prepare.h"
 #include "progress.h"
 #include "terminal.h"
 
@@ -61,6 +62,15 @@ TEST(ADrain, IsFinishedOnlyWhenTheDriveCanBeRetired) {
   EXPECT_EQ(phase_of_drain(empty + R"("repair": {"extents_owed": null}, "why_unknown": "no leader"})"), repairing);
   EXPECT_EQ(phase_of_drain(empty + R"("repair": {"extents_owed": 2, "state": "stuck"}})"), impossible);
   EXPECT_EQ(phase_of_drain(empty + R"("repair": {"extents_owed": 0, "state": "idle"}})"), reached);
+}
+
+TEST(AShrink, NeedsATenthOfTheRemainingDrivesFree) {
+  const auto status = boost::json::parse(R"({"drives": [
+      {"node": 1, "capacity_bytes": 100, "live_bytes": 40}, {"node": 2, "capacity_bytes": 100, "live_bytes": 40},
+      {"node": 3, "capacity_bytes": 100, "live_bytes": 40}, {"node": 4, "capacity_bytes": 100, "live_bytes": 40},
+      {"node": 5, "capacity_bytes": 100, "live_bytes": 21, "leaving": true}]})");
+  EXPECT_TRUE(check_room_without(status.as_object(), {4}));
+  EXPECT_EQ(check_room_without(status.as_object(), {3, 4}).code(), Errc::invalid_request);
 }
 
 }  // namespace

@@ -1,10 +1,13 @@
 // firn prepare: the step before a pool of nodes is restarted or shrunk.
+#include "commands/prepare.h"
+
 #include <fmt/format.h>
 #include <fnmatch.h>
 
 #include <algorithm>
 #include <chrono>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "command.h"
@@ -12,6 +15,7 @@
 #include "firn/base/try.h"
 #include "json_fields.h"
 #include "request.h"
+#include "text.h"
 
 namespace firn::cli {
 namespace {
@@ -68,7 +72,9 @@ bool is_draining(const boost::json::object& status, std::uint64_t node) {
 
 class Preparation {
  public:
-  Preparation(const AdminClient& server, const Arguments& arguments) : server_(server), arguments_(arguments) {}
+  /// `fallback` is the address of a node that stays, for the case that `server` is retired.
+  Preparation(const AdminClient& server, std::string fallback, const Arguments& arguments)
+      : server_(server), fallback_(std::move(fallback)), arguments_(arguments) {}
 
   Result<> await_may_stop(std::uint64_t node) const {
     return repeat([&]() -> Result<> {
@@ -99,21 +105,26 @@ class Preparation {
   /// A retired node exits, and a request may have gone through it. So only the status tells whether it worked.
   Result<> retire(std::uint64_t node) const {
     return repeat([&]() -> Result<> {
-      TRY_LET(const auto status, server_.call("GET", "status", {}));
+      TRY_LET(const auto status, ask("GET", "status"));
       if (find_row(status, "nodes", "node", node).empty()) return Unit{};
       TRY(await_may_stop(node));
-      TRY(server_.call("POST", fmt::format("nodes/{}/retire", node), {}));
+      TRY(ask("POST", fmt::format("nodes/{}/retire", node)));
       return Unit{};
     });
   }
 
  private:
+  Result<boost::json::object> ask(const std::string& method, const std::string& path) const {
+    auto response = server_.call(method, path, {});
+    return response.code() == Errc::drive_unreachable ? server_.at(fallback_).call(method, path, {}) : response;
+  }
+
   Result<std::string> why_needed(std::uint64_t node) const {
-    const auto verdict = server_.call("GET", fmt::format("nodes/{}/may-stop", node), {});
+    const auto verdict = ask("GET", fmt::format("nodes/{}/may-stop", node));
     if (verdict) return text_at(*verdict, "why");
     if (verdict.code() != Errc::invalid_request) return verdict.error();
     // Release 0.3.0 lacks that route, so all other nodes must be whole.
-    TRY_LET(const auto status, server_.call("GET", "status", {}));
+    TRY_LET(const auto status, ask("GET", "status"));
     const auto own = find_row(status, "nodes", "node", node);
     if (text_at(own, "state") == "lost") return std::string();
     for (const auto& each : array_at(status, "nodes")) {
@@ -135,8 +146,31 @@ class Preparation {
   }
 
   const AdminClient& server_;
+  const std::string fallback_;
   const Arguments& arguments_;
 };
+
+Result<> prepare_pool(const AdminClient& server, const Arguments& arguments, const boost::json::object& status,
+                      const PoolPlan& plan) {
+  const Preparation preparation(server, text_at(find_row(status, "nodes", "node", plan.staying.front()), "address"),
+                                arguments);
+  if (!plan.surplus.empty()) TRY(check_room_without(status, plan.surplus));
+  TRY(preparation.drain(plan.surplus, status));
+  // A StatefulSet restarts its last pod first. From then on, the pods hold the rollout themselves.
+  if (const Result<> may = arguments.flag("--force") ? Result<>() : preparation.await_may_stop(plan.staying.back());
+      !may) {
+    return followed_by(
+        may.error(),
+        "If this change repairs a pod that is down, apply it with helm's --no-hooks, and then delete that pod.");
+  }
+  // Last, because it cannot be undone.
+  for (auto node = plan.surplus.rbegin(); node != plan.surplus.rend(); ++node) {
+    if (const Result<> retired = preparation.retire(*node); !retired) {
+      return followed_by(retired.error(), "Some nodes may be retired already. Repeat the command to finish.");
+    }
+  }
+  return Unit{};
+}
 
 Result<boost::json::object> request_prepare(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
@@ -146,11 +180,7 @@ Result<boost::json::object> request_prepare(const Arguments& arguments, const En
   if (plan.staying.empty() && !plan.surplus.empty()) {
     return usage("--members matches none of the pool's nodes. To remove a whole pool, use drain-node and retire-node");
   }
-  const Preparation preparation(server, arguments);
-  TRY(preparation.drain(plan.surplus, status));
-  for (auto node = plan.surplus.rbegin(); node != plan.surplus.rend(); ++node) TRY(preparation.retire(*node));
-  // A StatefulSet restarts its last pod first. From then on, the pods hold the rollout themselves.
-  if (!plan.staying.empty() && !arguments.flag("--force")) TRY(preparation.await_may_stop(plan.staying.back()));
+  if (!plan.staying.empty()) TRY(prepare_pool(server, arguments, status, plan));
   boost::json::array draining;
   for (const std::uint64_t node : plan.staying) {
     if (is_draining(status, node)) draining.emplace_back(node);
@@ -176,6 +206,20 @@ Report render_prepare(const boost::json::object& result, const Arguments&) {
 }
 
 }  // namespace
+
+Result<> check_room_without(const boost::json::object& status, const std::vector<std::uint64_t>& nodes) {
+  std::uint64_t live_bytes = 0, capacity_bytes = 0;
+  for (const auto& each : array_at(status, "drives")) {
+    const boost::json::object& drive = each.as_object();
+    live_bytes += number_at(drive, "live_bytes");
+    const bool stays = !flag_at(drive, "leaving") && std::ranges::count(nodes, number_at(drive, "node")) == 0;
+    if (stays) capacity_bytes += number_at(drive, "capacity_bytes");
+  }
+  if (live_bytes <= capacity_bytes / 10 * 9) return Unit{};
+  return client_error(Errc::invalid_request,
+                      fmt::format("the remaining drives would be more than 90 % full: they have {} for {} of shards",
+                                  format_bytes(capacity_bytes), format_bytes(live_bytes)));
+}
 
 extern const Command kPrepare{
     .name = "prepare",

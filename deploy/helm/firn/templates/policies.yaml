@@ -13,6 +13,23 @@ spec:
   selector:
     matchLabels: {{- include "firn.clusterLabel" . | nindent 6 }}
 {{- end }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and $cluster .Values.podDisruptionBudget.enabled $installed (not (dig "spec" "template" "metadata" "labels" "firn/cluster" "" $installed)) }}
+---
+# Covers the pods of an earlier chart until the upgrade has replaced them.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-earlier
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "firn.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
+  selector:
+    matchLabels: {{- include "firn.selector" . | nindent 6 }}
+    matchExpressions:
+      - {key: firn/cluster, operator: DoesNotExist}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -80,6 +80,24 @@ TEST_P(FailingWrite, IsRefusedOnceAMapHasBothFailedDrivesOut) {
   }
 }
 
+TEST_P(FailingWrite, IsSentAgainAfterAConnectionHasFailed) {
+  for (const bool written : {false, true}) {
+    FakeCluster cluster({.options = {.fence_wait = std::chrono::seconds(60)}});
+    if (written) cluster.drive(2).fail_syncs(Errc::drive_unreachable);
+    if (!written) cluster.drive(2).fail_appends(Errc::drive_unreachable);
+    const auto bytes = some_bytes(GetParam(), 15);
+    auto writing = cluster.start(put_extent(cluster.client(), extent_id(1), bytes, kMiB));
+    EXPECT_EQ(writing.wait_for(std::chrono::milliseconds(250)), std::future_status::timeout);
+    cluster.drive(2).fail_syncs(std::nullopt);
+    cluster.drive(2).fail_appends(std::nullopt);
+    const auto extent = writing.get();
+    ASSERT_TRUE(extent);
+    EXPECT_EQ(extent->missing, 0U);
+    EXPECT_TRUE(cluster.failed_drives().empty());
+    EXPECT_EQ(*cluster.get(*extent), bytes);
+  }
+}
+
 TEST_P(FailingWrite, LeavesOutADriveKnownToBeOut) {
   FakeCluster cluster;
   cluster.set_state(4, DriveState::out);
@@ -236,8 +254,8 @@ TEST(HopelessWrite, LeavesItsMemoryToOthersWhileItWaitsForAMap) {
   constexpr std::size_t kOneChunkAndParity = 3 * (kPageBytes + kMiB);
   FakeCluster cluster({.options = {.admission_bytes_max = kOneChunkAndParity, .fence_wait = std::chrono::seconds(60)},
                        .fence_failed_drives = false});
-  cluster.drive(0).fail_appends(Errc::drive_unreachable);
-  cluster.drive(3).fail_appends(Errc::drive_unreachable);
+  cluster.drive(0).fail_appends(Errc::drive_out);
+  cluster.drive(3).fail_appends(Errc::drive_out);
   auto writing = cluster.start(put_extent(cluster.client(), extent_id(1), some_bytes(9 * kMiB, 14), kMiB));
   EXPECT_TRUE(cluster.run(begin_extent(cluster.client(), extent_id(2), 9 * kMiB)));
   EXPECT_EQ(writing.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
