@@ -7,7 +7,17 @@ import subprocess
 import pytest
 
 from deploy.schema import document_faults
-from deploy.test_kubernetes import GIVEN, TLS, container, documents_of, environment, is_preparation, only, render, rendered
+from deploy.test_kubernetes import (
+    GIVEN,
+    TLS,
+    container,
+    documents_of,
+    environment,
+    is_preparation,
+    only,
+    render,
+    rendered,
+)
 from harness.server import find_binary
 
 pytestmark = pytest.mark.engines

@@ -1,4 +1,4 @@
-"""Restarts and scaling with only helm and kubectl, under a checked load and with slow repair. The tests run in order."""
+"""Restarts and scaling with only helm and kubectl, under a checked load and slow repair. The tests run in order."""
 
 import json
 import shutil

@@ -163,7 +163,7 @@ def test_a_cluster_pauses_on_every_node_when_all_its_drives_are_copies(make_clus
 
 @pytest.mark.faults_only
 def test_moving_the_nodes_to_new_volumes_in_turn_causes_no_pause(make_cluster):
-    cluster = make_cluster(nodes=3).start()
+    cluster = make_cluster(nodes=3, flags=["--metrics-public"]).start()
     for node in cluster.nodes:
         await_turns(node, "deletion-pause", 2)
     for _ in range(4):  # Each stop hands the lead to another node, which soon is one that was just moved.

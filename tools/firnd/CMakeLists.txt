@@ -9,6 +9,7 @@ firn_library(server
     checked_settings.h
     console_service.cpp
     console_service.h
+    node_health.h
     replication_services.cpp
     replication_services.h
     security_services.cpp

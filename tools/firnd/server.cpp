@@ -14,7 +14,6 @@
 #include "checked_settings.h"
 #include "console_service.h"
 #include "firn/admin/admin_api.h"
-#include "firn/admin/cluster_probe.h"
 #include "firn/admin/deletion_watch.h"
 #include "firn/admin/minio_metrics.h"
 #include "firn/admin/status_watch.h"
@@ -41,6 +40,7 @@
 #include "firn/node/root_credential.h"
 #include "firn/node/startup.h"
 #include "firn/volume/index_cache.h"
+#include "node_health.h"
 #include "replication_services.h"
 #include "security_services.h"
 #include "trace_service.h"
@@ -138,28 +138,6 @@ Result<> find_own_node(config::Config& config, const std::function<bool()>& stop
   }
   return error(Errc::cancelled, "stopping");
 }
-
-/// What load balancers ask.
-class NodeHealth final : public gateway::Health {
- public:
-  explicit NodeHealth(Node& node) : node_(node) {}
-  bool ready() const override { return node_.ready(); }
-  bool settled() override {
-    if (node_.cluster() == nullptr) return true;
-    StopState& stops = node_.cluster()->stops();
-    stops.is_probed = true;
-    return !stops.holds_rollout;
-  }
-  boost::asio::awaitable<gateway::ClusterHealth> cluster(gateway::ClusterProbe probe) override {
-    return probe_cluster(node_, probe);
-  }
-  std::string waits_for() const override {
-    return node_.cluster() == nullptr ? std::string() : node_.cluster()->waits_for();
-  }
-
- private:
-  Node& node_;
-};
 
 class Process final : public Server {
  public:
