@@ -207,7 +207,7 @@ boost::asio::awaitable<void> StatusWatch::ask_drive(DriveIndex index, std::share
     summary_.spaces[index] = *usage;
     if (own) {
       metrics_.show_space(index, *usage);
-      node_.services().drives.note_usage(index, *usage);
+      node_.services().drives.raise_capacity(index, usage->capacity_bytes);
     }
   } else {
     summary_.spaces.erase(index);

@@ -27,7 +27,6 @@ inline constexpr CodeRow kCodes[]{
     {"node_unreachable", kWarning, "Start the node or repair its network. Drain it if it will not return."},
     {"drive_out", kWarning, "Bring the drive back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
     {"drive_nearly_full", kWarning, "Delete objects, or add space."},
-    {"node_full", kWarning, "Free space on its file systems, add a drive to it, or add nodes."},
     {"drives_filling", kWarning, "'firn usage' shows what the buckets hold. Set a retention for it, or add space."},
     {"objects_degraded", kWarning, "Bring back or replace the drives that are out. Repair then runs by itself."},
     {"placement_at_risk", kWarning, "Bring all drives in and wait for the rebalance. If it is idle, add drives."},

@@ -170,10 +170,6 @@ Task<> check_node(const Context& context, Findings& findings) {
     check_peers(*cluster, context.node.services().metadata_node, findings);
     check_clock(*cluster, findings);
     check_stops(cluster->stops(), subject, findings);
-    if (cluster->hello(cluster->own()).full) {
-      findings.add("node_full", subject,
-                   fmt::format("Node {} is full, so new objects avoid it while most nodes have room", subject));
-    }
   }
   co_return Unit{};
 }

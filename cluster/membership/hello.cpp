@@ -123,7 +123,6 @@ void read_later(Fields& fields, Hello& hello) {
   if (fields.has("leaving")) hello.leaving = fields.flag("leaving");
   if (fields.has("waiting")) hello.waiting = fields.flag("waiting");
   if (fields.has("unsettled")) hello.unsettled = fields.flag("unsettled");
-  if (fields.has("full")) hello.full = fields.flag("full");
   if (fields.has("host")) hello.host = fields.text("host");
   if (fields.has("port")) hello.port = static_cast<std::uint16_t>(fields.number("port", UINT16_MAX));
   if (fields.has("zone")) hello.zone = fields.text("zone");
@@ -272,7 +271,6 @@ std::string encode(const Hello& hello) {
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
   if (hello.waiting) object["waiting"] = true;
   if (hello.unsettled) object["unsettled"] = true;
-  if (hello.full) object["full"] = true;
   if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
   if (hello.metadata_groups > 1) {
     json::array leases;

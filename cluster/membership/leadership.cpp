@@ -7,7 +7,6 @@
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
-#include "firn/placement/map_lookup.h"
 
 namespace firn::server {
 
@@ -80,10 +79,7 @@ Task<> Leadership::carry_out(const Liveness::Changes& changes) {
   for (const auto drive : changes.out)
     log::warn("{} is marked out: its node is unreachable or no longer serves it", spelled(drive));
   for (const auto& [node, zone] : changes.zones) log::info("node {} is in zone {}", node.value, zone);
-  for (const auto drive : changes.closing) {
-    const bool is_full = is_closed_as_full(owner_of(parts_.keeper.current(), drive));
-    log::info("{} accepts no new extents: its node is {}", spelled(drive), is_full ? "full" : "stopping");
-  }
+  for (const auto drive : changes.closing) log::info("{} accepts no new extents: its node is stopping", spelled(drive));
   for (const auto drive : changes.in) log::info("{} is marked in", spelled(drive));
   CO_TRY(co_await parts_.keeper.change([&changes](MapChange& change) {
     for (const auto& [drive, bytes] : changes.capacities) change.set_capacity(drive, bytes);

@@ -73,12 +73,6 @@ bool Liveness::well(NodeId node, Time now) const {
 
 bool Liveness::stays(NodeId node, Time now) const { return well(node, now) && !stops(nodes_.at(node)); }
 
-bool Liveness::is_closed_as_full(NodeId node, Time now) const {
-  const auto is_full = [](const auto& each) { return each.second.last && each.second.last->full; };
-  return stays(node, now) && is_full(*nodes_.find(node)) &&
-         2 * std::ranges::count_if(nodes_, is_full) < std::ssize(nodes_);
-}
-
 bool Liveness::repairs(NodeId node, Time now) const {
   if (!stays(node, now)) return false;
   const auto& last = nodes_.at(node).last;
@@ -155,7 +149,7 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     if (in && drive.out && !last->closing && may_return(node, now)) changes.in.push_back(drive.index);
     if (!in && !drive.out) changes.out.push_back(drive.index);
     if (!in || drive.out) continue;
-    const bool closing = last->closing ? drive.closing || may_close(node, now) : is_closed_as_full(node, now);
+    const bool closing = last->closing && (drive.closing || may_close(node, now));
     if (closing && !drive.closing) changes.closing.push_back(drive.index);
     if (!closing && drive.closing) changes.reopening.push_back(drive.index);
   }

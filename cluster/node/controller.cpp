@@ -65,8 +65,7 @@ ShardMoves::Parts Controller::shard_moves_parts() {
           .maintenance = [this] { return parts_.jobs.collection(); },
           .serves = [this](NodeId node) { return leadership_.serves(node); },
           .find = [this](DriveIndex drive) { return node_.drives.find_service(drive); },
-          .patience = {.node = node_.options.rebuild_after},
-          .is_closed_as_full = [this](NodeId node) { return leadership_.is_closed_as_full(node); }};
+          .patience = {.node = node_.options.rebuild_after}};
 }
 
 void Controller::start() {

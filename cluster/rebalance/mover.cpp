@@ -19,8 +19,6 @@ namespace firn::server {
 namespace {
 
 constexpr std::chrono::milliseconds kPause{2'000};
-/// A stop closes drives for less than this. After it, their node is full.
-constexpr std::chrono::seconds kStopMax{30};
 /// Records listed at once, and copied between two flushes.
 constexpr std::size_t kMovePage = 1'000;
 
@@ -130,23 +128,14 @@ const Mover::Incoming* Mover::Source::find(const volume::RecordInfo& record) con
   return found == incoming.end() ? nullptr : &*found;
 }
 
-bool Mover::is_newly_closed(const metadata::DriveRecord& drive) {
-  if (!drive.closing) closed_since_.erase(drive.index);
-  return drive.closing && Clock::now() < closed_since_.try_emplace(drive.index, Clock::now()).first->second + kStopMax;
-}
-
-std::vector<Mover::Source> Mover::sources() {
+std::vector<Mover::Source> Mover::sources() const {
   std::map<DriveIndex, Source> by_drive;
   const auto& map = parts_.keeper.current();
-  std::set<DriveIndex> restarting;
-  for (const auto& drive : map.drives) {
-    if (is_newly_closed(drive)) restarting.insert(drive.index);
-  }
   for (const auto& set : map.sets) {
     for (const auto& move : set.moves) {
       const DriveIndex to = set.members[move.shard];
       if (move.done || !is_in(map, to) || !is_in(map, move.from)) continue;
-      if (restarting.contains(move.from)) continue;
+      if (find_drive(map, move.from)->closing) continue;  // Most go back to it once its node has restarted.
       auto target = parts_.own(to);
       auto service = parts_.find(move.from);
       if (!target || !service) continue;

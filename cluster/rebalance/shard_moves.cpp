@@ -25,23 +25,6 @@ std::set<DriveIndex> receivers(const metadata::MapRecord& map) {
   return drives;
 }
 
-/// No move is planned while a node stops. A full node can stay closed for long, and moves are its remedy. So this opens
-/// its drives in `map`, and holds the sets that take the writes meanwhile: a move would bring it back into them.
-void plan_around_full_nodes(const std::function<bool(NodeId)>& is_full, metadata::MapRecord& map,
-                            std::set<SetId>& held) {
-  bool has_full = false;
-  for (metadata::DriveRecord& drive : map.drives) {
-    if (!drive.closing || !is_full(node_of(drive.domain))) continue;
-    drive.closing = false;
-    has_full = true;
-  }
-  if (!has_full) return;
-  const auto stays = [&map](DriveIndex drive) { return is_in(map, drive) && !find_drive(map, drive)->leaving; };
-  for (const metadata::SetRecord& set : map.sets) {
-    if (set.stopgap && set.open && std::ranges::all_of(set.members, stays)) held.insert(set.id);
-  }
-}
-
 }  // namespace
 
 std::string receiving_entry(DriveIndex drive) { return "receiving/" + std::to_string(drive.value); }
@@ -92,11 +75,9 @@ Task<> ShardMoves::move_shards(bool may_begin) {
   if (giving_up_) co_return Unit{};
   const bool news = losses_.look(lost_drives(now), now);
   if (!news && parts_.keeper.current().version == level_version_ && now < level_until_) co_return Unit{};
-  auto map = losses_.map_to_plan();
-  std::set<SetId> held = losses_.held();
-  if (parts_.is_closed_as_full) plan_around_full_nodes(parts_.is_closed_as_full, map, held);
+  const auto map = losses_.map_to_plan();
   const auto version = map.version;
-  auto step = next_growth_step(map, held);
+  auto step = next_growth_step(map, losses_.held());
   if (!lost_.empty()) step.add_sets = 0;  // They would be dealt out over these, too.
   level_until_ = absences_.postpone(map, step.give_up, now);
   if (step.begin.empty() && step.give_up.empty() && step.add_sets == 0) level_version_ = version;

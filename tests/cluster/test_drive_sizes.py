@@ -137,53 +137,6 @@ def test_a_full_drive_refuses_no_client_while_there_are_sets_without_it(make_dri
     objects.check_all()
 
 
-def fill_from_outside(cluster, node):
-    """Returns the files that take the space, once the cluster has closed the node."""
-    files = [drive.parent / "of-others" for drive in node.drives]
-    for file in files:
-        run("fallocate", "-l", shutil.disk_usage(file.parent).free - MIB, file)
-    cluster.wait_until(lambda: any("its node is full" in each.log_text() for each in cluster.nodes), 60)
-    return files
-
-
-def is_listed_as_full(cluster):
-    return any(each["code"] == "node_full" for each in cluster.nodes[0].status()["problems"])
-
-
-@pytest.mark.faults_only
-@pytest.mark.parametrize("leads", [False, True])
-def test_one_full_node_stops_no_upload_and_is_used_again_when_it_has_room(make_drives, make_cluster, rng, leads):
-    cluster = make_cluster(drives=make_drives([[512, 512]] * 4)).start()
-    objects = Objects(cluster, rng)
-    objects.put_more(20)
-    leader = cluster.leader()
-    node = leader if leads else next(each for each in cluster.nodes if each is not leader)
-    files = fill_from_outside(cluster, node)
-    cluster.wait_until(lambda: is_listed_as_full(cluster), 30)
-    objects.clients = [each.client() for each in cluster.nodes if each is not node]  # Without retries.
-    objects.put_more(300)
-    objects.check_all()
-    for file in files:
-        file.unlink()
-    cluster.wait_until(lambda: not is_listed_as_full(cluster), 30)
-    wait_until_settled(cluster, leader)
-    objects.check_all()
-
-
-@pytest.mark.faults_only
-def test_a_full_node_can_be_drained(make_drives, make_cluster, rng):
-    cluster = make_cluster(drives=make_drives([[512, 512]] * 4)).start()
-    objects = Objects(cluster, rng)
-    objects.put_more(40)
-    fill_from_outside(cluster, cluster.nodes[3])
-    objects.clients.pop()
-    objects.put_more(40)
-    done = Firn(cluster.nodes[0]).run("drain-node", 4, "--wait", "--stall-timeout", 90, seconds=300)
-    assert done.returncode == 0, done
-    cluster.nodes[3].kill()
-    objects.check_all()
-
-
 @pytest.mark.faults_only
 def test_nodes_too_different_for_all_their_room_say_so_and_refuse_what_is_too_much(make_drives, make_cluster, rng):
     cluster = make_cluster(drives=make_drives([[256, 256]] * 2 + [[1024, 1024]] * 2)).start()

@@ -52,13 +52,8 @@ void DriveTable::set_capacity(DriveIndex drive, std::uint64_t bytes) {
   capacities_[drive] = bytes;
 }
 
-void DriveTable::note_usage(DriveIndex drive, const volume::DriveUsage& usage) {
-  // Early, so that the leader acts before a write fails. The gap keeps a drive from changing with each deletion.
-  constexpr std::uint64_t kFullPercent = 99, kRoomyPercent = 97;
-  const std::uint64_t bytes = usage.capacity_bytes;
+void DriveTable::raise_capacity(DriveIndex drive, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
-  if (usage.allocated_bytes >= bytes / 100 * kFullPercent) full_.insert(drive);
-  if (usage.allocated_bytes < bytes / 100 * kRoomyPercent) full_.erase(drive);
   const auto found = capacities_.find(drive);
   if (found != capacities_.end() && found->second != 0) found->second = std::max(found->second, bytes);
 }
@@ -82,9 +77,6 @@ void DriveTable::describe(Hello& heartbeat) const {
                                 .capacity_bytes = capacity == capacities_.end() ? 0 : capacity->second,
                                 .keeps_metadata = drive->identity().drives != 0});
   }
-  const auto has_room = [this](const Hello::Drive& drive) { return drive.well && !full_.contains(drive.index); };
-  heartbeat.full =
-      std::ranges::any_of(heartbeat.drives, &Hello::Drive::well) && std::ranges::none_of(heartbeat.drives, has_room);
 }
 
 }  // namespace firn::server

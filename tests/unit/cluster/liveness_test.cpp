@@ -115,26 +115,6 @@ TEST(Liveness, RecordsTheGrowthOfRunningDrivesOnlyAfterAllHaveGrown) {
   EXPECT_EQ(resized_at(kStart + 18min, 4), 8U);
 }
 
-TEST(Liveness, ClosesAFullNodeWhileMostNodesHaveRoom) {
-  auto liveness = all_heard(4);
-  auto map = map_of(4);
-  const auto say_full = [&](std::uint32_t node, bool full) {
-    Hello hello = serving(node);
-    hello.full = full;
-    liveness.heard(decode_hello(encode(hello)).value(), kStart);
-  };
-  say_full(3, true);
-  EXPECT_THAT(liveness.changes(map, kStart).closing, ElementsAre(DriveIndex{4}, DriveIndex{5}));
-  map.drives[4].closing = map.drives[5].closing = true;
-  EXPECT_TRUE(liveness.changes(map, kStart).empty());
-  say_full(4, true);
-  EXPECT_THAT(liveness.changes(map, kStart).closing, IsEmpty());
-  EXPECT_THAT(liveness.changes(map, kStart).reopening, ElementsAre(DriveIndex{4}, DriveIndex{5}));
-  say_full(4, false);
-  say_full(3, false);
-  EXPECT_THAT(liveness.changes(map, kStart).reopening, ElementsAre(DriveIndex{4}, DriveIndex{5}));
-}
-
 Hello standing_in(std::uint32_t node, const std::string& zone) {
   auto hello = serving(node);
   hello.zone = zone;

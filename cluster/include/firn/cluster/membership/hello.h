@@ -73,8 +73,6 @@ struct Hello {
   bool waiting = false;    ///< It was asked to stop, and remains a full member until its turn.
   bool unsettled = false;  ///< It has a reason to hold a rollout.
 
-  bool full = false;  ///< None of its drives has room for new extents. Left out when it is false.
-
   bool wants_report = false;
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };

@@ -63,9 +63,6 @@ class Leadership {
   }
   /// The node answers clients, and stays.
   bool serves(NodeId node) const { return liveness_ && liveness_->stays(node, std::chrono::steady_clock::now()); }
-  bool is_closed_as_full(NodeId node) const {
-    return liveness_ && liveness_->is_closed_as_full(node, std::chrono::steady_clock::now());
-  }
   /// This node leads, and the other one does not rebuild what its drives lack.
   bool repairs_for(NodeId node) const {
     return liveness_ && !liveness_->repairs(node, std::chrono::steady_clock::now());

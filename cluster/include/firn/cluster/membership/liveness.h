@@ -84,9 +84,7 @@ class Liveness {
   bool well(NodeId node, Time now) const;
   /// The same, and it does not stop.
   bool stays(NodeId node, Time now) const;
-  /// The node stays, is full, and gets no new extents. That spares the others only while most nodes have room.
-  bool is_closed_as_full(NodeId node, Time now) const;
-  /// As `stays`, and it rebuilds what its drives lack: it reaches all that are well, and its release does.
+  /// The same, and it rebuilds what its drives lack: it reaches all that are well, and its release does.
   bool repairs(NodeId node, Time now) const;
 
  private:

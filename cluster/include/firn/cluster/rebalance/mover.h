@@ -98,9 +98,7 @@ class Mover {
   boost::asio::awaitable<bool> is_reconciled();
   /// Reads a whole record and verifies it.
   static Task<volume::RecordBytes> read_whole(std::shared_ptr<volume::DriveService> from, volume::RecordInfo record);
-  /// Whether the drive may be closed for a restart of its node, after which most shards go back to it.
-  bool is_newly_closed(const metadata::DriveRecord& drive);
-  std::vector<Source> sources();
+  std::vector<Source> sources() const;
   Task<> pull(const Source& source);
   Task<> refuse_older_epochs(const Source& source);
   Task<> pull_page(const Source& source, volume::RecordKey before, const std::vector<volume::RecordInfo>& page);
@@ -136,7 +134,6 @@ class Mover {
     bool removed = false;
   };
   std::map<DriveIndex, Leaving> leaving_;  // Of drives that are in.
-  std::map<DriveIndex, Clock::time_point> closed_since_;
   RateMeter copied_;
 };
 

@@ -42,8 +42,6 @@ class ShardMoves {
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
     /// How long drives are out when their shards are given up.
     Absences::Patience patience = {};
-    /// Whether the node's drives are closed for lack of room, and not for a stop. May be empty.
-    std::function<bool(NodeId)> is_closed_as_full = {};
   };
   explicit ShardMoves(Parts parts)
       : parts_(std::move(parts)),

@@ -29,9 +29,8 @@ class DriveTable {
   void remove(DriveIndex drive);
   void add_remote(const volume::RemoteDrive& drive);
   void set_capacity(DriveIndex drive, std::uint64_t bytes);
-  /// Notes whether the drive is full, or has grown. The size of a file system in a shared pool falls as the others
-  /// fill, so a smaller one is ignored.
-  void note_usage(DriveIndex drive, const volume::DriveUsage& usage);
+  /// Ignores a smaller size: that of a file system that shares a pool falls as the others fill.
+  void raise_capacity(DriveIndex drive, std::uint64_t bytes);
   /// A replacement is reported as unhealthy, and so stays out, until its missing shards are queued for repair.
   void set_replacing(DriveIndex drive, bool replacing);
 
@@ -42,7 +41,7 @@ class DriveTable {
   mutable std::mutex mutex_;  // Guards all members.
   Drives local_;
   std::map<DriveIndex, volume::RemoteDrive> remote_;
-  std::set<DriveIndex> replacing_, full_;
+  std::set<DriveIndex> replacing_;
   std::map<DriveIndex, std::uint64_t> capacities_;
 };
 
