@@ -84,12 +84,12 @@ bool are_mostly_copies(const DriveBirths& stored, const DriveBirths& found) {
 
 /// Whether most nodes have been serving since before these drives were copied. Then only this node was moved.
 boost::asio::awaitable<bool> has_outlived_copy(Cluster& cluster, const DriveBirths& found, UnixMs now_ms) {
-  const UnixMs copied_ms = std::ranges::max(found.drives | std::views::values) / 1'000'000;
+  const UnixMs copied_ms = std::ranges::min(found.drives | std::views::values) / 1'000'000;
+  if (now_ms < copied_ms) co_return false;
   const auto heartbeats = co_await cluster.ask_all();
   const auto older = std::ranges::count_if(heartbeats, [&](const auto& peer) {
     const Result<Hello>& heartbeat = peer.second;
-    return heartbeat && heartbeat->serving &&
-           std::cmp_greater(heartbeat->uptime_seconds, std::max<UnixMs>(now_ms - copied_ms, 0) / 1000);
+    return heartbeat && heartbeat->serving && std::cmp_greater(heartbeat->uptime_seconds, (now_ms - copied_ms) / 1000);
   });
   co_return 2 * older > std::ssize(heartbeats) + 1;
 }
