@@ -198,6 +198,7 @@ class Process final : public Server {
   void start_backups(backup::Settings settings);
   void mount_catalog();
   void mount_minio_metrics();
+  void start_serving(std::chrono::seconds stop_wait);
   void say_started();
   void await_stop(boost::asio::awaitable<void> work, std::chrono::seconds grace);
 
@@ -288,13 +289,17 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
                                      security_.ldap()};
     console_.emplace(*gateway_, used, config_, with_openid_client(*services.console, services.openid));
   }
-  stop_wait_ = services.stop_wait;
+  start_serving(services.stop_wait);
+  return {};
+}
+
+void Process::start_serving(std::chrono::seconds stop_wait) {
+  stop_wait_ = stop_wait;
   defers_stop_ = config_.cluster && stop_wait_.count() > 0;
   if (stop_requested_()) defers_stop_ = false;  // Some background work may have ended already.
   node_.set_serving();
   watch_.start();
   say_started();
-  return {};
 }
 
 Task<config::Config::Credential> Process::known_root() {
