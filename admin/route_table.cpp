@@ -165,7 +165,7 @@ constexpr Route kRoutes[]{
     {"POST", "drives/{name}/take", "firn:ReplaceDrive", then_status<replace_drive>},  // 400 for an invalid number.
     {"POST", "drives/{id}/drain", "firn:DrainDrive", then_status<drain_drive>},
     {"POST", "drives/{id}/retire", "firn:RetireDrive", then_status<retire_drive>},
-    {"GET", "nodes/{id}/may-stop", "firn:GetStatus", respond<check_stop>},
+    {"GET", "nodes/{id}/may-stop", "firn:CheckNodeStop", respond<check_stop>},
     {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},

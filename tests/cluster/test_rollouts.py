@@ -10,6 +10,7 @@ import time
 import pytest
 
 from harness.firn import Firn
+from harness.health import cleared, raised
 
 SETTLED = "/firn/health/ready?settled=true"
 STOP_WAIT = ["--stop-wait", "9m"]
@@ -65,12 +66,13 @@ def test_a_node_with_new_volumes_is_ready_only_after_its_repair(filled):
         node.launch()
         node.await_ready(60)
         assert not is_ready(node)
+        raised(node, "rollout_held")
         cluster.wait_until(lambda node=node: "repair" in message(node, "rollout_held"), 30)
         cluster.wait_until(lambda node=node: is_ready(node), 120)
         assert first.below_full_redundancy() == 0
         assert "holding the rollout" in node.log_text()
     check_objects(cluster)
-    cluster.wait_until(lambda: not message(first, "rollout_held"), 30)
+    cleared(first, "rollout_held")
 
 
 @pytest.mark.faults
@@ -79,12 +81,13 @@ def test_a_node_waits_to_stop_while_another_is_down(filled):
     first, _, dead, last = cluster.nodes
     dead.kill()
     last.ask_to_stop()
-    cluster.wait_until(lambda: "node 4" in message(first, "stop_waiting"), 30)
+    assert "node 4" in raised(first, "stop_waiting")["message"]
     assert last.health("/firn/health/ready") == 503 and "waiting to stop" in last.log_text()
     check_objects(cluster)
     dead.start(60)
     assert last.process.wait(60) == 0
     assert "without a turn" not in last.log_text()
+    cleared(first, "stop_waiting")
     check_objects(cluster)
 
 
