@@ -1,4 +1,6 @@
 // Stopping, draining and retiring drives and nodes.
+#include <boost/json/object.hpp>
+
 #include "firn/base/refusal.h"
 #include "firn/iceberg/system_tables.h"
 #include "firn/node/cluster.h"
