@@ -157,11 +157,12 @@ Result<> prepare_pool(const AdminClient& server, const Arguments& arguments, con
   if (!plan.surplus.empty()) TRY(check_room_without(status, plan.surplus));
   TRY(preparation.drain(plan.surplus, status));
   // A StatefulSet restarts its last pod first. From then on, the pods hold the rollout themselves.
-  if (const Result<> may = arguments.flag("--force") ? Result<>() : preparation.await_may_stop(plan.staying.back());
-      !may) {
-    return followed_by(
-        may.error(),
-        "If this change repairs a pod that is down, apply it with helm's --no-hooks, and then delete that pod.");
+  if (!arguments.flag("--force")) {
+    if (const Result<> may = preparation.await_may_stop(plan.staying.back()); !may) {
+      return followed_by(
+          may.error(),
+          "If this change repairs a pod that is down, apply it with helm's --no-hooks, and then delete that pod.");
+    }
   }
   // Last, because it cannot be undone.
   for (auto node = plan.surplus.rbegin(); node != plan.surplus.rend(); ++node) {

@@ -11,7 +11,7 @@
 /// When a node may stop, and when it holds a rollout: docs/decisions/0085. No I/O and no clock.
 namespace firn::server {
 
-/// Of the other nodes.
+/// The latest heartbeat of each other node, or the error of the request for it.
 using Heartbeats = std::map<NodeId, Result<Hello>>;
 
 /// Judges the stop of each of some nodes by itself. Every method returns the reason against it, or an empty text.
@@ -29,11 +29,11 @@ class StopCheck {
   StopCheck(const StopCheck&) = delete;
   StopCheck& operator=(const StopCheck&) = delete;
 
-  /// Of metadata and of writes.
+  /// Checks the majority of metadata voters and the write quorum.
   std::string quorum_loss() const;
-  /// For an extent of this set that lacks these shards.
+  /// Checks that an extent of this set, which lacks these shards, stays readable.
   std::string read_loss(SetId set, erasure::ShardMask missing) const;
-  /// If repair can rebuild one of those shards now.
+  /// Names the drives on which repair can rebuild one of those shards now.
   std::string pending_repair(SetId set, erasure::ShardMask missing) const;
 
  private:

@@ -6,8 +6,8 @@
 #include "firn/cluster/health/stop_rules.h"
 #include "firn/node/services.h"
 
-/// Applies the rules of stop_rules.h to the running cluster. Each node decides for itself, so this works under a leader
-/// of any release.
+/// Applies the rules of stop_rules.h to the running cluster. Each node decides for itself, so the leader may run an
+/// earlier release.
 ///
 /// Threads: io thread 0. A call may read the whole repair queue.
 namespace firn::server {
