@@ -2,6 +2,7 @@
 firn_library(cluster
   SOURCES
     health/availability.cpp
+    health/drive_condition.cpp
     health/rebuild_forecast.cpp
     health/stop_rules.cpp
     map/map_keeper.cpp
@@ -29,6 +30,7 @@ firn_library(cluster
     recovery/status.cpp
   HEADERS
     include/firn/cluster/health/availability.h
+    include/firn/cluster/health/drive_condition.h
     include/firn/cluster/health/rebuild_forecast.h
     include/firn/cluster/health/stop_rules.h
     include/firn/cluster/map/map_keeper.h

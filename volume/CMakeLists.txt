@@ -103,6 +103,7 @@ firn_library(volume
     disk/uring_file.h
     disk/uring_loop.cpp
     disk/uring_loop.h
+    server/call_counter.h
     server/drive_append.cpp
     server/drive_directory.cpp
     server/drive_index.cpp

@@ -26,6 +26,7 @@ inline constexpr CodeRow kCodes[]{
     {"tier_damaged", kCritical, "Put the object back in the tier's store, or delete the versions that need it."},
     {"node_unreachable", kWarning, "Start the node or repair its network. Drain it if it will not return."},
     {"drive_out", kWarning, "Bring the drive back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
+    {"drive_slow", kWarning, "Check the disk and the kernel log. If it keeps stalling, run 'firn drain-drive {0}'."},
     {"drive_nearly_full", kWarning, "Delete objects, or add space."},
     {"drives_filling", kWarning, "'firn usage' shows what the buckets hold. Set a retention for it, or add space."},
     {"objects_degraded", kWarning, "Bring back or replace the drives that are out. Repair then runs by itself."},

@@ -145,9 +145,9 @@ Task<> check_tables(const Context& context, Findings& findings) {
                    fmt::format("Maintenance of table {} fails: {}", table, *failure));
     }
     if (const auto future_ms = trouble.future_time_ms) {
-      const auto ahead = std::chrono::milliseconds(*future_ms - system_clock_source().now_unix_ms());
+      const auto ahead = std::chrono::milliseconds(*future_ms - context.node.agreed_clock().now_unix_ms());
       findings.add("table_times_ahead", table,
-                   fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits.", table,
+                   fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits, and Spark, Trino and Flink may fail to write.", table,
                                describe_period(ahead)));
     }
     const std::uint64_t history_bytes = trouble.excess_history_bytes;

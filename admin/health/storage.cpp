@@ -117,6 +117,18 @@ void check_stops(const StopState& stops, const std::string& node, Findings& find
   }
 }
 
+void check_slow_drives(const Context& context, Findings& findings) {
+  const DriveTable& drives = context.node.services().drives;
+  for (const DriveIndex index : drives.closed()) {
+    const auto drive = drives.find(index);
+    if (!drive || !drives.condition(index).slow) continue;
+    const std::string number = std::to_string(drive_number(index));
+    findings.add("drive_slow", number,
+                 fmt::format("Writes to drive {} ({}{}) stall, so new objects avoid it where they can", number,
+                             drive->directory(), context.on_node()));
+  }
+}
+
 void check_metadata_copies(const Context& context, const std::string& subject, Findings& findings) {
   const NodeServices& services = context.node.services();
   const DrivePlan plan = services.local_drives.plan();
@@ -163,6 +175,7 @@ Task<> check_node(const Context& context, Findings& findings) {
   Cluster* const cluster = context.node.cluster();
   const std::string subject = cluster == nullptr ? "" : std::to_string(cluster->own().value);
   check_metadata_copies(context, subject, findings);
+  check_slow_drives(context, findings);
   if (const auto failing = context.node.jobs().repair().progress().extents_failing; failing > 0) {
     findings.add("repair_failing", subject, "Repair fails for " + count_of(failing, "extent") + context.on_node());
   }
@@ -184,6 +197,8 @@ Task<> check_space(const Context& context, Findings& findings) {
     const std::string name = fmt::format("Drive {} ({}{})", number, drive->directory(), context.on_node());
     if (free_bytes(usage) == 0) {
       findings.add("drive_full", number, name + " is full");
+    } else if (services.drives.condition(index).full) {
+      findings.add("drive_nearly_full", number, name + " is almost full, so new objects avoid it where they can");
     } else if (free_bytes(usage) < usage.capacity_bytes / 10) {
       findings.add("drive_nearly_full", number, name + " is more than 90 % full");
     }

@@ -63,7 +63,7 @@ Room room_now(const metadata::MapRecord& map, const boost::json::array& drives) 
 boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<Hello>>& heartbeats,
                                      boost::json::array& drives) {
   const metadata::MapRecord map = node.services().keeper.current();
-  const auto progress = growth_progress(map);
+  const auto progress = growth_progress(map, node.services().drives.closed());
   for (auto& each : drives) {
     auto& drive = each.as_object();
     const DriveIndex index = drive_index(number_of(drive, "drive"));

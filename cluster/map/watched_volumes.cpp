@@ -37,6 +37,7 @@ class WatchedVolumes::Writer final : public volume::ExtentWriter {
   void advance(std::size_t filled) override { below_->advance(filled); }
   std::span<const std::byte* const> alongside() override { return below_->alongside(); }
   Task<volume::WrittenExtent> finish() override { return below_->finish(); }
+  Buffer take_body() override { return below_->take_body(); }
 
  private:
   const std::shared_ptr<WritesUnderWay> writes_;

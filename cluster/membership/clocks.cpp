@@ -1,6 +1,8 @@
 #include "firn/cluster/membership/clocks.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <vector>
 
 #include "firn/base/log.h"
 
@@ -20,7 +22,7 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
   const std::lock_guard lock(mutex_);
   const auto before = nodes_.find(node);
   const bool was_too_far = before != nodes_.end() && too_far(before->second.ahead);
-  nodes_.insert_or_assign(node, Said{ahead, clock_.steady_now()});
+  nodes_.insert_or_assign(node, Said{ahead, clock_.steady_now(), static_cast<UnixMs>(unix_ms)});
   if (!too_far(ahead) || was_too_far) return false;
   log::warn(
       "the clock of node {} is {} seconds {} this node's: synchronise the clocks; a node that is 15 minutes off "
@@ -37,6 +39,25 @@ std::map<NodeId, seconds> ClockComparison::ahead() const {
     if (now - said.at <= kHeardWithin) ahead.emplace(node, duration_cast<seconds>(said.ahead));
   }
   return ahead;
+}
+
+UnixMs ClockComparison::now_unix_ms() const {
+  // Longer than a heartbeat is under way, and far below the minute that Iceberg tolerates.
+  constexpr UnixMs kAgreementMs = 5'000;
+  const UnixMs own = clock_.now_unix_ms();
+  const auto now = clock_.steady_now();
+  std::vector<UnixMs> times{own};
+  {
+    // By the steady clock, so that a step of this node's own clock shows at once.
+    const std::lock_guard lock(mutex_);
+    for (const auto& [node, said] : nodes_) {
+      if (now - said.at <= kHeardWithin) times.push_back(said.unix_ms + (now - said.at) / std::chrono::milliseconds(1));
+    }
+  }
+  std::ranges::sort(times);
+  const UnixMs median = times[times.size() / 2];
+  const auto agrees = [median](UnixMs time) { return std::abs(time - median) <= kAgreementMs; };
+  return !agrees(own) && 2 * std::ranges::count_if(times, agrees) > std::ssize(times) ? median : own;
 }
 
 seconds ClockComparison::apart() const {

@@ -23,6 +23,10 @@ constexpr const char* kOtherLeases = "other_open_leases";
 constexpr const char* kReads = "reads_since";
 constexpr const char* kRepairing = "repairing_bytes_per_second";
 constexpr const char* kRepairsFailing = "repairs_failing";
+constexpr const char* kClosedDrives = "closed_drives";
+// Each is left out when it is false.
+constexpr std::pair<const char*, bool DriveCondition::*> kConditions[]{
+    {"full", &DriveCondition::full}, {"stalled", &DriveCondition::stalled}, {"slow", &DriveCondition::slow}};
 
 Error malformed(std::string_view field) { return error(Errc::corrupt, "invalid heartbeat: " + std::string(field)); }
 
@@ -84,6 +88,9 @@ void read_drives(Fields& fields, const char* name, std::vector<Hello::Drive>& dr
     if (drive.has(kCapacity)) drives.back().capacity_bytes = drive.number(kCapacity, INT64_MAX);
     constexpr const char* kKeeps = "keeps_metadata";
     if (drive.has(kKeeps)) drives.back().keeps_metadata = drive.flag(kKeeps);
+    for (const auto& [flag, member] : kConditions) {
+      if (drive.has(flag)) drives.back().condition.*member = drive.flag(flag);
+    }
     if (drive.failure()) return fields.fail(name);
   }
 }
@@ -123,6 +130,7 @@ void read_later(Fields& fields, Hello& hello) {
   if (fields.has("leaving")) hello.leaving = fields.flag("leaving");
   if (fields.has("waiting")) hello.waiting = fields.flag("waiting");
   if (fields.has("unsettled")) hello.unsettled = fields.flag("unsettled");
+  if (fields.has(kClosedDrives)) read_ids(fields, kClosedDrives, hello.closed_drives.emplace());
   if (fields.has("host")) hello.host = fields.text("host");
   if (fields.has("port")) hello.port = static_cast<std::uint16_t>(fields.number("port", UINT16_MAX));
   if (fields.has("zone")) hello.zone = fields.text("zone");
@@ -210,6 +218,13 @@ void encode_report(const Hello& hello, json::object& object) {
   object["problems"] = std::move(problems);
 }
 
+template <class Id>
+json::array encode_ids(const std::vector<Id>& ids) {
+  json::array numbers;
+  for (const Id id : ids) numbers.emplace_back(id.value);
+  return numbers;
+}
+
 json::array encode_drives(const std::vector<Hello::Drive>& list) {
   json::array drives;
   for (const auto& drive : list) {
@@ -218,6 +233,9 @@ json::array encode_drives(const std::vector<Hello::Drive>& list) {
                                   {"well", drive.well},
                                   {"capacity_bytes", drive.capacity_bytes},
                                   {"keeps_metadata", drive.keeps_metadata}});
+    for (const auto& [flag, member] : kConditions) {
+      if (drive.condition.*member) drives.back().as_object()[flag] = true;
+    }
   }
   return drives;
 }
@@ -228,17 +246,12 @@ void encode_recovery(const Hello& hello, json::object& object) {
     object["formatted_for"] = to_string(hello.formatted_for);
   }
   if (hello.recovered) object["recovered"] = true;
-  if (hello.conflicts.empty()) return;
-  auto& conflicts = object["conflicts"].emplace_array();
-  for (const auto drive : hello.conflicts) conflicts.emplace_back(drive.value);
+  if (!hello.conflicts.empty()) object["conflicts"] = encode_ids(hello.conflicts);
 }
 
 }  // namespace
 
 std::string encode(const Hello& hello) {
-  json::array yours, unreached;
-  for (const auto drive : hello.yours) yours.emplace_back(drive.value);
-  for (const auto node : hello.unreached) unreached.emplace_back(node.value);
   json::array reads(hello.reads_since.begin(), hello.reads_since.end());
   json::object object{{"release", hello.release},
                       {"node", hello.node.value},
@@ -248,7 +261,7 @@ std::string encode(const Hello& hello) {
                       {"drive_count", hello.drive_count},
                       {"drives_total", hello.drives_total},
                       {"shape", hello.shape ? config::to_string(*hello.shape) : ""},
-                      {"yours", std::move(yours)},
+                      {"yours", encode_ids(hello.yours)},
                       {"drives", encode_drives(hello.drives)},
                       {"first_open_lease", hello.first_open_lease.value},
                       {kReads, std::move(reads)},
@@ -256,7 +269,7 @@ std::string encode(const Hello& hello) {
                       {"leaving", hello.leaving},
                       {"closing", hello.closing},
                       {"writes_since", hello.writes_since},
-                      {"unreached", std::move(unreached)},
+                      {"unreached", encode_ids(hello.unreached)},
                       {"host", hello.host},
                       {"port", hello.port},
                       {"zone", hello.zone},
@@ -271,12 +284,11 @@ std::string encode(const Hello& hello) {
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
   if (hello.waiting) object["waiting"] = true;
   if (hello.unsettled) object["unsettled"] = true;
+  if (hello.closed_drives) object[kClosedDrives] = encode_ids(*hello.closed_drives);
   if (hello.repairs_failing > 0) object[kRepairsFailing] = hello.repairs_failing;
   if (hello.metadata_groups > 1) {
-    json::array leases;
-    for (const auto lease : hello.other_open_leases) leases.emplace_back(lease.value);
     object[kGroups] = hello.metadata_groups;
-    object[kOtherLeases] = std::move(leases);
+    object[kOtherLeases] = encode_ids(hello.other_open_leases);
   }
   encode_recovery(hello, object);
   encode_report(hello, object);

@@ -4,6 +4,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
 #include <utility>
+#include <algorithm>
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
@@ -68,11 +69,39 @@ boost::asio::awaitable<void> Leadership::watch_nodes(Liveness& liveness) {
         "{} stays out: an unknown drive is in its directory; to use it, run firn replace-drive {} against its node",
         spelled(drive), drive.value + 1);
   }
-  if (changes.empty()) co_return;
-  const auto done = co_await carry_out(changes);
+  Result<> done;
+  if (!changes.empty()) done = co_await carry_out(changes);
+  if (done) done = co_await close_drives(liveness.closed_drives(parts_.keeper.current()));
   if (!done) {
     log::warn("the cluster map could not be changed: {} {}", to_string(done.error().code), done.error().detail);
   }
+}
+
+Task<> Leadership::close_drives(std::set<DriveIndex> closed) {
+  if (closed == closed_ && parts_.keeper.current().version == provided_version_) co_return Unit{};
+  if (!closed.empty()) {
+    CO_TRY(co_await parts_.keeper.change([&closed](MapChange& change) {
+      const auto& drives = change.map().drives;
+      const auto drives_in = std::ranges::count(drives, false, &metadata::DriveRecord::out);
+      if (!is_minority(closed.size(), static_cast<std::size_t>(drives_in))) return;
+      std::set<DriveIndex> without = closed;
+      for (const auto& drive : drives) {
+        if (drive.closing) without.insert(drive.index);
+      }
+      change.provide_sets(without);
+    }));
+  }
+  for (const auto drive : closed) {
+    if (!closed_.contains(drive)) log::warn("new objects avoid {}: it is full or slow", spelled(drive));
+  }
+  for (const auto drive : closed_) {
+    if (!closed.contains(drive) && is_in(parts_.keeper.current(), drive)) {
+      log::info("{} receives new objects again", spelled(drive));
+    }
+  }
+  closed_ = std::move(closed);
+  provided_version_ = parts_.keeper.current().version;
+  co_return Unit{};
 }
 
 Task<> Leadership::carry_out(const Liveness::Changes& changes) {

@@ -156,6 +156,18 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
   return changes;
 }
 
+std::set<DriveIndex> Liveness::closed_drives(const metadata::MapRecord& map) const {
+  std::map<DriveIndex, DriveCondition> drives_in;
+  for (const auto& drive : map.drives) {
+    if (drive.out) continue;
+    const auto node = nodes_.find(node_of(drive.domain));
+    const bool is_known = node != nodes_.end() && node->second.last;
+    const Hello::Drive* const reported = is_known ? find_well(*node->second.last, drive) : nullptr;
+    drives_in[drive.index] = reported == nullptr ? DriveCondition{} : reported->condition;
+  }
+  return drives_to_close(drives_in);
+}
+
 std::vector<DriveIndex> Liveness::new_strangers(const metadata::MapRecord& map, Time now) {
   std::vector<DriveIndex> found;
   for (const auto& drive : map.drives) {

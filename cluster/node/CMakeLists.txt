@@ -5,6 +5,8 @@ firn_library(node
     cluster.cpp
     controller.cpp
     drives/drive_changes.cpp
+    drives/drive_conditions.cpp
+    drives/drive_conditions.h
     drives/drive_indexes.cpp
     drives/drive_indexes.h
     drives/drive_plan.cpp

@@ -113,6 +113,9 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
     CO_TRY(releases_.admit(*asker));
     roots_.heard(from, asker->root_digest);
     clocks_.heard(from, asker->unix_ms);
+    if (const auto& closed = asker->closed_drives) {
+      closed_drives_.set({closed->begin(), closed->end()}, std::chrono::steady_clock::now());
+    }
   }
   Hello reply = hello(from);
   if (asker && asker->wants_report) {

@@ -94,6 +94,7 @@ boost::asio::awaitable<void> Controller::end_leading() {
 }
 
 boost::asio::awaitable<void> Controller::poll_as_leader() {
+  node_.cluster->closed_drives().set(leadership_.closed_drives(), std::chrono::steady_clock::now());
   const auto report = [](const Result<>& done) {
     if (!done) log::warn("cluster controller: {} {}", to_string(done.error().code), done.error().detail);
   };
@@ -105,7 +106,8 @@ boost::asio::awaitable<void> Controller::poll_as_leader() {
   report(co_await parts_.reconciler.poll());
   report(co_await admit_joining_nodes());
   if (parts_.reconciler.pending()) co_return;
-  co_await moves_.look(!leadership_.some_are_cut_off());  // No shard may move to a drive that some nodes cannot read.
+  // No shard may move to a drive that some nodes cannot read.
+  co_await moves_.look(!leadership_.some_are_cut_off(), leadership_.closed_drives());
 }
 
 Task<> Controller::admit_joining_nodes() {

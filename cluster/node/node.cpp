@@ -22,12 +22,25 @@
 #include "offline/restore_mark.h"
 #include "peers.h"
 #include "rebalance.h"
+#include "drives/drive_conditions.h"
 
 namespace firn::server {
 namespace {
 
 /// The configuration entry with a single machine's gateway id.
 constexpr std::string_view kGatewayEntry = "gateway";
+
+/// A full drive is sampled, reported, closed and announced within this time.
+constexpr std::chrono::seconds kDriveClosingWait{5};
+
+/// A node whose metadata has no space rejects all uploads. Clients should use the others, unless those are full too.
+bool is_full_alone(const NodeServices& node) {
+  const auto is_short = [](const metadata::Node* group) { return group->status().short_of_space; };
+  if (std::ranges::none_of(node.metadata_node.groups(), is_short)) return false;
+  const std::set<DriveIndex> closed = node.drives.closed();
+  return is_minority(closed.size(), drives_in(*node.volumes.map())) &&
+         std::ranges::any_of(closed, [&node](DriveIndex drive) { return node.drives.find(drive) != nullptr; });
+}
 
 /// Locks the drives, and finishes or rejects what an offline command has left on them.
 Result<> resolve_offline_changes(Changeover& changeover, const NodeOptions& options) {
@@ -141,7 +154,7 @@ Result<> Node::open_drives_and_metadata() {
 
 void Node::make_services() {
   volumes_ = volume::Client::make(
-      runtime_, {.admission_bytes_max = options_.write_memory_bytes, .read_bytes_max = options_.read_memory_bytes},
+      runtime_, {.admission_bytes_max = options_.write_memory_bytes, .read_bytes_max = options_.read_memory_bytes, .closing_wait = cluster_ ? kDriveClosingWait : std::chrono::seconds(0)},
       {.drive_failed = [this](DriveIndex drive, const Error& why) { events_.drive_failed(drive, why); },
        .record_damaged = [this](const volume::DamagedRecord& record) { events_.record_damaged(record); }});
   const WatchedVolumes* watched = nullptr;
@@ -225,6 +238,7 @@ Task<> Node::start_background(PendingDrives pending) {
   }
   for (const auto drive : pending.replaced) drive_changes_->finish_replacement(drive);
   state_.spawn(watch_missing_drives(node, *drive_changes_, std::move(pending.assigned)));
+  state_.spawn(watch_drive_conditions(node));
   state_.spawn(watch_drive_indexes(node, *drive_changes_, jobs_->repair()));
   co_return Unit{};
 }
@@ -265,8 +279,14 @@ boost::asio::awaitable<void> Node::stop_background() {
 /// A cluster's node can read while every group has a leader. A node that is cut off soon knows of none.
 bool Node::ready() const {
   if (!serving_.load() || state_.departing() || state_.closing() || events_.metadata_failed()) return false;
-  return !cluster_ ||
-         std::ranges::all_of(metadata_->groups(), [](const auto* group) { return group->leader().value != 0; });
+  if (!cluster_) return true;
+  return std::ranges::all_of(metadata_->groups(), [](const auto* group) { return group->leader().value != 0; }) &&
+         !is_full_alone(*services_);
+}
+
+const Clock& Node::agreed_clock() const {
+  if (cluster_) return cluster_->clocks();
+  return system_clock_source();
 }
 
 bool Node::write_quorum() const {

@@ -53,6 +53,10 @@ void Peers::describe(Hello& heartbeat) const {
   heartbeat.waiting = departing && node_.cluster->stops().waits;
   heartbeat.closing = departing && !heartbeat.waiting;
   heartbeat.unsettled = node_.cluster->stops().unsettled;
+  if (node_.metadata_node.is_leader()) {
+    const auto closed = node_.cluster->closed_drives().get(std::chrono::steady_clock::now());
+    heartbeat.closed_drives.emplace(closed.begin(), closed.end());
+  }
   heartbeat.history = node_.metadata_node.history();
   heartbeat.writes_since = volumes_.oldest_write();
   for (const auto& peer : node_.cluster->peers()) {

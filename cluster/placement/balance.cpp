@@ -104,7 +104,7 @@ class Balancer {
   }
 
   bool allowed(const Step& step) const {
-    if (drives_[step.to].leaving) return false;
+    if (drives_[step.to].leaving || drives_[step.to].closed) return false;
     const std::size_t from = members_[step.set][step.shard];
     if (from == step.to) return false;
     const Spread::Domain& to = domain_of(step.to);

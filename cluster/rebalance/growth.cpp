@@ -18,10 +18,12 @@ constexpr std::size_t kPlanned = 256;
 
 bool takes_part(const metadata::DriveRecord& drive) { return drive.uuid != Uuid{} && (!drive.out || drive.leaving); }
 
-std::vector<PlacementDrive> balance_drives(const metadata::MapRecord& map) {
+std::vector<PlacementDrive> balance_drives(const metadata::MapRecord& map, const std::set<DriveIndex>& closed) {
   auto drives = map.drives;
   std::erase_if(drives, [](const auto& drive) { return !takes_part(drive); });
-  return placement_drives(drives);
+  auto placed = placement_drives(drives);
+  for (auto& drive : placed) drive.closed = closed.contains(drive.index);
+  return placed;
 }
 
 /// One from and to drives that are both out never ends, and nothing is left to wait for: the shard is given up like any
@@ -40,7 +42,7 @@ bool shares_a_drive(const metadata::SetRecord& set) {
 
 /// Temporary sets hold less than the others, and may have another coding: each kind is shared out by itself. Their
 /// objects count as below full redundancy until they tolerate as many drive failures as the others.
-std::vector<PlannedMove> plan(const metadata::MapRecord& map, const std::set<SetId>& busy) {
+std::vector<PlannedMove> plan(const metadata::MapRecord& map, const std::set<SetId>& busy, const std::set<DriveIndex>& closed) {
   std::map<std::tuple<bool, std::uint8_t, std::uint8_t>, std::vector<BalanceSet>> kinds;
   const bool regular_share =
       std::ranges::any_of(map.sets, [](const auto& set) { return !set.stopgap && shares_a_drive(set); });
@@ -51,7 +53,7 @@ std::vector<PlannedMove> plan(const metadata::MapRecord& map, const std::set<Set
   std::vector<PlannedMove> all;
   for (const auto& [kind, sets] : kinds) {
     const erasure::Shape shape{std::get<1>(kind), std::get<2>(kind)};
-    const auto planned = plan_moves(balance_drives(map), shape, sets, seed_of(map.cluster), kPlanned);
+    const auto planned = plan_moves(balance_drives(map, closed), shape, sets, seed_of(map.cluster), kPlanned);
     all.insert(all.end(), planned.begin(), planned.end());
   }
   return all;
@@ -63,7 +65,7 @@ std::vector<PlannedMove> plan_for_machine(const metadata::MapRecord& map, const 
   for (const auto& set : map.sets) {
     if (shares_a_drive(set)) sets.push_back({set.id, set.members, busy.contains(set.id)});
   }
-  return plan_moves(balance_drives(map), shape_of(map), sets, seed_of(map.cluster), kPlanned);
+  return plan_moves(balance_drives(map, {}), shape_of(map), sets, seed_of(map.cluster), kPlanned);
 }
 
 class Starter {
@@ -141,7 +143,7 @@ std::size_t sets_in_one(const metadata::MapRecord& map, std::string metadata::Dr
 
 }  // namespace
 
-GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held) {
+GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held, const std::set<DriveIndex>& closed) {
   GrowthStep step;
   const bool waits = std::ranges::any_of(map.drives, [](const auto& drive) {
     return drive.closing || (drive.out && !drive.leaving && drive.uuid != Uuid{});
@@ -157,7 +159,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
     return step;
   }
   step.give_up = stuck_moves(map, held);
-  starter.add(plan(map, busy), step);
+  starter.add(plan(map, busy, closed), step);
   if (!busy.empty() || !step.begin.empty() || !step.give_up.empty()) return step;
   // A machine that has just become a node waits for the others: sets on it alone would all have to move.
   if (!domains_suffice(nodes_that_stay(map, {}), shape_of(map))) return step;
@@ -169,7 +171,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
   return step;
 }
 
-GrowthProgress growth_progress(const metadata::MapRecord& map) {
+GrowthProgress growth_progress(const metadata::MapRecord& map, const std::set<DriveIndex>& closed) {
   GrowthProgress progress;
   for (const auto& set : map.sets) {
     for (const auto& move : set.moves) {
@@ -182,7 +184,7 @@ GrowthProgress growth_progress(const metadata::MapRecord& map) {
   if (map.sets.empty() || !spans_nodes(map)) return progress;
   progress.sets_on_a_node = sets_in_one(map, &metadata::DriveRecord::domain);
   if (zones_of(map).size() > 1) progress.sets_in_a_zone = sets_in_one(map, &metadata::DriveRecord::zone);
-  for (const auto& move : plan(map, {})) {
+  for (const auto& move : plan(map, {}, closed)) {
     ++progress.waiting;
     ++progress.to_go[find_set(map, move.set)->members[move.shard]];
     ++progress.to_come[move.to];

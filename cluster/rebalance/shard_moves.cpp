@@ -34,7 +34,9 @@ boost::asio::awaitable<void> ShardMoves::stop() {
   co_await gate_.close();
 }
 
-boost::asio::awaitable<void> ShardMoves::look(bool may_begin) {
+boost::asio::awaitable<void> ShardMoves::look(bool may_begin, std::set<DriveIndex> closed) {
+  if (closed != closed_) level_version_ = 0;
+  closed_ = std::move(closed);
   auto done = co_await recall_receivers();
   if (done) done = co_await note_receivers(receivers(parts_.keeper.current()));  // That no plan of this node names.
   if (done) done = co_await move_shards(may_begin);
@@ -77,7 +79,7 @@ Task<> ShardMoves::move_shards(bool may_begin) {
   if (!news && parts_.keeper.current().version == level_version_ && now < level_until_) co_return Unit{};
   const auto map = losses_.map_to_plan();
   const auto version = map.version;
-  auto step = next_growth_step(map, losses_.held());
+  auto step = next_growth_step(map, losses_.held(), closed_);
   if (!lost_.empty()) step.add_sets = 0;  // They would be dealt out over these, too.
   level_until_ = absences_.postpone(map, step.give_up, now);
   if (step.begin.empty() && step.give_up.empty() && step.add_sets == 0) level_version_ = version;

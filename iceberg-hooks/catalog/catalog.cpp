@@ -66,10 +66,10 @@ bool TableCommit::creates() const {
 }
 
 struct Catalog::State {
-  State(Runtime& its_runtime, objects::Store& its_store, Pins& its_pins, std::size_t cache_bytes)
-      : runtime(its_runtime), store(its_store), pins(its_pins), documents(runtime, store, cache_bytes) {}
+  State(Runtime& its_runtime, objects::Store& its_store, Pins& its_pins, std::size_t cache_bytes, const Clock& its_clock)
+      : runtime(its_runtime), store(its_store), pins(its_pins), clock(its_clock), documents(runtime, store, cache_bytes) {}
 
-  Planner planner(const Caller& caller) { return {runtime, store, documents, caller}; }
+  Planner planner(const Caller& caller) { return {runtime, store, documents, caller, clock}; }
 
   template <class Request>
   Task<std::vector<Loaded>> change(const Caller& caller, std::span<const Request> requests) {
@@ -143,16 +143,19 @@ struct Catalog::State {
   Runtime& runtime;
   objects::Store& store;
   Pins& pins;
+  const Clock& clock;
   Documents documents;
   Turns commits;
   ScanLog scans;
   LimitHandler limit_handler;
 };
 
-Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes)
-    : state_(std::make_unique<State>(runtime, store, pins, cache_bytes)) {}
+Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes, const Clock& clock)
+    : state_(std::make_unique<State>(runtime, store, pins, cache_bytes, clock)) {}
 
 Catalog::~Catalog() = default;
+
+const Clock& Catalog::clock() const { return state_->clock; }
 
 ScanLog& Catalog::scans() { return state_->scans; }
 

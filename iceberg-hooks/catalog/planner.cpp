@@ -27,7 +27,6 @@ namespace {
 /// Each repeat needs at least two more commits to have overtaken the read.
 constexpr int kFollowsMax = 10;
 
-UnixMs now() { return system_clock_source().now_unix_ms(); }
 
 template <class Metadata>
 Result<SharedDocument> shared(const Documents& documents, Result<Metadata> made) {

@@ -13,8 +13,8 @@ namespace firn::iceberg {
 /// Reads the current state of a table and works out what a request makes of it. Changes no table.
 class Planner {
  public:
-  Planner(Runtime& runtime, objects::Store& store, Documents& documents, const Caller& caller)
-      : runtime_(runtime), store_(store), documents_(documents), caller_(caller), locations_(store, caller) {}
+  Planner(Runtime& runtime, objects::Store& store, Documents& documents, const Caller& caller, const Clock& clock)
+      : runtime_(runtime), store_(store), documents_(documents), caller_(caller), clock_(clock), locations_(store, caller) {}
 
   Task<Plan> plan(const TableCreation& creation);
   Task<Plan> plan(const TableRegistration& registration);
@@ -30,6 +30,7 @@ class Planner {
   Task<bool> has_other_format(const Document& document);
 
  private:
+  UnixMs now() const { return clock_.now_unix_ms(); }
   Task<std::optional<metadata::Table>> find_any(const metadata::TableName& name);
   Task<Creation> creation_values(const metadata::TableName& name);
   Task<Plan> plan_staged(const TableCommit& commit);
@@ -46,6 +47,7 @@ class Planner {
   objects::Store& store_;
   Documents& documents_;
   const Caller& caller_;
+  const Clock& clock_;
   LocationRights locations_;
 };
 

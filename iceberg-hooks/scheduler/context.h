@@ -20,7 +20,7 @@ struct SchedulerContext {
   Runtime& runtime;
   objects::Store& store;
   metadata::Client& metadata;
-  Clock& clock;
+  const Clock& clock;
   Catalog& catalog;
   RemoteCatalogs& remotes;
   const SchedulerOptions options;

@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 struct Scheduler::State {
   State(Runtime& runtime, objects::Store& store, Catalog& catalog, RemoteCatalogs& remotes, SchedulerOptions options)
-      : context{runtime, store, store.metadata(), system_clock_source(), catalog, remotes, std::move(options)} {}
+      : context{runtime, store, store.metadata(), catalog.clock(), catalog, remotes, std::move(options)} {}
 
   SchedulerContext context;
   Dispatcher dispatcher{context};

@@ -13,7 +13,7 @@ namespace firn::iceberg::system {
 struct Context : SystemTables::Parts {
   Runtime& runtime;
   const SystemTableOptions& options;
-  Clock& clock;
+  const Clock& clock;
 
   /// A table whose rows are this late is stalled.
   std::chrono::milliseconds lateness_max() const {

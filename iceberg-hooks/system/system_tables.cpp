@@ -62,7 +62,7 @@ gateway::AuditSink* SystemTables::audit_sink() { return state_->buffer ? &*state
 void SystemTables::start(const Parts& parts) {
   State& state = *state_;
   const system::Context& context =
-      state.context.emplace(system::Context{parts, state.runtime, state.options, system_clock_source()});
+      state.context.emplace(system::Context{parts, state.runtime, state.options, parts.catalog.clock()});
   parts.runner.add(state.journals.emplace(context).job());
   if (!state.buffer || !state.options.audit_table) return;
   for (const jobs::Job& job : state.audit.emplace(context, *state.buffer, *state.options.audit_table).jobs()) {

@@ -20,6 +20,7 @@ class CoreClient final : public Client {
     core_->connect(drive, std::move(service));
   }
   void install_map(std::shared_ptr<const ClusterMap> map) override { core_->install_map(std::move(map)); }
+  void avoid(std::set<DriveIndex> drives) override { core_->avoid(std::move(drives)); }
   std::shared_ptr<const ClusterMap> map() const override { return core_->map(); }
 
   Result<std::unique_ptr<ExtentWriter>> write(ExtentId id, std::uint64_t length_bytes, BucketId owner) override {

@@ -9,8 +9,8 @@ namespace firn::volume {
 
 namespace {
 
-/// How long sets with a full drive come last. The others have room meanwhile, and each try may cost a client a refusal.
-constexpr std::chrono::seconds kFullDriveRest{60};
+/// How long sets with a full drive come last. A drive that stays full is among the avoided ones by then.
+constexpr std::chrono::seconds kFullDriveRest{15};
 /// Readers that find the read budget used up go on in pieces of 64 KiB: at k = 4, sixty-four of them go around a drive
 /// at once, each for some milliseconds.
 constexpr std::uint64_t kDetourBytesMax = 16ULL << 20;
@@ -33,7 +33,7 @@ void Core::connect(DriveIndex drive, std::shared_ptr<DriveService> service) {
   auto services = newest_->services();
   if (drive.value >= services.size()) services.resize(drive.value + 1U);
   services[drive.value] = std::move(service);
-  replace_view(std::make_shared<const View>(newest_->shared_map(), std::move(services)));
+  replace_view(std::make_shared<const View>(newest_->shared_map(), std::move(services), newest_->avoided()));
 }
 
 void Core::install_map(std::shared_ptr<const ClusterMap> map) {
@@ -41,13 +41,19 @@ void Core::install_map(std::shared_ptr<const ClusterMap> map) {
     const std::lock_guard lock(mutex_);
     if (has_map_ && map->version <= newest_->map().version) return;
     has_map_ = true;
-    replace_view(std::make_shared<const View>(std::move(map), newest_->services()));
+    replace_view(std::make_shared<const View>(std::move(map), newest_->services(), newest_->avoided()));
   }
   for (const auto& thread : threads_) {
     boost::asio::post(*thread->io, [self = shared_from_this(), &waiters = thread->map_waiters] {
       for (boost::asio::steady_timer* waiter : waiters) waiter->cancel();
     });
   }
+}
+
+void Core::avoid(std::set<DriveIndex> drives) {
+  const std::lock_guard lock(mutex_);
+  if (drives == newest_->avoided()) return;
+  replace_view(std::make_shared<const View>(newest_->shared_map(), newest_->services(), std::move(drives)));
 }
 
 void Core::replace_view(std::shared_ptr<const View> view) {
@@ -71,7 +77,7 @@ const std::shared_ptr<const View>& Core::view() {
   if (thread.generation != generation_.load(std::memory_order_acquire)) {
     const std::lock_guard lock(mutex_);
     // A copy with a reference count of its own: counting on one shared by all threads would make them contend.
-    thread.view = std::make_shared<const View>(newest_->shared_map(), newest_->services());
+    thread.view = std::make_shared<const View>(newest_->shared_map(), newest_->services(), newest_->avoided());
     thread.generation = generation_.load(std::memory_order_relaxed);
   }
   return thread.view;
@@ -132,21 +138,27 @@ std::vector<DriveIndex> Core::full_drives() {
   const auto now = std::chrono::steady_clock::now();
   if (now >= none_is_full_from_.load(std::memory_order_relaxed)) return {};
   const std::lock_guard lock(mutex_);
-  std::erase_if(full_drives_, [now](const auto& entry) { return entry.second <= now; });
+  std::erase_if(full_drives_, [now](const auto& entry) { return entry.until <= now; });
   std::vector<DriveIndex> full;
-  for (const auto& [drive, until] : full_drives_) full.push_back(drive);
+  for (const FullDrive& entry : full_drives_) full.push_back(entry.drive);
   return full;
 }
 
 bool Core::drive_is_full(DriveIndex drive) {
+  const auto now = std::chrono::steady_clock::now();
+  FullDrive noted{.drive = drive, .since = now, .until = now + kFullDriveRest};
   {
-    const auto until = std::chrono::steady_clock::now() + kFullDriveRest;
     const std::lock_guard lock(mutex_);
-    std::erase_if(full_drives_, [drive](const auto& entry) { return entry.first == drive; });
-    full_drives_.emplace_back(drive, until);
-    none_is_full_from_.store(until, std::memory_order_relaxed);
+    const auto before = std::ranges::find(full_drives_, drive, &FullDrive::drive);
+    if (before != full_drives_.end()) {
+      if (before->until > now) noted.since = before->since;
+      full_drives_.erase(before);
+    }
+    full_drives_.push_back(noted);
+    none_is_full_from_.store(noted.until, std::memory_order_relaxed);
   }
-  return find_room(*view(), 0) != nullptr;
+  const bool will_be_closed = !view()->avoided().contains(drive) && now < noted.since + options_.closing_wait;
+  return will_be_closed || find_room(*view(), 0) != nullptr;
 }
 
 }  // namespace firn::volume

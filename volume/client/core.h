@@ -31,6 +31,7 @@ class Core : public std::enable_shared_from_this<Core> {
 
   void connect(DriveIndex drive, std::shared_ptr<DriveService> service);
   void install_map(std::shared_ptr<const ClusterMap> map);
+  void avoid(std::set<DriveIndex> drives);
   std::shared_ptr<const ClusterMap> map() const;
   /// No event is told any more: whoever would hear it is about to go.
   void silence() { silent_.store(true); }
@@ -59,7 +60,8 @@ class Core : public std::enable_shared_from_this<Core> {
   /// Picks a set for a new extent: whole ones first, each in turn, ones with a full drive last. Null when none can take
   /// it.
   const StripeSet* choose_set(const View& view);
-  /// The drive has no room: new extents of all threads go to sets without it for a while. False: there are none.
+  /// The drive has no room: new extents of all threads go to sets without it for a while. False: there are none,
+  /// and none are expected.
   bool drive_is_full(DriveIndex drive);
 
  private:
@@ -74,6 +76,11 @@ class Core : public std::enable_shared_from_this<Core> {
     std::shared_ptr<SlowWatch> slow_watch;  // Shared with its own timer.
     std::size_t turn = 0;
   };
+  struct FullDrive {
+    DriveIndex drive;
+    SteadyTime since, until;
+  };
+
   Thread& here();
   std::vector<DriveIndex> full_drives();
   /// Null when all have a full drive, as far as we know.
@@ -94,7 +101,7 @@ class Core : public std::enable_shared_from_this<Core> {
   bool has_map_ = false;                      // GUARDED_BY(mutex_)
   std::atomic<std::uint64_t> generation_{1};  // Of newest_; written under the mutex.
 
-  std::vector<std::pair<DriveIndex, SteadyTime>> full_drives_;  // And when to try them again. GUARDED_BY(mutex_)
+  std::vector<FullDrive> full_drives_;  // GUARDED_BY(mutex_)
   std::atomic<SteadyTime> none_is_full_from_{};                 // Written under the mutex; spares writers taking it.
 };
 

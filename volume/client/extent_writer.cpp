@@ -18,6 +18,9 @@ constexpr std::uint64_t kAppendingBytesMax = kChunksInFlight * (kPageBytes + kCh
 /// Up to this chunk size a stripe (1 MiB of data at k = 4) takes memory for all its records at once, and an extent that
 /// is one such stripe goes to the drives in one go, append and sync in one step per drive.
 constexpr std::uint32_t kWholeStripeChunkMax = 256U << 10;
+/// An extent of one stripe up to this size is written in that way with any coding, so that it can still move to another
+/// set. That is a body of 1 MiB and the tags of its encryption.
+constexpr std::uint64_t kMovableBytesMax = (1U << 20) + (16U << 10);
 
 /// Digested at a time at least: as much as a body's hashes take at a time and leave in the core's first cache.
 constexpr std::uint32_t kDigestBytesMin = 16U << 10;
@@ -78,7 +81,8 @@ Task<> StripeWriter::begin_stripe() {
 
   const erasure::Shape shape = extent_.shape;
   const std::uint32_t chunk_bytes = extent_.geometry.chunk_bytes(stripe_);
-  whole_stripe_ = chunk_bytes <= kWholeStripeChunkMax;
+  whole_stripe_ = chunk_bytes <= kWholeStripeChunkMax ||
+                  (extent_.geometry.stripes() == 1 && extent_.length_bytes() <= kMovableBytesMax);
   std::uint64_t bytes = (1ULL + shape.parity) * (kPageBytes + chunk_bytes);
   if (whole_stripe_) {
     bytes = 0;
@@ -280,15 +284,33 @@ void StripeWriter::send(std::shared_ptr<RecordMemory> record, std::uint8_t shard
 
 Task<WrittenExtent> StripeWriter::finish() {
   if (!complete()) co_return error(Errc::internal, "an extent was finished before its promised length");
-  const bool at_once = !held_.empty();
-  for (Held& held : held_) flight_->start_append(std::move(held.record), {0, held.shard}, Flight::After::sync);
-  held_.clear();
+  if (!held_.empty()) co_return co_await finish_held();
   co_await flight_->all_ended();
-  if (!at_once && !flight_->hopeless()) {
+  if (!flight_->hopeless()) {
     flight_->start_syncs(all_shards(extent_.shape));
     co_await flight_->all_ended();
   }
   co_return co_await flight_->settle();
+}
+
+Task<WrittenExtent> StripeWriter::finish_held() {
+  for (const Held& held : held_) flight_->start_append(held.record, {0, held.shard}, Flight::After::sync);
+  co_await flight_->all_ended();
+  Result<WrittenExtent> written = co_await flight_->settle();
+  if (!written && flight_->has_other_set()) {
+    // A copy, so that the next writer does not wait for memory that this one holds.
+    body_ = Buffer(extent_.length_bytes());
+    MutableBytes rest = body_.span();
+    for (const Held& held : held_) {
+      if (held.shard >= extent_.shape.data) continue;
+      const std::uint32_t bytes = extent_.geometry.data_bytes(0, held.shard);
+      std::ranges::copy(held.record->payload().first(bytes), rest.begin());
+      rest = rest.subspan(bytes);
+    }
+    FIRN_ASSERT(rest.empty());
+  }
+  for (Held& held : std::exchange(held_, {})) flight_->let_go(std::move(held.record));
+  co_return written;
 }
 
 }  // namespace firn::volume

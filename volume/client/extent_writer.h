@@ -4,6 +4,7 @@
 #include <boost/container/static_vector.hpp>
 #include <memory>
 #include <vector>
+#include <utility>
 
 #include "flight.h"
 
@@ -20,6 +21,7 @@ class StripeWriter final : public ExtentWriter {
   void advance(std::size_t filled) override;
   std::span<const std::byte* const> alongside() override;
   Task<WrittenExtent> finish() override;
+  Buffer take_body() override { return std::exchange(body_, {}); }
 
  private:
   void drop_memory();
@@ -46,6 +48,7 @@ class StripeWriter final : public ExtentWriter {
   bool keep_for_group();
   void send_chunk();
   void end_stripe();
+  Task<WrittenExtent> finish_held();
   void send(std::shared_ptr<RecordMemory> record, std::uint8_t shard);
 
   std::uint64_t record_bytes(std::uint8_t shard) const {
@@ -78,6 +81,7 @@ class StripeWriter final : public ExtentWriter {
     std::uint8_t shard;
   };
   std::vector<Held> held_;  // Of a small extent: sent together by `finish`.
+  Buffer body_;             // A copy of their data, after they have failed.
 };
 
 }  // namespace firn::volume

@@ -291,6 +291,19 @@ boost::asio::awaitable<Flight::Verdict> Flight::failed_drives_out() {
   }
 }
 
+bool Flight::has_other_set() {
+  const auto view = core_->view();
+  const auto has_failed = [&](DriveIndex drive) {
+    for (std::uint8_t shard = 0; shard < extent_.shape.total(); ++shard) {
+      if ((lost_ & shard_bit(shard)) && drives_[shard] == drive) return view->map().is_in(drive);
+    }
+    return false;
+  };
+  return std::ranges::any_of(view->writable_sets(), [&](const StripeSet* set) {
+    return view->is_served(*set) && std::ranges::none_of(set->members, has_failed);
+  });
+}
+
 Task<WrittenExtent> Flight::settle() {
   FIRN_ASSERT(under_way_ == 0);
   const Verdict verdict = co_await failed_drives_out();

@@ -77,6 +77,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
   boost::asio::awaitable<Verdict> failed_drives_out();
   /// After `all_ended`: waits for `failed_drives_out`, then says what the commit may say.
   Task<WrittenExtent> settle();
+  /// Whether the newest view has another set that could take the extent.
+  bool has_other_set();
 
  private:
   struct Target {

@@ -13,8 +13,8 @@ bool well_formed(const StripeSet& set) { return erasure::valid(set.shape) && set
 
 }  // namespace
 
-View::View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services)
-    : map_(std::move(map)), services_(std::move(services)) {
+View::View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services, std::set<DriveIndex> avoided)
+    : map_(std::move(map)), services_(std::move(services)), avoided_(std::move(avoided)) {
   for (const auto& [id, set] : map_->sets) {
     if (!well_formed(set)) continue;
     const auto same_shape = [&set = set](const auto& entry) { return entry.first == set.shape; };
@@ -22,19 +22,38 @@ View::View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<Dr
       codecs_.emplace_back(set.shape, std::make_shared<const erasure::Codec>(set.shape));
     }
   }
+  if (!avoided_.empty()) find_without_avoided();
+  if (!writable_.empty()) return;
   find_writable([this](const StripeSet& set) { return set.open && is_served(set); });
-  // Cut off from a node that the others reach: closed sets that do without it are as safe. Those with another coding
-  // than the first set's take more space.
+  // Cut off from a node that the others reach: closed sets that do without it are as safe.
+  find_closed([this](const StripeSet& set) { return is_served(set); }, 1);
+  if (writable_.empty()) find_writable([](const StripeSet& set) { return set.open; });
+}
+
+void View::find_without_avoided() {
+  // As many as the leader forms. Fewer would put all writes on a few drives.
+  constexpr std::size_t kSetsMin = 8;
+  const auto accepts = [this](const StripeSet& set) {
+    return is_served(set) && std::ranges::none_of(set.members, [&](DriveIndex drive) {
+             if (avoided_.contains(drive)) return true;
+             return !set.open && (!map_->is_in(drive) || map_->drives.at(drive).closing);
+           });
+  };
+  find_writable([&](const StripeSet& set) { return set.open && accepts(set); });
+  find_closed(accepts, kSetsMin);
+}
+
+/// Adds sets up to `enough` with the cluster's own coding. Another coding takes more space, and is the last resort.
+template <class Accepts>
+void View::find_closed(Accepts accepts, std::size_t enough) {
   for (const bool any_coding : {false, true}) {
+    if (writable_.size() >= (any_coding ? 1 : enough)) return;
     const auto may_take = [&](const StripeSet& set) {
-      return (any_coding || set.shape == map_->sets.begin()->second.shape) && is_served(set);
+      return !set.open && (any_coding || set.shape == map_->sets.begin()->second.shape) && accepts(set);
     };
-    if (writable_.empty()) {
-      find_writable([&](const StripeSet& set) { return may_take(set) && bears_the_loss_of_a_zone(*map_, set); });
-    }
+    find_writable([&](const StripeSet& set) { return may_take(set) && bears_the_loss_of_a_zone(*map_, set); });
     if (writable_.empty()) find_writable(may_take);
   }
-  if (writable_.empty()) find_writable([](const StripeSet& set) { return set.open; });
 }
 
 template <class Takes>

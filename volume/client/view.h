@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 #include <vector>
+#include <set>
 
 #include "firn/erasure/codec.h"
 #include "firn/volume/cluster_map.h"
@@ -19,11 +20,13 @@ using Sources = boost::container::static_vector<DriveIndex, 2>;
 /// Immutable: a change makes another.
 class View {
  public:
-  View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services);
+  View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services,
+       std::set<DriveIndex> avoided = {});
 
   const ClusterMap& map() const { return *map_; }
   const std::shared_ptr<const ClusterMap>& shared_map() const { return map_; }
   const std::vector<std::shared_ptr<DriveService>>& services() const { return services_; }
+  const std::set<DriveIndex>& avoided() const { return avoided_; }
 
   /// Null when the drive is absent. Lives as long as the view.
   DriveService* service(DriveIndex drive) const;
@@ -37,19 +40,25 @@ class View {
 
   /// Whose write quorum can be met; those with every drive in come first. Open sets of which no drive that is in is
   /// absent; if there are none, closed ones of that kind; if there are none either, open ones.
+  /// Sets with an avoided drive are left out if there are others.
   const std::vector<const StripeSet*>& writable_sets() const { return writable_; }
   /// How many of `writable_sets` have every drive in.
   std::size_t whole_sets() const { return whole_sets_; }
 
+  /// None of its drives that are in is absent.
+  bool is_served(const StripeSet& set) const;
+
  private:
   template <class Takes>
   void find_writable(Takes takes);
-  /// None of its drives that are in is absent.
-  bool is_served(const StripeSet& set) const;
+  template <class Accepts>
+  void find_closed(Accepts accepts, std::size_t enough);
+  void find_without_avoided();
 
   // Shared because each io thread's copy of the view, and callers of Client::map, hold them in no order.
   std::shared_ptr<const ClusterMap> map_;
   std::vector<std::shared_ptr<DriveService>> services_;  // By drive index.
+  std::set<DriveIndex> avoided_;
   std::vector<std::pair<erasure::Shape, std::shared_ptr<const erasure::Codec>>> codecs_;
   std::vector<const StripeSet*> writable_;
   std::size_t whole_sets_ = 0;

@@ -13,6 +13,7 @@ namespace firn::volume {
 
 Task<> LocalDrive::append(Append request) {
   const Pass pass(*this);
+  const CallCounter::Call call(appends_);
   CO_TRY(check_append(request));
   std::optional<Result<Reserved>> outcome;
   {
@@ -188,6 +189,7 @@ void LocalDrive::count_written(std::uint64_t record_bytes) {
 
 Task<> LocalDrive::sync() {
   const Pass pass(*this);
+  const CallCounter::Call call(syncs_);
   std::uint64_t target = 0;
   {
     const std::lock_guard lock(mutex_);

@@ -377,6 +377,19 @@ Task<> LocalDrive::keep_reserve() {
 }
 
 /// Errc::drive_full: an older one is refused from now on, but a restart would forget that until there is space.
+Task<> LocalDrive::probe() {
+  const Pass pass(*this);
+  const CallCounter::Call call(syncs_);
+  const AsyncTurn::Pass turn = co_await epochs_turn_.enter();
+  std::string content;
+  {
+    const std::lock_guard lock(mutex_);
+    if (fence_reason_ || stopping_) co_return refusal();
+    content = make_epochs_file(identity_.drive, epochs_);
+  }
+  co_return co_await disk_->replace_small(directory_ + "/" + kEpochsFile, content);
+}
+
 Task<> LocalDrive::raise_epoch(SetId set, SetEpoch epoch) {
   const Pass pass(*this);
   {

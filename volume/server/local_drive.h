@@ -22,6 +22,7 @@
 #include "shard/open_segment.h"
 #include "shard/segment_scan.h"
 #include "shard/segment_table.h"
+#include "server/call_counter.h"
 
 namespace firn::volume {
 
@@ -63,6 +64,8 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   void fence(Error reason) override;
   Task<> stop() override;
   DriveStats stats() const override;
+  WriteCalls write_calls() const override { return {appends_.read(), syncs_.read()}; }
+  Task<> probe() override;
   Task<> recovery_noted() override;
   Task<> rebuild_noted() override;
   Task<ScrubReport> scrub(std::uint64_t bytes_per_second) override;
@@ -248,6 +251,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   std::atomic<std::uint64_t> operations_{0};
   std::atomic<std::uint64_t> reads_{0};
   std::atomic<std::uint64_t> read_bytes_{0};
+  CallCounter appends_, syncs_;
 
   mutable std::mutex mutex_;
   AsyncCondition room_;     ///< Appends: window, unflushed bytes, a prepared segment.

@@ -67,6 +67,22 @@ void DriveTable::set_replacing(DriveIndex drive, bool replacing) {
   }
 }
 
+void DriveTable::set_conditions(std::map<DriveIndex, DriveCondition> conditions, std::set<DriveIndex> closed) {
+  const std::lock_guard lock(mutex_);
+  conditions_ = std::move(conditions);
+  closed_ = std::move(closed);
+}
+
+DriveCondition DriveTable::condition(DriveIndex drive) const {
+  const std::lock_guard lock(mutex_);
+  return conditions_.contains(drive) ? conditions_.at(drive) : DriveCondition{};
+}
+
+std::set<DriveIndex> DriveTable::closed() const {
+  const std::lock_guard lock(mutex_);
+  return closed_;
+}
+
 void DriveTable::describe(Hello& heartbeat) const {
   const std::lock_guard lock(mutex_);
   for (const auto& [index, drive] : local_) {
@@ -75,7 +91,8 @@ void DriveTable::describe(Hello& heartbeat) const {
                                 .uuid = drive->identity().drive,
                                 .well = !drive->fenced() && !replacing_.contains(index),
                                 .capacity_bytes = capacity == capacities_.end() ? 0 : capacity->second,
-                                .keeps_metadata = drive->identity().drives != 0});
+                                .keeps_metadata = drive->identity().drives != 0,
+ .condition = conditions_.contains(index) ? conditions_.at(index) : DriveCondition{}});
   }
 }
 

@@ -135,16 +135,20 @@ class ExtentSink final : public BlockSink {
   MutableBytes rest_;
 };
 
-Task<> append_tag(BodyEncryptor& encryptor, volume::ExtentWriter& writer) {
-  const CipherTag tag = encryptor.end_block();
-  for (ByteView rest = tag; !rest.empty();) {
+Task<> append_bytes(ByteView bytes, volume::ExtentWriter& writer) {
+  while (!bytes.empty()) {
     CO_TRY_LET(const MutableBytes window, co_await writer.window());
-    const std::size_t count = std::min(window.size(), rest.size());
-    copy_bytes(rest.first(count), window.data());
+    const std::size_t count = std::min(window.size(), bytes.size());
+    copy_bytes(bytes.first(count), window.data());
     writer.advance(count);
-    rest = rest.subspan(count);
+    bytes = bytes.subspan(count);
   }
   co_return Unit{};
+}
+
+Task<> append_tag(BodyEncryptor& encryptor, volume::ExtentWriter& writer) {
+  const CipherTag tag = encryptor.end_block();
+  co_return co_await append_bytes(tag, writer);
 }
 
 Task<> append_zeros(std::uint64_t length_bytes, volume::ExtentWriter& writer) {
@@ -208,6 +212,31 @@ void hide_md5(const BodyPlace& place, StoredBody& stored) {
   stored.etag = customer_etag(key->secret, place.protection->encryption.customer_check, stored.etag);
 }
 
+/// Begins an extent under a new id. The ticket of an earlier attempt is abandoned.
+Task<std::unique_ptr<volume::ExtentWriter>> begin_extent(const BodyPlace& place, std::uint64_t extent_bytes,
+                                                         StoredBody& stored) {
+  CO_TRY_LET(auto ticket, co_await place.ids.take());
+  CO_TRY_LET(auto writer, place.volumes.write(ticket.extent(), extent_bytes, place.bucket));
+  stored.ticket.emplace(std::move(ticket));
+  WriteThrough cached = place.cached;
+  cached.is_encrypted |= wrapping_key_of(place) != nullptr;
+  co_return write_through(cached, extent_bytes, std::move(writer));
+}
+
+/// A body that is still in memory moves to another set when its drives fail.
+Task<volume::WrittenExtent> finish_extent(const BodyPlace& place, std::unique_ptr<volume::ExtentWriter> writer,
+                                          StoredBody& stored) {
+  constexpr int kAttemptsMax = 3;
+  for (int attempt = 1;; ++attempt) {
+    Result<volume::WrittenExtent> written = co_await writer->finish();
+    if (written || attempt == kAttemptsMax) co_return written;
+    const Buffer body = writer->take_body();
+    if (body.empty()) co_return written;
+    CO_TRY_LET(writer, co_await begin_extent(place, body.size(), stored));
+    CO_TRY(co_await append_bytes(body.view(), *writer));
+  }
+}
+
 /// Without `integrity` nothing is hashed or encrypted.
 Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, BodySource& source) {
   const WrappingKey* const key = wrapping_key_of(place);
@@ -229,11 +258,7 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
     hide_md5(place, stored);
     co_return stored;
   }
-  CO_TRY_LET(auto ticket, co_await place.ids.take());
-  CO_TRY_LET(auto writer, place.volumes.write(ticket.extent(), extent_bytes, place.bucket));
-  WriteThrough cached = place.cached;
-  cached.is_encrypted |= key != nullptr;
-  writer = write_through(cached, extent_bytes, std::move(writer));
+  CO_TRY_LET(auto writer, co_await begin_extent(place, extent_bytes, stored));
   Digests* const hashing = digests ? &*digests : nullptr;
   std::optional<BodyEncryptor> encryptor;
   BodyEncryptor* const encrypting = key != nullptr ? &encryptor.emplace() : nullptr;
@@ -244,7 +269,7 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
   if (digests && digests->has_md5()) hide_md5(place, stored);
   const std::uint64_t used_bytes = stored_length(place, stored.size_bytes);
   if (used_bytes < extent_bytes) CO_TRY(co_await append_zeros(extent_bytes - used_bytes, *writer));
-  CO_TRY_LET(const volume::WrittenExtent written, co_await writer->finish());
+  CO_TRY_LET(const volume::WrittenExtent written, co_await finish_extent(place, std::move(writer), stored));
   stored.ref.extents.push_back({.extent = written.id,
                                 .set = written.set,
                                 .epoch = written.epoch,
@@ -255,7 +280,6 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
                                .extent_bytes = written.length_bytes,
                                .offset = 0,
                                .length = used_bytes});
-  stored.ticket.emplace(std::move(ticket));
   co_return stored;
 }
 

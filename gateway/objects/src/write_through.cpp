@@ -70,6 +70,7 @@ class TailKeeper final : public volume::ExtentWriter {
 
   ExtentId id() const override { return writer_->id(); }
   std::span<const std::byte* const> alongside() override { return writer_->alongside(); }
+  Buffer take_body() override { return writer_->take_body(); }
 
   Task<MutableBytes> window() override {
     CO_TRY_LET(window_, co_await writer_->window());

@@ -16,9 +16,11 @@ class NoVolumes final : public volume::Client {
     void advance(std::size_t) override {}
     std::span<const std::byte* const> alongside() override { return {}; }
     Task<volume::WrittenExtent> finish() override { co_return volume::WrittenExtent{}; }
+    Buffer take_body() override { return {}; }
   };
 
   void connect(DriveIndex, std::shared_ptr<volume::DriveService>) override {}
+  void avoid(std::set<DriveIndex>) override {}
   void install_map(std::shared_ptr<const volume::ClusterMap> map) override { map_ = std::move(map); }
   std::shared_ptr<const volume::ClusterMap> map() const override { return map_; }
   Result<std::unique_ptr<volume::ExtentWriter>> write(ExtentId, std::uint64_t, BucketId) override {

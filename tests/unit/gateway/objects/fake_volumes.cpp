@@ -34,6 +34,7 @@ class FakeVolumes::Writer final : public volume::ExtentWriter {
   }
 
   std::span<const std::byte* const> alongside() override { return {}; }
+  Buffer take_body() override { return {}; }
 
   Task<volume::WrittenExtent> finish() override {
     FIRN_ASSERT(filled_ == bytes_.size());

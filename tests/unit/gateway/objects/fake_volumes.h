@@ -21,6 +21,7 @@ class FakeVolumes final : public volume::Client {
   std::size_t windows = 0;  ///< Asked for: a real writer takes memory for them.
 
   void connect(DriveIndex, std::shared_ptr<volume::DriveService>) override {}
+  void avoid(std::set<DriveIndex>) override {}
   void install_map(std::shared_ptr<const volume::ClusterMap>) override {}
   std::shared_ptr<const volume::ClusterMap> map() const override { return nullptr; }
   Result<std::unique_ptr<volume::ExtentWriter>> write(ExtentId id, std::uint64_t length_bytes, BucketId owner) override;

@@ -66,6 +66,9 @@ class ExtentWriter {
   /// when one has no room. `window` answers the same as soon as that is certain. Where drives have failed, both wait
   /// for the map that has them out, up to `fence_wait`: who tries again then gets other drives.
   virtual Task<WrittenExtent> finish() = 0;
+  /// After `finish` has failed: the extent's bytes, if they were still in memory and a set without the failed drives
+  /// exists. Otherwise empty. Write them under a new id: records of this one may still arrive on the drives.
+  virtual Buffer take_body() = 0;
 };
 
 /// Yields verified bytes of a list of extent parts, in order.
@@ -110,6 +113,9 @@ class Client {
     /// How long a write waits for the map that has its failed drive out. Fencing is one metadata commit; beyond a few
     /// seconds the metadata tier is in trouble too, and the S3 client had better hear 503.
     std::chrono::milliseconds fence_wait{5'000};
+    /// How long a cluster's leader may need to close a full drive and to form sets without it. Until then a write that
+    /// finds no room receives slow_down, which clients retry, instead of insufficient_storage.
+    std::chrono::milliseconds closing_wait{0};
   };
   /// Called on an io thread. Must return at once.
   struct Events {
@@ -127,6 +133,8 @@ class Client {
   /// Later maps replace earlier ones; an older one is ignored. Writers that fail on a fenced drive wait for the next.
   virtual void install_map(std::shared_ptr<const ClusterMap> map) = 0;
   virtual std::shared_ptr<const ClusterMap> map() const = 0;
+  /// New extents avoid these drives for as long as there are sets without them. Replaces the last list. Any thread.
+  virtual void avoid(std::set<DriveIndex> drives) = 0;
 
   /// Begins an extent of exactly `length_bytes` (>= 1) on an open set. Errc::durability_unavailable when no set can
   /// take it.

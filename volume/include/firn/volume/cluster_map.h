@@ -24,6 +24,7 @@ struct DriveEntry {
   std::string domain;  ///< Failure domain: the node; in the embedded default each drive is its own.
   DriveState state = DriveState::in;
   std::string zone = {};  ///< Where the node stands, if all have told.
+  bool closing = false;   ///< Its node is about to stop.
 };
 
 /// Shard `shard` of a set moves, or has moved, from this drive to the member of today. Extents written before may have

@@ -57,6 +57,17 @@ struct ScrubRound {
   friend bool operator==(const ScrubRound&, const ScrubRound&) = default;
 };
 
+/// Calls of one kind since the drive was opened.
+struct CallCount {
+  std::uint64_t begun = 0;
+  std::uint64_t ended = 0;
+};
+/// Counted apart, because a drive may take appends while its syncs hang.
+struct WriteCalls {
+  CallCount appends;
+  CallCount syncs;
+};
+
 /// What a drive counts since it was opened, for metrics.
 struct DriveStats {
   std::uint64_t appends = 0;
@@ -146,6 +157,9 @@ class Drive : public DriveService {
   /// Waits for what is under way, flushes segments and index, and marks the drive clean. The last call.
   virtual Task<> stop() = 0;
   virtual DriveStats stats() const = 0;
+  virtual WriteCalls write_calls() const = 0;
+  /// Rewrites and syncs a small file, and counts as a sync. It shows whether a drive that gets no writes still stalls.
+  virtual Task<> probe() = 0;
   /// From which lease on records came back is recorded elsewhere: the next start need not tell it again.
   virtual Task<> recovery_noted() = 0;
   /// What a rebuilt index lacks is recorded elsewhere.

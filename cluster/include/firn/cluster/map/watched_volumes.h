@@ -36,6 +36,7 @@ class WatchedVolumes final : public volume::Client {
 
   void connect(DriveIndex drive, std::shared_ptr<volume::DriveService> service) override;
   void install_map(std::shared_ptr<const volume::ClusterMap> map) override { below_->install_map(std::move(map)); }
+  void avoid(std::set<DriveIndex> drives) override { below_->avoid(std::move(drives)); }
   std::shared_ptr<const volume::ClusterMap> map() const override { return below_->map(); }
   Result<std::unique_ptr<volume::ExtentWriter>> write(ExtentId id, std::uint64_t length_bytes, BucketId owner) override;
   std::unique_ptr<volume::ExtentReader> read(std::vector<volume::ExtentPart> parts) override;

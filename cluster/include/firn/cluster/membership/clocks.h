@@ -14,7 +14,7 @@ namespace firn::server {
 /// that is signed, and nothing else shows it.
 ///
 /// Threads: any. Memory: some numbers for each node.
-class ClockComparison {
+class ClockComparison final : public Clock {
  public:
   /// From here on it is warned of. Nodes say the time within a second.
   static constexpr std::chrono::minutes kApartMax{1};
@@ -31,10 +31,15 @@ class ClockComparison {
   /// The largest difference; 0 when no node has said anything.
   std::chrono::seconds apart() const;
 
+  /// This node's time, unless most clocks agree on another. Dates that other nodes' clients check come from here.
+  UnixMs now_unix_ms() const override;
+  std::chrono::steady_clock::time_point steady_now() const override { return clock_.steady_now(); }
+
  private:
   struct Said {
     std::chrono::milliseconds ahead{0};
     std::chrono::steady_clock::time_point at;
+    UnixMs unix_ms = 0;
   };
   const Clock& clock_;
   mutable std::mutex mutex_;

@@ -11,6 +11,7 @@
 #include "firn/cluster/membership/node_report.h"
 #include "firn/erasure/codec.h"
 #include "firn/metadata/typed.h"
+#include "firn/cluster/health/drive_condition.h"
 
 namespace firn::server {
 
@@ -37,6 +38,7 @@ struct Hello {
     bool well = false;                 ///< Open, not failed, and on the list of what it owes is all that it owes.
     std::uint64_t capacity_bytes = 0;  ///< Of its file system; 0: not said, as by nodes of older releases.
     bool keeps_metadata = true;        ///< One of the node's start. Older releases don't say.
+    DriveCondition condition = {};
     friend bool operator==(const Drive&, const Drive&) = default;
   };
   std::vector<Drive> drives;               ///< Its own, once they are open.
@@ -73,6 +75,8 @@ struct Hello {
   bool waiting = false;    ///< It was asked to stop, and remains a full member until its turn.
   bool unsettled = false;  ///< It has a reason to hold a rollout.
 
+  /// The drives that new extents avoid. Only the leader sends this.
+  std::optional<std::vector<DriveIndex>> closed_drives = {};
   bool wants_report = false;
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };

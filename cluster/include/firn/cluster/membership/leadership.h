@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <vector>
+#include <set>
 
 #include "firn/base/runtime.h"
 #include "firn/cluster/map/map_keeper.h"
@@ -70,11 +71,14 @@ class Leadership {
   /// Some nodes that this one hears have not reached each other for long. No shards should begin to move: sets that do
   /// without one of them would get shards there.
   bool some_are_cut_off() const { return some_are_cut_off_; }
+  /// The full and slow drives, as of the last poll. The map has sets without them, where that is possible.
+  const std::set<DriveIndex>& closed_drives() const { return closed_; }
 
  private:
   boost::asio::awaitable<void> follow_leader();
   boost::asio::awaitable<void> watch_nodes(Liveness& liveness);
   Task<> carry_out(const Liveness::Changes& changes);
+  Task<> close_drives(std::set<DriveIndex> closed);
 
   const Parts parts_;
   boost::asio::steady_timer pause_;
@@ -82,6 +86,8 @@ class Leadership {
   std::unique_ptr<Liveness> liveness_;  // While this node leads, as are the next two.
   objects::Maintenance* maintenance_ = nullptr;
   bool some_are_cut_off_ = false;
+  std::set<DriveIndex> closed_;
+  std::uint64_t provided_version_ = 0;  // Of the last map that was given sets without `closed_`.
 };
 
 }  // namespace firn::server

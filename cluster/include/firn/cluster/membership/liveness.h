@@ -66,6 +66,8 @@ class Liveness {
   /// again with each that does.
   Changes changes(const metadata::MapRecord& map, Time now) const;
 
+  /// The drives that are in, and full or slow by their nodes' last heartbeats.
+  std::set<DriveIndex> closed_drives(const metadata::MapRecord& map) const;
   /// Drives that stay out because their node serves others in their places, and has for `kSilenceMax`: while one is
   /// being replaced, node and map may differ for a moment. Each is named once.
   std::vector<DriveIndex> new_strangers(const metadata::MapRecord& map, Time now);

@@ -20,8 +20,9 @@ struct GrowthStep {
   std::size_t add_sets = 0;
 };
 /// Waits while a drive that is to stay is out, or its node about to stop: it should come back to what it had. Nothing
-/// of the sets that are `held` moves yet.
-GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held = {});
+/// of the sets that are `held` moves yet, and nothing moves to a `closed` drive.
+GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held = {},
+                            const std::set<DriveIndex>& closed = {});
 
 /// How far it is.
 struct GrowthProgress {
@@ -34,7 +35,7 @@ struct GrowthProgress {
   /// Of the drive: shards of sets that have yet to go from it, or to come.
   std::map<DriveIndex, std::size_t> to_go, to_come;
 };
-GrowthProgress growth_progress(const metadata::MapRecord& map);
+GrowthProgress growth_progress(const metadata::MapRecord& map, const std::set<DriveIndex>& closed = {});
 
 /// Of the drives that stay, as far as their sizes are known.
 struct Room {

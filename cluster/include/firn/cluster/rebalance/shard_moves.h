@@ -59,8 +59,8 @@ class ShardMoves {
     absences_ = Absences(parts_.patience);
   }
   /// One look at the map, and what it asks for; without `may_begin`, nothing moves that does not yet. While this node
-  /// leads.
-  boost::asio::awaitable<void> look(bool may_begin);
+  /// leads. No shard moves to a `closed` drive.
+  boost::asio::awaitable<void> look(bool may_begin, std::set<DriveIndex> closed = {});
   boost::asio::awaitable<void> stop();
 
  private:
@@ -82,7 +82,7 @@ class ShardMoves {
   Losses losses_;
   std::uint64_t level_version_ = 0;  // Of the last map with nothing to begin,
   Absences::Time level_until_;       // before this time.
-  std::set<DriveIndex> lost_;
+  std::set<DriveIndex> lost_, closed_;
   std::set<DriveIndex> receiving_;  // With an entry: to be swept once nothing is on its way to them.
   bool receiving_known_ = false;
   bool giving_up_ = false;

@@ -59,6 +59,7 @@ class Cluster {
   const Roster& roster() const { return roster_; }
   const ClockComparison& clocks() const { return clocks_; }
   StopState& stops() { return stops_; }
+  ClosedDrives& closed_drives() { return closed_drives_; }
 
   /// Peers are answered from now on.
   Result<> listen();
@@ -132,6 +133,7 @@ class Cluster {
   ClockComparison clocks_;
   ReleaseGate releases_;
   StopState stops_;
+  ClosedDrives closed_drives_;
   std::unique_ptr<metadata::PeerTransport> transport_;
   std::unique_ptr<volume::ShardServer> shard_server_;
   std::unique_ptr<volume::RemoteDrives> remote_drives_;

@@ -8,6 +8,7 @@
 #include "firn/node/offline/changeover.h"
 #include "firn/node/services.h"
 #include "firn/objects/store.h"
+#include "firn/base/clock.h"
 
 namespace firn::server {
 
@@ -47,6 +48,8 @@ class Node {
   RunState& state() { return state_; }
   /// Null on a single machine.
   Cluster* cluster() const { return cluster_.get(); }
+  /// The time of most nodes: see ClockComparison.
+  const Clock& agreed_clock() const;
   /// Drives, metadata, volumes and the cluster map.
   const NodeServices& services() const { return *services_; }
   objects::Store& store() { return *store_; }

@@ -20,6 +20,7 @@ struct PlacementDrive {
   double weight = 1;      ///< In proportion to how much it should have.
   bool leaving = false;   ///< Is to have none.
   std::string zone = {};  ///< Where the node stands; all alike where that is not told.
+  bool closed = false;    ///< Full or slow: no shard moves to it.
 };
 
 /// Sebastiano Vigna's splitmix64: a well mixed number for each input, the same on every machine.

@@ -56,7 +56,7 @@ struct FileReading {
 ///
 /// Threads: one coroutine on an io thread. CPU-heavy work belongs on the blocking pool.
 struct TableJob : FileReading {
-  Clock& clock;
+  const Clock& clock;
   TableAccess& table;
   bool dry_run = false;  ///< Report what would happen, and write nothing.
   bool manual = false;   ///< Requested by an administrator: thresholds and quiet periods do not apply.

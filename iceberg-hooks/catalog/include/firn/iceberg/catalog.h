@@ -13,6 +13,7 @@
 #include "firn/iceberg/caller.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/iceberg/view_metadata.h"
+#include "firn/base/clock.h"
 
 namespace firn {
 class Runtime;
@@ -94,8 +95,12 @@ Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std:
 class Catalog {
  public:
   /// The arguments must outlive the catalog. `cache_bytes` bounds the parsed documents that are kept.
-  Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes);
+  Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes,
+          const Clock& clock = system_clock_source());
   ~Catalog();
+
+  /// Dates commits. Jobs that write tables use it too.
+  const Clock& clock() const;
 
   /// The row alone. Errc::no_such_table or no_such_view.
   Task<metadata::Table> find(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name);

@@ -97,7 +97,7 @@ Task<bool> has_trash(metadata::Client& client, BucketId bucket, std::string uuid
 /// The trash of all tables in one bucket.
 struct TrashBucket {
   objects::Store& store;
-  Clock& clock;
+  const Clock& clock;
   BucketId id;
   std::function<Task<>()> checkpoint;  ///< Called between batches. An error ends the work.
 };

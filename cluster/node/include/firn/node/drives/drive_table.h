@@ -34,6 +34,11 @@ class DriveTable {
   /// A replacement is reported as unhealthy, and so stays out, until its missing shards are queued for repair.
   void set_replacing(DriveIndex drive, bool replacing);
 
+  /// Replaces the conditions of the local drives, and the list of all drives that new extents avoid.
+  void set_conditions(std::map<DriveIndex, DriveCondition> conditions, std::set<DriveIndex> closed);
+  DriveCondition condition(DriveIndex drive) const;
+  std::set<DriveIndex> closed() const;
+
   /// Adds the local drives to a heartbeat.
   void describe(Hello& heartbeat) const;
 
@@ -41,7 +46,8 @@ class DriveTable {
   mutable std::mutex mutex_;  // Guards all members.
   Drives local_;
   std::map<DriveIndex, volume::RemoteDrive> remote_;
-  std::set<DriveIndex> replacing_;
+  std::set<DriveIndex> replacing_, closed_;
+  std::map<DriveIndex, DriveCondition> conditions_;
   std::map<DriveIndex, std::uint64_t> capacities_;
 };
 
