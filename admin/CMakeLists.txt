@@ -40,6 +40,7 @@ firn_library(admin
     routes/kms.cpp
     routes/ldap.cpp
     routes/lifecycle.cpp
+    routes/members.cpp
     routes/peers.h
     routes/policies.cpp
     routes/quotas.cpp
@@ -62,6 +63,7 @@ firn_library(admin
     space/bucket_space.h
     space/trend.cpp
     space/trend.h
+    startup_api.cpp
     status/drives.cpp
     status/drives.h
     status/membership.cpp
@@ -104,6 +106,7 @@ firn_library(admin
     include/firn/admin/deletion_watch.h
     include/firn/admin/minio_metrics.h
     include/firn/admin/mounted_services.h
+    include/firn/admin/startup_api.h
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
     include/firn/admin/traffic_history.h

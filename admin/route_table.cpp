@@ -92,6 +92,8 @@ Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
 JsonTask check_stop(const RouteRequest&, const NodeServices&);
+JsonTask init_cluster(Cluster*);
+JsonTask declare_pool(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
 Task<> retire_node(const RouteRequest&, Controller*, iceberg::SystemTables*);
@@ -168,6 +170,8 @@ constexpr Route kRoutes[]{
     {"GET", "nodes/{id}/may-stop", "firn:CheckNodeStop", respond<check_stop>},
     {"POST", "nodes/{id}/drain", "firn:DrainNode", then_status<drain_node>},
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
+    {"POST", "init", "firn:InitCluster", respond<init_cluster>},
+    {"POST", "pools", "firn:DeclarePool", respond<declare_pool>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
     {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
     {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},

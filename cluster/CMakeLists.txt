@@ -11,8 +11,10 @@ firn_library(cluster
     membership/departure.cpp
     membership/forming.cpp
     membership/hello.cpp
+    membership/json_fields.h
     membership/leadership.cpp
     membership/liveness.cpp
+    membership/numbering.cpp
     membership/roster.cpp
     rebalance/absences.cpp
     rebalance/growth.cpp
@@ -43,6 +45,7 @@ firn_library(cluster
     include/firn/cluster/membership/leadership.h
     include/firn/cluster/membership/liveness.h
     include/firn/cluster/membership/node_report.h
+    include/firn/cluster/membership/numbering.h
     include/firn/cluster/membership/release_gate.h
     include/firn/cluster/membership/roster.h
     include/firn/cluster/rebalance/absences.h

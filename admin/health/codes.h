@@ -38,6 +38,7 @@ inline constexpr CodeRow kCodes[]{
      "The node turns ready by itself when the cause has ended. Stop no other node until then."},
     {"stop_waiting", kWarning, "Remove the cause. The node stops anyway when its --stop-wait has passed."},
     {"root_credential_well_known", kWarning, "Start the server with another FIRN_ROOT_USER and FIRN_ROOT_PASSWORD."},
+    {"cluster_key_accepted", kWarning, "Finish the rollout of the new key. Then remove FIRN_ACCEPTED_CLUSTER_KEY."},
     {"clock_skew", kWarning, "Synchronise the clock of node {0}."},
     {"site_unreachable", kWarning, "Bring the site back. If it is lost, fail over if it is a writer, or remove it."},
     {"replica_stopped", kWarning, "Remove the cause that 'firn site status' shows."},

@@ -16,6 +16,7 @@
 #include "firn/iceberg/table_commands.h"
 #include "firn/kms/keys.h"
 #include "firn/node/background_jobs.h"
+#include "firn/node/cluster.h"
 #include "firn/node/node.h"
 #include "firn/push/pusher.h"
 #include "firn/push/targets.h"
@@ -75,6 +76,14 @@ std::string describe_period(std::chrono::milliseconds period) {
   return count_of(count(std::chrono::minutes(1)), "minute");
 }
 
+std::string describe_rotation(const Cluster& cluster, const kms::Status& status) {
+  if (const auto others = cluster.nodes_with_other_key(); !others.empty()) {
+    return fmt::format("Keep it: nodes {} and {} may have different keys.", cluster.own().value, others.front().value);
+  }
+  if (status.needs_accepted_key) return "Keep it: the stored secrets still need it.";
+  return "All nodes have the same key, and nothing needs the second one.";
+}
+
 bool is_failing(const jobs::Status& job) {
   const bool is_own = job.state != jobs::State::standby && job.state != jobs::State::stopped;
   if (!is_own || !job.last || job.last->result != jobs::StepResult::failed) return false;
@@ -91,6 +100,10 @@ Task<> check_keys(const Context& context, Findings& findings) {
   }
   if (context.mounted.keys == nullptr) co_return Unit{};
   CO_TRY_LET(const kms::Status status, co_await context.mounted.keys->status());
+  if (const Cluster* const cluster = context.node.cluster(); cluster != nullptr && cluster->accepts_second_key()) {
+    findings.add("cluster_key_accepted", "",
+                 "A second cluster key is accepted. " + describe_rotation(*cluster, status));
+  }
   for (const kms::MasterKeyStatus& key : status.master_keys) {
     if (!key.problem.empty() && !key.dismissed) findings.add("key_unusable", key.name, describe_key(context, key));
   }
@@ -147,8 +160,9 @@ Task<> check_tables(const Context& context, Findings& findings) {
     if (const auto future_ms = trouble.future_time_ms) {
       const auto ahead = std::chrono::milliseconds(*future_ms - context.node.agreed_clock().now_unix_ms());
       findings.add("table_times_ahead", table,
-                   fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits, and Spark, Trino and Flink may fail to write.", table,
-                               describe_period(ahead)));
+                   fmt::format("Table {} has a time {} ahead of the clock, so time travel can miss commits, and Spark, "
+                               "Trino and Flink may fail to write.",
+                               table, describe_period(ahead)));
     }
     const std::uint64_t history_bytes = trouble.excess_history_bytes;
     if (history_bytes == 0) continue;

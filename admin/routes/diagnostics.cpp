@@ -34,7 +34,9 @@ json::array to_array(const std::vector<std::string>& texts) { return json::array
 
 json::object cluster_settings(const Config::Cluster& cluster) {
   json::array nodes;
-  for (const auto& node : cluster.nodes) nodes.emplace_back(node.host + ":" + std::to_string(node.port));
+  for (const auto& node : cluster.nodes) {
+    nodes.emplace_back(node.host.empty() ? "" : node.host + ":" + std::to_string(node.port));
+  }
   return {{"nodes", nodes},
           {"node_id", cluster.own},
           {"metadata_port_offset", cluster.metadata_port_offset},

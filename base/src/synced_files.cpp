@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <string>
 #include <system_error>
 
@@ -15,6 +17,25 @@ namespace fs = std::filesystem;
 bool is_present(const fs::path& path) {
   std::error_code ignored;
   return fs::exists(path, ignored);
+}
+
+Result<> replace_file(const std::filesystem::path& path, std::string_view bytes) {
+  const std::filesystem::path staged = path.string() + ".tmp";
+  if (unlink(staged.c_str()) != 0 && errno != ENOENT) return failed_file("cannot write", staged, errno);
+  if (auto written = write_private_file(staged, bytes); !written) return written;
+  if (std::rename(staged.c_str(), path.c_str()) != 0) return failed_file("cannot write", path, errno);
+  return sync_folder(path.parent_path());
+}
+
+Result<std::string> read_small_file(const std::filesystem::path& path, std::size_t bytes_max) {
+  std::error_code failure;
+  const std::uintmax_t size = std::filesystem::file_size(path, failure);
+  if (failure == std::errc::no_such_file_or_directory) return error(Errc::not_found, path.string());
+  if (failure || size > bytes_max) return failed_file("cannot read", path, failure ? failure.value() : EFBIG);
+  std::string bytes(size, '\0');
+  std::ifstream file(path, std::ios::binary);
+  if (!file.read(bytes.data(), static_cast<std::streamsize>(size))) return failed_file("cannot read", path, errno);
+  return bytes;
 }
 
 Error failed_file(const char* doing, const fs::path& path, int code) {

@@ -81,10 +81,16 @@ Result<> check_shape(erasure::Shape shape, std::size_t nodes) {
 
 Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
   if (auto why = not_ready(self, answers); !why.empty()) return wait_for(std::move(why));
-  if (self.has_records) {
-    return refusal(
-        "these drives contain object data, but no node has metadata: run `firn metadata restore`, or use empty "
+  const auto has_other_drives = [&self](const auto& peer) {
+    return !peer.second->formatted.empty() && peer.second->formatted_for != self.cluster;
+  };
+  if (self.has_records || std::ranges::any_of(answers, has_other_drives)) {
+    return wait_for(
+        "the drives belong to a cluster, but no node has its metadata: run `firn recover`, or use empty "
         "directories");
+  }
+  if (self.waits_for_init && std::ranges::none_of(answers, [](const auto& peer) { return peer.second->founds; })) {
+    return wait_for("no node has metadata: mount the cluster's drives, or run `firn init` to create a new cluster");
   }
   FormingStep step{.kind = FormingStep::Kind::begin, .cluster = self.cluster};
   step.shape = self.shape.value_or(self.initial_shape.value_or(kDefaultShape));
@@ -141,6 +147,14 @@ bool key_is_rejected(const Answers& answers) {
          std::ranges::none_of(answers, [](const auto& entry) { return entry.second.has_value(); });
 }
 
+bool numbering_differs(std::uint64_t list_hash, const Answers& answers) {
+  return std::ranges::any_of(answers, [list_hash](const auto& entry) {
+    const Result<Hello>& peer = entry.second;
+    if (!peer) return peer.code() == Errc::invalid_argument;
+    return (peer->cluster != Uuid{} || !peer->formatted.empty()) && peer->list_hash != list_hash;
+  });
+}
+
 Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
   const auto cluster = only_cluster(self, answers);
   if (!cluster) return cluster.error();
@@ -148,7 +162,7 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
     if (answer && answer->cluster != Uuid{} && answer->retired) {
       return refusal("this node, " + std::to_string(self.node.value) +
                      ", was retired, and node numbers are not reused. " +
-                     "Add the machine as a new entry at the end of --nodes");
+                     "Add the machine as a new entry at the end of --nodes, or use --membership cluster");
     }
     if (answer && !answer->conflicts.empty()) {
       return refusal("one of these directories is " + firn::spelled(answer->conflicts.front()) +

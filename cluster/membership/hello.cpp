@@ -10,6 +10,7 @@
 
 #include "firn/config/config.h"
 #include "firn/hash/checksum.h"
+#include "membership/json_fields.h"
 
 namespace firn::server {
 namespace {
@@ -30,58 +31,10 @@ constexpr std::pair<const char*, bool DriveCondition::*> kConditions[]{
 
 Error malformed(std::string_view field) { return error(Errc::corrupt, "invalid heartbeat: " + std::string(field)); }
 
-/// Reads fields of one object; the first that is not as it must be is kept as the failure.
-class Fields {
- public:
-  explicit Fields(const json::object& object) : object_(object) {}
-
-  std::uint64_t number(std::string_view name, std::uint64_t most) {
-    const auto* value = object_.if_contains(name);
-    boost::system::error_code failure;
-    const auto parsed = value == nullptr ? 0 : value->to_number<std::uint64_t>(failure);
-    if (value != nullptr && !failure && parsed <= most) return parsed;
-    fail(name);
-    return 0;
-  }
-  bool flag(std::string_view name) {
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_bool()) return value->as_bool();
-    fail(name);
-    return false;
-  }
-  std::string text(std::string_view name) {
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_string()) return std::string(value->as_string());
-    fail(name);
-    return {};
-  }
-  Uuid uuid(std::string_view name) {
-    Uuid uuid;
-    if (const auto spelled = text(name); !spelled.empty() && !parse(spelled, uuid)) fail(name);
-    return uuid;
-  }
-  const json::array& array(std::string_view name) {
-    static const json::array kEmpty;
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_array()) return value->as_array();
-    fail(name);
-    return kEmpty;
-  }
-  bool has(std::string_view name) const { return object_.contains(name); }
-  void fail(std::string_view name) {
-    if (!failure_) failure_ = malformed(name);
-  }
-  const std::optional<Error>& failure() const { return failure_; }
-
- private:
-  const json::object& object_;
-  std::optional<Error> failure_;
-};
-
-void read_drives(Fields& fields, const char* name, std::vector<Hello::Drive>& drives) {
+void read_drives(JsonFields& fields, const char* name, std::vector<Hello::Drive>& drives) {
   for (const auto& each : fields.array(name)) {
     if (!each.is_object()) return fields.fail(name);
-    Fields drive(each.as_object());
+    JsonFields drive(each.as_object());
     const DriveIndex index{static_cast<std::uint16_t>(drive.number("index", UINT16_MAX))};
     drives.push_back({index, drive.uuid("uuid"), drive.flag("well")});
     constexpr const char* kCapacity = "capacity_bytes";
@@ -96,7 +49,7 @@ void read_drives(Fields& fields, const char* name, std::vector<Hello::Drive>& dr
 }
 
 template <class Id>
-void read_ids(Fields& fields, const char* name, std::vector<Id>& ids) {
+void read_ids(JsonFields& fields, const char* name, std::vector<Id>& ids) {
   for (const auto& each : fields.array(name)) {
     boost::system::error_code failure;
     const auto number = each.to_number<decltype(Id::value)>(failure);
@@ -105,7 +58,7 @@ void read_ids(Fields& fields, const char* name, std::vector<Id>& ids) {
   }
 }
 
-void read_reads_since(Fields& fields, Hello& hello) {
+void read_reads_since(JsonFields& fields, Hello& hello) {
   if (!fields.has(kReads)) return;
   for (const auto& each : fields.array(kReads)) {
     boost::system::error_code failure;
@@ -114,7 +67,7 @@ void read_reads_since(Fields& fields, Hello& hello) {
   }
 }
 
-void read_shape(Fields& fields, Hello& hello) {
+void read_shape(JsonFields& fields, Hello& hello) {
   const auto text = fields.text("shape");
   if (text.empty()) return;
   const auto shape = config::parse_shape(text);
@@ -123,7 +76,7 @@ void read_shape(Fields& fields, Hello& hello) {
 }
 
 /// What nodes of the first release don't say.
-void read_later(Fields& fields, Hello& hello) {
+void read_later(JsonFields& fields, Hello& hello) {
   if (fields.has("closing")) hello.closing = fields.flag("closing");
   if (fields.has("writes_since")) hello.writes_since = fields.number("writes_since", UINT64_MAX);
   if (fields.has("unreached")) read_ids(fields, "unreached", hello.unreached);
@@ -131,6 +84,8 @@ void read_later(Fields& fields, Hello& hello) {
   if (fields.has("waiting")) hello.waiting = fields.flag("waiting");
   if (fields.has("unsettled")) hello.unsettled = fields.flag("unsettled");
   if (fields.has(kClosedDrives)) read_ids(fields, kClosedDrives, hello.closed_drives.emplace());
+  if (fields.has("founds")) hello.founds = fields.flag("founds");
+  if (fields.has("key_id")) hello.key_id = static_cast<std::uint32_t>(fields.number("key_id", UINT32_MAX));
   if (fields.has("host")) hello.host = fields.text("host");
   if (fields.has("port")) hello.port = static_cast<std::uint16_t>(fields.number("port", UINT16_MAX));
   if (fields.has("zone")) hello.zone = fields.text("zone");
@@ -151,7 +106,7 @@ void read_later(Fields& fields, Hello& hello) {
   read_ids(fields, kOtherLeases, hello.other_open_leases);
 }
 
-void read_recovery(Fields& fields, Hello& hello) {
+void read_recovery(JsonFields& fields, Hello& hello) {
   if (fields.has("formatted")) {
     read_drives(fields, "formatted", hello.formatted);
     hello.formatted_for = fields.uuid("formatted_for");
@@ -160,28 +115,15 @@ void read_recovery(Fields& fields, Hello& hello) {
   if (fields.has("conflicts")) read_ids(fields, "conflicts", hello.conflicts);
 }
 
-/// Calls `read` with the fields of each object in an array.
-template <class Read>
-void read_objects(Fields& fields, const char* name, std::size_t count_max, Read read) {
-  const json::array& rows = fields.array(name);
-  if (rows.size() > count_max) return fields.fail(name);
-  for (const auto& each : rows) {
-    if (!each.is_object()) return fields.fail(name);
-    Fields row(each.as_object());
-    read(row);
-    if (row.failure()) return fields.fail(name);
-  }
-}
-
-void read_report(Fields& fields, Hello& hello) {
+void read_report(JsonFields& fields, Hello& hello) {
   if (fields.has("wants_report")) hello.wants_report = fields.flag("wants_report");
   if (!fields.has("problems")) return;
   NodeReport& report = hello.report.emplace();
-  read_objects(fields, "directories", UINT16_MAX, [&report](Fields& row) {
+  read_objects(fields, "directories", UINT16_MAX, [&report](JsonFields& row) {
     const DriveIndex index{static_cast<std::uint16_t>(row.number("index", UINT16_MAX))};
     report.drives.push_back({index, row.text("path"), row.text("why")});
   });
-  read_objects(fields, "problems", NodeReport::kProblemsMax, [&report](Fields& row) {
+  read_objects(fields, "problems", NodeReport::kProblemsMax, [&report](JsonFields& row) {
     report.problems.push_back({row.text("code"), row.text("severity"), row.text("subject"), row.text("message"),
                                row.text("remedy"), static_cast<std::int64_t>(row.number("since_ms", INT64_MAX)),
                                row.flag("local")});
@@ -282,6 +224,8 @@ std::string encode(const Hello& hello) {
                       {"uptime_seconds", hello.uptime_seconds}};
   if (hello.feature_level != hello.release) object["feature_level"] = hello.feature_level;
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
+  if (hello.founds) object["founds"] = true;
+  if (hello.key_id != 0) object["key_id"] = hello.key_id;
   if (hello.waiting) object["waiting"] = true;
   if (hello.unsettled) object["unsettled"] = true;
   if (hello.closed_drives) object[kClosedDrives] = encode_ids(*hello.closed_drives);
@@ -299,7 +243,7 @@ Result<Hello> decode_hello(std::string_view text) {
   boost::system::error_code failure;
   const auto value = json::parse(text, failure);
   if (failure || !value.is_object()) return malformed("not an object");
-  Fields fields(value.as_object());
+  JsonFields fields(value.as_object());
   Hello hello;
   hello.release = static_cast<std::uint32_t>(fields.number("release", UINT32_MAX));
   if (!fields.failure() && (hello.release > kClusterRelease + 1 || hello.release + 1 < kClusterRelease)) {
@@ -323,7 +267,7 @@ Result<Hello> decode_hello(std::string_view text) {
   read_later(fields, hello);
   read_recovery(fields, hello);
   read_report(fields, hello);
-  if (fields.failure()) return *fields.failure();
+  if (fields.failure()) return malformed(*fields.failure());
   return hello;
 }
 

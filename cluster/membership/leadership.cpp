@@ -1,10 +1,10 @@
 #include "firn/cluster/membership/leadership.h"
 
+#include <algorithm>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
 #include <utility>
-#include <algorithm>
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"

@@ -6,7 +6,7 @@ Roster::Roster(const std::vector<config::Config::Node>& listed) {
   NodeId node;
   for (const auto& each : listed) {
     ++node.value;
-    nodes_.emplace(node, each);
+    if (!each.host.empty()) nodes_.emplace(node, each);
   }
 }
 
@@ -33,6 +33,11 @@ std::vector<NodeId> Roster::nodes() const {
   std::vector<NodeId> all;
   for (const auto& [node, address] : nodes_) all.push_back(node);
   return all;
+}
+
+std::map<NodeId, config::Config::Node> Roster::addresses() const {
+  const std::lock_guard lock(mutex_);
+  return nodes_;
 }
 
 std::size_t Roster::size() const {

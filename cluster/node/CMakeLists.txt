@@ -32,6 +32,10 @@ firn_library(node
     metadata_options.cpp
     metadata_options.h
     node.cpp
+    numbers/assignment.cpp
+    numbers/number_files.cpp
+    numbers/number_files.h
+    numbers/own_number.cpp
     offline/access.cpp
     offline/become_cluster.cpp
     offline/changeover.cpp
@@ -76,6 +80,8 @@ firn_library(node
     include/firn/node/events.h
     include/firn/node/local_machine.h
     include/firn/node/node.h
+    include/firn/node/numbers/assignment.h
+    include/firn/node/numbers/own_number.h
     include/firn/node/offline/access.h
     include/firn/node/offline/become_cluster.h
     include/firn/node/offline/changeover.h

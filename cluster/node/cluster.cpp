@@ -47,6 +47,7 @@ Cluster::Cluster(Runtime& runtime, Options options)
   facts_.metadata_groups = options_.cluster.metadata_groups;
   facts_.zone = options_.zone;
   facts_.root_digest = options_.root_digest;
+  facts_.key_id = cluster_key_id(options_.cluster.key);
   if (const auto address = roster_.find(own())) {
     facts_.host = address->host;
     facts_.port = address->port;
@@ -104,15 +105,48 @@ Hello Cluster::hello(NodeId asker) const {
   return hello;
 }
 
+Result<> Cluster::compare(const Hello& peer) {
+  if (auto admitted = releases_.admit(peer); !admitted) return admitted;
+  clocks_.heard(peer.node, peer.unix_ms);
+  const std::lock_guard lock(mutex_);
+  const bool has_same_key = peer.key_id == facts_.key_id;
+  has_same_key ? void(with_same_key_.insert(peer.node)) : void(with_same_key_.erase(peer.node));
+  if (has_same_key || peer.key_id == 0) roots_.heard(peer.node, peer.root_digest);  // The digest depends on the key.
+  return {};
+}
+
+std::vector<NodeId> Cluster::nodes_with_other_key() const {
+  auto nodes = others();
+  const std::lock_guard lock(mutex_);
+  std::erase_if(nodes, [this](NodeId node) { return with_same_key_.contains(node); });
+  return nodes;
+}
+
+Numbering Cluster::numbering() const {
+  Numbering numbering{.own = own(), .nodes = roster_.addresses()};
+  numbering.nodes.emplace(own(), options_.cluster.nodes[own().value - 1]);  // The roster drops it when it is retired.
+  const std::lock_guard lock(mutex_);
+  numbering.cluster = facts_.cluster;
+  numbering.map_version = map_ ? map_->version : 0;
+  return numbering;
+}
+
+void Cluster::allow_founding() {
+  const std::lock_guard lock(mutex_);
+  facts_.founds = true;
+}
+
 /// What a node of the cluster says of itself is looked at when it is asked in its turn; one that is not is noted.
 Task<std::string> Cluster::answer(NodeId from, std::string request) {
   // Else one that lost its metadata could take this node, too, for new, and begin another cluster.
   if (!surveyed_.load()) co_return error(Errc::drive_unreachable, "is looking at its drives");
+  if (from.value == 0) {
+    if (options_.cluster.is_provisional && !hello(from).begun) co_return encode(NumberResponse{});
+    co_return co_await answer_number_request(*this, assign_number_, std::move(request));
+  }
   auto asker = decode_hello(request);
   if (asker && asker->node == from) {
-    CO_TRY(releases_.admit(*asker));
-    roots_.heard(from, asker->root_digest);
-    clocks_.heard(from, asker->unix_ms);
+    CO_TRY(compare(*asker));
     if (const auto& closed = asker->closed_drives) {
       closed_drives_.set({closed->begin(), closed->end()}, std::chrono::steady_clock::now());
     }
@@ -161,9 +195,7 @@ Task<Hello> Cluster::ask(NodeId node, bool with_report) {
   if (hello.node != node) {
     co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " responds at its address");
   }
-  CO_TRY(releases_.admit(hello));
-  roots_.heard(node, hello.root_digest);
-  clocks_.heard(node, hello.unix_ms);
+  CO_TRY(compare(hello));
   co_return hello;
 }
 
@@ -229,6 +261,8 @@ boost::asio::awaitable<Result<FormingStep>> Cluster::settle(Newcomer self, std::
   while (!closing()) {
     const auto answers = co_await ask_all();
     if (options_.cluster.other_secrets && key_is_rejected(answers)) co_return Errc::access_denied;
+    if (options_.cluster.is_provisional && numbering_differs(list_hash_, answers)) co_return kNumberIsWrong;
+    self.waits_for_init = options_.cluster.assigns_numbers && !hello(own()).founds;
     auto step = next_step(self, answers);
     if (!step || step->kind != FormingStep::Kind::wait) co_return step;
     {

@@ -12,6 +12,7 @@
 #include "firn/maintenance/kept_packs.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/drive_changes.h"
+#include "firn/node/numbers/assignment.h"
 #include "firn/placement/map_lookup.h"
 #include "group_members.h"
 #include "peers.h"
@@ -72,10 +73,12 @@ void Controller::start() {
   node_.events.set_leadership(&leadership_);
   mover_.start();
   node_.events.set_mover(&mover_);
+  node_.cluster->on_new_node([this](NumberRequest request) { return assign_number(node_, std::move(request)); });
   node_.state.spawn(leadership_.run());
 }
 
 boost::asio::awaitable<void> Controller::stop() {
+  node_.cluster->on_new_node(nullptr);
   node_.events.set_mover(nullptr);
   co_await mover_.stop();
   co_await moves_.stop();
@@ -147,7 +150,12 @@ Task<> Controller::drain(Leaving leaving, bool undo) { return server::drain(node
 Task<> Controller::retire(Leaving leaving) {
   const Roster& roster = node_.cluster->roster();
   if (leaving.node && roster.retired(*leaving.node)) co_return denial("The node is already retired.");
-  if (leaving.node && !roster.find(*leaving.node)) co_return denial("There is no such node.");
+  if (leaving.node) {
+    const auto address = roster.find(*leaving.node);
+    if (!address) co_return denial("There is no such node.");
+    leaving.host = address->host;
+    leaving.port = address->port;
+  }
   CO_TRY(co_await check_reconciled(node_));
   const auto up = co_await parts_.peers.heartbeats();
   if (!leaving.node) CO_TRY(check_metadata_stays(up, leaving.drives));

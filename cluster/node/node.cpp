@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "drives/drive_conditions.h"
 #include "drives/drive_indexes.h"
 #include "drives/missing_drives.h"
 #include "drives/start_space.h"
@@ -19,10 +20,10 @@
 #include "firn/node/startup.h"
 #include "map_startup.h"
 #include "metadata_options.h"
+#include "numbers/number_files.h"
 #include "offline/restore_mark.h"
 #include "peers.h"
 #include "rebalance.h"
-#include "drives/drive_conditions.h"
 
 namespace firn::server {
 namespace {
@@ -54,6 +55,20 @@ Result<> resolve_offline_changes(Changeover& changeover, const NodeOptions& opti
   return refusal(
       "`firn metadata become-cluster` has converted these drives to a cluster node: start it with --nodes, or revert "
       "by the same command with --undo");
+}
+
+bool assigns_numbers(const NodeOptions& options) { return options.cluster && options.cluster->cluster.assigns_numbers; }
+
+/// Before the metadata opens: drives with metadata but no number would be taken for the node at their position.
+Result<> record_own_number(const Cluster* cluster, const NodeOptions& options, const DrivePlan& plan) {
+  if (!assigns_numbers(options) || !plan.first_start) return {};
+  Numbering numbering = cluster->numbering();
+  numbering.cluster = plan.cluster;
+  for (const auto& place : plan.places) {
+    if (place.action != DrivePlan::Action::open) continue;
+    if (auto written = write_numbering(place.path, numbering); !written) return written;
+  }
+  return {};
 }
 
 metadata::Node::Options metadata_options(const DrivePlan& plan, const NodeOptions& node) {
@@ -120,6 +135,7 @@ Result<> Node::open_in_order() {
   auto prepare = cluster_ ? local_drives_.prepare_node(*cluster_, changeover_) : local_drives_.prepare_machine();
   if (auto done = wait_on(io, std::move(prepare)); !done) return done;
   mark_drives(local_drives_.plan(), options_.literal_settings);
+  if (auto done = record_own_number(cluster_.get(), options_, local_drives_.plan()); !done) return done;
   if (auto done = open_drives_and_metadata(); !done) return done;
   changeover_.unlock();
   make_services();
@@ -154,7 +170,10 @@ Result<> Node::open_drives_and_metadata() {
 
 void Node::make_services() {
   volumes_ = volume::Client::make(
-      runtime_, {.admission_bytes_max = options_.write_memory_bytes, .read_bytes_max = options_.read_memory_bytes, .closing_wait = cluster_ ? kDriveClosingWait : std::chrono::seconds(0)},
+      runtime_,
+      {.admission_bytes_max = options_.write_memory_bytes,
+       .read_bytes_max = options_.read_memory_bytes,
+       .closing_wait = cluster_ ? kDriveClosingWait : std::chrono::seconds(0)},
       {.drive_failed = [this](DriveIndex drive, const Error& why) { events_.drive_failed(drive, why); },
        .record_damaged = [this](const volume::DamagedRecord& record) { events_.record_damaged(record); }});
   const WatchedVolumes* watched = nullptr;
@@ -231,6 +250,7 @@ Task<> Node::start_background(PendingDrives pending) {
     peers_->set_serving(store_.get());
     jobs_->start(*reconciler_, &controller_->leadership());
     controller_->start();
+    if (assigns_numbers(options_)) state_.spawn(keep_number_files(node));
   } else {
     jobs_->start(*reconciler_, nullptr);
     reconciler_->start_polling();

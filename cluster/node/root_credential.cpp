@@ -97,6 +97,12 @@ Task<Credential> settle_node_root(metadata::Client& metadata, Credential given) 
   co_return given;
 }
 
+std::uint32_t cluster_key_id(std::string_view cluster_key) {
+  std::uint32_t id = 0;
+  std::memcpy(&id, hmac_sha256(cluster_key, "firn cluster key id 1").data(), sizeof id);
+  return id | 1U;
+}
+
 std::uint16_t root_digest(const Credential& pair, std::string_view cluster_key) {
   std::uint16_t digest = 0;
   std::memcpy(&digest, hmac_sha256(cluster_key, encode_root(pair)).data(), sizeof digest);

@@ -111,7 +111,8 @@ volume::ClusterMap to_cluster_map(const metadata::MapRecord& record) {
   volume::ClusterMap map{.version = record.version, .cluster = record.cluster};
   for (const auto& drive : record.drives) {
     const auto state = drive.out ? volume::DriveState::out : volume::DriveState::in;
-    map.drives.emplace(drive.index, volume::DriveEntry{drive.index, drive.uuid, drive.domain, state, drive.zone, drive.closing});
+    map.drives.emplace(drive.index,
+                       volume::DriveEntry{drive.index, drive.uuid, drive.domain, state, drive.zone, drive.closing});
   }
   for (const auto& set : record.sets) map.sets.emplace(set.id, to_stripe_set(set));
   return map;
@@ -342,7 +343,8 @@ void MapChange::form_missing_sets(const std::set<DriveIndex>& without) {
   const auto enough = [&] { return has_sets_without(without, some ? Bears::zone : Bears::node); };
   if (form_sets(without, enough) && (!some || enough())) {
     // A shard slot that moves raises its set's epoch.
-    map_changed_ |= !std::ranges::equal(map_.sets, before, {}, &metadata::SetRecord::epoch, &metadata::SetRecord::epoch);
+    map_changed_ |=
+        !std::ranges::equal(map_.sets, before, {}, &metadata::SetRecord::epoch, &metadata::SetRecord::epoch);
   } else {
     map_.sets = std::move(before);
   }

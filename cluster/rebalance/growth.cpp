@@ -42,7 +42,8 @@ bool shares_a_drive(const metadata::SetRecord& set) {
 
 /// Temporary sets hold less than the others, and may have another coding: each kind is shared out by itself. Their
 /// objects count as below full redundancy until they tolerate as many drive failures as the others.
-std::vector<PlannedMove> plan(const metadata::MapRecord& map, const std::set<SetId>& busy, const std::set<DriveIndex>& closed) {
+std::vector<PlannedMove> plan(const metadata::MapRecord& map, const std::set<SetId>& busy,
+                              const std::set<DriveIndex>& closed) {
   std::map<std::tuple<bool, std::uint8_t, std::uint8_t>, std::vector<BalanceSet>> kinds;
   const bool regular_share =
       std::ranges::any_of(map.sets, [](const auto& set) { return !set.stopgap && shares_a_drive(set); });
@@ -143,7 +144,8 @@ std::size_t sets_in_one(const metadata::MapRecord& map, std::string metadata::Dr
 
 }  // namespace
 
-GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held, const std::set<DriveIndex>& closed) {
+GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held,
+                            const std::set<DriveIndex>& closed) {
   GrowthStep step;
   const bool waits = std::ranges::any_of(map.drives, [](const auto& drive) {
     return drive.closing || (drive.out && !drive.leaving && drive.uuid != Uuid{});

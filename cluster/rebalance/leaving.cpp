@@ -110,7 +110,11 @@ Task<> retire(metadata::Client& metadata, MapKeeper& keeper, Leaving leaving) {
   const auto drop = [&](MapChange& change) {
     allowed = check_retiring(change.map(), leaving.drives);  // Again: it may have been told to stay.
     if (!allowed) return;
-    if (leaving.node) return change.retire_node(*leaving.node);
+    if (leaving.node) {
+      if (!leaving.host.empty())
+        change.add_node({.node = *leaving.node, .host = leaving.host, .port = leaving.port}, 0);
+      return change.retire_node(*leaving.node);
+    }
     for (const auto drive : leaving.drives) change.retire_drive(drive);
   };
   CO_TRY(co_await keeper.change(drop));

@@ -16,6 +16,13 @@ bool names_administration(const Request& request) {
   return request.raw_path.starts_with(kPrefix) && request.bucket == kOwnName;
 }
 
+AdminRequest startup_request(std::string_view method, const Request& request) {
+  AdminRequest asked{.method = std::string(method), .path = std::string(request.raw_path.substr(kPrefix.size()))};
+  for (const auto& parameter : request.query.parameters())
+    asked.parameters.emplace_back(parameter.name, parameter.value);
+  return asked;
+}
+
 Mount AdminService::mount() {
   return {.prefix = std::string(kPrefix.substr(0, kPrefix.size() - 1)),
           .authentication = Authentication::s3_header,

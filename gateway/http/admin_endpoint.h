@@ -8,6 +8,8 @@ namespace firn::gateway {
 
 /// Whether it is below /firn/admin/v1/, whatever the server has there.
 bool names_administration(const Request& request);
+/// Such a request as an AdminHandler takes it, without its body.
+AdminRequest startup_request(std::string_view method, const Request& request);
 
 /// Serves an AdminHandler at /firn/admin/v1/.
 class AdminService final : public Service {

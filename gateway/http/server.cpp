@@ -56,7 +56,8 @@ class HttpServer final : public Server {
                  .metrics = request_metrics_,
                  .host_id = random_host_id(),
                  .serving = false,
-                 .root_known = !parts.root.access_key.empty()} {}
+                 .root_known = !parts.root.access_key.empty(),
+                 .startup = parts.startup} {}
   ~HttpServer() override { stop(std::chrono::milliseconds(0)); }
 
   Result<> open() {

@@ -54,6 +54,7 @@ struct ServerContext {
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
   std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.
   bool root_known = true;           ///< Before `serving`, too: whoever administrates is told what is waited for.
+  AdminHandler* startup = nullptr;
   std::atomic<const ConsolePort*> console{nullptr};  ///< Set once the console listens.
   MountTable mounts = MountTable(*this);
 };

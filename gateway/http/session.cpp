@@ -267,7 +267,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   if (!begun) co_return failure_reply(begun.error());
   if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Everybody is told so until the start is done: that is not worth a line of the log each time.
-  if (!serving) co_return context_.protocol.error_reply(not_serving_yet(), request_);
+  if (!serving) co_return co_await reply_while_starting();
   if (request_.bucket.empty() && console_ == nullptr) {
     if (auto redirect = redirect_to_console()) co_return *std::move(redirect);
   }

@@ -89,7 +89,7 @@ class Session : public SessionHook {
   /// Who asks, and by which headers. The request's own until the signature was found right. A request without a
   /// signature stays anonymous.
   Result<> authenticate();
-  Error not_serving_yet();
+  boost::asio::awaitable<Reply> reply_while_starting();
   Reply failure_reply(const Error& failure, bool unauthenticated = false);
   void log_refusal(const Error& failure);
   /// Whether another request may follow the one under way.

@@ -101,15 +101,25 @@ Result<> Session::authenticate() {
 }
 
 /// A plain 503, so that the client tries again: its credentials may not be known yet. Only the root learns the reason.
-Error Session::not_serving_yet() {
+boost::asio::awaitable<Reply> Session::reply_while_starting() {
   Error refusal = error(Errc::cancelled, "not serving yet");
-  if (!context_.root_known || !names_administration(request_)) return refusal;
+  const auto refuse = [&] { return context_.protocol.error_reply(refusal, request_); };
+  if (!context_.root_known || !names_administration(request_)) co_return refuse();
   const auto caller = authenticate_by_header(context_.root, signed_parts(), request_.received_ms);
-  if (!caller) return refusal;
+  if (!caller) co_return refuse();
   assign_identity(request_.identity, caller->credential->access_key, caller->credential->principal);
+  if (context_.startup != nullptr) {
+    auto handled = co_await context_.startup->handle(startup_request(head_.method_text(), request_));
+    if (handled) {
+      Reply reply{.status = handled->status, .content = std::move(handled->json)};
+      reply.add("Content-Type", "application/json");
+      co_return reply;
+    }
+    if (handled.code() != Errc::not_implemented) co_return context_.protocol.error_reply(handled.error(), request_);
+  }
   const std::string why = context_.health.waits_for();
   refusal.message = "The server is starting" + (why.empty() ? "." : ", and waits: " + why + ".");
-  return refusal;
+  co_return refuse();
 }
 
 void Session::report(std::uint64_t received_bytes, std::chrono::nanoseconds duration) {

@@ -66,8 +66,13 @@ bool TableCommit::creates() const {
 }
 
 struct Catalog::State {
-  State(Runtime& its_runtime, objects::Store& its_store, Pins& its_pins, std::size_t cache_bytes, const Clock& its_clock)
-      : runtime(its_runtime), store(its_store), pins(its_pins), clock(its_clock), documents(runtime, store, cache_bytes) {}
+  State(Runtime& its_runtime, objects::Store& its_store, Pins& its_pins, std::size_t cache_bytes,
+        const Clock& its_clock)
+      : runtime(its_runtime),
+        store(its_store),
+        pins(its_pins),
+        clock(its_clock),
+        documents(runtime, store, cache_bytes) {}
 
   Planner planner(const Caller& caller) { return {runtime, store, documents, caller, clock}; }
 

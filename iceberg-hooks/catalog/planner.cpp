@@ -27,7 +27,6 @@ namespace {
 /// Each repeat needs at least two more commits to have overtaken the read.
 constexpr int kFollowsMax = 10;
 
-
 template <class Metadata>
 Result<SharedDocument> shared(const Documents& documents, Result<Metadata> made) {
   if (!made) return std::move(made).error();

@@ -14,7 +14,12 @@ namespace firn::iceberg {
 class Planner {
  public:
   Planner(Runtime& runtime, objects::Store& store, Documents& documents, const Caller& caller, const Clock& clock)
-      : runtime_(runtime), store_(store), documents_(documents), caller_(caller), clock_(clock), locations_(store, caller) {}
+      : runtime_(runtime),
+        store_(store),
+        documents_(documents),
+        caller_(caller),
+        clock_(clock),
+        locations_(store, caller) {}
 
   Task<Plan> plan(const TableCreation& creation);
   Task<Plan> plan(const TableRegistration& registration);

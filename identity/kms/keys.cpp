@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -32,6 +33,7 @@ class SiteKeys final : public Keys {
   SiteKeys(metadata::Client& metadata, Options options, std::unique_ptr<Vault> vault)
       : metadata_(metadata),
         has_previous_cluster_key_(!options.previous_cluster_key.empty()),
+        all_have_cluster_key_(options.accepted_cluster_key.empty() ? nullptr : options.all_have_cluster_key),
         masters_(std::move(options), std::move(vault)),
         ring_(metadata, masters_),
         bucket_keys_(metadata, masters_, ring_),
@@ -45,7 +47,7 @@ class SiteKeys final : public Keys {
   jobs::Job job() override {
     return {.name = "sealing-keys",
             .scope = jobs::Scope::cluster_leader,
-            .interval = std::chrono::hours(24),
+            .interval = all_have_cluster_key_ ? std::chrono::seconds(10) : std::chrono::hours(24),
             .step = [this](jobs::Run& /*run*/) { return protect_sealing_keys(); },
             .fenced = false};
   }
@@ -63,10 +65,12 @@ class SiteKeys final : public Keys {
 
   metadata::Client& metadata_;
   const bool has_previous_cluster_key_;
+  const std::function<bool()> all_have_cluster_key_;  // Empty unless the cluster key is being changed.
   MasterKeys masters_;
   KeyRing ring_;
   BucketKeys bucket_keys_;
   SecretSealer sealer_;
+  std::chrono::steady_clock::time_point check_due_{};  // Keeps its warnings rare while the job runs often.
 };
 
 boost::asio::awaitable<std::string> SiteKeys::probe(Wrapper wrapper, std::vector<const StoredKey*> keys) {
@@ -93,6 +97,9 @@ Task<Status> SiteKeys::status() {
   if (masters_.best().is_master_key()) uses[masters_.best()];
   for (const ListedKey& listed : keys) uses[listed.key.wrapper].push_back(&listed.key);
   Status status{.default_key = masters_.best().name};
+  status.needs_accepted_key = std::ranges::any_of(keys, [this](const ListedKey& listed) {
+    return masters_.needs_accepted_key(listed.key.wrapper, listed.key.id, listed.key.wrapped);
+  });
   for (const auto& each : uses) {
     MasterKeyStatus& row = status.master_keys.emplace_back();
     row.name = each.first.name;
@@ -191,14 +198,21 @@ Task<> SiteKeys::check_master_keys() {
 }
 
 Task<jobs::Outcome> SiteKeys::protect_sealing_keys() {
-  CO_TRY(co_await check_master_keys());
+  if (std::chrono::steady_clock::now() >= check_due_) {
+    CO_TRY(co_await check_master_keys());
+    check_due_ = std::chrono::steady_clock::now() + std::chrono::hours(1);
+  }
   const Wrapper best = masters_.best();
   CO_TRY_LET(const std::vector<ListedKey> keys, co_await ring_.list());
   std::uint64_t count = 0;
   for (const ListedKey& listed : keys) {
     const Source source = listed.key.wrapper.source;
     if (listed.key.wrapper.is_master_key()) continue;
-    if (source >= best.source && !(source == Source::cluster_key && has_previous_cluster_key_)) continue;
+    const bool has_old_key = all_have_cluster_key_
+                                 ? masters_.needs_accepted_key(listed.key.wrapper, listed.key.id, listed.key.wrapped) &&
+                                       all_have_cluster_key_()
+                                 : source == Source::cluster_key && has_previous_cluster_key_;
+    if (source >= best.source && !has_old_key) continue;
     CO_TRY(co_await ring_.rewrap(listed, best));
     ++count;
   }

@@ -95,12 +95,18 @@ Task<std::string> MasterKeys::unwrap(Wrapper wrapper, Uuid id, std::string wrapp
     if (!plaintext.starts_with(context)) co_return cannot_unwrap(wrapper);
     co_return plaintext.substr(context.size());
   }
-  const std::array keys{local_key(wrapper), from_cluster_key(options_.previous_cluster_key)};
+  const std::array keys{local_key(wrapper), from_cluster_key(options_.previous_cluster_key),
+                        from_cluster_key(options_.accepted_cluster_key)};
   for (const std::string& key : keys) {
     if (key.empty()) continue;
     if (auto secret = aead_open(key, context, wrapped)) co_return *std::move(secret);
   }
   co_return cannot_unwrap(wrapper);
+}
+
+bool MasterKeys::needs_accepted_key(const Wrapper& wrapper, const Uuid& id, const std::string& wrapped) const {
+  if (wrapper.source != Source::cluster_key || options_.accepted_cluster_key.empty()) return false;
+  return static_cast<bool>(aead_open(from_cluster_key(options_.accepted_cluster_key), to_string(id), wrapped));
 }
 
 void MasterKeys::stop() {

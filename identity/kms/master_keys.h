@@ -44,6 +44,8 @@ class MasterKeys {
   Task<std::string> wrap(Wrapper wrapper, Uuid id, std::string secret);
   /// Errc::kms_unavailable.
   Task<std::string> unwrap(Wrapper wrapper, Uuid id, std::string wrapped);
+  /// Whether the accepted cluster key wraps this key.
+  bool needs_accepted_key(const Wrapper& wrapper, const Uuid& id, const std::string& wrapped) const;
   void stop();
 
  private:

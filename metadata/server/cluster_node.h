@@ -33,6 +33,11 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   NodeId leader() const override;
   std::uint64_t history() const override { return history_; }
   std::vector<Member> members() const override;
+  Status status() const override {
+    Status status = LocalNode::status();
+    status.last_index = log().standing().last;
+    return status;
+  }
   Task<> change_members(MemberChange change, NodeId node) override;
   Task<> transfer_leadership(NodeId to) override;
   void expect_stop() override;

@@ -11,6 +11,17 @@ namespace {
 
 using namespace std::string_view_literals;
 
+template <class Array>
+Array random_array() {
+  Array bytes;
+  fill_random(std::as_writable_bytes(std::span(bytes)));
+  return bytes;
+}
+
+std::string_view text(const Mac& mac) { return {reinterpret_cast<const char*>(mac.data()), mac.size()}; }
+
+}  // namespace
+
 Mac mac_of(std::string_view key, const CallHeader& header, const CallSubject& subject) {
   std::string said("firn metadata call\0"sv);
   said += subject.method;
@@ -22,17 +33,6 @@ Mac mac_of(std::string_view key, const CallHeader& header, const CallSubject& su
   std::memcpy(mac.data(), digest.data(), mac.size());
   return mac;
 }
-
-template <class Array>
-Array random_array() {
-  Array bytes;
-  fill_random(std::as_writable_bytes(std::span(bytes)));
-  return bytes;
-}
-
-std::string_view text(const Mac& mac) { return {reinterpret_cast<const char*>(mac.data()), mac.size()}; }
-
-}  // namespace
 
 Nonce fresh_nonce() { return random_array<Nonce>(); }
 
@@ -81,9 +81,11 @@ bool SequenceWindow::take(std::uint64_t sequence) {
   return true;
 }
 
-CallJudge::CallJudge(std::string key, NodeId own) : key_(std::move(key)), own_(own), nonce_(fresh_nonce()) {}
+CallJudge::CallJudge(std::string key, NodeId own, std::string accepted_key)
+    : keys_{std::move(key), std::move(accepted_key)}, own_(own), nonce_(fresh_nonce()) {}
 
-Result<> CallJudge::check(const CallHeader& header, const CallSubject& subject) {
+Result<std::string_view> CallJudge::check(const CallHeader& header, const CallSubject& subject,
+                                          std::string_view second_mac) {
   const std::string own = "node " + std::to_string(own_.value);
   if (header.version_min > kProtocolVersion || header.version < kProtocolVersionMin) {
     return error(Errc::unsupported_version, own + " supports versions " + std::to_string(kProtocolVersionMin) + " to " +
@@ -92,15 +94,19 @@ Result<> CallJudge::check(const CallHeader& header, const CallSubject& subject) 
                                                 std::to_string(header.version_min) + " to " +
                                                 std::to_string(header.version));
   }
-  if (header.to != own_.value) {
+  if (header.to != own_.value && (header.to != 0 || subject.method != "Hello")) {
     return error(Errc::invalid_argument, "this is " + own + ", not node " + std::to_string(header.to));
   }
   if (header.server != nonce_) return error(Errc::request_expired, "stale nonce");
-  if (!equal_in_constant_time(text(mac_of(key_, header, subject)), text(header.mac))) {
-    return error(Errc::access_denied, "the nodes have different cluster keys");
+  for (const std::string& key : keys_) {
+    if (key.empty()) continue;
+    const Mac mac = mac_of(key, header, subject);
+    if (!equal_in_constant_time(text(mac), text(header.mac)) && !equal_in_constant_time(text(mac), second_mac))
+      continue;
+    if (!is_new(header.caller, header.sequence)) return error(Errc::access_denied, "replayed request");
+    return std::string_view(key);
   }
-  if (!is_new(header.caller, header.sequence)) return error(Errc::access_denied, "replayed request");
-  return {};
+  return error(Errc::access_denied, "the nodes have different cluster keys");
 }
 
 bool CallJudge::is_new(const Caller& caller, std::uint64_t sequence) {

@@ -44,6 +44,9 @@ struct CallSubject {
   std::string_view content;  ///< The request, where there is one.
 };
 
+/// The proof of a call under one key.
+Mac mac_of(std::string_view key, const CallHeader& header, const CallSubject& subject);
+
 /// Proves the calls of one process.
 ///
 /// Threads: any.
@@ -76,19 +79,21 @@ class SequenceWindow {
 /// Threads: any. Memory: 64 bytes for each calling process, the 1,024 latest.
 class CallJudge {
  public:
-  CallJudge(std::string key, NodeId own);
+  CallJudge(std::string key, NodeId own, std::string accepted_key = {});
 
   const Nonce& nonce() const { return nonce_; }
   /// Errc::request_expired: another nonce, to be made again under `nonce()`. access_denied: another key, or the call
   /// came before. unsupported_version, invalid_argument (another node): as it says.
-  Result<> check(const CallHeader& header, const CallSubject& subject);
+  /// Returns the key that made the header's proof or `second_mac`. A Hello to node 0 is for whichever node receives it.
+  Result<std::string_view> check(const CallHeader& header, const CallSubject& subject,
+                                 std::string_view second_mac = {});
 
  private:
   static constexpr std::size_t kCallersMax = 1024;
   using Caller = std::array<std::uint8_t, 16>;
   bool is_new(const Caller& caller, std::uint64_t sequence);
 
-  const std::string key_;
+  const std::array<std::string, 2> keys_;  // The second may be empty.
   const NodeId own_;
   const Nonce nonce_;
   Mutex mutex_;

@@ -13,8 +13,9 @@
 
 namespace firn::metadata::transport {
 
-inline constexpr const char* kCallEntry = "firn-call-bin";    ///< CallHeader, with each call.
-inline constexpr const char* kNonceEntry = "firn-nonce-bin";  ///< The server's nonce, with a call that had another.
+inline constexpr const char* kCallEntry = "firn-call-bin";      ///< CallHeader, with each call.
+inline constexpr const char* kSecondMacEntry = "firn-mac-bin";  ///< The same call's proof under the accepted key.
+inline constexpr const char* kNonceEntry = "firn-nonce-bin";    ///< The server's nonce, with a call that had another.
 inline constexpr const char* kProofEntry = "firn-proof-bin";  ///< The server's proof, before a stream's first message.
 
 /// The largest message, and what gRPC puts around it.

@@ -5,6 +5,7 @@
 #include <shared_mutex>
 #include <string>
 
+#include "firn/base/digest.h"
 #include "firn/metadata/peer_transport.h"
 #include "transport/call_proof.h"
 
@@ -45,13 +46,20 @@ class Core {
   Core(Runtime& process, const PeerTransport::Options& options)
       : runtime(process),
         key(options.identity.key),
+        accepted_key(options.identity.accepted_key),
         own(options.identity.node),
         hello(options.hello),
         accepts(options.accepts),
         silence_max(options.silence_max),
         signer(key, own),
-        judge(key, own),
+        judge(key, own, accepted_key),
         cluster_(options.identity.cluster) {}
+
+  /// Whether the server's `proof` for this call and response was made with one of the keys.
+  bool is_answered(const CallHeader& call, std::string_view answer, std::string_view proof) const {
+    return equal_in_constant_time(proof, answer_proof(key, call, answer)) ||
+           (!accepted_key.empty() && equal_in_constant_time(proof, answer_proof(accepted_key, call, answer)));
+  }
 
   Uuid cluster() const {
     const std::lock_guard lock(mutex_);
@@ -63,7 +71,7 @@ class Core {
   }
 
   Runtime& runtime;
-  const std::string key;
+  const std::string key, accepted_key;
   const NodeId own;
   const PeerTransport::HelloHandler hello;
   const std::function<bool(NodeId)> accepts;

@@ -66,6 +66,10 @@ bool PeerChannel::learn_nonce(const grpc::Status& status, const grpc::ClientCont
 CallHeader PeerChannel::sign(grpc::ClientContext& context, const CallSubject& subject) {
   const CallHeader header = core_->signer.sign(peer_, core_->cluster(), nonce(), subject);
   context.AddMetadata(kCallEntry, std::string(bytes_of(header)));
+  if (!core_->accepted_key.empty()) {
+    const Mac second = mac_of(core_->accepted_key, header, subject);
+    context.AddMetadata(kSecondMacEntry, std::string(second.begin(), second.end()));
+  }
   return header;
 }
 
@@ -115,8 +119,7 @@ Task<std::string> PeerChannel::hello(std::string request, std::chrono::milliseco
     const CallHeader header = sign(call->context, {.method = "Hello", .content = request});
     co_await run(call);
     if (call->status.ok()) {
-      const std::string proof = answer_proof(core_->key, header, call->answer.message());
-      if (!equal_in_constant_time(proof, call->answer.proof())) {
+      if (!core_->is_answered(header, call->answer.message(), call->answer.proof())) {
         co_return error(Errc::access_denied, "node " + std::to_string(peer_.value) + " failed authentication");
       }
       co_return std::move(*call->answer.mutable_message());

@@ -47,6 +47,7 @@ class IncomingMessages final : public grpc::ServerReadReactor<proto::MessageBatc
 
 struct HelloCall {
   CallHeader header;
+  std::string_view key;
   std::string request;
   proto::HelloAnswer* answer;
   grpc::ServerUnaryReactor* reactor;
@@ -63,23 +64,26 @@ boost::asio::awaitable<void> answer_hello(Core& core, HelloCall call) {
     call.reactor->Finish(to_status(answered.error()));
     co_return;
   }
-  call.answer->set_proof(answer_proof(core.key, call.header, *answered));
+  call.answer->set_proof(answer_proof(call.key, call.header, *answered));
   call.answer->set_message(std::move(*answered));
   call.reactor->Finish(grpc::Status::OK);
 }
 
 }  // namespace
 
-Result<CallHeader> PeerService::admit(grpc::CallbackServerContext& context, const CallSubject& subject) {
+Result<AdmittedCall> PeerService::admit(grpc::CallbackServerContext& context, const CallSubject& subject) {
   const auto& entries = context.client_metadata();
   const auto entry = entries.find(kCallEntry);
   if (entry == entries.end()) return error(Errc::access_denied, "unauthenticated request");
   const auto header = parse_call({entry->second.data(), entry->second.size()});
   if (!header) return error(Errc::access_denied, "malformed authentication header");
-  const Result<> sound = core_.judge.check(*header, subject);
+  const auto second = entries.find(kSecondMacEntry);
+  const auto second_mac =
+      second == entries.end() ? std::string_view() : std::string_view(second->second.data(), second->second.size());
+  const auto sound = core_.judge.check(*header, subject, second_mac);
   if (sound) {
     listener_.proven(context.peer());
-    return *header;
+    return AdmittedCall{*header, *sound};
   }
   if (sound.code() == Errc::request_expired) {
     const Nonce& nonce = core_.judge.nonce();
@@ -90,44 +94,48 @@ Result<CallHeader> PeerService::admit(grpc::CallbackServerContext& context, cons
   return sound.error();
 }
 
-Result<CallHeader> PeerService::admit_member(grpc::CallbackServerContext& context, const CallSubject& subject) {
-  auto header = admit(context, subject);
-  if (!header) return header;
+Result<AdmittedCall> PeerService::admit_member(grpc::CallbackServerContext& context, const CallSubject& subject) {
+  auto admitted = admit(context, subject);
+  if (!admitted) return admitted;
   const Uuid cluster = core_.cluster();
   const std::string own = "node " + std::to_string(core_.own.value);
   if (cluster == Uuid{}) return error(Errc::invalid_argument, own + " has not joined a cluster yet");
-  if (header->cluster != cluster.bytes) {
-    return error(Errc::invalid_argument,
-                 own + " belongs to cluster " + to_string(cluster) + ", not to " + to_string(Uuid{header->cluster}));
+  if (admitted->header.cluster != cluster.bytes) {
+    return error(Errc::invalid_argument, own + " belongs to cluster " + to_string(cluster) + ", not to " +
+                                             to_string(Uuid{admitted->header.cluster}));
   }
-  context.AddInitialMetadata(kProofEntry, answer_proof(core_.key, *header, {}));
-  return header;
+  context.AddInitialMetadata(kProofEntry, answer_proof(admitted->key, admitted->header, {}));
+  return admitted;
 }
 
 grpc::ServerUnaryReactor* PeerService::Hello(grpc::CallbackServerContext* context, const proto::HelloRequest* request,
                                              proto::HelloAnswer* answer) {
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-  const auto header = admit(*context, {.method = "Hello", .content = request->message()});
-  if (!header) {
-    reactor->Finish(to_status(header.error()));
+  const auto admitted = admit(*context, {.method = "Hello", .content = request->message()});
+  if (!admitted) {
+    reactor->Finish(to_status(admitted.error()));
     return reactor;
   }
-  HelloCall call{.header = *header, .request = request->message(), .answer = answer, .reactor = reactor};
+  HelloCall call{.header = admitted->header,
+                 .key = admitted->key,
+                 .request = request->message(),
+                 .answer = answer,
+                 .reactor = reactor};
   boost::asio::co_spawn(core_.runtime.io(0), answer_hello(core_, std::move(call)), [](const std::exception_ptr&) {});
   return reactor;
 }
 
 grpc::ServerReadReactor<proto::MessageBatch>* PeerService::Messages(grpc::CallbackServerContext* context,
                                                                     proto::MessagesEnd* /*end*/) {
-  const auto header = admit_member(*context, {.method = "Messages", .content = {}});
-  if (!header) return new Refused<grpc::ServerReadReactor<proto::MessageBatch>>(header.error());
-  return new IncomingMessages(core_, NodeId{header->from});
+  const auto admitted = admit_member(*context, {.method = "Messages", .content = {}});
+  if (!admitted) return new Refused<grpc::ServerReadReactor<proto::MessageBatch>>(admitted.error());
+  return new IncomingMessages(core_, NodeId{admitted->header.from});
 }
 
 grpc::ServerWriteReactor<proto::SnapshotPart>* PeerService::Snapshot(grpc::CallbackServerContext* context,
                                                                      const proto::SnapshotRequest* request) {
-  const auto header = admit_member(*context, {.method = "Snapshot", .content = request->name()});
-  if (!header) return new Refused<grpc::ServerWriteReactor<proto::SnapshotPart>>(header.error());
+  const auto admitted = admit_member(*context, {.method = "Snapshot", .content = request->name()});
+  if (!admitted) return new Refused<grpc::ServerWriteReactor<proto::SnapshotPart>>(admitted.error());
   return new OutgoingSnapshot(*this, request->name());
 }
 

@@ -11,6 +11,11 @@
 
 namespace firn::metadata::transport {
 
+struct AdmittedCall {
+  CallHeader header;
+  std::string_view key;  ///< The one that the caller has.
+};
+
 class OutgoingSnapshot;
 
 /// The serving side: judges each call, then hands it to the hello handler or the endpoint.
@@ -35,8 +40,8 @@ class PeerService final : public proto::Peer::CallbackService {
 
  private:
   /// The call's header, proven. Else what the call is refused with; the context has what the caller needs to know.
-  Result<CallHeader> admit(grpc::CallbackServerContext& context, const CallSubject& subject);
-  Result<CallHeader> admit_member(grpc::CallbackServerContext& context, const CallSubject& subject);
+  Result<AdmittedCall> admit(grpc::CallbackServerContext& context, const CallSubject& subject);
+  Result<AdmittedCall> admit_member(grpc::CallbackServerContext& context, const CallSubject& subject);
 
   Core& core_;
   PeerListener& listener_;  ///< Told whose calls are proven.

@@ -4,18 +4,18 @@
 
 #include <string>
 
-#include "firn/base/digest.h"
 #include "transport/call_proof.h"
 #include "transport/channel.h"
+#include "transport/core.h"
 
 namespace firn::metadata::transport {
 
 /// Whether the server that answers a stream has the cluster key. Its initial metadata has come.
-inline bool is_proven(const grpc::ClientContext& context, const std::string& key, const CallHeader& call) {
+inline bool is_proven(const grpc::ClientContext& context, const Core& core, const CallHeader& call) {
   const auto& entries = context.GetServerInitialMetadata();
   const auto proof = entries.find(kProofEntry);
   if (proof == entries.end()) return false;
-  return equal_in_constant_time({proof->second.data(), proof->second.size()}, answer_proof(key, call, {}));
+  return core.is_answered(call, {}, {proof->second.data(), proof->second.size()});
 }
 
 }  // namespace firn::metadata::transport

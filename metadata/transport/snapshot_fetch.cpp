@@ -76,7 +76,7 @@ PeerChannel::Fetched PeerChannel::fetch_once(const std::string& name, SnapshotSi
       came = reader->Read(&part);
     }
     if (!came) break;
-    if (!proven && !is_proven(*context, core_->key, header)) {
+    if (!proven && !is_proven(*context, *core_, header)) {
       fetched.sink_failure =
           error(Errc::access_denied, "node " + std::to_string(peer_.value) + " failed authentication");
       break;

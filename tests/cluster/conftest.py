@@ -1,11 +1,12 @@
 """Clusters whose clients are judged."""
 
 import contextlib
+import itertools
 
 import pytest
 
 from harness.cluster_trial import Trial, build_checker
-from harness.failing_drives import DriveSet
+from harness.failing_drives import DriveSet, Unavailable
 
 
 @pytest.fixture(scope="session")
@@ -36,3 +37,25 @@ def make_trial(make_network_cluster, checker, tmp_path, seed):
             return trial
 
         yield make
+
+
+@pytest.fixture
+def make_drives(tmp_path):
+    """Makes drives of so many MiB, a list of them for each node; returns their directories likewise. Named before
+    `make_cluster`, it unmounts them after the cluster has ended."""
+    made = []
+
+    def make(sizes):
+        root = tmp_path / f"drives{len(made)}"
+        root.mkdir()
+        try:
+            made.append(DriveSet(root, "log", "ext4", mib=list(itertools.chain(*sizes))))
+        except Unavailable as cause:
+            pytest.skip(str(cause))
+        directories = iter(made[-1].directories)
+        return [list(itertools.islice(directories, len(node))) for node in sizes]
+
+    yield make
+    for drives in made:
+        drives.close()
+        drives.remove()

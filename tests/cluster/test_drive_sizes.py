@@ -9,35 +9,13 @@ from botocore.exceptions import ClientError
 from cluster.test_cluster import client_with_retries
 from cluster.test_growth import wait_until_settled
 
-from harness.failing_drives import DriveSet, Unavailable, run
+from harness.failing_drives import run
 from harness.firn import Firn
 
 MIB = 1 << 20
 BUCKET = "sizes"
 BODY_BYTES = MIB // 2
 SHARD_BYTES = BODY_BYTES * 6 // 4  # Of an object's six together.
-
-
-@pytest.fixture
-def make_drives(tmp_path):
-    """Makes drives of so many MiB, a list of them for each node; returns their directories likewise. Named before
-    `make_cluster`, it unmounts them after the cluster has ended."""
-    made = []
-
-    def make(sizes):
-        root = tmp_path / f"drives{len(made)}"
-        root.mkdir()
-        try:
-            made.append(DriveSet(root, "log", "ext4", mib=list(itertools.chain(*sizes))))
-        except Unavailable as cause:
-            pytest.skip(str(cause))
-        directories = iter(made[-1].directories)
-        return [list(itertools.islice(directories, len(node))) for node in sizes]
-
-    yield make
-    for drives in made:
-        drives.close()
-        drives.remove()
 
 
 class Objects:

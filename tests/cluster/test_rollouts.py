@@ -190,7 +190,8 @@ def test_prepare_drains_and_retires_the_surplus_nodes(filled):
     assert not any(drive["leaving"] for drive in cluster.nodes[0].status()["drives"])
     for through, retired in ((5, [5, 6]), (0, [])):
         code, said = prepare(cluster, 4, "--stall-timeout", "120", through=through)
-        assert (code, json.loads(said)) == (0, {"members": [1, 2, 3, 4], "retired": retired, "draining": []})
+        assert (code, json.loads(said)) == (0, {"members": [1, 2, 3, 4], "retired": retired, "draining": [],
+                                                "returning": []})
     for node in cluster.nodes[4:]:
         assert node.process.wait(60) == 0
     assert cluster.nodes[3].stop(60) == 0

@@ -20,12 +20,3 @@ def test_pages_that_are_named_are_there():
               for page in re.findall(r"\]\(([\w/.-]+\.md)", path.read_text())]
     assert len(named) > 20
     assert [(str(path), str(page)) for path, page in named if not page.exists()] == []
-
-
-def test_pods_whose_numbers_were_retired_get_new_ones():
-    blocks = re.findall(r"```yaml\n(.*?)```", (OPERATIONS / "deploying.md").read_text(), re.DOTALL)
-    (values,) = [yaml.safe_load(block) for block in blocks if "extraArgs" in block]
-    refused = subprocess.run([find_binary(), "--node-id", "9", *values["extraArgs"]], capture_output=True, text=True,
-                             env={"PATH": os.environ["PATH"]} | SECRETS)
-    assert (refused.returncode, "between 1 and 8" in refused.stderr) == (2, True)
-    assert values["extraArgs"][-1] == f"http://firn-{{4...{values['replicas'] - 1}}}.firn-nodes:9000"

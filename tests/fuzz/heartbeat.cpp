@@ -1,11 +1,14 @@
-// A peer's heartbeat is rejected, or means the same after it is encoded again.
+// A peer's heartbeat or numbering is rejected, or means the same after it is encoded again.
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <fmt/format.h>
 
 #include "firn/base/assert.h"
 #include "firn/cluster/membership/hello.h"
+#include "firn/cluster/membership/numbering.h"
+#include "firn/hash/checksum.h"
 
 namespace {
 
@@ -17,11 +20,20 @@ void check_heartbeat(std::string_view text) {
   FIRN_ASSERT(again && encode(*again) == encoded);
 }
 
+void check_numbering(std::string_view text) {
+  using namespace firn::server;
+  const auto numbering = decode_numbering(fmt::format("{}\n{:016x}\n", text, firn::xxh3(firn::as_bytes(text))));
+  if (numbering) FIRN_ASSERT(decode_numbering(encode(*numbering)).value() == *numbering);
+  if (const auto request = decode_number_request(text)) FIRN_ASSERT(decode_number_request(encode(*request)));
+  if (const auto response = decode_number_response(text)) FIRN_ASSERT(decode_number_response(encode(*response)));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   check_heartbeat(input);
+  check_numbering(input);
   // After the required fields, which the fuzzer would hardly find.
   std::string text = encode(firn::server::Hello());
   text.back() = ',';

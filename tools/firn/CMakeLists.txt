@@ -30,6 +30,7 @@ firn_library(cli
     commands/force_membership.cpp
     commands/grants.cpp
     commands/import.cpp
+    commands/init.cpp
     commands/jobs.cpp
     commands/kms.cpp
     commands/ldap.cpp

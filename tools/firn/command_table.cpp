@@ -7,7 +7,7 @@ namespace firn::cli {
 // Each is defined in a file under commands/.
 extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
-extern const Command kPrepare;
+extern const Command kInit, kPrepare;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
@@ -58,6 +58,7 @@ constexpr std::array kCommands{
     &kRetireDrive,
     &kDrainNode,
     &kRetireNode,
+    &kInit,
     &kPrepare,
     &kRaiseLevel,
     &kMetadata,
@@ -168,7 +169,7 @@ std::vector<CommandTopic> command_topics() {
       {"Users and access", {"user", "grant", "revoke", "key", "group", "role", "policy", "account", "oidc", "ldap"}},
       {"Replication and migration", {"site", "replication-target", "import", "iam"}},
       {"Drives and nodes",
-       {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "prepare",
+       {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "init", "prepare",
         "raise-level"}},
       {"Checks and recovery", {"scrub", "verify", "fsck", "metadata", "deletion"}},
       {"Help", {"help", "version", "manual", "completion"}},

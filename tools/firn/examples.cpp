@@ -27,6 +27,7 @@ constexpr std::string_view kExamples[]{
     "firn retire-drive 7",
     "firn drain-node 4 --wait",
     "firn retire-node 4",
+    "firn init",
     "firn prepare --pool 'firn-*' --members 'firn-[0-3].*'",
     "firn raise-level",
     "firn metadata backup /var/lib/firn/before-upgrade.backup",

@@ -10,6 +10,8 @@ firn_library(server
     console_service.cpp
     console_service.h
     node_health.h
+    own_node.cpp
+    own_node.h
     replication_services.cpp
     replication_services.h
     security_services.cpp

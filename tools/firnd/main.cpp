@@ -22,6 +22,7 @@
 #include "firn/config/help_text.h"
 #include "firn/config/services.h"
 #include "firn/config/settings.h"
+#include "firn/node/numbers/assignment.h"
 #include "firn/node/resources/resource_plan.h"
 #include "server.h"
 
@@ -129,7 +130,12 @@ firn::Result<std::unique_ptr<firn::server::Server>> start(firn::config::Config c
                                                           const firn::config::Services& services,
                                                           const Signals& signals) {
   const auto attempt = [&services, &signals](const firn::config::Config& with) {
-    return firn::server::Server::start(with, services, [&signals] { return signals.ending(); });
+    for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+      auto server = firn::server::Server::start(with, services, [&signals] { return signals.ending(); });
+      if (server.code() != firn::server::kNumberIsWrong || !with.cluster || !with.cluster->assigns_numbers)
+        return server;
+      firn::log::info("the other nodes are not numbered as in this node's list; asking them again");
+    }
   };
   if (!config.cluster || !config.cluster->other_secrets) return attempt(config);
   if (auto server = attempt(config); server.code() != firn::Errc::access_denied) return server;

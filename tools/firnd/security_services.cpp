@@ -12,6 +12,7 @@
 #include "firn/ldap/sync_job.h"
 #include "firn/minio_admin/admin_service.h"
 #include "firn/node/background_jobs.h"
+#include "firn/node/cluster.h"
 #include "firn/node/node.h"
 
 namespace firn::server {
@@ -61,6 +62,10 @@ Result<> SecurityServices::open_keys() {
                                  .name_space = given.vault_namespace},
                        .cluster_key = config_.cluster ? config_.cluster->key : "",
                        .previous_cluster_key = given.previous_cluster_key};
+  if (const Cluster* const cluster = node_.cluster()) {
+    options.accepted_cluster_key = config_.cluster->accepted_key;
+    options.all_have_cluster_key = [cluster] { return cluster->nodes_with_other_key().empty(); };
+  }
   TRY_LET(options.vault.ca_pem, read_certificates(given.vault_ca_path, "--vault-ca"));
   metadata::Client& metadata = node_.services().metadata;
   TRY_LET(keys_, kms::Keys::make(node_.runtime(), metadata, std::move(options)));

@@ -16,6 +16,7 @@
 #include "firn/admin/admin_api.h"
 #include "firn/admin/deletion_watch.h"
 #include "firn/admin/minio_metrics.h"
+#include "firn/admin/startup_api.h"
 #include "firn/admin/status_watch.h"
 #include "firn/backup/service.h"
 #include "firn/base/clock.h"
@@ -31,7 +32,6 @@
 #include "firn/iceberg/scheduler.h"
 #include "firn/iceberg/system_tables.h"
 #include "firn/node/background_jobs.h"
-#include "firn/node/local_machine.h"
 #include "firn/node/node.h"
 #include "firn/node/offline/access.h"
 #include "firn/node/packing.h"
@@ -41,6 +41,7 @@
 #include "firn/node/startup.h"
 #include "firn/volume/index_cache.h"
 #include "node_health.h"
+#include "own_node.h"
 #include "replication_services.h"
 #include "security_services.h"
 #include "trace_service.h"
@@ -126,19 +127,6 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, std::u
       .manifest_cache_bytes = config.metadata_cache_bytes / 16 * 3};
 }
 
-/// Names may come up later than the node.
-constexpr std::chrono::seconds kNameRetryPause{1};
-
-Result<> find_own_node(config::Config& config, const std::function<bool()>& stopping) {
-  const auto machine = local_machine();
-  for (bool said = false; !stopping(); std::this_thread::sleep_for(kNameRetryPause)) {
-    auto settled = config::settle_own_node(config, machine);
-    if (settled || settled.error().code != Errc::request_timeout) return settled;
-    if (!std::exchange(said, true)) log::info("waiting for a name to be known: {}", settled.error().detail);
-  }
-  return error(Errc::cancelled, "stopping");
-}
-
 class Process final : public Server {
  public:
   Process(config::Config config, OpenFiles files, const ResourcePlan& resources, std::function<bool()> stopping)
@@ -168,6 +156,7 @@ class Process final : public Server {
                          .stopping = [this] { return !defers_stop_ && stop_requested_(); }}),
         security_(node_, config_),
         health_(node_),
+        startup_(node_),
         admin_(node_),
         watch_(node_, metrics()) {}
   ~Process() override { stop(); }
@@ -212,6 +201,7 @@ class Process final : public Server {
   Node node_;
   SecurityServices security_;
   NodeHealth health_;
+  StartupApi startup_;
   AdminApi admin_;
   StatusWatch watch_;
   config::Config::Credential root_;
@@ -236,7 +226,8 @@ class Process final : public Server {
 
 Result<> Process::open(const config::Services& services, CheckedSettings settings) {
   runtime_.start();
-  gateway::Server::Parts parts{.runtime = runtime_, .health = health_, .clock = system_clock_source()};
+  gateway::Server::Parts parts{
+      .runtime = runtime_, .health = health_, .clock = system_clock_source(), .startup = &startup_};
   if (config_.root) parts.root = {config_.root->user, config_.root->password};
   gateway::Server::Options options = gateway_options(config_, files_);
   options.sandboxes_responses = services.has_console_path;
@@ -464,7 +455,8 @@ void Process::stop() {
 Result<std::unique_ptr<Server>> Server::start(config::Config config, const config::Services& services,
                                               std::function<bool()> stopping) {
   if (config.cluster) {
-    if (auto settled = find_own_node(config, stopping); !settled) return std::move(settled).error();
+    if (auto settled = find_own_node(config, gateway_options(config, {}), stopping); !settled)
+      return std::move(settled).error();
   }
   TRY_LET(CheckedSettings settings, check_settings(config, services));
   if (auto prepared = prepare_start(config); !prepared) return std::move(prepared).error();

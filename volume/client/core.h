@@ -101,8 +101,8 @@ class Core : public std::enable_shared_from_this<Core> {
   bool has_map_ = false;                      // GUARDED_BY(mutex_)
   std::atomic<std::uint64_t> generation_{1};  // Of newest_; written under the mutex.
 
-  std::vector<FullDrive> full_drives_;  // GUARDED_BY(mutex_)
-  std::atomic<SteadyTime> none_is_full_from_{};                 // Written under the mutex; spares writers taking it.
+  std::vector<FullDrive> full_drives_;           // GUARDED_BY(mutex_)
+  std::atomic<SteadyTime> none_is_full_from_{};  // Written under the mutex; spares writers taking it.
 };
 
 }  // namespace firn::volume

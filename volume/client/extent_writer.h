@@ -3,8 +3,8 @@
 #include <array>
 #include <boost/container/static_vector.hpp>
 #include <memory>
-#include <vector>
 #include <utility>
+#include <vector>
 
 #include "flight.h"
 

@@ -13,7 +13,8 @@ bool well_formed(const StripeSet& set) { return erasure::valid(set.shape) && set
 
 }  // namespace
 
-View::View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services, std::set<DriveIndex> avoided)
+View::View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services,
+           std::set<DriveIndex> avoided)
     : map_(std::move(map)), services_(std::move(services)), avoided_(std::move(avoided)) {
   for (const auto& [id, set] : map_->sets) {
     if (!well_formed(set)) continue;

@@ -3,9 +3,9 @@
 #include <boost/container/static_vector.hpp>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
-#include <set>
 
 #include "firn/erasure/codec.h"
 #include "firn/volume/cluster_map.h"

@@ -180,11 +180,14 @@ Task<> DialAttempt::shake_hands(const Dialled& dialled, bool watch) {
   CO_TRY(wire::check_challenge(hello, challenge));
 
   frame.begin(wire::FrameKind::proof, 0);
-  frame.put(wire::prove(wire::Side::client, own.key, hello, challenge, channel.binding()));
+  const std::string& key = dial_.key();
+  frame.put(wire::prove(wire::Side::client, key, hello, challenge, channel.binding()));
   CO_TRY(co_await wire::send_alone(channel, frame));
   CO_TRY_LET(const wire::Frame welcomed, co_await reader.next());
-  CO_TRY_LET(const auto proof, wire::handshake_body<wire::Proof>(welcomed, wire::FrameKind::welcome));
-  co_return wire::check_proof(wire::prove(wire::Side::server, own.key, hello, challenge, channel.binding()), proof);
+  const auto proof = wire::handshake_body<wire::Proof>(welcomed, wire::FrameKind::welcome);
+  if (proof.code() == Errc::access_denied) dial_.note_rejected(key);
+  if (!proof) co_return proof.error();
+  co_return wire::check_proof(wire::prove(wire::Side::server, key, hello, challenge, channel.binding()), *proof);
 }
 
 }  // namespace firn::volume

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -52,11 +53,18 @@ class Dial {
   /// Attempts share a look-up for as long as one has time. Then another begins, which may be asked of another name
   /// server, but few are under way when none ends.
   std::shared_ptr<const NameLookup> look_up(const std::string& host) const;
+  /// The cluster key for the next handshake.
+  const std::string& key() const { return uses_accepted_key_ ? options_.identity.accepted_key : options_.identity.key; }
+  /// The next handshake uses the other key, if there is one.
+  void note_rejected(const std::string& key) const {
+    uses_accepted_key_ = key == options_.identity.key && !options_.identity.accepted_key.empty();
+  }
 
  private:
   const RemoteDrives::Options options_;
   const std::shared_ptr<wire::TlsFiles> tls_;  // Shared with the dials of other peers.
   const NodeId node_;
+  mutable std::atomic<bool> uses_accepted_key_{false};
   mutable std::mutex mutex_;
   PeerAddress peer_;
   mutable std::vector<std::shared_ptr<NameLookup>> lookups_;  ///< Without an answer.

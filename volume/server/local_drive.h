@@ -14,6 +14,7 @@
 #include "disk/drive_calls.h"
 #include "firn/base/gate.h"
 #include "firn/volume/drive.h"
+#include "server/call_counter.h"
 #include "server/drive_parts.h"
 #include "server/segment_allocator.h"
 #include "shard/async_condition.h"
@@ -22,7 +23,6 @@
 #include "shard/open_segment.h"
 #include "shard/segment_scan.h"
 #include "shard/segment_table.h"
-#include "server/call_counter.h"
 
 namespace firn::volume {
 

@@ -89,9 +89,13 @@ Task<> ShardConnection::shake_hands() {
 
   CO_TRY_LET(const wire::Frame second, co_await reader_.next());
   CO_TRY_LET(const auto proof, wire::handshake_body<wire::Proof>(second, FrameKind::proof));
-  const std::string& key = shared_->identity.key;
   const wire::ChannelBinding binding = channel_->binding();
-  const auto proven = wire::check_proof(wire::prove(wire::Side::client, key, hello, *challenge, binding), proof);
+  const auto check = [&](const std::string& key) {
+    return wire::check_proof(wire::prove(wire::Side::client, key, hello, *challenge, binding), proof);
+  };
+  const ClusterIdentity& own = shared_->identity;
+  const std::string& key = !own.accepted_key.empty() && check(own.accepted_key) ? own.accepted_key : own.key;
+  const auto proven = check(key);
   if (!proven) {
     frame.begin_failure(FrameKind::welcome, 0, proven.error());
     CO_TRY(co_await wire::send_alone(*channel_, frame));

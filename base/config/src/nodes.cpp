@@ -147,6 +147,13 @@ Result<> take_key(const Values& values, Config& config) {
   if (config.cluster->key.size() < kClusterKeyBytesMin) {
     return bad_value(values, Key::cluster_key, "needs at least " + std::to_string(kClusterKeyBytesMin) + " characters");
   }
+  std::string& accepted = config.cluster->accepted_key = text_of(values, Key::accepted_cluster_key);
+  derive_previous_key(accepted);
+  if (!accepted.empty() && accepted.size() < kClusterKeyBytesMin) {
+    return bad_value(values, Key::accepted_cluster_key,
+                     "needs at least " + std::to_string(kClusterKeyBytesMin) + " characters");
+  }
+  if (accepted == config.cluster->key) accepted.clear();
   if (config.root) return {};
   return client_error(Errc::invalid_argument, "a cluster needs " + std::string(setting(Key::root_user).variable) +
                                                   " and " + std::string(setting(Key::root_password).variable) +
@@ -237,6 +244,13 @@ Result<> take_node_id(const Values& values, Config::Cluster& cluster) {
   return {};
 }
 
+Result<> take_membership(const Values& values, Config::Cluster& cluster) {
+  const std::string mode = text_of(values, Key::membership);
+  cluster.assigns_numbers = mode == "cluster";
+  if (cluster.assigns_numbers || mode == "list") return {};
+  return bad_value(values, Key::membership, "must be list or cluster, not \"" + mode + "\"");
+}
+
 bool wildcard(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
 
 /// The only node for which `fits`; 0 for none, an error for several. Where that can't be said of some, as of retired
@@ -321,6 +335,7 @@ Result<> take_cluster(const Values& values, Config& config) {
   if (auto taken = take_key(values, config); !taken) return taken;
   if (auto taken = take_ports(values, *config.cluster); !taken) return taken;
   if (auto taken = take_peer_tls(values, config); !taken) return taken;
+  if (auto taken = take_membership(values, *config.cluster); !taken) return taken;
   if (auto taken = take_groups(values, config); !taken) return taken;
   const auto& urls_given = words_of(values, key);
   const bool https = std::any_of(urls_given.begin(), urls_given.end(),

@@ -92,7 +92,7 @@ void DriveTable::describe(Hello& heartbeat) const {
                                 .well = !drive->fenced() && !replacing_.contains(index),
                                 .capacity_bytes = capacity == capacities_.end() ? 0 : capacity->second,
                                 .keeps_metadata = drive->identity().drives != 0,
- .condition = conditions_.contains(index) ? conditions_.at(index) : DriveCondition{}});
+                                .condition = conditions_.contains(index) ? conditions_.at(index) : DriveCondition{}});
   }
 }
 

@@ -36,9 +36,12 @@ maintenance: false
 rootUser: ""
 rootPassword: ""
 clusterKey: ""
+# The old key, while a new clusterKey is rolled out: docs/operations/cluster.md.
+acceptedClusterKey: ""
 # NAME:BASE64 enables encryption at rest: docs/operations/keys.md. It is never generated.
 masterKey: ""
-# A Secret with the keys rootUser, rootPassword, clusterKey (not in standalone mode) and optionally masterKey.
+# A Secret with the keys rootUser, rootPassword, clusterKey (not in standalone mode) and optionally masterKey and
+# acceptedClusterKey.
 existingSecret: ""
 # Lets `helm template` generate secrets. Each rendering has new ones, so apply only the first.
 generateSecretsOffline: false

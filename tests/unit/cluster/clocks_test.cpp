@@ -37,6 +37,18 @@ TEST_F(Clocks, AreWarnedOfOnceWhenTheyAreFarApart) {
             (std::map<NodeId, std::chrono::seconds>{{NodeId{2}, 59s}, {NodeId{3}, -1h}, {NodeId{4}, 61s}}));
 }
 
+TEST_F(Clocks, GiveTheTimeOfMostNodes) {
+  hear(2, -5min);
+  EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms()) << "one against one";
+  hear(3, -5min);
+  clock.passed += 10s;
+  EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms() - 300'000);
+  hear(4, 2s);
+  EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms()) << "two against two";
+  hear(3, 1s);
+  EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms()) << "node 2 is the outlier";
+}
+
 TEST_F(Clocks, OfNodesThatSayNothingAreNotKnown) {
   EXPECT_FALSE(clocks.heard(NodeId{2}, 0)) << "an older release";
   EXPECT_TRUE(clocks.ahead().empty());

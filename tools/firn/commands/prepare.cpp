@@ -173,6 +173,16 @@ Result<> prepare_pool(const AdminClient& server, const Arguments& arguments, con
   return Unit{};
 }
 
+/// Returns the addresses of retired nodes that may now join again.
+Result<boost::json::array> declare_pool(const AdminClient& server, const Arguments& arguments) {
+  AdminClient::Parameters parameters{{"pool", arguments.text("--pool")}};
+  for (const std::string& member : arguments.list("--members")) parameters.emplace_back("member", member);
+  const auto declared = server.call("POST", "pools", std::move(parameters));
+  if (declared.code() == Errc::invalid_request) return boost::json::array();  // Release 0.3.0 lacks the route.
+  if (!declared) return declared.error();
+  return array_at(*declared, "returning");
+}
+
 Result<boost::json::object> request_prepare(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(const auto status, server.call("GET", "status", {}));
@@ -181,6 +191,7 @@ Result<boost::json::object> request_prepare(const Arguments& arguments, const En
   if (plan.staying.empty() && !plan.surplus.empty()) {
     return usage("--members matches none of the pool's nodes. To remove a whole pool, use drain-node and retire-node");
   }
+  TRY_LET(boost::json::array returning, declare_pool(server, arguments));
   if (!plan.staying.empty()) TRY(prepare_pool(server, arguments, status, plan));
   boost::json::array draining;
   for (const std::uint64_t node : plan.staying) {
@@ -188,7 +199,8 @@ Result<boost::json::object> request_prepare(const Arguments& arguments, const En
   }
   return boost::json::object{{"members", boost::json::array(plan.staying.begin(), plan.staying.end())},
                              {"retired", boost::json::array(plan.surplus.begin(), plan.surplus.end())},
-                             {"draining", std::move(draining)}};
+                             {"draining", std::move(draining)},
+                             {"returning", std::move(returning)}};
 }
 
 Report render_prepare(const boost::json::object& result, const Arguments&) {
@@ -199,6 +211,9 @@ Report render_prepare(const boost::json::object& result, const Arguments&) {
   for (const auto& node : array_at(result, "draining")) {
     text += fmt::format("Node {0} stays, but receives no data. To change that, run: firn drain-node {0} --undo\n",
                         node.to_number<std::uint64_t>());
+  }
+  for (const auto& address : array_at(result, "returning")) {
+    text += fmt::format("{} may join again, as a new node.\n", printable(address.as_string()));
   }
   const boost::json::array members = array_at(result, "members");
   if (members.empty()) return {text + "No node of the cluster matches --pool.\n"};

@@ -25,6 +25,7 @@ struct ClusterIdentity {
   NodeId node;      ///< Of this process.
   std::string key;  ///< FIRN_CLUSTER_KEY.
   std::optional<PeerTls> tls;
+  std::string accepted_key = {};  ///< FIRN_ACCEPTED_CLUSTER_KEY: as good as `key`, unless it is empty.
 };
 
 }  // namespace firn

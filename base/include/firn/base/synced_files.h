@@ -1,6 +1,7 @@
 #pragma once
 
 #include <filesystem>
+#include <string>
 #include <string_view>
 
 #include "firn/base/result.h"
@@ -21,6 +22,11 @@ Result<> sync_folder(const std::filesystem::path& path);
 /// Creates a file that only its owner can read, and syncs its content but not its folder. Fails if the path exists, and
 /// leaves no partial file.
 Result<> write_private_file(const std::filesystem::path& path, std::string_view bytes);
+
+/// Replaces the file atomically, by way of PATH.tmp.
+Result<> replace_file(const std::filesystem::path& path, std::string_view bytes);
+/// Errc::not_found if there is no such file.
+Result<std::string> read_small_file(const std::filesystem::path& path, std::size_t bytes_max);
 
 Error failed_file(const char* doing, const std::filesystem::path& path, int code);
 

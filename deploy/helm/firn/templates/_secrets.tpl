@@ -1,7 +1,7 @@
 {{/* The secrets that the values set, as the JSON of a Secret's data. */}}
 {{- define "firn.givenSecrets" -}}
 {{- $data := dict -}}
-{{- range $key, $bytesMin := dict "rootUser" 3 "rootPassword" 8 "clusterKey" 16 "masterKey" 0 -}}
+{{- range $key, $bytesMin := dict "rootUser" 3 "rootPassword" 8 "clusterKey" 16 "acceptedClusterKey" 16 "masterKey" 0 -}}
 {{- with include "firn.secretText" (list $key (get $.Values $key)) -}}
 {{- if lt (len .) $bytesMin -}}
 {{- fail (printf "%s: use at least %d characters, or leave it empty to generate one" $key $bytesMin) -}}

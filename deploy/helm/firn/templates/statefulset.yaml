@@ -113,7 +113,13 @@ spec:
             {{- end }}
           {{- end }}
           env:
-            {{- if $cluster }}
+            {{- if include "firn.assignsNumbers" . }}
+            - name: FIRN_MEMBERSHIP
+              value: cluster
+            - name: FIRN_NODES
+              valueFrom:
+                configMapKeyRef: {name: {{ $name }}-nodes, key: nodes}
+            {{- else if $cluster }}
             - name: FIRN_NODES
               value: {{ include "firn.nodes" . | quote }}
             {{- else if not (hasKey (.Values.environment | default dict) "MINIO_ADDRESS") }}
@@ -168,6 +174,9 @@ spec:
             - name: FIRN_CLUSTER_KEY
               valueFrom:
                 secretKeyRef: {name: {{ include "firn.secret" . }}, key: clusterKey}
+            - name: FIRN_ACCEPTED_CLUSTER_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ include "firn.secret" . }}, key: acceptedClusterKey, optional: true}
             {{- end }}
             - name: FIRN_ROOT_USER
               valueFrom:

@@ -114,6 +114,8 @@ class Server {
     Clock& clock;
     /// If it is known already: who signs with it is told, before `serve`, what the start waits for.
     RootCredential root = {};
+    /// Receives the root's admin requests before `serve`, without their bodies. Errc::not_implemented becomes the 503.
+    AdminHandler* startup = nullptr;
   };
 
   /// Listens, and answers what load balancers ask; all other requests get 503, which clients try again. So a start that

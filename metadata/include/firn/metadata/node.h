@@ -121,6 +121,7 @@ class Node {
     bool short_of_space = false;        ///< A drive is full: what adds data is refused.
     bool failed = false;
     std::uint32_t feature_level = 1;  ///< The rules that commands are written by, which all nodes know.
+    std::uint64_t last_index = 0;     ///< In a cluster: the last entry of this node's log, committed or not.
   };
 
   struct VerifyReport {

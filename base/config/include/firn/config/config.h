@@ -113,9 +113,14 @@ struct Config {
     Credential root;
   };
   struct Cluster {
-    std::vector<Node> nodes;  ///< NodeId 1 is the first.
+    std::vector<Node> nodes;  ///< NodeId 1 is the first. A number that is not in use has an empty host.
     std::uint32_t own = 0;    ///< This node's id; 0 until `settle_own_node` has found it.
     std::string key;
+    std::string accepted_key;  ///< Also authenticates nodes, unless it is empty.
+    /// --membership cluster: `nodes` and `own` are replaced by the cluster's numbering before the node opens.
+    bool assigns_numbers = false;
+    /// No member could be asked for that numbering, so it follows the list until a member disagrees.
+    bool is_provisional = false;
     /// The literal spelling of the secrets, if it differs. A new node tries it if the others reject `key`.
     std::optional<Secrets> other_secrets;
     std::uint16_t metadata_port_offset = 0, shard_port_offset = 0;

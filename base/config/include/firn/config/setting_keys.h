@@ -64,6 +64,8 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   change_log_age,
   pack_after,
   stop_wait,
+  membership,
+  accepted_cluster_key,
   master_key,
   previous_cluster_key,
   vault_url,

@@ -157,6 +157,11 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Pack objects of 1 to 128 KiB into shared extents at this age. 0 turns packing and repacking off."},
     {Key::stop_wait, Kind::seconds, "stop-wait", "FIRN_STOP_WAIT", "", "stop_wait", "DURATION", "0",
      "After SIGTERM, serve for up to this long, until the cluster can do without this node."},
+    {Key::membership, Kind::text, "membership", "FIRN_MEMBERSHIP", "", "membership", "MODE", "list",
+     "list: a node's number is its position in nodes. cluster: the cluster assigns it, and a new cluster waits for "
+     "firn init."},
+    {Key::accepted_cluster_key, Kind::secret, "", "FIRN_ACCEPTED_CLUSTER_KEY", "", "accepted_cluster_key", "SECRET", "",
+     "A second cluster key that this node accepts and tries. Set it to the old key while you roll out a new one."},
     {Key::master_key, Kind::secret, "", "FIRN_MASTER_KEY", "MINIO_KMS_SECRET_KEY", "master_key", "NAME:BASE64", "",
      "Master keys for encryption and stored secrets, each of 32 bytes. The first is the default. Same on every node."},
     {Key::previous_cluster_key, Kind::secret, "", "FIRN_PREVIOUS_CLUSTER_KEY", "", "previous_cluster_key", "SECRET", "",

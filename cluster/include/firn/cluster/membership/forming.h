@@ -27,10 +27,14 @@ struct Newcomer {
   std::optional<erasure::Shape> initial_shape;
   bool has_records = false;                ///< Objects' bytes are on its drives.
   std::vector<DriveIndex> formatted = {};  ///< The numbers written on its drives.
+  bool waits_for_init = false;             ///< It founds no cluster unless a peer has received `firn init`.
 };
 
 /// Whether a node rejected this node's cluster key, and none accepted it.
 bool key_is_rejected(const std::map<NodeId, Result<Hello>>& answers);
+
+/// Whether a peer has another number than its position in the list, or a cluster whose numbering is not that list.
+bool numbering_differs(std::uint64_t list_hash, const std::map<NodeId, Result<Hello>>& answers);
 
 /// What it is to do next.
 struct FormingStep {

@@ -8,10 +8,10 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
+#include "firn/cluster/health/drive_condition.h"
 #include "firn/cluster/membership/node_report.h"
 #include "firn/erasure/codec.h"
 #include "firn/metadata/typed.h"
-#include "firn/cluster/health/drive_condition.h"
 
 namespace firn::server {
 
@@ -65,6 +65,8 @@ struct Hello {
   std::string version;                ///< For display. Empty from older releases, which send no uptime either.
   std::uint64_t uptime_seconds = 0;
 
+  std::uint32_t key_id = 0;  ///< Tells cluster keys apart. Older releases send none.
+  bool founds = false;       ///< It has received `firn init`.
   // For joining a cluster whose metadata was restored or forced. Each is left out when it is empty or false.
   std::vector<Drive> formatted;       ///< The drives of a node that has no metadata yet; only index and uuid are set.
   Uuid formatted_for;                 ///< The cluster written on those drives.

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <vector>
 #include <set>
+#include <vector>
 
 #include "firn/base/runtime.h"
 #include "firn/cluster/map/map_keeper.h"

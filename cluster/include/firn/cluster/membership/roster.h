@@ -27,6 +27,7 @@ class Roster {
   Change learn(const metadata::MapRecord& map);
 
   std::vector<NodeId> nodes() const;
+  std::map<NodeId, config::Config::Node> addresses() const;
   std::size_t size() const;
   /// Nothing for a node that is not of the cluster.
   std::optional<config::Config::Node> find(NodeId node) const;

@@ -19,6 +19,8 @@ struct Leaving {
   std::optional<NodeId> node;
   bool accept_loss = false;  ///< For `retire`: though objects lack shards.
   bool is_dead = false;      ///< For `retire`: the node does not answer.
+  std::string host = {};     ///< For `retire`: the node's address, which is recorded with its retirement.
+  std::uint16_t port = 0;
 };
 
 /// Empties them; with `undo` they take data again. Errc::invalid_request with a message for people. On io thread 0, as

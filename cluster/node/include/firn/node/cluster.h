@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "firn/metadata/node.h"
 #include "firn/node/drives/drives.h"
 #include "firn/node/drives/node_plan.h"
+#include "firn/node/numbers/assignment.h"
 #include "firn/node/root_credential.h"
 #include "firn/node/stop_state.h"
 #include "firn/volume/remote_drives.h"
@@ -60,6 +62,17 @@ class Cluster {
   const ClockComparison& clocks() const { return clocks_; }
   StopState& stops() { return stops_; }
   ClosedDrives& closed_drives() { return closed_drives_; }
+
+  bool accepts_second_key() const { return !options_.cluster.accepted_key.empty(); }
+  /// The members that have not reported this node's cluster key as theirs.
+  std::vector<NodeId> nodes_with_other_key() const;
+
+  /// The members as this node knows them.
+  Numbering numbering() const;
+  /// `assign` gives a number to a node that is no member yet. Null ends that. On io thread 0.
+  void on_new_node(AssignNumber assign) { assign_number_ = std::move(assign); }
+  /// `firn init`: empty nodes may found a cluster.
+  void allow_founding();
 
   /// Peers are answered from now on.
   Result<> listen();
@@ -107,8 +120,11 @@ class Cluster {
 
  private:
   ClusterIdentity identity() const {
-    return {.cluster = cluster_, .node = own(), .key = options_.cluster.key, .tls = options_.cluster.tls};
+    const auto& given = options_.cluster;
+    return {.cluster = cluster_, .node = own(), .key = given.key, .tls = given.tls, .accepted_key = given.accepted_key};
   }
+  /// Compares the peer's release, keys and clock with this node's.
+  Result<> compare(const Hello& peer);
   /// Of a node's metadata or shards: S3's and `offset`.
   std::uint16_t port_of(const config::Config::Node& node, std::uint16_t offset) const;
   void reach(NodeId node);
@@ -134,6 +150,7 @@ class Cluster {
   ReleaseGate releases_;
   StopState stops_;
   ClosedDrives closed_drives_;
+  AssignNumber assign_number_;
   std::unique_ptr<metadata::PeerTransport> transport_;
   std::unique_ptr<volume::ShardServer> shard_server_;
   std::unique_ptr<volume::RemoteDrives> remote_drives_;
@@ -144,11 +161,12 @@ class Cluster {
   erasure::Shape shape_;
   std::uint16_t drives_total_ = 0;
   mutable std::mutex mutex_;
-  Hello facts_;                              // Guarded by mutex_, as are the next six.
+  Hello facts_;                              // Guarded by mutex_, as are all that follow.
   std::map<NodeId, Hello> asked_;            ///< What nodes that are in no map said when they asked.
   std::vector<std::uint16_t> drive_counts_;  ///< Of all nodes, while there is no map.
   std::optional<metadata::MapRecord> map_;
   Complete complete_;
+  std::set<NodeId> with_same_key_;
   std::optional<NodeReport> report_;
   std::string waits_for_;  ///< While it knows no cluster, and once its metadata has failed.
 };

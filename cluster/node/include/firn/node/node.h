@@ -5,10 +5,10 @@
 #include <memory>
 #include <optional>
 
+#include "firn/base/clock.h"
 #include "firn/node/offline/changeover.h"
 #include "firn/node/services.h"
 #include "firn/objects/store.h"
-#include "firn/base/clock.h"
 
 namespace firn::server {
 

@@ -32,6 +32,8 @@ Task<config::Config::Credential> settle_node_root(metadata::Client& metadata, co
 /// By which a cluster's nodes find out whether they were given the same pair; never 0. It tells nothing without the
 /// cluster key, and is so short that it doesn't give the password away to who has that.
 std::uint16_t root_digest(const config::Config::Credential& pair, std::string_view cluster_key);
+/// Tells cluster keys apart; never 0.
+std::uint32_t cluster_key_id(std::string_view cluster_key);
 
 /// Which nodes were given another pair than this one. Each takes its own alone, so that some refuse what others take.
 ///

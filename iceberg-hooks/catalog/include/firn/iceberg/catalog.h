@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "firn/base/clock.h"
 #include "firn/base/result.h"
 #include "firn/iceberg/caller.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/iceberg/view_metadata.h"
-#include "firn/base/clock.h"
 
 namespace firn {
 class Runtime;

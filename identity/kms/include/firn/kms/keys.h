@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,6 +26,9 @@ struct Options {
   std::vector<std::pair<std::string, std::string>> master_keys;  ///< Each name, and the key's 32 bytes.
   VaultOptions vault;
   std::string cluster_key, previous_cluster_key;
+  /// Other nodes may still have only this key. Stored keys leave it once `all_have_cluster_key` returns true.
+  std::string accepted_cluster_key = {};
+  std::function<bool()> all_have_cluster_key = {};
 };
 
 struct MasterKeyStatus {
@@ -39,6 +43,7 @@ struct MasterKeyStatus {
 struct Status {
   std::string default_key;  ///< Empty if no master key is configured.
   std::vector<MasterKeyStatus> master_keys;
+  bool needs_accepted_key = false;  ///< A stored key is still wrapped by the accepted cluster key.
 };
 
 /// The keys of this site: bucket keys, and the keys that seal stored secrets (docs/formats/keys.md).

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "firn/base/ids.h"
+
+namespace firn::server {
+
+/// Reads the fields of one object. `failure` names the first one that is missing or invalid.
+class JsonFields {
+ public:
+  explicit JsonFields(const boost::json::object& object) : object_(object) {}
+
+  std::uint64_t number(std::string_view name, std::uint64_t most) {
+    const auto* value = object_.if_contains(name);
+    boost::system::error_code failure;
+    const auto parsed = value == nullptr ? 0 : value->to_number<std::uint64_t>(failure);
+    if (value != nullptr && !failure && parsed <= most) return parsed;
+    fail(name);
+    return 0;
+  }
+  bool flag(std::string_view name) {
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_bool()) return value->as_bool();
+    fail(name);
+    return false;
+  }
+  std::string text(std::string_view name) {
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_string()) return std::string(value->as_string());
+    fail(name);
+    return {};
+  }
+  Uuid uuid(std::string_view name) {
+    Uuid uuid;
+    if (const auto spelled = text(name); !spelled.empty() && !parse(spelled, uuid)) fail(name);
+    return uuid;
+  }
+  const boost::json::array& array(std::string_view name) {
+    static const boost::json::array kEmpty;
+    const auto* value = object_.if_contains(name);
+    if (value != nullptr && value->is_array()) return value->as_array();
+    fail(name);
+    return kEmpty;
+  }
+  bool has(std::string_view name) const { return object_.contains(name); }
+  void fail(std::string_view name) {
+    if (!failure_) failure_ = name;
+  }
+  const std::optional<std::string>& failure() const { return failure_; }
+
+ private:
+  const boost::json::object& object_;
+  std::optional<std::string> failure_;
+};
+
+/// Calls `read` with the fields of each object in an array.
+template <class Read>
+void read_objects(JsonFields& fields, const char* name, std::size_t count_max, Read read) {
+  const boost::json::array& rows = fields.array(name);
+  if (rows.size() > count_max) return fields.fail(name);
+  for (const auto& each : rows) {
+    if (!each.is_object()) return fields.fail(name);
+    JsonFields row(each.as_object());
+    read(row);
+    if (row.failure()) return fields.fail(name);
+  }
+}
+
+}  // namespace firn::server

@@ -1,0 +1,48 @@
+// firn init: lets empty nodes create a cluster.
+#include <chrono>
+#include <thread>
+
+#include "command.h"
+#include "firn/base/try.h"
+#include "json_fields.h"
+#include "request.h"
+
+namespace firn::cli {
+namespace {
+
+constexpr Option kInitOptions[]{{.name = "--patience",
+                                 .kind = Option::Kind::number,
+                                 .placeholder = "SECONDS",
+                                 .help = "How long to wait until all nodes are up. Default: 300.",
+                                 .min = 1,
+                                 .max = UINT32_MAX}};
+
+/// A node forgets the request when it restarts, so it is repeated until the cluster exists.
+Result<boost::json::object> request_init(const Arguments& arguments, const Environment& environment) {
+  constexpr std::uint64_t kPatienceSeconds = 300;
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const std::uint64_t given = arguments.number("--patience");
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(given == 0 ? kPatienceSeconds : given);
+  for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+    auto response = server.call("POST", "init", {});
+    if (response && flag_at(*response, "formed")) return response;
+    if (response.code() == Errc::access_denied || response.code() == Errc::invalid_request) return response;
+    if (std::chrono::steady_clock::now() < deadline) continue;
+    if (!response) return response;
+    return client_error(Errc::io_error, "the cluster has not formed yet: " + text_at(*response, "waits_for"));
+  }
+}
+
+Report render_init(const boost::json::object&, const Arguments&) { return {"The cluster exists.\n"}; }
+
+}  // namespace
+
+extern const Command kInit{
+    .name = "init",
+    .summary = "Create a cluster of empty nodes that run with --membership cluster.",
+    .options = kInitOptions,
+    .request = request_init,
+    .render = render_init,
+    .details = "It waits until all listed nodes are up. It changes nothing if the nodes have a cluster already."};
+
+}  // namespace firn::cli
