@@ -44,6 +44,7 @@ firn_library(admin
     routes/peers.h
     routes/policies.cpp
     routes/quotas.cpp
+    routes/recovery.cpp
     routes/remote_catalogs.cpp
     routes/replication_targets.cpp
     routes/scrub.cpp

@@ -93,6 +93,9 @@ Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
 JsonTask check_stop(const RouteRequest&, const NodeServices&);
 JsonTask init_cluster(Cluster*);
+JsonTask survey_recovery(Node&);
+JsonTask begin_recovery(const RouteRequest&, Node&);
+JsonTask finish_recovery(Node&);
 JsonTask declare_pool(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
@@ -172,6 +175,9 @@ constexpr Route kRoutes[]{
     {"POST", "nodes/{id}/retire", "firn:RetireNode", then_status<retire_node>},
     {"POST", "init", "firn:InitCluster", respond<init_cluster>},
     {"POST", "pools", "firn:DeclarePool", respond<declare_pool>},
+    {"GET", "recovery", "firn:GetRecovery", respond<survey_recovery>},
+    {"POST", "recovery", "firn:BeginRecovery", respond<begin_recovery>},
+    {"DELETE", "recovery", "firn:FinishRecovery", respond<finish_recovery>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
     {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
     {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},

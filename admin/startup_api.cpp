@@ -12,6 +12,8 @@
 namespace firn::server {
 
 Task<boost::json::object> init_cluster(Cluster*);
+Task<boost::json::object> survey_recovery(Node&);
+Task<boost::json::object> begin_recovery(const RouteRequest&, Node&);
 
 namespace {
 
@@ -20,6 +22,8 @@ Task<boost::json::object> dispatch_at_startup(Node& node, RouteRequest request) 
   if (node.cluster() != nullptr && http.method == "POST" && http.path == "init") {
     co_return co_await init_cluster(node.cluster());
   }
+  if (http.path == "recovery" && http.method == "GET") co_return co_await survey_recovery(node);
+  if (http.path == "recovery" && http.method == "POST") co_return co_await begin_recovery(request, node);
   co_return Errc::not_implemented;
 }
 

@@ -7,6 +7,8 @@ firn_library(cluster
     health/stop_rules.cpp
     map/map_keeper.cpp
     map/watched_volumes.cpp
+    membership/checked_json.cpp
+    membership/checked_json.h
     membership/clocks.cpp
     membership/departure.cpp
     membership/forming.cpp
@@ -27,6 +29,7 @@ firn_library(cluster
     rebalance/voters.cpp
     recovery/adoption.cpp
     recovery/census.cpp
+    recovery/mark.cpp
     recovery/reconciler.cpp
     recovery/state.cpp
     recovery/status.cpp
@@ -58,6 +61,7 @@ firn_library(cluster
     include/firn/cluster/rebalance/voters.h
     include/firn/cluster/recovery/adoption.h
     include/firn/cluster/recovery/census.h
+    include/firn/cluster/recovery/mark.h
     include/firn/cluster/recovery/reconciler.h
     include/firn/cluster/recovery/state.h
     include/firn/cluster/recovery/status.h

@@ -33,6 +33,7 @@ inline constexpr CodeRow kCodes[]{
     {"placement_at_risk", kWarning, "Bring all drives in and wait for the rebalance. If it is idle, add drives."},
     {"metadata_degraded", kWarning, "Bring back or replace the drives and nodes that are down."},
     {"reconciliation_pending", kWarning, "Bring back all drives and nodes, or replace those that will not return."},
+    {"recovery_unfinished", kWarning, "Check the recovered data, then run 'firn recover --finish'."},
     {"repair_failing", kWarning, "Read the cause in the server log, and run 'firn verify'."},
     {"rollout_held", kWarning,
      "The node turns ready by itself when the cause has ended. Stop no other node until then."},

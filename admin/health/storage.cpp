@@ -176,6 +176,10 @@ Task<> check_node(const Context& context, Findings& findings) {
   const std::string subject = cluster == nullptr ? "" : std::to_string(cluster->own().value);
   check_metadata_copies(context, subject, findings);
   check_slow_drives(context, findings);
+  if (context.node.state().keeps_orphans()) {
+    findings.add("recovery_unfinished", "",
+                 "A recovery is not finished, so orphans and the earlier metadata take space");
+  }
   if (const auto failing = context.node.jobs().repair().progress().extents_failing; failing > 0) {
     findings.add("repair_failing", subject, "Repair fails for " + count_of(failing, "extent") + context.on_node());
   }

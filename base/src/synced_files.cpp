@@ -27,6 +27,18 @@ Result<> replace_file(const std::filesystem::path& path, std::string_view bytes)
   return sync_folder(path.parent_path());
 }
 
+Result<> copy_file_synced(const std::filesystem::path& from, const std::filesystem::path& to) {
+  if (auto made = write_private_file(to, {}); !made) return made;
+  std::ifstream source(from, std::ios::binary);
+  std::ofstream copy(to, std::ios::binary);
+  if (!(copy << source.rdbuf()).flush()) return failed_file("cannot write", to, errno);
+  const int descriptor = open(to.c_str(), O_RDONLY | O_CLOEXEC);
+  const int failure = descriptor < 0 || fsync(descriptor) != 0 ? errno : 0;
+  if (descriptor >= 0) close(descriptor);
+  if (failure != 0) return failed_file("cannot sync", to, failure);
+  return sync_folder(to.parent_path());
+}
+
 Result<std::string> read_small_file(const std::filesystem::path& path, std::size_t bytes_max) {
   std::error_code failure;
   const std::uintmax_t size = std::filesystem::file_size(path, failure);

@@ -3,39 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 #include <set>
 #include <utility>
 
 #include "firn/base/try.h"
-#include "firn/hash/checksum.h"
 #include "firn/placement/map_lookup.h"
-#include "membership/json_fields.h"
+#include "membership/checked_json.h"
 
 namespace firn::server {
 namespace {
 
-constexpr std::uint64_t kNumberingVersion = 1;
 /// The admin API names nodes by 16 bits.
 constexpr std::uint32_t kNodeNumberMax = UINT16_MAX;
-
-std::string checksum_line(std::string_view text) { return fmt::format("\n{:016x}\n", xxh3(as_bytes(text))); }
-
-Result<boost::json::object> parse_versioned(std::string_view text) {
-  boost::system::error_code failure;
-  boost::json::value value = boost::json::parse(text, failure);
-  if (failure || !value.is_object()) return error(Errc::corrupt, "not a JSON object");
-  if (JsonFields(value.as_object()).number("version", UINT64_MAX) != kNumberingVersion) {
-    return error(Errc::unsupported_version, "unknown version of the node numbering");
-  }
-  return std::move(value.as_object());
-}
-
-Result<> check_fields(const JsonFields& fields) {
-  if (!fields.failure()) return {};
-  return error(Errc::corrupt, "invalid field " + *fields.failure());
-}
 
 NodeId read_node(JsonFields& fields, std::string_view name) {
   return NodeId{static_cast<std::uint32_t>(fields.number(name, kNodeNumberMax))};
@@ -70,19 +49,15 @@ std::string encode(const Numbering& numbering) {
   for (const auto& [node, address] : numbering.nodes) {
     nodes.push_back(boost::json::object{{"node", node.value}, {"host", address.host}, {"port", address.port}});
   }
-  const std::string text = boost::json::serialize(boost::json::object{{"version", kNumberingVersion},
-                                                                      {"cluster", to_string(numbering.cluster)},
-                                                                      {"own", numbering.own.value},
-                                                                      {"state", static_cast<unsigned>(numbering.state)},
-                                                                      {"map_version", numbering.map_version},
-                                                                      {"nodes", std::move(nodes)}});
-  return text + checksum_line(text);
+  return encode_checked({{"cluster", to_string(numbering.cluster)},
+                         {"own", numbering.own.value},
+                         {"state", static_cast<unsigned>(numbering.state)},
+                         {"map_version", numbering.map_version},
+                         {"nodes", std::move(nodes)}});
 }
 
 Result<Numbering> decode_numbering(std::string_view text) {
-  const std::string_view content = text.substr(0, text.find('\n'));
-  if (text.substr(content.size()) != checksum_line(content)) return error(Errc::corrupt, "wrong checksum");
-  TRY_LET(const boost::json::object object, parse_versioned(content));
+  TRY_LET(const boost::json::object object, decode_checked(text));
   JsonFields fields(object);
   constexpr auto kLastState = static_cast<std::uint64_t>(Numbering::State::retired);
   Numbering numbering{.cluster = fields.uuid("cluster"),
@@ -124,17 +99,16 @@ Result<> apply_numbering(const Numbering& numbering, config::Config::Cluster& cl
 }
 
 std::string encode(const NumberRequest& request) {
-  return boost::json::serialize(boost::json::object{{"version", kNumberingVersion},
-                                                    {"host", request.address.host},
-                                                    {"port", request.address.port},
-                                                    {"position", request.position},
-                                                    {"may_be_new", request.may_be_new},
-                                                    {"previous_cluster", to_string(request.previous_cluster)},
-                                                    {"previous", request.previous.value}});
+  return encode_versioned({{"host", request.address.host},
+                           {"port", request.address.port},
+                           {"position", request.position},
+                           {"may_be_new", request.may_be_new},
+                           {"previous_cluster", to_string(request.previous_cluster)},
+                           {"previous", request.previous.value}});
 }
 
 Result<NumberRequest> decode_number_request(std::string_view text) {
-  TRY_LET(const boost::json::object object, parse_versioned(text));
+  TRY_LET(const boost::json::object object, decode_versioned(text));
   JsonFields fields(object);
   NumberRequest request{.address = read_address(fields),
                         .position = read_node(fields, "position").value,
@@ -147,15 +121,13 @@ Result<NumberRequest> decode_number_request(std::string_view text) {
 }
 
 std::string encode(const NumberResponse& response) {
-  return boost::json::serialize(
-      boost::json::object{{"version", kNumberingVersion},
-                          {"numbering", response.numbering ? encode(*response.numbering) : ""},
-                          {"why_waiting", response.why_waiting},
-                          {"is_retired", response.is_retired}});
+  return encode_versioned({{"numbering", response.numbering ? encode(*response.numbering) : ""},
+                           {"why_waiting", response.why_waiting},
+                           {"is_retired", response.is_retired}});
 }
 
 Result<NumberResponse> decode_number_response(std::string_view text) {
-  TRY_LET(const boost::json::object object, parse_versioned(text));
+  TRY_LET(const boost::json::object object, decode_versioned(text));
   JsonFields fields(object);
   NumberResponse response{
       .numbering = {}, .why_waiting = fields.text("why_waiting"), .is_retired = fields.flag("is_retired")};

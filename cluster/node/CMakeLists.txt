@@ -40,6 +40,7 @@ firn_library(node
     offline/become_cluster.cpp
     offline/changeover.cpp
     offline/force_membership.cpp
+    offline/recovery.cpp
     offline/restore.cpp
     offline/restore_mark.cpp
     offline/restore_mark.h
@@ -86,6 +87,7 @@ firn_library(node
     include/firn/node/offline/become_cluster.h
     include/firn/node/offline/changeover.h
     include/firn/node/offline/force_membership.h
+    include/firn/node/offline/recovery.h
     include/firn/node/offline/restore.h
     include/firn/node/options.h
     include/firn/node/packing.h

@@ -2,6 +2,7 @@
 
 #include "firn/cluster/membership/leadership.h"
 #include "firn/cluster/recovery/reconciler.h"
+#include "firn/node/run_state.h"
 #include "firn/placement/map_lookup.h"
 
 namespace firn::server {
@@ -34,7 +35,8 @@ objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership
       .volumes = node_.volumes,
       .clock = system_clock_source(),
       .drive = [this](DriveIndex drive) { return node_.drives.find_service(drive); },
-      .first_open_lease = [this](GroupId group) { return store_.first_open_lease(group); },
+      .first_open_lease =
+          [this](GroupId group) { return node_.state.keeps_orphans() ? LeaseId{} : store_.first_open_lease(group); },
       .renew_leases = [this] { return store_.renew_leases(); },
       .reads_since = [this](GroupId group) { return store_.reads_since(group); }};
   if (leadership == nullptr) return context;

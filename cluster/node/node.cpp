@@ -15,6 +15,7 @@
 #include "firn/cluster/recovery/reconciler.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/controller.h"
+#include "firn/node/offline/recovery.h"
 #include "firn/node/packing.h"
 #include "firn/node/planned_stop.h"
 #include "firn/node/startup.h"
@@ -138,6 +139,9 @@ Result<> Node::open_in_order() {
   if (auto done = record_own_number(cluster_.get(), options_, local_drives_.plan()); !done) return done;
   if (auto done = open_drives_and_metadata(); !done) return done;
   changeover_.unlock();
+  opened_metadata_ = metadata_.get();
+  const auto mark = RecoveryFiles(options_.drives).read_mark();
+  state_.set_keeps_orphans(mark && mark->phase == RecoveryMark::Phase::done);
   make_services();
   if (peers_) {
     if (auto done = peers_->share_drives(); !done) return done;
@@ -276,6 +280,7 @@ void Node::leave() {
 }
 
 void Node::close() {
+  opened_metadata_ = nullptr;
   state_.begin_close();
   if (store_) store_->stop();
   if (metadata_) metadata_->expect_stop();  // Otherwise background work would wait for a leader that is gone too.

@@ -68,9 +68,13 @@ void Peers::describe(Hello& heartbeat) const {
   heartbeat.repairing_bytes_per_second = repaired.bytes_per_second;
   heartbeat.repairs_failing = repaired.extents_failing;
   if (store) {
-    heartbeat.first_open_lease = store->first_open_lease();
+    // The leader sweeps no orphans while a node reports no lease.
+    const auto open_lease = [&](metadata::GroupId group) {
+      return node_.state.keeps_orphans() ? LeaseId{} : store->first_open_lease(group);
+    };
+    heartbeat.first_open_lease = open_lease({});
     for (metadata::GroupId group{1}; group.value < heartbeat.metadata_groups; ++group.value) {
-      heartbeat.other_open_leases.push_back(store->first_open_lease(group));
+      heartbeat.other_open_leases.push_back(open_lease(group));
     }
     for (metadata::GroupId group; group.value < heartbeat.metadata_groups; ++group.value) {
       heartbeat.reads_since.push_back(store->reads_since(group));

@@ -1,5 +1,6 @@
 #include "firn/node/run_state.h"
 
+#include <unistd.h>
 #include <utility>
 
 #include "firn/base/wait_on.h"
@@ -15,6 +16,10 @@ boost::asio::awaitable<void> run_inside([[maybe_unused]] Gate::Pass pass, boost:
 
 RunState::RunState(Runtime& runtime, std::function<bool()> stop_requested)
     : runtime_(runtime), stop_requested_(std::move(stop_requested)), gate_(runtime.io(0).get_executor()) {}
+
+void RunState::restart() {
+  if (!restarting_.exchange(true)) kill(getpid(), kRestartSignal);
+}
 
 bool RunState::spawn(boost::asio::awaitable<void> work) {
   if (!gate_.enter()) return false;

@@ -7,6 +7,7 @@
 #include "audit_ledger.h"
 #include "audit_table.h"
 #include "firn/base/runtime.h"
+#include "firn/iceberg/catalog.h"
 #include "firn/jobs/runner.h"
 #include "firn/objects/names.h"
 #include "journals.h"

@@ -4,7 +4,7 @@ import pytest
 
 from harness import health
 from harness.cluster import CLUSTER_KEY
-from harness.firn import Firn
+from harness.identities import allow, make_user
 from harness.steady_clients import SteadyClients, default_client
 
 NEW_KEY = "another-cluster-key-2"
@@ -22,7 +22,7 @@ def test_the_key_changes_while_serving_and_the_old_one_ends(make_cluster, seed):
     cluster = make_cluster().start()
     first, last = cluster.nodes[0], cluster.nodes[-1]
     first.client().create_bucket(Bucket="data")
-    key = Firn(first).json("user", "add", "alice")
+    user = make_user(first, allow("s3:ListAllMyBuckets"))
     clients = SteadyClients(cluster, "data", seed, make_client=default_client, pause=0.2)
     clients.wait_for_more(4)
     for node in cluster.nodes:
@@ -37,7 +37,8 @@ def test_the_key_changes_while_serving_and_the_old_one_ends(make_cluster, seed):
     clients.finish()
     clients.check(first)
     health.cleared(first, "cluster_key_accepted")
-    assert key and not health.problems(first, "key_unusable")
+    assert user.s3.list_buckets()["Buckets"][0]["Name"] == "data"
+    assert not health.problems(first, "key_unusable")
     assert not any("different root credential" in node.log_text() for node in cluster.nodes)
 
     last.stop()

@@ -1,8 +1,12 @@
 """Objects get the right date again after the clock was a year ahead, on one machine and in a cluster."""
 
 import datetime
+import time
+
+import pytest
 
 from harness import health
+from harness.catalog import Rest, set_property, table_path
 from harness.cluster import clock_of
 from harness.firn import Firn
 from harness.system_tables import AUDIT, FAST, await_rows, load
@@ -66,3 +70,20 @@ def test_a_node_that_is_behind_its_peers_repairs_no_system_table(make_cluster):
     resumed = Firn(third).json("deletion", "resume")
     assert not resumed["misdated_tables"] and "clocks differ" in resumed["table_errors"][0]
     assert oldest in load(first, AUDIT).snapshots()
+
+
+@pytest.mark.faults_only
+def test_a_node_with_a_wrong_clock_dates_a_table_by_the_time_of_the_others(make_cluster):
+    cluster = make_cluster(nodes=3)
+    wrong = cluster.nodes[2]
+    wrong.clock_jumps = True
+    wrong.set_clock(0)
+    cluster.start()
+    wrong.client().create_bucket(Bucket="lake")
+    rest = Rest(wrong, "lake")
+    rest.create_namespace("db")
+    rest.create_table("events")
+    wrong.set_clock(300)
+    health.raised(wrong, "clock_skew")
+    rest.ok("POST", table_path("events"), set_property("owner"))
+    assert abs(rest.metadata("events")["last-updated-ms"] / 1000 - time.time()) < 60

@@ -68,10 +68,13 @@ def container(documents):
     return found
 
 
-def value_of(entry):
+def value_of(entry, documents=()):
     if "value" in entry:
         return entry["value"]
     source = entry["valueFrom"]
+    if "configMapKeyRef" in source:
+        reference = source["configMapKeyRef"]
+        return only(documents, "ConfigMap", lambda each: each["metadata"]["name"] == reference["name"])["data"][reference["key"]]
     if source.get("secretKeyRef", {}).get("optional"):
         return ""
     return SECRETS[source["secretKeyRef"]["key"]] if "secretKeyRef" in source else ""  # A label that no pod has yet.
@@ -79,7 +82,7 @@ def value_of(entry):
 
 def environment(documents):
     """As the container gets it, secrets filled in."""
-    return {each["name"]: value_of(each) for each in container(documents)["env"]}
+    return {each["name"]: value_of(each, documents) for each in container(documents)["env"]}
 
 
 def test_the_objects_are_what_kubernetes_takes(documents):

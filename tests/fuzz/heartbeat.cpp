@@ -1,13 +1,14 @@
-// A peer's heartbeat or numbering is rejected, or means the same after it is encoded again.
+// A peer's heartbeat, a numbering or a recovery mark is rejected, or means the same after it is encoded again.
+#include <fmt/format.h>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <fmt/format.h>
 
 #include "firn/base/assert.h"
 #include "firn/cluster/membership/hello.h"
 #include "firn/cluster/membership/numbering.h"
+#include "firn/cluster/recovery/mark.h"
 #include "firn/hash/checksum.h"
 
 namespace {
@@ -22,7 +23,9 @@ void check_heartbeat(std::string_view text) {
 
 void check_numbering(std::string_view text) {
   using namespace firn::server;
-  const auto numbering = decode_numbering(fmt::format("{}\n{:016x}\n", text, firn::xxh3(firn::as_bytes(text))));
+  const std::string file = fmt::format("{}\n{:016x}\n", text, firn::xxh3(firn::as_bytes(text)));
+  if (const auto mark = decode_recovery_mark(file)) FIRN_ASSERT(decode_recovery_mark(encode(*mark)));
+  const auto numbering = decode_numbering(file);
   if (numbering) FIRN_ASSERT(decode_numbering(encode(*numbering)).value() == *numbering);
   if (const auto request = decode_number_request(text)) FIRN_ASSERT(decode_number_request(encode(*request)));
   if (const auto response = decode_number_response(text)) FIRN_ASSERT(decode_number_response(encode(*response)));

@@ -1,5 +1,6 @@
 """Restarts and scaling with only helm and kubectl, under a checked load and slow repair. The tests run in order."""
 
+import base64
 import json
 import shutil
 
@@ -80,14 +81,37 @@ def test_each_pod_gets_new_volumes_as_soon_as_the_budget_allows(release, serve):
     clients.finish()
 
 
-def test_replicas_go_to_six_and_back_to_four(release, serve):
-    clients = serve(release, "scaled", PAUSE_SECONDS)
+def test_replicas_go_to_six_four_and_six_without_a_restart(release, serve):
+    def first_pods():
+        return release.kubectl("get", "pod", "firn-0", "firn-1", "firn-2", "firn-3", "-o", "jsonpath={..uid}")
+
+    clients, before = serve(release, "scaled", PAUSE_SECONDS), first_pods()
     upgrade(release, "replicas=6")
     release.await_rollout()
     upgrade(release, "replicas=4")
     assert "Node 5 was drained and retired" in release.kubectl("logs", "job/firn-prepare")
-    release.await_rollout()
+    release.kubectl("wait", "--for=delete", "pod/firn-4", "pod/firn-5", "--timeout=120s")
     assert [drive["state"] for drive in release.status()["drives"]] == ["in"] * 8
+    upgrade(release, "replicas=6")
+    release.await_rollout()
+    assert [row["node"] for row in release.status()["nodes"]] == [1, 2, 3, 4, 7, 8]
+    upgrade(release, "replicas=4")
+    release.await_rollout()
+    assert first_pods() == before
+    clients.finish()
+
+
+def test_the_cluster_key_changes_in_two_rollouts(release, serve):
+    def restart_with(keys):
+        release.kubectl("patch", "secret", "firn", "-p", json.dumps({"data": keys}))
+        release.kubectl("rollout", "restart", "statefulset/firn")
+        release.await_rollout(600)
+
+    clients = serve(release, "rekeyed", PAUSE_SECONDS)
+    old = release.kubectl("get", "secret", "firn", "-o", "jsonpath={.data.clusterKey}")
+    restart_with({"clusterKey": base64.b64encode(b"another-cluster-key-2").decode(), "acceptedClusterKey": old})
+    release.machine.wait_until(lambda: "nothing needs the second one" in str(release.status()["problems"]), 120)
+    restart_with({"acceptedClusterKey": None})
     clients.finish()
 
 

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import pathlib
+import re
 import shutil
 import time
 
@@ -117,14 +118,62 @@ def stop_to_go_back(trial, store, save):
     store.kill()
 
 
-def restore(trial, store):
+def lose_metadata(trial, store, endings):
     stop_to_go_back(trial, store, backup)
     for drive in list(store.out):
-        trial.rng.choice((store.put_back, store.replace))(drive)
+        trial.rng.choice(endings)(drive)
     for drive in store.drives:
         shutil.rmtree(drive / "meta", ignore_errors=True)
+
+
+def restore(trial, store):
+    lose_metadata(trial, store, (store.put_back, store.replace))
     store.run_offline("metadata", "restore", store.backup.path)
     recover(trial, store, store.backup)
+
+
+def restore_by_one_command(trial, store):
+    lose_metadata(trial, store, (store.put_back,))
+    if store.is_cluster:
+        store.keys = list(dict.fromkeys(store.keys + store.backup.keys))
+        store.launch()
+    words = ("recover", "--backup", store.backup.path, "--drives", *store.server.drives)
+    plan = slowly(lambda: re.search(r"--accept-loss (\w+)", store.firn.run(*words).stdout))[1]
+    said = store.firn.run(*words, "--accept-loss", plan, seconds=600)
+    assert "The metadata is recovered" in said.stdout or "Start firnd" in said.stdout, said
+    recover(trial, store, store.backup)
+    store.insist("recover", "--finish")
+
+
+def roll(trial, store, change):
+    """Restarts the nodes as Kubernetes does: the next one as soon as the probe passes."""
+    trial.check([store])
+    for node in reversed(store.nodes):
+        with trial.writing():
+            assert node.stop(120) == 0
+            change(node)
+            store.start([node])
+            slowly(lambda node=node: node.health("/firn/health/ready?settled=true") == 200)
+
+
+def new_volumes(trial, store):
+    def empty(node):
+        for drive in node.drives if store.is_cluster else ():
+            shutil.rmtree(drive)
+            drive.mkdir()
+
+    roll(trial, store, empty)
+
+
+def rotate_cluster_key(trial, store):
+    if not store.is_cluster:
+        return rotate(trial, store)
+    old = store.server.environment["FIRN_CLUSTER_KEY"]
+    keys = {"FIRN_CLUSTER_KEY": old + "+", "FIRN_ACCEPTED_CLUSTER_KEY": old}
+    roll(trial, store, lambda node: node.environment.update(keys))
+    for node in store.nodes:
+        del node.environment["FIRN_ACCEPTED_CLUSTER_KEY"]
+    store.restart()
 
 
 def lose_quorum(trial, store):
@@ -351,4 +400,5 @@ def full_volume(trial, store):
 
 OUTAGES = (drive_outage, tier_outage, replica_outage)
 STEPS = (*OUTAGES, drive_outage, kill_during_requests, stale_drive, backup, snapshot, restore, lose_quorum,
-         roll_back, run_a_copy, switchover, failover, rotate, wrong_key, wrong_clock, full_volume)
+         roll_back, run_a_copy, switchover, failover, rotate, wrong_key, wrong_clock, full_volume,
+         restore_by_one_command, new_volumes, rotate_cluster_key)

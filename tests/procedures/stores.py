@@ -75,7 +75,7 @@ class Store(Site):
         def value(name):
             return base64.b64encode(hashlib.sha256(f"{self.name} {name} {wrong_key}".encode()).digest()).decode()
 
-        kept = {name: each for name, each in node.environment.items() if name == "FIRN_CLUSTER_KEY"}
+        kept = {name: each for name, each in node.environment.items() if name.endswith("CLUSTER_KEY")}
         node.environment = kept | {"FIRN_MASTER_KEY": ",".join(f"{name}:{value(name)}" for name in self.keys),
                                    "FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1"}
         if clock:

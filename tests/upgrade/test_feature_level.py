@@ -1,4 +1,4 @@
-"""Stores of release 0.1.0 stay at feature level 1 until it is raised. New stores begin at level 3."""
+"""Stores of release 0.1.0 stay at feature level 1 until it is raised. New stores begin at level 4."""
 
 import hashlib
 import shutil
@@ -55,8 +55,8 @@ def assert_intact(server, bodies):
     assert server.run_job("verify")["problems"] == 0
 
 
-def test_a_new_store_begins_at_level_3(machine):
-    assert level(machine.start()) == 3
+def test_a_new_store_begins_at_level_4(machine):
+    assert level(machine.start()) == 4
 
 
 def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine, firnd_0_1_0, rng):
@@ -82,19 +82,19 @@ def test_the_earlier_release_opens_its_drives_until_the_level_is_raised(machine,
     s3 = restart_with(machine, find_binary())
     assert raise_level(machine).returncode == 0
     tag_bucket(s3)
-    with pytest.raises(DidNotStart, match="feature level 3"):
+    with pytest.raises(DidNotStart, match="feature level 4"):
         restart_with(machine, firnd_0_1_0)
 
     s3 = restart_with(machine, find_binary())
-    assert level(machine) == 3
+    assert level(machine) == 4
     assert s3.get_bucket_tagging(Bucket=BUCKET)["TagSet"] == TAGS
     s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
     assert_intact(machine, bodies | {"parts": bodies["large"]})
 
 
-def test_a_new_cluster_begins_at_level_3_and_admits_no_node_of_the_earlier_release(make_cluster, firnd_0_1_0):
+def test_a_new_cluster_begins_at_level_4_and_admits_no_node_of_the_earlier_release(make_cluster, firnd_0_1_0):
     cluster = make_cluster().start()
-    assert [level(node) for node in cluster.nodes] == [3] * 4
+    assert [level(node) for node in cluster.nodes] == [4] * 4
     node = cluster.nodes[3]
     node.kill()
     for drive in node.drives:
@@ -138,10 +138,10 @@ def test_release_0_2_0_opens_its_drives_until_the_level_is_raised(machine, firnd
 
     restart_with(machine, find_binary())
     assert raise_level(machine).returncode == 0
-    with pytest.raises(DidNotStart, match="feature level 3"):
+    with pytest.raises(DidNotStart, match="feature level 4"):
         restart_with(machine, firnd_0_2_0)
     restart_with(machine, find_binary())
-    assert level(machine) == 3
+    assert level(machine) == 4
     assert_intact(machine, bodies)
 
 

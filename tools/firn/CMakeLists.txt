@@ -41,6 +41,7 @@ firn_library(cli
     commands/prepare.h
     commands/quota.cpp
     commands/raise_level.cpp
+    commands/recover.cpp
     commands/replication_target.cpp
     commands/scrub.cpp
     commands/scrub.h
@@ -58,6 +59,7 @@ firn_library(cli
     commands/table_settings.cpp
     commands/table_status.cpp
     commands/tier.cpp
+    commands/tier.h
     commands/trace.cpp
     commands/usage.cpp
     commands/verify.cpp
@@ -75,6 +77,12 @@ firn_library(cli
     peers.h
     progress.cpp
     progress.h
+    recovery/plan.cpp
+    recovery/plan.h
+    recovery/steps.cpp
+    recovery/steps.h
+    recovery/survey.cpp
+    recovery/survey.h
     remote_credentials.cpp
     remote_credentials.h
     request.cpp

@@ -7,7 +7,7 @@ namespace firn::cli {
 // Each is defined in a file under commands/.
 extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
-extern const Command kInit, kPrepare;
+extern const Command kInit, kPrepare, kRecover;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
@@ -61,6 +61,7 @@ constexpr std::array kCommands{
     &kInit,
     &kPrepare,
     &kRaiseLevel,
+    &kRecover,
     &kMetadata,
     &kBackup,
     &kListBackups,
@@ -171,7 +172,7 @@ std::vector<CommandTopic> command_topics() {
       {"Drives and nodes",
        {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "init", "prepare",
         "raise-level"}},
-      {"Checks and recovery", {"scrub", "verify", "fsck", "metadata", "deletion"}},
+      {"Checks and recovery", {"scrub", "verify", "fsck", "recover", "metadata", "deletion"}},
       {"Help", {"help", "version", "manual", "completion"}},
   };
 }

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,7 @@
 #include "firn/config/settings.h"
 #include "firn/node/numbers/assignment.h"
 #include "firn/node/resources/resource_plan.h"
+#include "firn/node/run_state.h"
 #include "server.h"
 
 namespace {
@@ -31,6 +33,8 @@ namespace {
 /// Exit codes: 1 when the start failed, 2 when what it was told makes no sense (as shells do).
 constexpr int kStartFailed = 1;
 constexpr int kUsage = 2;
+/// No exit code: the process starts again.
+constexpr int kRestart = -1;
 
 /// Larger blocks go back to the system when they are freed. Left alone, glibc soon keeps those of up to 32 MiB, and
 /// what a burst of requests once took stays taken. Bodies don't suffer: they stream through buffers that are kept.
@@ -76,7 +80,7 @@ std::vector<std::string> variable_names() {
 sigset_t block_answered_signals() {
   sigset_t answered;
   sigemptyset(&answered);
-  for (const int each : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&answered, each);
+  for (const int each : {SIGTERM, SIGINT, SIGHUP, firn::server::kRestartSignal}) sigaddset(&answered, each);
   pthread_sigmask(SIG_BLOCK, &answered, nullptr);
   signal(SIGPIPE, SIG_IGN);  // A client that hung up is an error code, not the end.
   return answered;
@@ -111,6 +115,8 @@ class Signals {
     const int received = received_;
     return received != 0 && received != SIGHUP;
   }
+  int exit_code() const { return received_ == firn::server::kRestartSignal ? kRestart : EXIT_SUCCESS; }
+
   /// Waits for the next one. Several SIGHUP may be one; what ends the server is the last, and stays.
   int next() {
     received_.wait(0);
@@ -161,7 +167,7 @@ int serve(firn::config::Config config, const firn::config::Services& services) {
   auto server = start(std::move(config), services, signals);
   if (!server) {
     const auto& failure = server.error();
-    if (failure.code == firn::Errc::cancelled && signals.ending()) return EXIT_SUCCESS;
+    if (failure.code == firn::Errc::cancelled && signals.ending()) return signals.exit_code();
     std::string why = failure.message.empty() ? failure.detail : failure.message;
     // In a container, the user is often not the owner of a mounted directory.
     if (why.ends_with("Permission denied"))
@@ -177,7 +183,15 @@ int serve(firn::config::Config config, const firn::config::Services& services) {
   for (; received == SIGHUP; received = signals.next()) (*server)->reopen_access_log();
   firn::log::info("stopping after signal {}", received);
   (*server)->stop();
-  return EXIT_SUCCESS;
+  return signals.exit_code();
+}
+
+/// Keeps the process id, so that it works under any supervisor. A signal that came during the stop stays pending.
+int restart(const std::filesystem::path& program, char** argv) {
+  std::fflush(nullptr);
+  execv(program.c_str(), argv);
+  std::perror("firnd: cannot restart");
+  return kStartFailed;
 }
 
 }  // namespace
@@ -196,5 +210,8 @@ int main(int argc, char** argv) {
     fmt::print("{}", printed->text);
     return EXIT_SUCCESS;
   }
-  return serve(std::get<firn::config::Config>(*std::move(loaded)), services);
+  std::error_code ignored;
+  const auto program = std::filesystem::read_symlink("/proc/self/exe", ignored);  // Before an upgrade can replace it.
+  const int code = serve(std::get<firn::config::Config>(*std::move(loaded)), services);
+  return code == kRestart ? restart(program, argv) : code;
 }

@@ -34,6 +34,7 @@
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
 #include "firn/node/offline/access.h"
+#include "firn/node/offline/recovery.h"
 #include "firn/node/packing.h"
 #include "firn/node/resources/open_files.h"
 #include "firn/node/resources/resource_plan.h"
@@ -425,7 +426,7 @@ void Process::await_stop(boost::asio::awaitable<void> work, std::chrono::seconds
 
 void Process::stop() {
   if (std::exchange(stopped_, true)) return;
-  if (defers_stop_) node_.await_turn(stop_wait_);
+  if (defers_stop_ && !node_.state().restarting()) node_.await_turn(stop_wait_);
   defers_stop_ = false;
   if (scheduler_) scheduler_->begin_stop();
   if (node_open_) node_.leave();
@@ -458,6 +459,9 @@ Result<std::unique_ptr<Server>> Server::start(config::Config config, const confi
     if (auto settled = find_own_node(config, gateway_options(config, {}), stopping); !settled)
       return std::move(settled).error();
   }
+  const auto& cluster = config.cluster;
+  TRY(RecoveryFiles(config.drives)
+          .carry_out(cluster ? RestoredNode{{cluster->own}, cluster->metadata_groups} : RestoredNode{}));
   TRY_LET(CheckedSettings settings, check_settings(config, services));
   if (auto prepared = prepare_start(config); !prepared) return std::move(prepared).error();
   const auto resources = plan_resources(config);

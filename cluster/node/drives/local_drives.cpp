@@ -23,7 +23,7 @@ Task<> LocalDrives::prepare_machine() {
   CO_TRY_LET(plan_, plan_drives(found, parts_.options.erasure));
   if (plan_.metadata_is_lost) {
     co_return refusal(
-        "these drives hold object data but no metadata: restore it with `firn metadata restore`, or use empty "
+        "these drives hold object data but no metadata: run `firn recover` with the same settings, or use empty "
         "directories");
   }
   CO_TRY(co_await format_planned());

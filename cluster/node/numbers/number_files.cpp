@@ -40,7 +40,8 @@ bool is_same_node(const Numbering& one, const Numbering& other) {
 /// All of docs/formats/drive.md but the lock and the number.
 bool is_erased_with_drive(const std::string& name) {
   if (name == kNumberFile || name == "firn.lock") return false;
-  return name.starts_with("firn.") || name == "segments" || name == "index" || name == "meta";
+  return name.starts_with("firn.") || name == "segments" || name == "index" || name == "meta" ||
+         name.starts_with("meta.before-");
 }
 
 Result<> erase_drive(const std::filesystem::path& drive) {
@@ -118,7 +119,7 @@ Result<> erase_retired_drives(const std::vector<std::filesystem::path>& drives, 
 }
 
 boost::asio::awaitable<void> keep_number_files(const NodeServices& node) {
-  constexpr std::chrono::seconds kPause{1};
+  constexpr std::chrono::seconds kNumberFilePause{1};
   std::map<Uuid, Numbering> written;  // By drive, without the map's version.
   std::map<Uuid, std::string> directories;
   bool was_member = false;
@@ -138,7 +139,7 @@ boost::asio::awaitable<void> keep_number_files(const NodeServices& node) {
       const std::function<Result<>()> write = [path = directory, stored] { return write_numbering(path, stored); };
       if (co_await run_blocking(node.runtime, write)) written[drive] = content;
     }
-    if (!is_last) co_await async_sleep(kPause);
+    if (!is_last) co_await async_sleep(kNumberFilePause);
   }
 }
 

@@ -5,7 +5,9 @@ firn_test(cluster_test
     availability_test.cpp
     stop_rules_test.cpp
     clocks_test.cpp
-    departure_test.cpp drive_condition_test.cpp numbering_test.cpp
+    departure_test.cpp
+    drive_condition_test.cpp
+    numbering_test.cpp
     forming_test.cpp
     growing_cluster.h
     growth_test.cpp

@@ -166,10 +166,32 @@ TEST(Forming, GoesOnWithAStartThatWasCutShort) {
   EXPECT_THAT(refusal(next_step(self, answers)), HasSubstr("counted 15"));
 }
 
-TEST(Forming, RefusesRecordsWithoutMetadata) {
+TEST(Forming, WaitsForARecoveryIfAnyNodeHasDrivesWithoutMetadata) {
   auto self = newcomer(1);
   self.has_records = true;
-  EXPECT_THAT(refusal(next_step(self, all_fresh(1))), HasSubstr("run `firn metadata restore`, or"));
+  EXPECT_THAT(next_step(self, all_fresh(1)).value().why, HasSubstr("run `firn recover`"));
+  Answers answers = all_fresh(1);
+  answers.at(NodeId{3})->formatted.push_back({DriveIndex{8}, uuid(8)});
+  answers.at(NodeId{3})->formatted_for = uuid(9);
+  EXPECT_THAT(next_step(newcomer(1), answers).value().why, HasSubstr("run `firn recover`"));
+}
+
+TEST(Forming, WaitsUntilAnyNodeHasReceivedInit) {
+  auto self = newcomer(1);
+  self.waits_for_init = true;
+  Answers answers = all_fresh(1);
+  EXPECT_THAT(next_step(self, answers).value().why, HasSubstr("run `firn init`"));
+  answers.at(NodeId{4})->founds = true;
+  EXPECT_EQ(next_step(self, answers).value().kind, Kind::begin);
+}
+
+TEST(Forming, KeepsAProvisionalNumberOnlyAmongPeersWithItsList) {
+  Answers answers = all_fresh(3);
+  answers.insert_or_assign(NodeId{1}, member(1));
+  EXPECT_FALSE(numbering_differs(7, answers));
+  EXPECT_TRUE(numbering_differs(8, answers));
+  answers.insert_or_assign(NodeId{2}, error(Errc::invalid_argument, "this is node 5, not node 2"));
+  EXPECT_TRUE(numbering_differs(7, answers));
 }
 
 TEST(Forming, RefusesACodingThatANodesLossWouldBreak) {

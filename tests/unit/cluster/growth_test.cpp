@@ -74,6 +74,23 @@ Map lone_node(std::uint16_t drives) {
   return map;
 }
 
+TEST(Growth, MovesNothingToAClosedDriveAndStillRebuildsALostOne) {
+  const std::set closed{DriveIndex{6}, DriveIndex{7}};
+  Map map = changed(cluster_of(4, 2), [&](MapChange& change) { change.provide_sets(closed); });
+  ASSERT_GT(map.sets.size(), cluster_of(4, 2).sets.size());
+  EXPECT_EQ(changed(map, [&](MapChange& change) { change.provide_sets(closed); }).version, map.version);
+  EXPECT_GT(growth_progress(map).waiting, 0U);
+  EXPECT_EQ(growth_progress(map, closed).waiting, 0U);
+  map = changed(map, [](MapChange& change) {
+    change.put_out(DriveIndex{0});
+    change.set_leaving(DriveIndex{0}, true);
+  });
+  const GrowthStep step = next_growth_step(map, {}, closed);
+  EXPECT_FALSE(step.give_up.empty());
+  for (const auto& move : step.give_up) EXPECT_FALSE(closed.contains(move.to));
+  for (const auto& move : step.begin) EXPECT_FALSE(closed.contains(move.to));
+}
+
 TEST(Growth, ALoneNodeWaitsForOthers) {
   EXPECT_TRUE(settled(lone_node(6)));
   EXPECT_EQ(growth_progress(lone_node(6)).sets_on_a_node, 24u);

@@ -25,9 +25,9 @@ config::Config::Cluster listed(std::vector<NodeAddress> nodes, std::uint32_t own
 TEST(Numbering, HasTheDocumentedBytes) {
   const std::string text = encode(regrown());
   EXPECT_EQ(text.substr(0, text.find('\n')),
-            R"({"version":1,"cluster":"00000000000000000000000000000000","own":4,"state":0,"map_version":9,"nodes":[)"
+            R"({"cluster":"00000000000000000000000000000000","own":4,"state":0,"map_version":9,"nodes":[)"
             R"({"node":1,"host":"firn-0.a","port":9000},{"node":2,"host":"firn-1.a","port":9000},)"
-            R"({"node":4,"host":"firn-2.a","port":9000}]})");
+            R"({"node":4,"host":"firn-2.a","port":9000}],"version":1})");
   EXPECT_EQ(decode_numbering(text).value(), regrown());
 }
 

@@ -1,3 +1,5 @@
+#include "commands/tier.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -135,6 +137,21 @@ std::string recovery_progress(const object& status) {
 Result<object> request_recover(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string tier, tier_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
+  return recover_tier(server, tier);
+}
+
+Report render_recover(const object& result, const Arguments&) {
+  const std::string text =
+      fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), recovery_progress(result));
+  const std::string failure = text_at(result, "failure");
+  if (failure.empty()) return {text};
+  return {text + "It did not finish, and must be run again: " + failure + "\n",
+          number_at(result, "objects_unreadable") > 0 ? ExitCode::damage_found : ExitCode::failure};
+}
+
+}  // namespace
+
+Result<object> recover_tier(const AdminClient& server, const std::string& tier) {
   const std::string path = tier + "/recovery";
   TRY_LET(object status, server.call("POST", path, {}));
   Progress progress(server.terminal(), "Recovering", "The recovery continues on the server.");
@@ -151,17 +168,6 @@ Result<object> request_recover(const Arguments& arguments, const Environment& en
   }
   return status;
 }
-
-Report render_recover(const object& result, const Arguments&) {
-  const std::string text =
-      fmt::format("Recovery of tier {}: {}.\n", text_at(result, "name"), recovery_progress(result));
-  const std::string failure = text_at(result, "failure");
-  if (failure.empty()) return {text};
-  return {text + "It did not finish, and must be run again: " + failure + "\n",
-          number_at(result, "objects_unreadable") > 0 ? ExitCode::damage_found : ExitCode::failure};
-}
-
-}  // namespace
 
 extern const Command kTierAdd{
     .name = "tier add",

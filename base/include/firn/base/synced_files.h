@@ -25,6 +25,8 @@ Result<> write_private_file(const std::filesystem::path& path, std::string_view 
 
 /// Replaces the file atomically, by way of PATH.tmp.
 Result<> replace_file(const std::filesystem::path& path, std::string_view bytes);
+/// The copy must not exist, and only its owner can read it. A failure may leave a part of it.
+Result<> copy_file_synced(const std::filesystem::path& from, const std::filesystem::path& to);
 /// Errc::not_found if there is no such file.
 Result<std::string> read_small_file(const std::filesystem::path& path, std::size_t bytes_max);
 

@@ -15,6 +15,7 @@ firn_test(volume_client_test
     extent_read_test.cpp
     extent_write_test.cpp
     failing_write_test.cpp
+    other_sets_test.cpp
     read_health_test.cpp
     removal_test.cpp
     repair_test.cpp

@@ -23,7 +23,8 @@ struct PendingDrives;
 /// them in order.
 ///
 /// Threads: `open`, `await_turn`, `leave` and `close` on the main thread, while the io threads run. The accessors from
-/// any thread; all but `runtime`, `state`, `cluster` and `ready` need a successful `open`.
+/// any thread; all but `runtime`, `state`, `options`, `opened_metadata`, `cluster` and `ready` need a successful
+/// `open`.
 class Node {
  public:
   Node(Runtime& runtime, NodeOptions options);
@@ -46,6 +47,9 @@ class Node {
 
   Runtime& runtime() { return runtime_; }
   RunState& state() { return state_; }
+  const NodeOptions& options() const { return options_; }
+  /// Null until the metadata is open, which is long before `open` returns if there is no leader. On io thread 0.
+  metadata::Node* opened_metadata() const { return opened_metadata_; }
   /// Null on a single machine.
   Cluster* cluster() const { return cluster_.get(); }
   /// The time of most nodes: see ClockComparison.
@@ -87,6 +91,7 @@ class Node {
   std::unique_ptr<DriveChanges> drive_changes_;
   std::unique_ptr<Controller> controller_;
   std::atomic<bool> serving_{false};
+  std::atomic<metadata::Node*> opened_metadata_{nullptr};
 };
 
 }  // namespace firn::server

@@ -1,12 +1,16 @@
 #pragma once
 
 #include <atomic>
+#include <csignal>
 #include <functional>
 
 #include "firn/base/gate.h"
 #include "firn/base/runtime.h"
 
 namespace firn::server {
+
+/// Makes firnd stop and execute itself again.
+inline constexpr int kRestartSignal = SIGUSR1;
 
 /// How far the node's shutdown has come, and the background coroutines that it must wait for.
 ///
@@ -23,6 +27,14 @@ class RunState {
   bool closing() const { return closing_.load() || (stop_requested_ && stop_requested_()); }
   void begin_close() { closing_ = true; }
 
+  /// The process is about to start again, for `firn recover`. It waits for no turn.
+  bool restarting() const { return restarting_.load(); }
+  void restart();
+
+  /// A recovery is not finished. Orphans may be the data of objects that it lost, so the sweep keeps them.
+  bool keeps_orphans() const { return keeps_orphans_.load(); }
+  void set_keeps_orphans(bool keeps) { keeps_orphans_ = keeps; }
+
   /// Runs `work` in the background, inside the gate. Returns false, and runs nothing, once the gate is closed.
   bool spawn(boost::asio::awaitable<void> work);
   Gate& gate() { return gate_; }
@@ -32,6 +44,8 @@ class RunState {
   const std::function<bool()> stop_requested_;
   std::atomic<bool> departing_{false};
   std::atomic<bool> closing_{false};
+  std::atomic<bool> restarting_{false};
+  std::atomic<bool> keeps_orphans_{false};
   Gate gate_;
 };
 

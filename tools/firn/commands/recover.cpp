@@ -1,0 +1,268 @@
+// firn recover: surveys the nodes, prints one plan, and carries it out.
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "access.h"
+#include "backup_source.h"
+#include "command.h"
+#include "firn/base/clock.h"
+#include "firn/base/try.h"
+#include "firn/metadata/node.h"
+#include "firn/node/drives/drives.h"
+#include "firn/node/offline/access.h"
+#include "firn/node/offline/recovery.h"
+#include "json_fields.h"
+#include "recovery/plan.h"
+#include "recovery/steps.h"
+#include "remote_credentials.h"
+#include "request.h"
+
+namespace firn::cli {
+
+extern const Command kVerify;
+
+namespace {
+
+constexpr Option kRecoverOptions[]{
+    {.name = "--accept-loss",
+     .kind = Option::Kind::text,
+     .placeholder = "PLAN",
+     .help = "Carry out the plan with this id, or continue it."},
+    {.name = "--backup",
+     .kind = Option::Kind::path,
+     .placeholder = "FILE",
+     .help = "Restore this backup, or the newest in a directory or s3://BUCKET/PREFIX, even if nodes have metadata."},
+    {.name = "--finish", .help = "Recover the tiers, resume deletion, and remove the metadata that was set aside."},
+    kStoreUrl,
+    kStoreRegion,
+    kStoreCredentials,
+    kStoreAuthorities,
+    kRoleOption,
+    kProxyOption,
+    kVirtualHostOption,
+};
+
+/// The drives of the node on this machine, and the backup that is restored on them.
+class LocalRestore {
+ public:
+  LocalRestore(const Arguments& arguments, const Environment& environment)
+      : arguments_(arguments), environment_(environment) {}
+
+  Result<> find_drives() {
+    TRY_LET(config::Config settings, server_config(access_flags(arguments_), environment_));
+    if (settings.drives.empty()) TRY(server::settle_own_node(settings));
+    drives_ = settings.drives;
+    is_cluster_ = settings.cluster.has_value();
+    const auto drive = server::RecoveryFiles(drives_).roomiest_drive();
+    if (!drive) {
+      return usage("a backup is restored on the node where this command runs, with firnd's settings or --drives, but " +
+                   drive.error().message);
+    }
+    staging_ = drive->string();
+    struct stat status{};
+    if (stat((*drive / "firn.drive").c_str(), &status) == 0 && geteuid() == 0 && status.st_uid != 0) {
+      return usage("run this command as the user of firnd, which cannot read files that root wrote");
+    }
+    return {};
+  }
+  bool has_metadata() const { return std::ranges::any_of(drives_, server::holds_metadata); }
+  bool is_cluster() const { return is_cluster_; }
+  server::RecoveryFiles files() const { return server::RecoveryFiles(drives_); }
+
+  /// Downloads and checks the backup, and returns its name.
+  Result<std::string> fetch() {
+    std::string location = arguments_.text("--backup");
+    if (location.empty()) {
+      TRY_LET(const config::Backup settings, backup_settings(access_flags(arguments_), environment_));
+      location = settings.target;
+    }
+    if (location.empty())
+      return usage("no node has metadata, and firnd has no --backup-target: name a backup with --backup");
+    // A container's own file system may be read-only.
+    const Environment with_staging = [this](const char* name) {
+      return std::string_view(name) == "TMPDIR" ? staging_.c_str() : environment_(name);
+    };
+    TRY_LET(chosen_, source_.fetch(location, drives_, arguments_, with_staging));
+    const auto map = metadata::Node::inspect_backup(chosen_.path);
+    if (!map) {
+      const Error invalid = usage(chosen_.name + " is not a valid backup: " + map.error().detail);
+      return chosen_.previous.empty() ? invalid : followed_by(invalid, "The backup before it is " + chosen_.previous);
+    }
+    TRY_LET(const std::optional<Uuid> cluster, server::cluster_of_drives(drives_));
+    if (cluster != map->cluster) return usage(chosen_.name + " is the backup of another store");
+    return chosen_.name;
+  }
+
+  Result<> stage(const std::string& plan) const { return files().stage(chosen_.path, plan); }
+
+ private:
+  const Arguments& arguments_;
+  const Environment& environment_;
+  std::vector<std::filesystem::path> drives_;
+  std::string staging_;
+  bool is_cluster_ = false;
+  BackupSource source_;
+  BackupSource::Chosen chosen_;
+};
+
+boost::json::array surveyed_rows(const Survey& survey) {
+  boost::json::array rows;
+  for (const SurveyedNode& node : survey) rows.push_back({{"node", node.number}, {"state", describe(node)}});
+  return rows;
+}
+
+/// The plan that a node has begun or carried out; empty if there is none.
+std::string plan_under_way(const Survey& survey) {
+  const auto has_begun = [](const SurveyedNode& node) { return !node.plan.empty() && node.state != "failed"; };
+  const auto found = std::ranges::find_if(survey, has_begun);
+  return found == survey.end() ? "" : found->plan;
+}
+
+Result<> begin_plan(const AdminClient& server, const Survey& survey, const RecoveryPlan& plan, const std::string& id,
+                    LocalRestore& local) {
+  if (plan.kind == RecoveryPlan::Kind::rejoin) return {};
+  const SurveyedNode& node = *std::ranges::find(survey, plan.node, &SurveyedNode::number);
+  const bool restores = plan.kind == RecoveryPlan::Kind::restore;
+  if (restores) {
+    TRY(local.stage(id));
+    if (!node.responds()) {
+      return local.files().accept({.plan = id,
+                                   .role = server::RecoveryMark::Role::restore,
+                                   .accepted_ms = system_clock_source().now_unix_ms()});
+    }
+  }
+  TRY(client_of(server, node).call("POST", "recovery", {{"plan", id}, {"role", restores ? "restore" : "force"}}));
+  return {};
+}
+
+/// A standalone server without metadata does not stay up, so its drives stand in for it.
+Result<Survey> survey_or_read_drives(const AdminClient& server, LocalRestore& local, bool names_backup) {
+  auto survey = survey_nodes(server);
+  if (survey.code() != Errc::drive_unreachable) return survey;
+  if (!local.find_drives() || local.is_cluster())
+    return followed_by(survey.error(), "Start firnd on all surviving nodes.");
+  if (local.has_metadata() && !names_backup) {
+    return followed_by(survey.error(),
+                       "The drives have metadata, so start firnd. If it rejects them, name a backup with --backup.");
+  }
+  SurveyedNode stopped{.why_silent = "it is not running at " + server.url()};
+  if (const auto mark = local.files().read_mark(); mark && mark->phase == server::RecoveryMark::Phase::failed) {
+    stopped.why_silent += ". The last plan has failed: " + mark->failure;
+  }
+  return Survey{stopped};
+}
+
+Result<boost::json::object> request_recovery(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const AdminClient server, connect(arguments, environment));
+  const std::string& accepted = arguments.text("--accept-loss");
+  const bool names_backup = !arguments.text("--backup").empty();
+  if (arguments.flag("--finish") && (names_backup || !accepted.empty()))
+    return usage("--finish takes no plan or backup");
+  if (arguments.flag("--finish")) return finish_recovery(server);
+  LocalRestore local(arguments, environment);
+  TRY_LET(const Survey survey, survey_or_read_drives(server, local, names_backup));
+  const auto has_accepted = [&](const SurveyedNode& node) { return node.plan == accepted && node.state != "failed"; };
+  if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted);
+
+  const RecoveryPlan plan = choose_plan(survey, names_backup);
+  std::string backup;
+  if (plan.kind == RecoveryPlan::Kind::restore) {
+    TRY(local.find_drives());
+    TRY_LET(backup, local.fetch());
+  }
+  const bool has_steps = plan.kind != RecoveryPlan::Kind::none && plan.kind != RecoveryPlan::Kind::wait;
+  const std::string id = has_steps ? plan_id(plan, survey, backup) : "";
+  boost::json::object result{{"nodes", surveyed_rows(survey)},
+                             {"plan", id},
+                             {"description", describe(plan, survey, backup)},
+                             {"plan_under_way", plan_under_way(survey)}};
+  if (accepted.empty()) return result;
+  if (accepted != id) {
+    return client_error(Errc::invalid_request,
+                        "the plan " + accepted + " is not the current one. Run `firn recover` to see it");
+  }
+  TRY(begin_plan(server, survey, plan, id, local));
+  if (survey.front().responds()) return follow_recovery(server, id);
+  return boost::json::object{{"awaits_start", id}};
+}
+
+Report render_survey(const boost::json::object& result, const Arguments& arguments) {
+  std::string text;
+  for (const auto& row : array_at(result, "nodes")) {
+    const std::uint64_t number = number_at(row.as_object(), "node");
+    text += fmt::format("{} {}.\n", number == 0 ? "The server" : fmt::format("Node {}", number),
+                        text_at(row.as_object(), "state"));
+  }
+  text += fmt::format("\n{}\n", std::string_view(result.at("description").as_string()));
+  if (const std::string plan = text_at(result, "plan"); !plan.empty()) {
+    const bool names_backup = !arguments.text("--backup").empty();
+    return {text +
+            fmt::format("\nNothing was changed. To carry out this plan, repeat the command{} with --accept-loss {}\n",
+                        names_backup ? " and its --backup" : "", plan)};
+  }
+  if (const std::string plan = text_at(result, "plan_under_way"); !plan.empty()) {
+    text += fmt::format("\nThe recovery {0} is not finished. Continue it with: firn recover --accept-loss {0}\n", plan);
+  }
+  return {text};
+}
+
+Report render_followed(const boost::json::object& result, const Arguments& arguments) {
+  const std::string head = "The metadata is recovered, and clients can read and write.\n";
+  if (!result.contains("verify")) {
+    const boost::json::array drives = array_at(object_at(result, "reconciliation"), "waiting_for_drives");
+    return {
+        head +
+            (drives.empty()
+                 ? "Some shards are on no known drive. Start the nodes that were added after the backup.\n"
+                   "If there are none, the leader continues after --rebuild-after, which is 10 minutes by default.\n"
+                 : fmt::format("Shards are missing, and the drives {} are out. Start their nodes, on empty "
+                               "drives if theirs are lost.\n",
+                               format_numbers(drives))) +
+            "Then repeat this command.\n",
+        ExitCode::failure};
+  }
+  const Report verified = kVerify.render(object_at(result, "verify"), arguments);
+  return {head + verified.text +
+              "\nNothing is deleted by age until you finish. Before that:\n"
+              "- Repeat the revocations, legal holds and changes of rules that the recovery may have lost.\n"
+              "- See what would be deleted: firn deletion resume --dry-run\n"
+              "- Stop every copy of this store that uses the same tiers.\n"
+              "Then run: firn recover --finish\n"
+              "After that, delete the objects that `firn verify` lists as unreadable, or upload them again.\n",
+          verified.exit_code};
+}
+
+Report render_recovery(const boost::json::object& result, const Arguments& arguments) {
+  if (result.contains("nodes")) return render_survey(result, arguments);
+  if (result.contains("reconciliation")) return render_followed(result, arguments);
+  if (result.contains("awaits_start")) {
+    return {"Start firnd within an hour. It restores the backup. Then repeat this command.\n"};
+  }
+  if (!flag_at(result, "finished")) return {"No recovery is under way.\n"};
+  std::string text = "The recovery is finished, and deletion has resumed.\n";
+  if (const auto skipped = array_at(result, "skipped"); !skipped.empty()) {
+    text += fmt::format(
+        "These nodes do not serve: {}. If one returns, run `firn recover`. Otherwise replace or retire it.\n",
+        format_numbers(skipped));
+  }
+  return {text};
+}
+
+}  // namespace
+
+extern const Command kRecover{
+    .name = "recover",
+    .summary = "Bring back a store that has lost its quorum or its metadata.",
+    .options = kRecoverOptions,
+    .request = request_recovery,
+    .render = render_recovery,
+    .details =
+        "Without options it changes nothing, and prints one plan with what that loses. Leave firnd running on all "
+        "surviving nodes, and run this on one of them with firnd's settings. It can be repeated at any point."};
+
+}  // namespace firn::cli

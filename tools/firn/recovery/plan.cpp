@@ -1,0 +1,122 @@
+#include "recovery/plan.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "firn/base/buffer.h"
+#include "firn/base/digest.h"
+
+namespace firn::cli {
+namespace {
+
+using PlanKind = RecoveryPlan::Kind;
+
+bool can_vote(const SurveyedNode& node) { return node.log_entries() > 0 && !node.has_failed; }
+
+const SurveyedNode* find_most_advanced(const Survey& survey) {
+  const auto rank = [](const SurveyedNode& node) {
+    return std::tuple(can_vote(node), node.history, node.log_entries(), ~node.number);
+  };
+  const SurveyedNode& best = *std::ranges::max_element(survey, {}, rank);
+  return can_vote(best) ? &best : nullptr;
+}
+
+bool has_voter_majorities(const Survey& survey, const SurveyedNode& best) {
+  const auto is_up = [&](std::uint64_t voter) {
+    const auto node = std::ranges::find(survey, voter, &SurveyedNode::number);
+    return node != survey.end() && can_vote(*node) && node->history == best.history;
+  };
+  return std::ranges::all_of(best.groups, [&](const SurveyedNode::Group& group) {
+    return 2 * std::ranges::count_if(group.voters, is_up) > std::ssize(group.voters);
+  });
+}
+
+template <class Matches>
+std::string numbers_of(const Survey& survey, Matches matches) {
+  std::set<std::uint64_t> numbers;
+  for (const SurveyedNode& node : survey) {
+    if (matches(node)) numbers.insert(node.number);
+  }
+  return numbers.empty() ? "" : fmt::format("node{} {}", numbers.size() > 1 ? "s" : "", fmt::join(numbers, ", "));
+}
+
+std::string warn_of_silent_nodes(const Survey& survey) {
+  const std::string silent = numbers_of(survey, [](const SurveyedNode& node) { return !node.responds(); });
+  if (silent.empty() || survey.size() == 1) return "";
+  return fmt::format(
+      "\nFirst try to bring back {}, which may have newer metadata. If enough voters return, the cluster recovers\n"
+      "by itself and loses nothing.",
+      silent);
+}
+
+}  // namespace
+
+const SurveyedNode* find_led_node(const Survey& survey) {
+  const auto rank = [](const SurveyedNode& node) { return std::tuple(node.has_leader, node.history, node.is_ready); };
+  const SurveyedNode& best = *std::ranges::max_element(survey, {}, rank);
+  return best.has_leader ? &best : nullptr;
+}
+
+bool is_stale(const SurveyedNode& node, const SurveyedNode& led) {
+  return node.log_entries() > 0 && node.history < led.history && !node.has_leader;
+}
+
+RecoveryPlan choose_plan(const Survey& survey, bool names_backup) {
+  if (std::ranges::any_of(survey, &SurveyedNode::is_opening)) return {PlanKind::wait};
+  if (names_backup) return {PlanKind::restore, survey.front().number};
+  if (const SurveyedNode* const led = find_led_node(survey)) {
+    const bool has_stale = std::ranges::any_of(survey, [led](const auto& node) { return is_stale(node, *led); });
+    return {has_stale ? PlanKind::rejoin : PlanKind::none, led->number};
+  }
+  const SurveyedNode* const best = find_most_advanced(survey);
+  if (best == nullptr) return {PlanKind::restore, survey.front().number};
+  return {has_voter_majorities(survey, *best) ? PlanKind::wait : PlanKind::force, best->number};
+}
+
+std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
+  std::set<std::string> facts{fmt::format("plan {} {} {}", static_cast<int>(plan.kind), plan.node, backup)};
+  for (const SurveyedNode& node : survey) {
+    const std::uint64_t entries = plan.kind == PlanKind::force ? node.log_entries() : 0;
+    if (node.responds()) facts.insert(fmt::format("node {} {} {}", node.number, node.history, entries));
+  }
+  constexpr std::size_t kDigits = 8;
+  return to_hex(sha256(as_bytes(fmt::format("{}", fmt::join(facts, "\n"))))).substr(0, kDigits);
+}
+
+std::string describe(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
+  switch (plan.kind) {
+    case PlanKind::none:
+      return "The metadata has a leader, so there is nothing to recover. To go back in time, name a backup with "
+             "--backup.";
+    case PlanKind::wait:
+      return "Wait, and run this command again. Enough nodes have metadata, or some are still opening it. If this "
+             "lasts,\n"
+             "check that the nodes reach each other: their logs have the reason.";
+    case PlanKind::force:
+      return fmt::format(
+                 "Plan: make node {0} the only voter, and let the other nodes copy its metadata.\n"
+                 "LOSES every acknowledged change that has not reached node {0}. Objects are lost too if too few of\n"
+                 "their shards remain.",
+                 plan.node) +
+             warn_of_silent_nodes(survey);
+    case PlanKind::restore:
+      return fmt::format(
+                 "Plan: restore {} on {}{}.\n"
+                 "LOSES every change since that backup: objects, table commits, users, and revocations.",
+                 backup, survey.front().name(), survey.size() > 1 ? ", and let the other nodes copy it" : "") +
+             (find_led_node(survey) != nullptr ? "\nTHE STORE IS SERVING, and needs no recovery."
+                                               : warn_of_silent_nodes(survey));
+    case PlanKind::rejoin:
+      return fmt::format(
+          "Plan: set the stale metadata of {} aside, and copy it from the leader.\n"
+          "The served data does not change, but the earlier recovery can no longer be undone from there.",
+          numbers_of(survey, [&](const SurveyedNode& node) { return is_stale(node, *find_led_node(survey)); }));
+  }
+  return {};
+}
+
+}  // namespace firn::cli

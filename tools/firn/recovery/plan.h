@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "recovery/survey.h"
+
+namespace firn::cli {
+
+// What `firn recover` does about a survey. No I/O.
+
+struct RecoveryPlan {
+  enum class Kind : std::uint8_t {
+    none,     ///< The metadata has a leader, and no node is stale.
+    wait,     ///< The nodes need no help.
+    force,    ///< `node` becomes the only voter.
+    restore,  ///< `node` restores a backup.
+    rejoin,   ///< The stale nodes copy the metadata of `node`.
+  };
+  Kind kind = Kind::none;
+  std::uint64_t node = 0;
+};
+
+RecoveryPlan choose_plan(const Survey& survey, bool names_backup);
+
+/// Changes when the plan would lose something else.
+std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup);
+
+/// The node that has a leader and the newest history; null if none has a leader.
+const SurveyedNode* find_led_node(const Survey& survey);
+/// Whether `node` has metadata from before a recovery that `led` has been through.
+bool is_stale(const SurveyedNode& node, const SurveyedNode& led);
+
+/// What the plan does and what it loses, for people.
+std::string describe(const RecoveryPlan& plan, const Survey& survey, const std::string& backup);
+
+}  // namespace firn::cli

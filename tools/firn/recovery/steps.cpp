@@ -1,0 +1,161 @@
+#include "recovery/steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "command.h"
+#include "commands/tier.h"
+#include "firn/base/try.h"
+#include "job_run.h"
+#include "json_fields.h"
+#include "progress.h"
+#include "recovery/plan.h"
+
+namespace firn::cli {
+namespace {
+
+constexpr std::chrono::seconds kRecoveryPoll{1};
+/// A restart is silent for a while, and a restore for as long as it takes. The command can be repeated after this.
+constexpr std::chrono::minutes kRecoveryStepTimeout{10};
+/// A node that has just come back needs this long until its drives count.
+constexpr std::chrono::seconds kReconciliationGrace{15};
+constexpr const char* kRepeatHint = "Repeat the command to continue.";
+
+/// Returns what is still awaited; empty once the node of the plan serves and all responding nodes follow it.
+Result<std::string> advance_nodes(const AdminClient& server, const std::string& plan, const Survey& survey) {
+  for (const SurveyedNode& node : survey) {
+    if (node.plan != plan) continue;
+    if (node.state == "failed") {
+      return client_error(Errc::io_error, fmt::format("the plan has failed on {}: {}", node.name(), node.failure));
+    }
+    if (node.state == "pending") return "Waiting for " + node.name() + " to restart";
+  }
+  const SurveyedNode* const led = find_led_node(survey);
+  if (led == nullptr) return std::string("Waiting for a leader");
+  std::string awaited;
+  for (const SurveyedNode& node : survey) {
+    if (!node.responds() || (node.is_ready && node.history == led->history)) continue;
+    awaited = "Waiting for " + node.name() + " to join";
+    // A node that restarts meanwhile is asked again.
+    if (is_stale(node, *led))
+      (void)client_of(server, node).call("POST", "recovery", {{"plan", plan}, {"role", "rejoin"}});
+  }
+  return awaited;
+}
+
+Result<> await_nodes(const AdminClient& server, const std::string& plan, Progress& progress) {
+  std::set<std::uint64_t> restarting;  // They have responded before, so their silence is a restart.
+  std::string awaited;
+  for (auto deadline = std::chrono::steady_clock::now();; std::this_thread::sleep_for(kRecoveryPoll)) {
+    const auto survey = survey_nodes(server);
+    if (survey.code() == Errc::access_denied) return survey.error();
+    std::string now_awaited = "Waiting for " + server.url() + " to start";
+    if (survey) {
+      TRY_LET(now_awaited, advance_nodes(server, plan, *survey));
+      for (const SurveyedNode& node : *survey) {
+        if (node.responds()) restarting.insert(node.number);
+        if (!node.responds() && restarting.contains(node.number))
+          now_awaited = "Waiting for " + node.name() + " to restart";
+      }
+    }
+    if (now_awaited.empty()) return {};
+    if (std::exchange(awaited, now_awaited) != now_awaited) {
+      deadline = std::chrono::steady_clock::now() + kRecoveryStepTimeout;
+      progress.update({awaited});
+      progress.log(awaited);
+    }
+    if (std::chrono::steady_clock::now() > deadline) {
+      return client_error(Errc::io_error, awaited + " takes long. Read the node's log. " + kRepeatHint);
+    }
+  }
+}
+
+Result<boost::json::object> await_reconciliation(const AdminClient& server, Progress& progress) {
+  progress.update({"Comparing the metadata with the drives"});
+  progress.log("Comparing the metadata with the drives");
+  Outage outage(server);
+  for (auto checked = std::chrono::steady_clock::now();; std::this_thread::sleep_for(kRecoveryPoll)) {
+    const auto status = server.call("GET", "status", {});
+    if (outage.gives_up(status)) return followed_by(status.error(), kRepeatHint);
+    const boost::json::object reconciliation = status ? object_at(*status, "reconciliation") : boost::json::object();
+    const std::string state = text_at(reconciliation, "state");
+    if (state.empty() || state == "checking") checked = std::chrono::steady_clock::now();
+    if (state == "done" || std::chrono::steady_clock::now() > checked + kReconciliationGrace) return reconciliation;
+  }
+}
+
+Result<> check_recovered(const AdminClient& server, const Survey& survey) {
+  if (choose_plan(survey, false).kind != RecoveryPlan::Kind::none) {
+    return client_error(Errc::invalid_request, "the recovery is not complete. Run `firn recover` without --finish");
+  }
+  TRY_LET(const auto status, server.call("GET", "status", {}));
+  if (text_at(object_at(status, "reconciliation"), "state") != "done") {
+    return client_error(Errc::invalid_request,
+                        "the metadata is not reconciled with the drives yet. `firn status` shows what is missing");
+  }
+  for (const SurveyedNode& node : survey) {
+    if (!node.is_ready) continue;
+    TRY_LET(const auto jobs, client_of(server, node).call("GET", "jobs", {}));
+    for (const auto& job : array_at(jobs, "jobs")) {
+      const std::string reason = text_at(object_at(job.as_object(), "last_run"), "reason");
+      const bool is_current = text_at(job.as_object(), "state") != "standby";
+      if (is_current && reason.starts_with("packs are kept"))
+        return client_error(Errc::invalid_request, "some objects are not recovered: " + reason);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<boost::json::object> follow_recovery(const AdminClient& server, const std::string& plan) {
+  Progress progress(server.terminal(), "Recovering", kRepeatHint);
+  TRY(await_nodes(server, plan, progress));
+  TRY_LET(const boost::json::object reconciliation, await_reconciliation(server, progress));
+  boost::json::object result{{"reconciliation", reconciliation}};
+  if (text_at(reconciliation, "state") != "done") return result;
+  progress.log("Verifying all objects. Clients can read and write meanwhile.");
+  const auto observe = [&progress](const boost::json::object& now) { progress.update(activity_of("Verifying", now)); };
+  auto verified = run_job(server, {.name = "verify"}, observe);
+  if (verified.code() == Errc::conditional_request_conflict) {
+    verified = run_job(server, {.name = "verify", .attach = true}, observe);
+  }
+  if (!verified) return followed_by(verified.error(), kRepeatHint);
+  result["verify"] = *std::move(verified);
+  return result;
+}
+
+Result<boost::json::object> finish_recovery(const AdminClient& server) {
+  TRY_LET(const Survey survey, survey_nodes(server));
+  if (std::ranges::all_of(survey, [](const SurveyedNode& node) { return node.plan.empty(); })) {
+    return boost::json::object{{"finished", false}};
+  }
+  TRY(check_recovered(server, survey));
+  // After a plan that failed, the pauses have another cause.
+  const bool has_recovered = std::ranges::count(survey, "done", &SurveyedNode::state) > 0;
+  boost::json::array tiers, skipped;
+  if (has_recovered) {
+    TRY_LET(const auto listed, server.call("GET", "tiers", {}));
+    for (const auto& tier : array_at(listed, "tiers")) {
+      const std::string name = text_at(tier.as_object(), "name");
+      TRY_LET(const auto recovered, recover_tier(server, "tiers/" + name));
+      if (const std::string failure = text_at(recovered, "failure"); !failure.empty()) {
+        return client_error(Errc::io_error, fmt::format("cannot recover the tier {}: {}", name, failure));
+      }
+      tiers.emplace_back(name);
+    }
+    TRY(server.call("POST", "deletion/resume", {}));
+  }
+  for (const SurveyedNode& node : survey) {
+    if (!node.is_ready) skipped.emplace_back(node.number);
+    if (node.is_ready && !node.plan.empty()) TRY(client_of(server, node).call("DELETE", "recovery", {}));
+  }
+  return boost::json::object{{"finished", true}, {"tiers", std::move(tiers)}, {"skipped", std::move(skipped)}};
+}
+
+}  // namespace firn::cli

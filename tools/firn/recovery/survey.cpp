@@ -1,0 +1,86 @@
+#include "recovery/survey.h"
+
+#include <fmt/format.h>
+
+#include <future>
+#include <utility>
+
+#include "firn/base/try.h"
+#include "json_fields.h"
+
+namespace firn::cli {
+namespace {
+
+SurveyedNode read_surveyed_node(const boost::json::object& response) {
+  const boost::json::object mark = object_at(response, "mark");
+  SurveyedNode node{.number = number_at(response, "node"),
+                    .is_ready = flag_at(response, "ready"),
+                    .has_leader = flag_at(response, "has_leader"),
+                    .is_opening = flag_at(response, "has_metadata") && !response.contains("groups"),
+                    .history = number_at(response, "history"),
+                    .plan = text_at(mark, "plan"),
+                    .role = text_at(mark, "role"),
+                    .state = text_at(mark, "state"),
+                    .failure = text_at(mark, "failure")};
+  for (const auto& each : array_at(response, "groups")) {
+    SurveyedNode::Group& group = node.groups.emplace_back();
+    group.last_entry = number_at(each.as_object(), "last_entry");
+    for (const auto& voter : array_at(each.as_object(), "voters")) {
+      group.voters.push_back(voter.to_number<std::uint64_t>());
+    }
+    node.has_failed |= flag_at(each.as_object(), "failed");
+  }
+  return node;
+}
+
+}  // namespace
+
+std::uint64_t SurveyedNode::log_entries() const {
+  std::uint64_t entries = 0;
+  for (const Group& group : groups) entries += group.last_entry;
+  return entries;
+}
+
+AdminClient client_of(const AdminClient& server, const SurveyedNode& node) {
+  return node.address.empty() ? server : server.at(node.address);
+}
+
+Result<Survey> survey_nodes(const AdminClient& server) {
+  TRY_LET(const boost::json::object first, server.call("GET", "recovery", {}));
+  Survey survey{read_surveyed_node(first)};
+  std::vector<std::future<Result<boost::json::object>>> responses;
+  for (const auto& each : array_at(first, "members")) {
+    const SurveyedNode peer{.number = number_at(each.as_object(), "node"),
+                            .address = text_at(each.as_object(), "address")};
+    if (peer.number == survey.front().number) continue;
+    survey.push_back(peer);
+    responses.push_back(std::async(std::launch::async,
+                                   [client = server.at(peer.address)] { return client.call("GET", "recovery", {}); }));
+  }
+  for (std::size_t at = 1; at < survey.size(); ++at) {
+    SurveyedNode& peer = survey[at];
+    const auto response = responses[at - 1].get();
+    if (!response) {
+      peer.why_silent = response.error().message.empty() ? "no response" : response.error().message;
+    } else if (SurveyedNode found = read_surveyed_node(*response); found.number != peer.number) {
+      peer.why_silent = found.name() + " responds at its address";
+    } else {
+      found.address = peer.address;
+      peer = std::move(found);
+    }
+  }
+  return survey;
+}
+
+std::string describe(const SurveyedNode& node) {
+  if (!node.responds()) return "does not respond: " + node.why_silent;
+  if (node.is_ready) return "serves";
+  if (node.is_opening) return "is opening its metadata";
+  if (node.log_entries() == 0) return "has no metadata";
+  const char* const state = node.has_failed   ? "has failed or is stale"
+                            : node.has_leader ? "has a leader"
+                                              : "has no leader";
+  return fmt::format("has metadata up to log entry {}, which {}", node.log_entries(), state);
+}
+
+}  // namespace firn::cli
