@@ -74,6 +74,7 @@ Task<boost::json::object> survey_recovery(Node& node) {
   const Cluster* const cluster = node.cluster();
   if (cluster == nullptr) co_return survey;
   survey["node"] = cluster->own().value;
+  survey["cluster"] = to_string(cluster->numbering().cluster);
   boost::json::array members;
   for (const auto& [number, address] : cluster->roster().addresses()) {
     const bool is_ipv6 = address.host.find(':') != std::string::npos;

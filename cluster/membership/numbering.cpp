@@ -89,7 +89,8 @@ Result<> apply_numbering(const Numbering& numbering, config::Config::Cluster& cl
   }
   if (const NodeAddress& stored = nodes[numbering.own.value - 1]; !is_same_address(stored, own)) {
     return refusal(fmt::format(
-        "these drives belong to node {} at {}:{}, but this node is {}:{}. To move a node to another address, delete "
+        "these drives belong to node {} at {}:{}, but this node is {}:{}. Give it its own drives. To move a node to "
+        "another address instead, delete "
         "firn.node on each drive of every node, and list each node at the position of its number in --nodes",
         numbering.own.value, stored.host, stored.port, own.host, own.port));
   }

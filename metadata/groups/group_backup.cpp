@@ -72,7 +72,8 @@ Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const st
   options.groups = std::max(options.groups, saved);
   NewGroup added{.feature_level = header.feature_level};
   if (options.groups > saved) {
-    TRY_LET(added.map, read_backup_map(backup));
+    TRY_LET(const Node::BackupSummary summary, summarise_backup(backup));
+    added.map = summary.map;
   }
   if (Node::groups_on(options.local.drives) != 0)
     return error(Errc::already_exists, "the drives already contain metadata");

@@ -18,6 +18,7 @@
 #include "rows/bytes.h"
 #include "rows/keys.h"
 #include "rows/rows.h"
+#include "rows/seal.h"
 #include "server/backup_repair.h"
 
 namespace firn::metadata {
@@ -312,16 +313,23 @@ Result<> begin_group(RocksStore& rocks, GroupId group, const NewGroup& from, Uni
   return leap_and_begin(rocks, group, now, change_map);
 }
 
-Result<MapRecord> read_backup_map(const std::filesystem::path& path) {
+Result<Node::BackupSummary> summarise_backup(const std::filesystem::path& path) {
   TRY_LET(const PosixFile file, PosixFile::open(path, O_RDONLY));
   TRY_LET(const BackupHeader header, read_header(file));
   std::optional<MapRecord> map;
-  const std::string wanted = keys::cluster_map();
+  Node::BackupSummary summary;
+  const std::string wanted = keys::cluster_map(), progress_key = keys::progress();
   BlockReader blocks(file);
   // All groups have the same.
   for (std::uint16_t group = 0; group < header.groups; ++group) {
     TRY(blocks.read_group([&](std::string_view payload, std::uint32_t rows) {
       return each_row(payload, rows, [&](Family family, std::string_view key, std::string_view value) -> Result<> {
+        if (family == Family::config && key == progress_key) {
+          TRY_LET(const std::string_view row, unseal(family, key, value));
+          TRY_LET(const Progress progress, decode_progress(row));
+          summary.log_entries += progress.applied_index;
+          summary.time_ms = std::max(summary.time_ms, progress.time_ms);
+        }
         if (family != Family::config || key != wanted) return {};
         TRY_LET(map, unseal_row<MapRecord>(family, key, value));
         return {};
@@ -329,7 +337,8 @@ Result<MapRecord> read_backup_map(const std::filesystem::path& path) {
     }));
   }
   if (!map) return corrupt("no cluster map");
-  return *std::move(map);
+  summary.map = *std::move(map);
+  return summary;
 }
 
 }  // namespace firn::metadata

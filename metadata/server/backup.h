@@ -8,6 +8,7 @@
 #include "firn/base/clock.h"
 #include "firn/metadata/groups.h"
 #include "firn/metadata/model.h"
+#include "firn/metadata/node.h"
 #include "store/rocks_store.h"
 
 namespace firn::metadata {
@@ -41,7 +42,7 @@ struct BackupHeader {
 /// Errc::corrupt, not_found.
 Result<BackupHeader> read_backup_header(const std::filesystem::path& file);
 
-/// The cluster map in a backup that was read to its end and is sound. Errc::corrupt, not_found.
-Result<MapRecord> read_backup_map(const std::filesystem::path& file);
+/// Reads and checks the whole backup. Errc::corrupt, not_found.
+Result<Node::BackupSummary> summarise_backup(const std::filesystem::path& file);
 
 }  // namespace firn::metadata

@@ -46,7 +46,9 @@ Result<> Node::restore(Runtime& runtime, Options options, const std::filesystem:
   return node.restore([&](RocksStore& store) { return read_backup(store, backup, {}, clock.now_unix_ms()); });
 }
 
-Result<MapRecord> Node::inspect_backup(const std::filesystem::path& backup) { return read_backup_map(backup); }
+Result<Node::BackupSummary> Node::inspect_backup(const std::filesystem::path& backup) {
+  return summarise_backup(backup);
+}
 
 Task<> Node::change_members(MemberChange, NodeId) {
   co_return error(Errc::invalid_request, "this server is not a cluster member");

@@ -5,9 +5,9 @@ import threading
 import time
 
 import pytest
+
 from cluster.test_drive_sizes import MIB, Objects
 from cluster.test_growth import wait_until_settled
-
 from harness import health
 from harness.failing_drives import run
 from harness.firn import Firn
@@ -52,11 +52,13 @@ def test_one_full_node_stops_no_upload_and_is_used_again_when_it_has_room(mounte
     objects.clients[0].put_object(Bucket="sizes", Key="large", Body=bytes(24 * MIB))
     objects.clients[0].delete_object(Bucket="sizes", Key="large")
     objects.check_all()
-    wait_until_settled(cluster, leader)
+    # Two nodes are too few for a stripe set, so those uploads lack the full node's shards.
+    assert (leader.status()["objects_below_full_redundancy"] == 0) == (nodes > 3)
     for file in files:
         file.unlink()
     cluster.wait_until(lambda: any("receives new objects again" in each.log_text() for each in cluster.nodes), 30)
     node.await_ready(60)
+    cluster.wait_until_whole(120)
     wait_until_settled(cluster, leader)
     objects.check_all()
 

@@ -3,8 +3,8 @@
 import shutil
 
 import pytest
-from cluster.test_rollouts import OBJECTS, body, check_objects, empty_drives, prepare
 
+from cluster.test_rollouts import OBJECTS, body, check_objects, empty_drives, prepare
 from harness.firn import Firn
 
 ASSIGNED = ["--membership", "cluster"]
@@ -36,7 +36,7 @@ def founded(make_cluster):
             node.launch()
         says(cluster, cluster.nodes[0], "run `firn init`")
         assert cluster.nodes[0].health("/firn/health/ready") == 503
-        assert Firn(cluster.nodes[-1]).text("init") == "The cluster exists.\n"
+        assert Firn(cluster.nodes[-1]).text("init") == "A new, empty cluster was created.\n"
         for node in cluster.nodes:
             node.await_ready(60)
         cluster.wait_until_whole()
@@ -60,7 +60,7 @@ def test_empty_drives_found_no_second_cluster(founded):
         shutil.rmtree(drive, ignore_errors=True)
         drive.with_suffix(".unmounted").rename(drive)
     cluster.start()
-    assert Firn(cluster.nodes[0]).text("init") == "The cluster exists.\n"
+    assert Firn(cluster.nodes[0]).text("init") == "The cluster exists already.\n"
     check_objects(cluster)
 
 
@@ -121,6 +121,7 @@ def test_two_pools_with_the_same_positions_get_different_numbers(founded):
     # With new drives and nobody to ask, it first takes its position, which is the other pool's number.
     cluster.stop()
     empty_drives(grown)
+    grown.log_path.unlink()
     grown.launch()
     says(cluster, grown, "the cluster has not formed yet")
     for node in cluster.nodes[:-1]:
@@ -143,4 +144,29 @@ def test_a_cluster_with_a_list_changes_to_assigned_numbers_and_back(make_cluster
         cluster.wait_until_whole()
         assert numbers(cluster) == {0: 1, 1: 2, 2: 3, 3: 4}
         assert all((drive / "firn.node").exists() for node in cluster.nodes for drive in node.drives)
+    check_objects(cluster)
+
+
+@pytest.mark.faults_only
+def test_the_drives_of_two_nodes_return_after_empty_ones_took_their_place(founded):
+    cluster = founded()
+    voters = cluster.voters()
+    two = [node for node in cluster.nodes if node.number not in voters[:2]]
+    for node in two:
+        node.kill()
+        for drive in node.drives:
+            drive.rename(drive.with_suffix(".unmounted"))
+        node.launch()
+    cluster.wait_until(lambda: "objects_unreadable" in str(cluster.nodes[voters[0] - 1].status()["problems"]), 90)
+    for node in two:
+        node.await_ready(60)
+    for node in two:
+        node.kill()
+        for drive in node.drives:
+            shutil.rmtree(drive)
+            drive.with_suffix(".unmounted").rename(drive)
+        node.launch()
+    for node in two:
+        node.await_ready(60)
+    cluster.wait_until_whole(120)
     check_objects(cluster)

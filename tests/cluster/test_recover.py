@@ -5,15 +5,17 @@ import shutil
 import time
 
 import pytest
-from cluster.test_last_resorts import SPARE, destroy, fill, forget_metadata, holds
 
+from cluster.test_last_resorts import SPARE, destroy, fill, forget_metadata, holds
 from harness import health
 from harness.deletion import reasons
 from harness.firn import Firn
 
 
 def recover(node, *words):
-    return Firn(node).run("recover", *words, "--drives", *node.drives, seconds=300)
+    firn = Firn(node)
+    firn.environment |= node.environment
+    return firn.run("recover", *words, "--drives", *node.drives, seconds=300)
 
 
 def await_plan(cluster, node, text, *words):
@@ -105,6 +107,7 @@ def test_a_lost_quorum_is_recovered_and_a_late_node_rejoins(make_cluster, rng, r
     assert "The metadata is recovered" in done.stdout, done
     assert [node.process.pid for node in left if node.is_running()] == pids
     holds(left[1], bodies)
+    assert Firn(left[0]).run("recover", "--finish").returncode == 1
 
     late.launch()
     lost.launch()
@@ -168,3 +171,40 @@ def test_a_serving_cluster_goes_back_to_a_backup_and_keeps_later_shards_until_th
     assert orphans() == 6
     finish(node, cluster.nodes)
     cluster.wait_until(lambda: orphans() == 0, 180)
+
+
+@pytest.mark.faults_only
+def test_a_backup_is_preferred_to_a_node_that_has_fallen_behind_it(make_cluster, tmp_path):
+    cluster = make_cluster().start()
+    *lost, behind = cluster.nodes
+    lost[0].client().create_bucket(Bucket="early")
+    time.sleep(1)
+    behind.stop()
+    lost[0].client(retries=5).create_bucket(Bucket="late")
+    backup = back_up(lost[0], tmp_path)
+    cluster.kill()
+    for node in lost:
+        forget_metadata(node)
+    for node in cluster.nodes:
+        node.launch()
+    await_plan(cluster, behind, "No scheduled backup could be read")
+    behind.environment = behind.environment | {"FIRN_BACKUP_TARGET": str(backup)}
+    plan = await_plan(cluster, behind, "The backup is newer")
+    assert recover(behind, "--accept-loss", plan).returncode == 0
+    assert [each["Name"] for each in behind.client().list_buckets()["Buckets"]] == ["early", "late"]
+
+
+@pytest.mark.faults_only
+def test_nodes_of_two_clusters_get_no_plan(make_cluster):
+    cluster = make_cluster(nodes=3).start()
+    first = cluster.nodes[0]
+    cluster.stop()
+    for drive in [drive for node in cluster.nodes for drive in node.drives]:
+        drive.rename(drive.with_suffix(".unmounted"))
+    cluster.start()
+    first.stop()
+    for drive in first.drives:
+        shutil.rmtree(drive)
+        drive.with_suffix(".unmounted").rename(drive)
+    first.launch()
+    cluster.wait_until(lambda: "the cluster that you want to keep" in recover(first).stderr, 60)

@@ -58,7 +58,16 @@ def is_preparation(document):
     return "pre-upgrade" in document["metadata"].get("annotations", {}).get("helm.sh/hook", "")
 
 
-def only(documents, kind, fits=lambda document: not is_preparation(document)):
+def is_initialisation(document):
+    return "-firn-init" in document["metadata"]["name"]
+
+
+def is_ordinary(document):
+    is_node_list = document["kind"] == "ConfigMap" and document["metadata"]["name"].endswith("-nodes")
+    return not (is_preparation(document) or is_initialisation(document) or is_node_list)
+
+
+def only(documents, kind, fits=is_ordinary):
     (found,) = [document for document in documents if document["kind"] == kind and fits(document)]
     return found
 

@@ -6,14 +6,8 @@ import shutil
 
 import pytest
 
-from harness.kubernetes.installation import DEPLOY, REQUESTS, released_chart
-
-CHART = DEPLOY / "helm" / "firn"
-# Nodes may share the one machine. The chart of 0.3.0 runs this build's image.
-VALUES = {"existingSecret": "firn", "persistence": {"storageClass": "firn-local"}, "affinity": {"nodeAffinity": {}},
-          "resources": {"requests": REQUESTS}, "drivesPerNode": 2, "image": {"tag": "0.4.0"}, "preStopSeconds": 2,
-          "environment": {"FIRN_REPAIR_RATE": "2MiB"}}
-PAUSE_SECONDS = 3  # Of each client. More data would make each repair take minutes.
+from harness.kubernetes.chart import CHART, PAUSE_SECONDS, VALUES, upgrade
+from harness.kubernetes.installation import released_chart
 
 
 @pytest.fixture(scope="module")
@@ -24,11 +18,6 @@ def release(installation, tmp_path_factory):
     installation.await_rollout()
     yield installation
     installation.machine.helm("uninstall", "firn", "--wait")
-
-
-def upgrade(release, *values, **options):
-    flags = (f"--set={value}" for value in values)
-    return release.machine.helm("upgrade", "firn", CHART, "--reuse-values", "--timeout=10m", *flags, **options)
 
 
 def evict(release, pod):

@@ -138,8 +138,13 @@ def restore_by_one_command(trial, store):
         store.keys = list(dict.fromkeys(store.keys + store.backup.keys))
         store.launch()
     words = ("recover", "--backup", store.backup.path, "--drives", *store.server.drives)
-    plan = slowly(lambda: re.search(r"--accept-loss (\w+)", store.firn.run(*words).stdout))[1]
-    said = store.firn.run(*words, "--accept-loss", plan, seconds=600)
+
+    def accept():
+        plan = re.search(r"--accept-loss (\w+)", store.firn.run(*words).stdout)
+        done = plan and store.firn.run(*words, "--accept-loss", plan[1], seconds=600)
+        return done and "not the current one" not in done.stderr and done  # A node that comes up changes the plan.
+
+    said = slowly(accept)
     assert "The metadata is recovered" in said.stdout or "Start firnd" in said.stdout, said
     recover(trial, store, store.backup)
     store.insist("recover", "--finish")

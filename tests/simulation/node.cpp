@@ -63,7 +63,7 @@ Node::Node(const Ground& ground, NodeId id, std::uint64_t start)
             .executor = ground.runtime.io(0).get_executor(),
             .map_changed = [this](const Map& map) { map_changed(map); }}),
       client_(log_, ground.log, (std::uint64_t{id.value} << 48) | (start << 32) | 1),
-      roster_(std::vector<config::Config::Node>(ground.log.nodes())) {}
+      roster_(std::vector<config::Config::Node>(ground.log.nodes(), {.host = "simulated"})) {}
 
 Node::~Node() = default;
 

@@ -167,7 +167,7 @@ int serve(firn::config::Config config, const firn::config::Services& services) {
   auto server = start(std::move(config), services, signals);
   if (!server) {
     const auto& failure = server.error();
-    if (failure.code == firn::Errc::cancelled && signals.ending()) return signals.exit_code();
+    if (signals.ending()) return signals.exit_code();  // The signal interrupts whichever step is running.
     std::string why = failure.message.empty() ? failure.detail : failure.message;
     // In a container, the user is often not the owner of a mounted directory.
     if (why.ends_with("Permission denied"))

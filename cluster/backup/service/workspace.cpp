@@ -181,9 +181,10 @@ Task<File> Workspace::snapshot() {
 
 Task<> Workspace::inspect(File file) {
   if (stopped_) co_return Errc::cancelled;
-  std::function<Result<metadata::MapRecord>()> read = [&file] { return metadata::Node::inspect_backup(file.path()); };
-  CO_TRY_LET(const auto map, co_await run_blocking<metadata::MapRecord>(node_.runtime, std::move(read)));
-  if (map.cluster != cluster()) co_return error(Errc::corrupt, "it is a backup of another cluster");
+  using Summary = metadata::Node::BackupSummary;
+  std::function<Result<Summary>()> read = [&file] { return metadata::Node::inspect_backup(file.path()); };
+  CO_TRY_LET(const auto summary, co_await run_blocking<Summary>(node_.runtime, std::move(read)));
+  if (summary.map.cluster != cluster()) co_return error(Errc::corrupt, "it is a backup of another cluster");
   co_return Unit{};
 }
 

@@ -60,7 +60,7 @@ Task<NodeId> assign_number(const NodeServices& node, NumberRequest request) {
     CO_TRY_LET(const bool is_wanted, co_await is_readmitted(node.metadata, retired));
     if (!is_wanted) {
       co_return denial(fmt::format(
-          "node {} at this address was retired. To add the address again, name it in `firn prepare --members`",
+          "node {} at this address was retired. To add the address again, run `firn prepare --pool '*' --members '*'`",
           retired.value));
     }
   }

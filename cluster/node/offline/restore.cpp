@@ -26,10 +26,10 @@ namespace firn::server {
 namespace {
 
 Result<metadata::MapRecord> read_map(const std::filesystem::path& backup) {
-  auto map = metadata::Node::inspect_backup(backup);
-  if (!map) return refusal(backup.string() + " is not a valid backup: " + map.error().detail);
-  if (map->sets.empty()) return refusal(backup.string() + " is the backup of a cluster that never formed");
-  return map;
+  const auto summary = metadata::Node::inspect_backup(backup);
+  if (!summary) return refusal(backup.string() + " is not a valid backup: " + summary.error().detail);
+  if (summary->map.sets.empty()) return refusal(backup.string() + " is the backup of a cluster that never formed");
+  return summary->map;
 }
 
 Result<> check_restored_directory(const FoundDirectory& found, const metadata::MapRecord& map) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firn/base/random_bytes.h"
 #include "firn/cluster/membership/hello.h"
 
 namespace firn::server {

@@ -462,9 +462,9 @@ TEST_F(MetadataDrives, GiveOutOtherNumbersAfterEachRestoreOfOneBackup) {
   ASSERT_TRUE(node_.run(node_.client().put_cluster_map(six_drives(1, 7))));
   const fs::path file = node_.path() / "backup";
   ASSERT_TRUE(node_.run(node_.node().backup(file)));
-  const auto map = Node::inspect_backup(file);
-  ASSERT_TRUE(map) << map.error().detail;
-  EXPECT_EQ(map->sets.at(0).epoch.value, 7u);
+  const auto summary = Node::inspect_backup(file);
+  ASSERT_TRUE(summary) << summary.error().detail;
+  EXPECT_EQ(summary->map.sets.at(0).epoch.value, 7u);
 
   std::uint64_t lease_before = 0;
   for (int round = 0; round < 2; ++round) {

@@ -41,6 +41,12 @@ TEST(RecoveryPlan, RestoresOnlyIfNoNodeHasMetadataOrABackupIsNamed) {
   EXPECT_EQ(choose_plan(serving, true).node, 2U);
 }
 
+TEST(RecoveryPlan, RestoresTheNewestBackupIfItIsAheadOfAllNodes) {
+  const Survey survey{with_log(4, 50), silent(1), silent(2), silent(3)};
+  EXPECT_EQ(choose_plan(survey, false, {.name = "backup", .log_entries = 50}).kind, force);
+  EXPECT_EQ(choose_plan(survey, false, {.name = "backup", .log_entries = 51}).kind, restore);
+}
+
 TEST(RecoveryPlan, LetsOnlyAnOlderHistoryRejoin) {
   Survey survey{with_log(1, 10, 5), with_log(2, 99, 5)};
   survey[0].has_leader = true;

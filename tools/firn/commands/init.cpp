@@ -23,9 +23,11 @@ Result<boost::json::object> request_init(const Arguments& arguments, const Envir
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::uint64_t given = arguments.number("--patience");
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(given == 0 ? kPatienceSeconds : given);
-  for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+  for (bool was_missing = false;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
     auto response = server.call("POST", "init", {});
-    if (response && flag_at(*response, "formed")) return response;
+    if (response && flag_at(*response, "formed"))
+      return boost::json::object{{"formed", true}, {"created", was_missing}};
+    if (response) was_missing = true;
     if (response.code() == Errc::access_denied || response.code() == Errc::invalid_request) return response;
     if (std::chrono::steady_clock::now() < deadline) continue;
     if (!response) return response;
@@ -33,7 +35,9 @@ Result<boost::json::object> request_init(const Arguments& arguments, const Envir
   }
 }
 
-Report render_init(const boost::json::object&, const Arguments&) { return {"The cluster exists.\n"}; }
+Report render_init(const boost::json::object& result, const Arguments&) {
+  return {flag_at(result, "created") ? "A new, empty cluster was created.\n" : "The cluster exists already.\n"};
+}
 
 }  // namespace
 

@@ -74,8 +74,9 @@ class LocalRestore {
   bool is_cluster() const { return is_cluster_; }
   server::RecoveryFiles files() const { return server::RecoveryFiles(drives_); }
 
-  /// Downloads and checks the backup, and returns its name.
-  Result<std::string> fetch() {
+  /// Downloads and checks the backup.
+  Result<SurveyedBackup> fetch() {
+    TRY(find_drives());
     std::string location = arguments_.text("--backup");
     if (location.empty()) {
       TRY_LET(const config::Backup settings, backup_settings(access_flags(arguments_), environment_));
@@ -88,14 +89,15 @@ class LocalRestore {
       return std::string_view(name) == "TMPDIR" ? staging_.c_str() : environment_(name);
     };
     TRY_LET(chosen_, source_.fetch(location, drives_, arguments_, with_staging));
-    const auto map = metadata::Node::inspect_backup(chosen_.path);
-    if (!map) {
-      const Error invalid = usage(chosen_.name + " is not a valid backup: " + map.error().detail);
+    const auto summary = metadata::Node::inspect_backup(chosen_.path);
+    if (summary.code() == Errc::not_found) return usage("there is no backup at " + chosen_.name);
+    if (!summary) {
+      const Error invalid = usage(chosen_.name + " is not a valid backup: " + summary.error().detail);
       return chosen_.previous.empty() ? invalid : followed_by(invalid, "The backup before it is " + chosen_.previous);
     }
     TRY_LET(const std::optional<Uuid> cluster, server::cluster_of_drives(drives_));
-    if (cluster != map->cluster) return usage(chosen_.name + " is the backup of another store");
-    return chosen_.name;
+    if (cluster != summary->map.cluster) return usage(chosen_.name + " is the backup of another store");
+    return SurveyedBackup{chosen_.name, summary->log_entries, summary->time_ms};
   }
 
   Result<> stage(const std::string& plan) const { return files().stage(chosen_.path, plan); }
@@ -148,7 +150,8 @@ Result<Survey> survey_or_read_drives(const AdminClient& server, LocalRestore& lo
     return followed_by(survey.error(), "Start firnd on all surviving nodes.");
   if (local.has_metadata() && !names_backup) {
     return followed_by(survey.error(),
-                       "The drives have metadata, so start firnd. If it rejects them, name a backup with --backup.");
+                       "The drives have metadata, so start firnd. If it rejects them, run this command on another "
+                       "node. Without one, name a backup with --backup.");
   }
   SurveyedNode stopped{.why_silent = "it is not running at " + server.url()};
   if (const auto mark = local.files().read_mark(); mark && mark->phase == server::RecoveryMark::Phase::failed) {
@@ -169,14 +172,16 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
   const auto has_accepted = [&](const SurveyedNode& node) { return node.plan == accepted && node.state != "failed"; };
   if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted);
 
-  const RecoveryPlan plan = choose_plan(survey, names_backup);
-  std::string backup;
-  if (plan.kind == RecoveryPlan::Kind::restore) {
-    TRY(local.find_drives());
+  const RecoveryPlan::Kind needed = choose_plan(survey, names_backup).kind;
+  SurveyedBackup backup;
+  if (needed == RecoveryPlan::Kind::force) backup = local.fetch().value_or(SurveyedBackup{});
+  if (needed == RecoveryPlan::Kind::restore) {
     TRY_LET(backup, local.fetch());
   }
+  const RecoveryPlan plan = choose_plan(survey, names_backup, backup);
   const bool has_steps = plan.kind != RecoveryPlan::Kind::none && plan.kind != RecoveryPlan::Kind::wait;
-  const std::string id = has_steps ? plan_id(plan, survey, backup) : "";
+  const std::string id =
+      has_steps ? plan_id(plan, survey, plan.kind == RecoveryPlan::Kind::restore ? backup.name : "") : "";
   boost::json::object result{{"nodes", surveyed_rows(survey)},
                              {"plan", id},
                              {"description", describe(plan, survey, backup)},
@@ -206,13 +211,16 @@ Report render_survey(const boost::json::object& result, const Arguments& argumen
                         names_backup ? " and its --backup" : "", plan)};
   }
   if (const std::string plan = text_at(result, "plan_under_way"); !plan.empty()) {
-    text += fmt::format("\nThe recovery {0} is not finished. Continue it with: firn recover --accept-loss {0}\n", plan);
+    text += fmt::format(
+        "\nThe recovery {0} is not finished. If it was interrupted, run: firn recover --accept-loss {0}\n"
+        "Otherwise end it with: firn recover --finish\n",
+        plan);
   }
   return {text};
 }
 
 Report render_followed(const boost::json::object& result, const Arguments& arguments) {
-  const std::string head = "The metadata is recovered, and clients can read and write.\n";
+  const std::string head = "The metadata is recovered.\n";
   if (!result.contains("verify")) {
     const boost::json::array drives = array_at(object_at(result, "reconciliation"), "waiting_for_drives");
     return {
@@ -227,14 +235,21 @@ Report render_followed(const boost::json::object& result, const Arguments& argum
         ExitCode::failure};
   }
   const Report verified = kVerify.render(object_at(result, "verify"), arguments);
-  return {head + verified.text +
+  std::string critical;
+  for (const auto& each : array_at(result, "problems")) {
+    const boost::json::object& problem = each.as_object();
+    if (text_at(problem, "severity") != "critical") continue;
+    critical += fmt::format("\nCRITICAL: {}\n{}\n", text_at(problem, "message"), text_at(problem, "remedy"));
+  }
+  const bool fails = !critical.empty() && verified.exit_code == ExitCode::success;
+  return {head + verified.text + critical +
               "\nNothing is deleted by age until you finish. Before that:\n"
               "- Repeat the revocations, legal holds and changes of rules that the recovery may have lost.\n"
               "- See what would be deleted: firn deletion resume --dry-run\n"
               "- Stop every copy of this store that uses the same tiers.\n"
               "Then run: firn recover --finish\n"
               "After that, delete the objects that `firn verify` lists as unreadable, or upload them again.\n",
-          verified.exit_code};
+          fails ? ExitCode::failure : verified.exit_code};
 }
 
 Report render_recovery(const boost::json::object& result, const Arguments& arguments) {
@@ -244,13 +259,7 @@ Report render_recovery(const boost::json::object& result, const Arguments& argum
     return {"Start firnd within an hour. It restores the backup. Then repeat this command.\n"};
   }
   if (!flag_at(result, "finished")) return {"No recovery is under way.\n"};
-  std::string text = "The recovery is finished, and deletion has resumed.\n";
-  if (const auto skipped = array_at(result, "skipped"); !skipped.empty()) {
-    text += fmt::format(
-        "These nodes do not serve: {}. If one returns, run `firn recover`. Otherwise replace or retire it.\n",
-        format_numbers(skipped));
-  }
-  return {text};
+  return {"The recovery is finished, and deletion has resumed.\n"};
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "firn/base/buffer.h"
 #include "firn/base/digest.h"
+#include "firn/base/time_formats.h"
 
 namespace firn::cli {
 namespace {
@@ -53,6 +54,34 @@ std::string warn_of_silent_nodes(const Survey& survey) {
       silent);
 }
 
+std::string describe_force(std::uint64_t node, const Survey& survey, const SurveyedBackup& backup) {
+  return fmt::format(
+      "Plan: make node {0} the only voter, and let the other nodes copy its metadata.\n"
+      "LOSES every acknowledged change that has not reached node {0}. Objects stay unreadable while more drives are\n"
+      "missing than the erasure coding tolerates.\n{1}{2}",
+      node,
+      backup.name.empty()
+          ? "No scheduled backup could be read here. If this node was down for long, compare one with --backup."
+          : "The newest backup has no later changes.",
+      warn_of_silent_nodes(survey));
+}
+
+std::string describe_restore(const Survey& survey, const SurveyedBackup& backup) {
+  std::string text = fmt::format(
+      "Plan: restore {} on {}{}.\n"
+      "LOSES every change since {}: objects, table commits, users, and revocations.\n"
+      "If a master key or the cluster key has changed since then, firnd needs the previous one too.",
+      backup.name, survey.front().name(), survey.size() > 1 ? ", and let the other nodes copy it" : "",
+      readable_utc(backup.time_ms));
+  if (find_led_node(survey) != nullptr) return text + "\nTHE STORE IS SERVING, and needs no recovery.";
+  if (const SurveyedNode* const best = find_most_advanced(survey)) {
+    text += best->log_entries() < backup.log_entries
+                ? "\nThe backup is newer than the metadata of every node that responds."
+                : fmt::format("\nThe metadata of {} is as new or newer. Without --backup, it is used.", best->name());
+  }
+  return text + warn_of_silent_nodes(survey);
+}
+
 }  // namespace
 
 const SurveyedNode* find_led_node(const Survey& survey) {
@@ -65,7 +94,7 @@ bool is_stale(const SurveyedNode& node, const SurveyedNode& led) {
   return node.log_entries() > 0 && node.history < led.history && !node.has_leader;
 }
 
-RecoveryPlan choose_plan(const Survey& survey, bool names_backup) {
+RecoveryPlan choose_plan(const Survey& survey, bool names_backup, const SurveyedBackup& newest) {
   if (std::ranges::any_of(survey, &SurveyedNode::is_opening)) return {PlanKind::wait};
   if (names_backup) return {PlanKind::restore, survey.front().number};
   if (const SurveyedNode* const led = find_led_node(survey)) {
@@ -74,7 +103,9 @@ RecoveryPlan choose_plan(const Survey& survey, bool names_backup) {
   }
   const SurveyedNode* const best = find_most_advanced(survey);
   if (best == nullptr) return {PlanKind::restore, survey.front().number};
-  return {has_voter_majorities(survey, *best) ? PlanKind::wait : PlanKind::force, best->number};
+  if (has_voter_majorities(survey, *best)) return {PlanKind::wait, best->number};
+  if (newest.log_entries > best->log_entries()) return {PlanKind::restore, survey.front().number};
+  return {PlanKind::force, best->number};
 }
 
 std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
@@ -87,7 +118,7 @@ std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::s
   return to_hex(sha256(as_bytes(fmt::format("{}", fmt::join(facts, "\n"))))).substr(0, kDigits);
 }
 
-std::string describe(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
+std::string describe(const RecoveryPlan& plan, const Survey& survey, const SurveyedBackup& backup) {
   switch (plan.kind) {
     case PlanKind::none:
       return "The metadata has a leader, so there is nothing to recover. To go back in time, name a backup with "
@@ -97,19 +128,9 @@ std::string describe(const RecoveryPlan& plan, const Survey& survey, const std::
              "lasts,\n"
              "check that the nodes reach each other: their logs have the reason.";
     case PlanKind::force:
-      return fmt::format(
-                 "Plan: make node {0} the only voter, and let the other nodes copy its metadata.\n"
-                 "LOSES every acknowledged change that has not reached node {0}. Objects are lost too if too few of\n"
-                 "their shards remain.",
-                 plan.node) +
-             warn_of_silent_nodes(survey);
+      return describe_force(plan.node, survey, backup);
     case PlanKind::restore:
-      return fmt::format(
-                 "Plan: restore {} on {}{}.\n"
-                 "LOSES every change since that backup: objects, table commits, users, and revocations.",
-                 backup, survey.front().name(), survey.size() > 1 ? ", and let the other nodes copy it" : "") +
-             (find_led_node(survey) != nullptr ? "\nTHE STORE IS SERVING, and needs no recovery."
-                                               : warn_of_silent_nodes(survey));
+      return describe_restore(survey, backup);
     case PlanKind::rejoin:
       return fmt::format(
           "Plan: set the stale metadata of {} aside, and copy it from the leader.\n"

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "firn/base/clock.h"
 #include "recovery/survey.h"
 
 namespace firn::cli {
@@ -22,7 +23,14 @@ struct RecoveryPlan {
   std::uint64_t node = 0;
 };
 
-RecoveryPlan choose_plan(const Survey& survey, bool names_backup);
+struct SurveyedBackup {
+  std::string name = {};  ///< Empty if there is none.
+  std::uint64_t log_entries = 0;
+  UnixMs time_ms = 0;
+};
+
+/// `newest` is the last scheduled backup. It is restored if every node's metadata is older.
+RecoveryPlan choose_plan(const Survey& survey, bool names_backup, const SurveyedBackup& newest = {});
 
 /// Changes when the plan would lose something else.
 std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup);
@@ -33,6 +41,6 @@ const SurveyedNode* find_led_node(const Survey& survey);
 bool is_stale(const SurveyedNode& node, const SurveyedNode& led);
 
 /// What the plan does and what it loses, for people.
-std::string describe(const RecoveryPlan& plan, const Survey& survey, const std::string& backup);
+std::string describe(const RecoveryPlan& plan, const Survey& survey, const SurveyedBackup& backup);
 
 }  // namespace firn::cli

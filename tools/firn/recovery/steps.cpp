@@ -60,7 +60,7 @@ Result<> await_nodes(const AdminClient& server, const std::string& plan, Progres
       for (const SurveyedNode& node : *survey) {
         if (node.responds()) restarting.insert(node.number);
         if (!node.responds() && restarting.contains(node.number))
-          now_awaited = "Waiting for " + node.name() + " to restart";
+          now_awaited = "Waiting for " + node.name() + " to restart. If its process has ended, start it";
       }
     }
     if (now_awaited.empty()) return {};
@@ -70,7 +70,7 @@ Result<> await_nodes(const AdminClient& server, const std::string& plan, Progres
       progress.log(awaited);
     }
     if (std::chrono::steady_clock::now() > deadline) {
-      return client_error(Errc::io_error, awaited + " takes long. Read the node's log. " + kRepeatHint);
+      return client_error(Errc::io_error, awaited + ". This takes too long: read the node's log. " + kRepeatHint);
     }
   }
 }
@@ -99,7 +99,10 @@ Result<> check_recovered(const AdminClient& server, const Survey& survey) {
                         "the metadata is not reconciled with the drives yet. `firn status` shows what is missing");
   }
   for (const SurveyedNode& node : survey) {
-    if (!node.is_ready) continue;
+    if (!node.is_ready) {
+      return client_error(Errc::invalid_request,
+                          node.name() + " does not serve. Start it, on empty drives if its own are lost, or retire it");
+    }
     TRY_LET(const auto jobs, client_of(server, node).call("GET", "jobs", {}));
     for (const auto& job : array_at(jobs, "jobs")) {
       const std::string reason = text_at(object_at(job.as_object(), "last_run"), "reason");
@@ -127,6 +130,8 @@ Result<boost::json::object> follow_recovery(const AdminClient& server, const std
   }
   if (!verified) return followed_by(verified.error(), kRepeatHint);
   result["verify"] = *std::move(verified);
+  TRY_LET(const auto status, server.call("GET", "status", {}));
+  result["problems"] = array_at(status, "problems");
   return result;
 }
 
@@ -138,7 +143,7 @@ Result<boost::json::object> finish_recovery(const AdminClient& server) {
   TRY(check_recovered(server, survey));
   // After a plan that failed, the pauses have another cause.
   const bool has_recovered = std::ranges::count(survey, "done", &SurveyedNode::state) > 0;
-  boost::json::array tiers, skipped;
+  boost::json::array tiers;
   if (has_recovered) {
     TRY_LET(const auto listed, server.call("GET", "tiers", {}));
     for (const auto& tier : array_at(listed, "tiers")) {
@@ -152,10 +157,9 @@ Result<boost::json::object> finish_recovery(const AdminClient& server) {
     TRY(server.call("POST", "deletion/resume", {}));
   }
   for (const SurveyedNode& node : survey) {
-    if (!node.is_ready) skipped.emplace_back(node.number);
-    if (node.is_ready && !node.plan.empty()) TRY(client_of(server, node).call("DELETE", "recovery", {}));
+    if (!node.plan.empty()) TRY(client_of(server, node).call("DELETE", "recovery", {}));
   }
-  return boost::json::object{{"finished", true}, {"tiers", std::move(tiers)}, {"skipped", std::move(skipped)}};
+  return boost::json::object{{"finished", true}, {"tiers", std::move(tiers)}};
 }
 
 }  // namespace firn::cli

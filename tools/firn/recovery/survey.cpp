@@ -14,6 +14,7 @@ namespace {
 SurveyedNode read_surveyed_node(const boost::json::object& response) {
   const boost::json::object mark = object_at(response, "mark");
   SurveyedNode node{.number = number_at(response, "node"),
+                    .cluster = text_at(response, "cluster"),
                     .is_ready = flag_at(response, "ready"),
                     .has_leader = flag_at(response, "has_leader"),
                     .is_opening = flag_at(response, "has_metadata") && !response.contains("groups"),
@@ -31,6 +32,21 @@ SurveyedNode read_surveyed_node(const boost::json::object& response) {
     node.has_failed |= flag_at(each.as_object(), "failed");
   }
   return node;
+}
+
+Result<> check_one_cluster(const Survey& survey) {
+  const SurveyedNode* first = nullptr;
+  for (const SurveyedNode& node : survey) {
+    if (node.log_entries() == 0) continue;
+    if (first == nullptr) first = &node;
+    if (node.cluster == first->cluster) continue;
+    return client_error(
+        Errc::invalid_request,
+        fmt::format("{} has the drives of cluster {}, and {} those of cluster {}. Give each node the drives of the "
+                    "cluster that you want to keep, or empty ones",
+                    first->name(), first->cluster, node.name(), node.cluster));
+  }
+  return {};
 }
 
 }  // namespace
@@ -69,6 +85,7 @@ Result<Survey> survey_nodes(const AdminClient& server) {
       peer = std::move(found);
     }
   }
+  TRY(check_one_cluster(survey));
   return survey;
 }
 

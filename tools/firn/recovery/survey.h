@@ -20,6 +20,7 @@ struct SurveyedNode {
   std::uint64_t number = 0;  ///< 0 for a standalone server.
   std::string address = {};  ///< Empty for the node that was asked.
   std::string why_silent = {};
+  std::string cluster = {};
   bool is_ready = false;
   bool has_leader = false;
   bool is_opening = false;  ///< It has metadata, and has not read it yet.
@@ -38,7 +39,7 @@ struct SurveyedNode {
 /// The node that was asked comes first.
 using Survey = std::vector<SurveyedNode>;
 
-/// Fails only if `server` itself does not respond.
+/// Fails if `server` itself does not respond, or if the nodes have the metadata of different clusters.
 Result<Survey> survey_nodes(const AdminClient& server);
 AdminClient client_of(const AdminClient& server, const SurveyedNode& node);
 

@@ -176,8 +176,13 @@ class Node {
   /// How many groups of metadata lie on the drives; 0 where there is no metadata.
   static std::uint16_t groups_on(const std::vector<Drive>& drives);
 
-  /// Reads a backup to its end, and gives the cluster map in it. Errc::corrupt, not_found.
-  static Result<MapRecord> inspect_backup(const std::filesystem::path& backup);
+  struct BackupSummary {
+    MapRecord map;
+    std::uint64_t log_entries = 0;  ///< Applied entries, summed over all groups.
+    UnixMs time_ms = 0;             ///< Of the last entry.
+  };
+  /// Reads and checks a whole backup. Errc::corrupt, not_found.
+  static Result<BackupSummary> inspect_backup(const std::filesystem::path& backup);
 
   virtual ~Node() = default;
   virtual Client& client() = 0;

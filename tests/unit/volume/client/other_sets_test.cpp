@@ -20,6 +20,7 @@ void add_set_without_last(FakeCluster& cluster) {
   set.open = false;
   set.members.back() = set.members.front();
   map.sets.emplace(set.id, set);
+  ++map.version;
   cluster.install(std::move(map));
 }
 
@@ -55,12 +56,13 @@ TEST(AvoidedDrives, DoNotSendWritesToANodeThatStops) {
   add_set_without_last(cluster);
   ClusterMap map = cluster.map();
   map.drives.at(DriveIndex{0}).closing = true;
+  ++map.version;
   cluster.install(std::move(map));
   cluster.client().avoid({DriveIndex{5}});
   EXPECT_EQ(cluster.put(extent_id(1), some_bytes(100'000, 1))->set, kSet);
 }
 
-TEST(FullDrive, MakesClientsRetryUntilTheLeaderHasClosedIt) {
+TEST(NewlyFullDrive, MakesClientsRetryUntilTheLeaderHasClosedIt) {
   FakeCluster cluster({.options = {.closing_wait = std::chrono::minutes(1)}});
   cluster.drive(5).fail_appends(Errc::drive_full);
   EXPECT_EQ(cluster.put(extent_id(1), some_bytes(100'000, 1)).code(), Errc::slow_down);
