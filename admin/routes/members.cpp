@@ -2,6 +2,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "firn/base/refusal.h"
 #include "firn/node/cluster.h"
 #include "firn/node/numbers/assignment.h"
 #include "firn/node/services.h"

@@ -8,6 +8,7 @@
 #include <boost/json/object.hpp>
 #include <functional>
 
+#include "firn/base/refusal.h"
 #include "firn/base/runtime.h"
 #include "firn/node/cluster.h"
 #include "firn/node/drives/drives.h"

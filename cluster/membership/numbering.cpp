@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/refusal.h"
 #include "firn/base/try.h"
 #include "firn/placement/map_lookup.h"
 #include "membership/checked_json.h"

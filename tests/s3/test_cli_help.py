@@ -140,7 +140,8 @@ def test_other_mistakes_get_no_guess(words, message):
 def test_each_former_name_of_the_remote_ca_option_still_works(helps):
     former = {"tier add": "tier", "catalog add": "catalog", "event-target add": "target", "import": "source",
               "replication-target add": "target", "site add": "site", "site set": "site", "oidc add": "provider",
-              "metadata backup": "store", "metadata list-backups": "store", "metadata restore": "store"}
+              "metadata backup": "store", "metadata list-backups": "store", "metadata restore": "store",
+              "recover": "store"}
     assert {name for name, text in helps.items() if "--remote-ca-file FILE" in text} == set(former)
     for name, word in former.items():
         message = mistake("firn", *name.split(), f"--{word}-ca-file")  # Without its value.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/refusal.h"
 #include "firn/cluster/map/map_keeper.h"
 #include "firn/node/cluster.h"
 #include "firn/node/services.h"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/refusal.h"
 #include "firn/base/runtime.h"
 #include "firn/base/sleep.h"
 #include "firn/base/spare_threads.h"

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/refusal.h"
 #include "firn/base/spare_threads.h"
 #include "firn/base/synced_files.h"
 #include "firn/base/try.h"
