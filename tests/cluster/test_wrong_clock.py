@@ -58,9 +58,10 @@ def test_cluster_recovers_after_all_clocks_were_ahead(make_cluster):
 
 def test_a_node_that_is_behind_its_peers_repairs_no_system_table(make_cluster):
     cluster = make_cluster(nodes=3, flags=[*FAST, "--audit-table", AUDIT])
-    first, _, third = cluster.nodes
-    third.clock_jumps = True
-    third.set_clock(0)
+    first, second, third = cluster.nodes
+    for node in (second, third):
+        node.clock_jumps = True
+        node.set_clock(0)
     cluster.start()
     first.client().create_bucket(Bucket="raw")
     await_rows(first, AUDIT, lambda row: row["bucket"] == "raw")
@@ -68,7 +69,15 @@ def test_a_node_that_is_behind_its_peers_repairs_no_system_table(make_cluster):
     third.set_clock(-600)
     health.raised(third, "clock_skew")
     resumed = Firn(third).json("deletion", "resume")
-    assert not resumed["misdated_tables"] and "clocks differ" in resumed["table_errors"][0]
+    assert not resumed["misdated_tables"] and not resumed["table_errors"], "it uses the time of the other two"
+    second.set_clock(120)  # Now no two nodes agree.
+
+    def is_refused():
+        resumed = Firn(third).json("deletion", "resume")
+        assert not resumed["misdated_tables"]
+        return "clocks differ" in str(resumed["table_errors"])
+
+    cluster.wait_until(is_refused, 30)
     assert oldest in load(first, AUDIT).snapshots()
 
 

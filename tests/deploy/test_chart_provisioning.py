@@ -15,7 +15,7 @@ from botocore.exceptions import ClientError
 
 from deploy.schema import document_faults
 from deploy.test_chart_values import render_values
-from deploy.test_kubernetes import CHART, documents_of, is_preparation, only, rendered
+from deploy.test_kubernetes import CHART, documents_of, is_ordinary, only, rendered
 from harness.certificates import Authority
 from harness.firn import Firn
 from harness.server import find_binary
@@ -188,4 +188,4 @@ def test_the_job_is_a_client_of_the_nodes_and_not_one_of_them():
     policy = only(documents, "NetworkPolicy", lambda each: each["metadata"]["name"] == "store-firn")["spec"]
     assert policy["ingress"][0]["from"][0]["podSelector"]["matchLabels"].items() <= labels
     for without in (rendered(), rendered(bucket, "--set=maintenance=true")):
-        assert "Job" not in {document["kind"] for document in without if not is_preparation(document)}
+        assert "Job" not in {document["kind"] for document in without if is_ordinary(document)}
