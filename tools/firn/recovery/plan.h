@@ -9,7 +9,7 @@
 
 namespace firn::cli {
 
-// What `firn recover` does about a survey. No I/O.
+// Chooses and describes the plan of `firn recover` from a survey of the nodes. No I/O.
 
 struct RecoveryPlan {
   enum class Kind : std::uint8_t {
@@ -40,7 +40,7 @@ const SurveyedNode* find_led_node(const Survey& survey);
 /// Whether `node` has metadata from before a recovery that `led` has been through.
 bool is_stale(const SurveyedNode& node, const SurveyedNode& led);
 
-/// What the plan does and what it loses, for people.
+/// Returns a human-readable description of the plan and of the data that it loses.
 std::string describe(const RecoveryPlan& plan, const Survey& survey, const SurveyedBackup& backup);
 
 }  // namespace firn::cli

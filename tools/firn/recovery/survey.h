@@ -43,7 +43,7 @@ using Survey = std::vector<SurveyedNode>;
 Result<Survey> survey_nodes(const AdminClient& server);
 AdminClient client_of(const AdminClient& server, const SurveyedNode& node);
 
-/// One line for people.
+/// Returns the node's state as one human-readable line.
 std::string describe(const SurveyedNode& node);
 
 }  // namespace firn::cli

@@ -19,8 +19,8 @@ struct GrowthStep {
   std::vector<PlannedMove> give_up;  ///< From drives that leave and are out: their shards are rebuilt elsewhere.
   std::size_t add_sets = 0;
 };
-/// Waits while a drive that is to stay is out, or its node about to stop: it should come back to what it had. Nothing
-/// of the sets that are `held` moves yet, and nothing moves to a `closed` drive.
+/// Waits while a drive that is to stay is out, or its node about to stop: it should come back to what it had.
+/// Skips the sets in `held`, and moves no shard to a drive in `closed`.
 GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId>& held = {},
                             const std::set<DriveIndex>& closed = {});
 

@@ -26,8 +26,8 @@ Task<std::string> answer_number_request(const Cluster& cluster, AssignNumber ass
 /// its process may only be waiting to be removed.
 Task<NodeId> assign_number(const NodeServices& node, NumberRequest request);
 
-/// Of the retired addresses that match the shell pattern `pool`, those that match one of `members` may join again, and
-/// the others may not. Returns the former.
+/// Readmits each retired address that matches the shell pattern `pool` and a pattern in `members`, and blocks the
+/// pool's other retired addresses. Returns the readmitted addresses.
 Task<std::vector<std::string>> declare_members(const NodeServices& node, std::string pool,
                                                std::vector<std::string> members);
 
