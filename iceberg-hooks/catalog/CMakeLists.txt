@@ -36,6 +36,8 @@ firn_library(iceberg_catalog
     rest/scan_plans.cpp
     rest/scan_plans.h
     rest/table_handlers.cpp
+    shared_prefix.cpp
+    shared_prefix.h
     stale_commit.cpp
     stale_commit.h
     turns.cpp

@@ -156,9 +156,15 @@ struct Catalog::State {
 };
 
 Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes, const Clock& clock)
-    : state_(std::make_unique<State>(runtime, store, pins, cache_bytes, clock)) {}
+    : state_(std::make_unique<State>(runtime, store, pins, cache_bytes, clock)) {
+  pins.set_metadata_cache([this](const metadata::Table& row) -> std::shared_ptr<const TableMetadata> {
+    const SharedDocument document = state_->documents.find(row);
+    if (!document || !document->table) return nullptr;
+    return {document, &*document->table};
+  });
+}
 
-Catalog::~Catalog() = default;
+Catalog::~Catalog() { state_->pins.set_metadata_cache({}); }
 
 const Clock& Catalog::clock() const { return state_->clock; }
 

@@ -12,23 +12,22 @@
 namespace firn::iceberg {
 namespace {
 
-/// The text, and a tree of about five times its size.
+/// The text, the snapshots' own texts, and a tree of up to four times that size.
 std::size_t cost_bytes(const Loaded& loaded) { return 6 * loaded.document->text.size() + 1024; }
 
 }  // namespace
 
-Result<SharedDocument> Documents::share(TableMetadata table, const Document* before) const {
-  if (before == nullptr || !table.extends_snapshots()) return share(Document{.table = std::move(table)}, {});
-  return share(Document{.table = std::move(table), .snapshots_text = before->snapshots_text}, before->text);
+Result<SharedDocument> Documents::share(TableMetadata table) const {
+  TRY_LET(std::string file, write_metadata_file(table.json(), &table.history()));
+  return share(Document{.table = std::move(table), .text = std::move(file)});
 }
 
 Result<SharedDocument> Documents::share(ViewMetadata view) const {
-  return share(Document{.view = std::move(view)}, {});
+  TRY_LET(std::string file, write_metadata_file(view.json()));
+  return share(Document{.view = std::move(view), .text = std::move(file)});
 }
 
-Result<SharedDocument> Documents::share(Document document, std::string_view earlier_text) const {
-  const json::object& tree = document.table ? document.table->json() : document.view->json();
-  TRY_LET(document.text, write_metadata_file(tree, earlier_text, document.snapshots_text));
+Result<SharedDocument> Documents::share(Document document) const {
   if (document.text.size() <= kInlineJsonBytesMax) return std::make_shared<const Document>(std::move(document));
   // Freeing a large tree takes almost as long as building it.
   return SharedDocument(new Document(std::move(document)), [&runtime = runtime_](const Document* large) {
@@ -77,22 +76,27 @@ Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const
   co_return document;
 }
 
-SharedDocument Documents::find(const metadata::Table& row) {
+Documents::Cached Documents::lookup(const metadata::Table& row) {
   const MutexLock lock(mutex_);
-  if (oversized_.id == row.id && oversized_.version == row.version) return oversized_.document;
-  const Loaded* const cached = cache_.peek(row.id);
-  return cached != nullptr && cached->version == row.version ? cache_.find(row.id)->document : nullptr;
+  if (oversized_.id == row.id && oversized_.version == row.version) return oversized_;
+  const Cached* const cached = cache_.peek(row.id);
+  return cached != nullptr && cached->version == row.version ? *cache_.find(row.id) : Cached();
 }
 
-void Documents::keep(const Loaded& loaded) {
+SharedDocument Documents::find(const metadata::Table& row) { return lookup(row).document; }
+
+std::optional<WrittenFile> Documents::find_written(const metadata::Table& row) { return lookup(row).written; }
+
+void Documents::keep(const Loaded& loaded, std::optional<WrittenFile> written) {
+  const Cached entry{loaded, std::move(written)};
   Cache::Entries evicted;  // Both are freed after the lock.
-  Loaded replaced;
+  Cached replaced;
   const MutexLock lock(mutex_);
-  const Loaded* const cached = oversized_.id == loaded.id ? &oversized_ : cache_.peek(loaded.id);
+  const Cached* const cached = oversized_.id == loaded.id ? &oversized_ : cache_.peek(loaded.id);
   if (cached != nullptr && cached->version >= loaded.version) return;
   const bool is_oversized = cost_bytes(loaded) > cache_bytes_;
-  if (is_oversized || cached == &oversized_) replaced = std::exchange(oversized_, is_oversized ? loaded : Loaded());
-  evicted = cache_.put(loaded.id, loaded, cost_bytes(loaded));
+  if (is_oversized || cached == &oversized_) replaced = std::exchange(oversized_, is_oversized ? entry : Cached());
+  evicted = cache_.put(loaded.id, entry, cost_bytes(loaded));
 }
 
 }  // namespace firn::iceberg

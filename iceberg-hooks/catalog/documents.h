@@ -1,11 +1,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "firn/base/lru_cache.h"
 #include "firn/base/mutex.h"
 #include "firn/iceberg/catalog.h"
+#include "shared_prefix.h"
 #include "turns.h"
 
 namespace firn::iceberg {
@@ -22,21 +24,28 @@ class Documents {
       : runtime_(runtime), store_(store), cache_bytes_(cache_bytes), cache_(cache_bytes) {}
 
   /// Serializes the metadata. Errc::invalid_argument if it is too large to be read back.
-  /// `before` is the document to which the updates were applied, if any.
-  Result<SharedDocument> share(TableMetadata table, const Document* before = nullptr) const;
+  Result<SharedDocument> share(TableMetadata table) const;
   Result<SharedDocument> share(ViewMetadata view) const;
 
   /// Reads and parses a file, past the cache. Errc::no_such_key, invalid_argument.
   Task<SharedDocument> read(BucketId bucket, metadata::TableKind kind, std::string_view key);
   /// The document that `row` points to. Errc::no_such_key, corrupt.
   Task<SharedDocument> current(const metadata::Bucket& warehouse, const metadata::Table& row);
-  void keep(const Loaded& loaded);
+  /// The same if it is cached, and otherwise null.
+  SharedDocument find(const metadata::Table& row);
+  /// The file of that document, if it is cached and this process wrote it.
+  std::optional<WrittenFile> find_written(const metadata::Table& row);
+  void keep(const Loaded& loaded, std::optional<WrittenFile> written = {});
 
  private:
-  using Cache = LruCache<metadata::TableId, Loaded>;
+  struct Cached : Loaded {
+    std::optional<WrittenFile> written;
+  };
+  using Cache = LruCache<metadata::TableId, Cached>;
 
-  Result<SharedDocument> share(Document document, std::string_view earlier_text) const;
-  SharedDocument find(const metadata::Table& row);
+  /// Empty if the cache lacks that version.
+  Cached lookup(const metadata::Table& row);
+  Result<SharedDocument> share(Document document) const;
 
   Runtime& runtime_;
   objects::Store& store_;
@@ -44,7 +53,7 @@ class Documents {
   Turns reads_;
   Mutex mutex_;
   Cache cache_ FIRN_GUARDED_BY(mutex_);
-  Loaded oversized_ FIRN_GUARDED_BY(mutex_);
+  Cached oversized_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn::iceberg

@@ -172,13 +172,7 @@ Task<> Planner::check_move(const Plan& plan) {
 Task<> Planner::check_clock(const Plan& plan) {
   const TableMetadata& before = *plan.before->table;
   const auto head = plan.after->table->current_snapshot_id();
-  const auto is_head = [head](const json::value& each) { return number(each.as_object(), "snapshot-id") == head; };
-  // The usual commit appends its head, which needs no search.
-  const json::array &known = items(before.json(), "snapshots"), &all = items(plan.after->table->json(), "snapshots");
-  const bool is_appended = plan.after->table->extends_snapshots() && all.size() > known.size() && is_head(all.back());
-  if (head == before.current_snapshot_id() || is_appended || std::ranges::none_of(known, is_head)) {
-    co_return Unit{};
-  }
+  if (head == before.current_snapshot_id() || !before.history().find_snapshot(head)) co_return Unit{};
   CO_TRY_LET(const auto trusted,
              co_await jobs::load_record<jobs::TrustedTime>(store_.metadata(), jobs::kTrustedTimeRow));
   if (trusted.time_ms - now() <= jobs::kClockSetBack.count()) co_return Unit{};
@@ -195,9 +189,8 @@ Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& com
   }
   const TableMetadata& table = *plan.before->table;
   TRY(TableMetadata::check(&table, *commit.requirements));
-  TRY_LET(auto changed,
-          table.apply(*commit.updates, plan.row->pointer.metadata_location, now(), caller_.fence.has_value()));
-  return changed ? documents_.share(*std::move(changed), plan.before.get()) : SharedDocument();
+  const std::string& own_file = plan.row->pointer.metadata_location;
+  return shared(documents_, table.apply(*commit.updates, own_file, now(), caller_.fence.has_value()));
 }
 
 Task<> Planner::read_registered(Plan& plan) {

@@ -42,7 +42,7 @@ Task<std::vector<Loaded>> Publisher::publish(const std::vector<Plan>& plans) {
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (!plans[i].after) continue;
     results_[i].version = *revision;
-    documents_.keep(results_[i]);
+    documents_.keep(results_[i], metadata_files_[&plans[i]]);
     (void)co_await remove_expired(plans[i]);
   }
   co_return std::move(results_);
@@ -104,7 +104,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   if (plan.file) {
     change.pins.push_back(*plan.file);
   } else {
-    CO_TRY_LET(metadata::PinnedFile written, co_await write_metadata(file, plan.after->text));
+    CO_TRY_LET(metadata::PinnedFile written, co_await write_metadata(file, plan));
     change.pins.push_back(std::move(written));
   }
   if (const auto key = key_in(warehouse, previous); key && *key != file.key) change.unpin.emplace_back(*key);
@@ -124,13 +124,26 @@ Task<> Publisher::protect_system_table(const Plan& plan) {
   co_return Unit{};
 }
 
-Task<metadata::PinnedFile> Publisher::write_metadata(const MetadataFile& file, const std::string& text) {
-  metadata::Attributes attributes;
-  attributes.content_type = file.is_compressed ? "application/gzip" : "application/json";
-  if (!file.is_compressed) co_return co_await write(file.key, text, std::move(attributes));
-  const auto pack = [&text] { return gzip(text); };
-  CO_TRY_LET(const std::string packed, co_await offload<std::string>(runtime_, text.size(), pack));
-  co_return co_await write(file.key, packed, std::move(attributes));
+Task<metadata::PinnedFile> Publisher::write_metadata(const MetadataFile& file, const Plan& plan) {
+  const std::string& text = plan.after->text;
+  objects::PutRequest request{.bucket = caller_.warehouse.id, .key = file.key, .cause = cause()};
+  request.attributes.content_type = file.is_compressed ? "application/gzip" : "application/json";
+  if (file.is_compressed) {
+    const auto pack = [&text] { return gzip(text); };
+    CO_TRY_LET(const std::string packed, co_await offload<std::string>(runtime_, text.size(), pack));
+    co_return co_await write(file.key, packed, request.attributes);
+  }
+  std::optional<WrittenFile>& written = metadata_files_[&plan];
+  if (const auto previous = plan.before ? documents_.find_written(*plan.row) : std::nullopt) {
+    CO_TRY_LET(written, co_await write_after_prefix(store_, request, text, *previous, plan.before->text));
+  }
+  if (written) {
+    written_.push_back(file.key);
+  } else {
+    CO_TRY_LET(const metadata::PinnedFile version, co_await write(file.key, text, request.attributes));
+    written = WrittenFile{version, text.size()};
+  }
+  co_return written->version;
 }
 
 Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {

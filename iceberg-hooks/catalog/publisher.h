@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -50,7 +51,7 @@ class Publisher {
   Task<metadata::Revision> write_and_swap(const std::vector<Plan>& plans);
   Task<metadata::TableChange> prepare(const Plan& plan);
   Task<> protect_system_table(const Plan& plan);
-  Task<metadata::PinnedFile> write_metadata(const MetadataFile& file, const std::string& text);
+  Task<metadata::PinnedFile> write_metadata(const MetadataFile& file, const Plan& plan);
   Task<> pin_files(const Plan& plan, metadata::TableChange& change);
   Task<bool> may_pin(const Plan& plan, std::string_view location, const metadata::PinnedFile& file);
   Task<> write_new_files(const Plan& plan);
@@ -68,6 +69,7 @@ class Publisher {
   const Caller& caller_;
   std::vector<Loaded> results_;
   std::vector<std::string> written_;
+  std::map<const Plan*, std::optional<WrittenFile>> metadata_files_;
   bool maybe_applied_ = false;
 };
 

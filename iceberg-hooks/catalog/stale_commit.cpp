@@ -73,7 +73,7 @@ std::optional<std::int64_t> read_updates(const json::array& updates, int format_
 bool lost_sequence_number(const TableMetadata& table, const json::object& snapshot) {
   const auto stated = optional_number(snapshot, "sequence-number");
   bool taken = false;
-  for (const json::value& each : items(table.json(), "snapshots")) {
+  for (const HistoryItem& each : table.history().snapshots) {
     if (!stated || optional_number(each.as_object(), "sequence-number").value_or(0) < *stated) continue;
     if (!is_own_compaction(each.as_object())) return false;
     taken = true;
@@ -86,8 +86,8 @@ bool follow_compactions(const TableMetadata& table, std::int64_t base, StaleComm
   const json::object& ref = child(child(table.json(), "refs"), stale.branch);
   if (optional_text(ref, "type") != "branch") return false;
   std::map<std::int64_t, const json::object*> unvisited;
-  for (const json::value& each : items(table.json(), "snapshots")) {
-    unvisited[number(each.as_object(), "snapshot-id")] = &each.as_object();
+  for (const HistoryItem& each : table.history().snapshots) {
+    unvisited[each.snapshot_id()] = &each.as_object();
   }
   for (auto id = optional_number(ref, "snapshot-id"); id && unvisited.contains(*id);) {
     const json::object& snapshot = *unvisited.extract(*id).mapped();

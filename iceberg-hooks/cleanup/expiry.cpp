@@ -10,6 +10,7 @@
 #include "firn/base/sleep.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/wording.h"
@@ -31,13 +32,18 @@ constexpr std::size_t kBatchedSnapshotsMin = 1000;
 /// About 20 MiB. Beyond it, a dry run may count a file twice.
 constexpr std::size_t kNominatedKeysMax = 500'000;
 
-json::array requirements_of(const TableMetadata& table, const ExpiryPlan& plan) {
+json::array requirements_of(const TableMetadata& table, const ExpiryPlan& plan, bool remote) {
   json::array requirements;
   requirements.push_back(json::object{{"type", "assert-table-uuid"}, {"uuid", table.uuid()}});
   for (const auto& ref : child(table.json(), "refs")) {
-    requirements.push_back(json::object{{"type", "assert-ref-snapshot-id"},
-                                        {"ref", ref.key()},
-                                        {"snapshot-id", number(ref.value().as_object(), "snapshot-id")}});
+    const json::object& members = ref.value().as_object();
+    json::object requirement{
+        {"type", "assert-ref-snapshot-id"}, {"ref", ref.key()}, {"snapshot-id", number(members, "snapshot-id")}};
+    // A commit to a branch that stays could as well follow the expiry. A busy writer would otherwise win every attempt.
+    if (!remote && text(members, "type") == "branch" && std::ranges::count(plan.refs, std::string(ref.key())) == 0) {
+      requirement[kOrDescendantMember] = true;
+    }
+    requirements.push_back(std::move(requirement));
   }
   for (const auto& [name, id] : plan.restore_points) {
     requirements.push_back(json::object{{"type", "assert-ref-snapshot-id"}, {"ref", name}, {"snapshot-id", nullptr}});
@@ -201,7 +207,7 @@ class Expiry {
   Task<ExpiryPlan> plan(const TableMetadata& table) {
     if (!options_) co_return ExpiryPlan{};
     const std::function<Result<ExpiryPlan>()> work = [&] {
-      const bool is_long = items(table.json(), "snapshots").size() > kBatchedSnapshotsMin;
+      const bool is_long = table.history().snapshots.size() > kBatchedSnapshotsMin;
       if ((options_->snapshots_max || is_long) && !job_.manual) {
         Result<ExpiryPlan> overdue = plan_overdue(table, *options_, now_);
         awaits_batch_ = overdue && overdue->empty();
@@ -249,7 +255,7 @@ class Expiry {
       CO_TRY_LET(ExpiryPlan current, co_await plan(table));
       std::erase_if(current.snapshots, [&](std::int64_t id) { return !recorded.contains(id); });
       if (current.empty()) co_return Unit{};
-      const json::array requirements = requirements_of(table, current);
+      const json::array requirements = requirements_of(table, current, !job_.table.id());
       const json::array updates = updates_of(table, current, !job_.table.id());
       const auto committed = co_await job_.table.commit(requirements, updates);
       const bool ambiguous = committed.code() == Errc::ambiguous;

@@ -84,8 +84,9 @@ bool may_hold_position(const json::object& summary) {
 
 class Retention {
  public:
-  Retention(const TableMetadata& table, Limits limits, UnixMs now) : table_(table.json()), limits_(limits), now_(now) {
-    for (const json::value& item : items(table_, "snapshots")) {
+  Retention(const TableMetadata& table, Limits limits, UnixMs now)
+      : table_(table.json()), log_(table.history().log), limits_(limits), now_(now) {
+    for (const HistoryItem& item : table.history().snapshots) {
       const json::object& snapshot = item.as_object();
       // A compaction that was moved before a commit from a slow clock keeps its age.
       const UnixMs original = original_time(snapshot);
@@ -97,10 +98,9 @@ class Retention {
                         .summary = &child(snapshot, "summary")};
     }
     // Only the log shows when a rollback or a fast-forward replaced the head of main.
-    const json::array& log = items(table_, "snapshot-log");
-    for (std::size_t i = 1; i < log.size(); ++i) {
-      const auto replaced = snapshots_.find(number(log[i - 1].as_object(), "snapshot-id"));
-      if (replaced != snapshots_.end()) replaced->second.note_replaced(number(log[i].as_object(), "timestamp-ms"));
+    for (std::size_t i = 1; i < log_.size(); ++i) {
+      const auto replaced = snapshots_.find(log_[i - 1].snapshot_id());
+      if (replaced != snapshots_.end()) replaced->second.note_replaced(log_[i].time());
     }
   }
 
@@ -211,12 +211,11 @@ class Retention {
 
   /// Applies the count to the snapshots that a replacement of the table or a rollback has taken out of main.
   void count_former_heads() {
-    const json::array& log = items(table_, "snapshot-log");
     std::set<std::int64_t> seen;
-    for (std::size_t i = log.size(); i-- > 0;) {
-      const auto found = snapshots_.find(number(log[i].as_object(), "snapshot-id"));
+    for (std::size_t i = log_.size(); i-- > 0;) {
+      const auto found = snapshots_.find(log_[i].snapshot_id());
       if (found == snapshots_.end() || found->second.referenced || !seen.insert(found->first).second) continue;
-      if (std::cmp_less(log.size() - 1 - i, std::max(limits_.snapshots_min, limits_.snapshots_max))) continue;
+      if (std::cmp_less(log_.size() - 1 - i, std::max(limits_.snapshots_min, limits_.snapshots_max))) continue;
       found->second.referenced = found->second.beyond_count = true;
     }
   }
@@ -229,13 +228,12 @@ class Retention {
 
   /// For each hour that ends in the part of the snapshot log that the count cuts off.
   void propose_restore_points() {
-    const json::array& log = items(table_, "snapshot-log");
-    const auto hour_of = [&log](std::size_t i) {
-      return number(log[i].as_object(), "timestamp-ms") / kRestorePointPeriodMs * kRestorePointPeriodMs;
+    const auto hour_of = [this](std::size_t i) {
+      return log_[i].time() / kRestorePointPeriodMs * kRestorePointPeriodMs;
     };
     bool is_cut = false;
-    for (std::size_t next = log.size(); next-- > 1;) {
-      const auto found = snapshots_.find(number(log[next - 1].as_object(), "snapshot-id"));
+    for (std::size_t next = log_.size(); next-- > 1;) {
+      const auto found = snapshots_.find(log_[next - 1].snapshot_id());
       if (found == snapshots_.end()) continue;
       is_cut = is_cut || found->second.beyond_count;
       if (!is_cut || hour_of(next) <= hour_of(next - 1) || hour_of(next) > now_) continue;
@@ -284,6 +282,7 @@ class Retention {
   }
 
   const json::object& table_;
+  const HistoryList& log_;
   Limits limits_;
   UnixMs now_;
   std::unordered_map<std::int64_t, Snapshot> snapshots_;

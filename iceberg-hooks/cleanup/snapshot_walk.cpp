@@ -1,24 +1,13 @@
 #include "snapshot_walk.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
-#include "firn/base/digest.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/table_files.h"
 
 namespace firn::iceberg::cleanup {
-namespace {
-
-/// A collision would hide live files, so the hash is cryptographic. 15 bytes fit into a string without allocation.
-std::string digest_of(SnapshotWalk::Level level, std::string_view path) {
-  return sha256(as_bytes(fmt::format("{}{}", static_cast<int>(level), path))).substr(0, 15);
-}
-
-}  // namespace
 
 Roots select_roots(const TableMetadata& table, const std::function<bool(std::int64_t)>& selects) {
   Roots roots{.snapshots = table.snapshots()};
@@ -47,7 +36,7 @@ SnapshotWalk::SnapshotWalk(const TableJob& job, Sink sink, Options options)
     : job_(job), sink_(std::move(sink)), options_(std::move(options)) {}
 
 bool SnapshotWalk::has_visited(Level level, std::string_view path) const {
-  return visited_.contains(digest_of(level, path));
+  return (level == Level::manifest ? manifests_ : lists_).contains(path);
 }
 
 Task<> SnapshotWalk::visit(const Roots& roots) {
@@ -63,7 +52,7 @@ Result<> SnapshotWalk::tolerate(const Error& failure) const {
 Task<> SnapshotWalk::visit_snapshot(const SnapshotFiles& snapshot) {
   std::vector<std::string> list;
   if (!snapshot.manifest_list.empty()) {
-    if (!visited_.insert(digest_of(Level::manifest_list, snapshot.manifest_list)).second) co_return Unit{};
+    if (!lists_.insert(snapshot.manifest_list)) co_return Unit{};
     list.push_back(snapshot.manifest_list);
   }
   CO_TRY(co_await job_.control.checkpoint());
@@ -75,7 +64,7 @@ Task<> SnapshotWalk::visit_snapshot(const SnapshotFiles& snapshot) {
   const std::function<Task<>(std::vector<ManifestEntry>)> batch = std::bind_front(&SnapshotWalk::report_entries, this);
   std::vector<std::string> paths;
   for (ManifestFile& manifest : *manifests) {
-    if (!visited_.insert(digest_of(Level::manifest, manifest.path)).second) continue;
+    if (!manifests_.insert(manifest.path)) continue;
     if (options_.skip_manifest && options_.skip_manifest(manifest.path)) continue;
     const auto read = co_await read_manifest(job_, manifest, Projection::scalars, batch);
     if (!read) CO_TRY(tolerate(read.error()));

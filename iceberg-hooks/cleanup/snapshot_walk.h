@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -9,6 +8,7 @@
 
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/table_job.h"
+#include "firn/iceberg/visited_paths.h"
 
 namespace firn::iceberg::cleanup {
 
@@ -52,7 +52,7 @@ class SnapshotWalk {
   const TableJob& job_;
   Sink sink_;
   Options options_;
-  boost::unordered_flat_set<std::string> visited_;
+  VisitedPaths lists_, manifests_;
   bool sink_failed_ = false;
 };
 

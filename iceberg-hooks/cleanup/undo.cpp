@@ -68,7 +68,7 @@ Task<Undoing> select_expiries(const TableJob& job, const TableScope& scope, cons
       co_return refusal(fmt::format("With the expiry of {}, the metadata would exceed its limit of {} MiB.",
                                     readable_utc(record.time), kMetadataBytesMax >> 20));
     }
-    undoing.histories.push_back(history->json());
+    undoing.histories.push_back(history->complete_json());
     undoing.since = record.time;
   }
   co_return undoing;

@@ -8,7 +8,7 @@ namespace firn::iceberg::compaction {
 
 Activity::Activity(const View& view) : view_(view) {
   std::unordered_map<std::int64_t, std::int64_t> parents;
-  for (const json::value& item : items(view.table().json(), "snapshots")) {
+  for (const HistoryItem& item : view.table().history().snapshots) {
     const json::object& snapshot = item.as_object();
     const json::object& summary = child(snapshot, "summary");
     const std::int64_t id = number(snapshot, "snapshot-id");

@@ -324,12 +324,12 @@ Task<bool> Committer::send(const View* later) {
 }
 
 bool Committer::has_landed(const View& view) const {
-  const auto is_ours = [&](const json::value& each) { return number(each.as_object(), "snapshot-id") == snapshot_id_; };
+  const auto is_ours = [&](const HistoryItem& each) { return each.snapshot_id() == snapshot_id_; };
   const auto is_live = [&](const Output& output) {
     return std::ranges::any_of(new_paths(output), [&](const std::string& path) { return view.find(id_of(path)); });
   };
   const auto is_named = [&](const auto& manifest) { return named_.contains(manifest->file.path); };
-  return std::ranges::any_of(items(view.table().json(), "snapshots"), is_ours) ||
+  return std::ranges::any_of(view.table().history().snapshots, is_ours) ||
          std::ranges::any_of(batch_.outputs, is_live) || std::ranges::any_of(view.manifests(), is_named);
 }
 

@@ -53,11 +53,8 @@ std::size_t estimate_bytes(const ManifestEntry& entry) {
 }
 
 const json::object* find_head(const TableMetadata& table) {
-  const auto id = table.current_snapshot_id();
-  for (const json::value& snapshot : items(table.json(), "snapshots")) {
-    if (number(snapshot.as_object(), "snapshot-id") == id) return &snapshot.get_object();
-  }
-  return nullptr;
+  const HistoryItem* const head = table.history().find_snapshot(table.current_snapshot_id());
+  return head ? &head->as_object() : nullptr;
 }
 
 Error encrypted(const ManifestFile& manifest) {

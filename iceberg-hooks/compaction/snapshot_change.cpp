@@ -55,10 +55,10 @@ std::vector<std::string> moved_branches(const TableMetadata& table) {
 /// Readers of a stream skip the kinds of snapshot that they were told to, so it takes one that the table's writers use.
 std::string_view operation_of(const TableMetadata& table, const SnapshotChange& change) {
   if (!change.shows_as_delete) return "replace";
-  const auto overwrites = [](const json::value& snapshot) {
+  const auto overwrites = [](const HistoryItem& snapshot) {
     return optional_text(child(snapshot.as_object(), "summary"), "operation") == "overwrite";
   };
-  return std::ranges::any_of(items(table.json(), "snapshots"), overwrites) ? "overwrite" : "delete";
+  return std::ranges::any_of(table.history().snapshots, overwrites) ? "overwrite" : "delete";
 }
 
 /// The table statistics that describe the rows of the head, or null. Partition statistics count files, so they end.
@@ -150,7 +150,7 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";
   // Time travel uses a snapshot's schema, so a clock that is behind must not date a new schema before its commit.
   const bool has_new_schema = optional_number(*view.head(), "schema-id") != number(table.json(), "current-schema-id");
-  const UnixMs time = next_snapshot_time(table.json(), has_new_schema ? table_time(table.json(), now) : now);
+  const UnixMs time = next_snapshot_time(table, has_new_schema ? table_time(table.json(), now) : now);
   json::object snapshot{{"snapshot-id", change.snapshot_id},
                         {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
                         {"timestamp-ms", time},

@@ -32,12 +32,12 @@ UnixMs time_in(const json::object& holder, std::string_view name = "timestamp-ms
 /// Whether the table's latest change was a fast-forward of main. Only then was each branch at its head there first. A
 /// commit to main is logged with its snapshot's time, and a rollback leads to an older snapshot.
 bool was_just_fast_forwarded(const TableMetadata& table, const SnapshotsById& by_id) {
-  const json::array& log = items(table.json(), "snapshot-log");
+  const HistoryList& log = table.history().log;
   if (log.empty()) return false;
   const json::object& head = *by_id.at(table.current_snapshot_id().value());
   const UnixMs moved = time_in(log.back().as_object());
   if (moved == time_in(head) || moved != time_in(table.json(), "last-updated-ms")) return false;
-  const auto previous = by_id.find(log.size() > 1 ? number(log[log.size() - 2].as_object(), "snapshot-id") : -1);
+  const auto previous = by_id.find(log.size() > 1 ? log[log.size() - 2].snapshot_id() : -1);
   return previous == by_id.end() || time_in(*previous->second) <= time_in(head);
 }
 
@@ -54,16 +54,15 @@ bool commit_deletes(const SnapshotsById& by_id, const std::unordered_set<std::in
 
 std::unordered_set<std::int64_t> logged_snapshots(const TableMetadata& table) {
   std::unordered_set<std::int64_t> ids;
-  for (const json::value& entry : items(table.json(), "snapshot-log"))
-    ids.insert(number(entry.as_object(), "snapshot-id"));
+  for (const HistoryItem& entry : table.history().log) ids.insert(entry.snapshot_id());
   return ids;
 }
 
 /// The snapshots that have `root` as an ancestor, without `root`.
 SnapshotsById descendants_of(const TableMetadata& table, std::int64_t root) {
   std::unordered_multimap<std::int64_t, const json::object*> children;
-  for (const json::value& each : items(table.json(), "snapshots")) {
-    const auto parent = optional_number(each.as_object(), "parent-snapshot-id");
+  for (const HistoryItem& each : table.history().snapshots) {
+    const auto parent = each.parent_id();
     if (parent) children.emplace(*parent, &each.as_object());
   }
   SnapshotsById found;
@@ -86,8 +85,8 @@ std::optional<UnixMs> next_commit_expected_by(const TableMetadata& table, UnixMs
   const auto logged = logged_snapshots(table);
   const UnixMs updated = time_in(table.json(), "last-updated-ms");  // A writer's clock may be ahead.
   std::vector<UnixMs> times;                                        // Newest first.
-  for (const json::value& entry : std::views::reverse(items(table.json(), "snapshot-log"))) {
-    const std::int64_t id = number(entry.as_object(), "snapshot-id");
+  for (const HistoryItem& entry : std::views::reverse(table.history().log)) {
+    const std::int64_t id = entry.snapshot_id();
     const auto snapshot = by_id.find(id);
     if (only_deletes && !commit_deletes(by_id, logged, id)) continue;
     if (snapshot != by_id.end() && is_own_compaction(*snapshot->second)) continue;
@@ -106,7 +105,7 @@ std::optional<UnixMs> next_commit_expected_by(const TableMetadata& table, UnixMs
 
 bool has_one_writer(const TableMetadata& table, UnixMs since) {
   const json::object* first = nullptr;
-  for (const json::value& each : items(table.json(), "snapshots")) {
+  for (const HistoryItem& each : table.history().snapshots) {
     if (time_in(each.as_object()) < since || is_own_compaction(each.as_object())) continue;
     const json::object& summary = child(each.as_object(), "summary");
     if (!first) first = &summary;
@@ -128,7 +127,7 @@ std::vector<std::string> staging_branches(const TableMetadata& table) {
   if (names.empty() || was_just_fast_forwarded(table, snapshots_by_id(table))) return names;
   std::erase_if(names, [&](const std::string& name) {
     const std::string key = std::string(kStagingSummaryPrefix) + name;
-    return std::ranges::none_of(items(table.json(), "snapshots"), [&](const json::value& each) {
+    return std::ranges::none_of(table.history().snapshots, [&](const HistoryItem& each) {
       return is_own_compaction(each.as_object()) && child(each.as_object(), "summary").contains(key);
     });
   });

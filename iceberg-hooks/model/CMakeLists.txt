@@ -12,14 +12,13 @@ firn_library(iceberg_model
     primitive_columns.cpp
     schema.cpp
     schema.h
+    snapshot_history.cpp
     snapshot_index.cpp
     table_document.cpp
     table_document.h
     table_editor.cpp
     table_editor.h
     table_metadata.cpp
-    tree_storage.cpp
-    tree_storage.h
     view_metadata.cpp
     writer_positions.cpp
   HEADERS
@@ -29,6 +28,7 @@ firn_library(iceberg_model
     include/firn/iceberg/metadata_file.h
     include/firn/iceberg/primitive_columns.h
     include/firn/iceberg/restore_points.h
+    include/firn/iceberg/snapshot_history.h
     include/firn/iceberg/snapshot_index.h
     include/firn/iceberg/table_metadata.h
     include/firn/iceberg/view_metadata.h

@@ -18,6 +18,16 @@ Result<std::string_view> discriminator(const json::value& value, std::string_vie
 
 }  // namespace
 
+TreeSize measure_tree(const json::value& tree) {
+  TreeSize size{1, tree.is_structured() ? 1U : 0U};
+  if (const json::array* list = tree.if_array()) {
+    for (const json::value& item : *list) size.add_child(measure_tree(item));
+  } else if (const json::object* members = tree.if_object()) {
+    for (const auto& member : *members) size.add_child(measure_tree(member.value()));
+  }
+  return size;
+}
+
 void drop_nulls(json::object& object) {
   for (auto member = object.begin(); member != object.end();) {
     member = member->value().is_null() ? object.erase(member) : member + 1;

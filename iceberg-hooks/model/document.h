@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,6 +21,17 @@ template <class... Args>
 Error conflict(fmt::format_string<Args...> format, Args&&... args) {
   return client_error(Errc::commit_conflict, fmt::format(format, std::forward<Args>(args)...));
 }
+
+/// The two measures that the parser limits. A scalar has one value and depth 0.
+struct TreeSize {
+  std::size_t values = 0, depth = 0;
+
+  void add_child(TreeSize inner) {
+    values += inner.values;
+    depth = std::max(depth, inner.depth + 1);
+  }
+};
+TreeSize measure_tree(const json::value& tree);
 
 /// Removes the members that are null. Java's readers reject most of them.
 void drop_nulls(json::object& object);

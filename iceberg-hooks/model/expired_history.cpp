@@ -63,8 +63,9 @@ Result<json::object> normalized_history(const json::value& item) {
 
 json::object expired_history(const TableMetadata& table, const std::set<std::int64_t>& snapshots,
                              const std::vector<std::string>& refs) {
+  const json::object complete = table.complete_json();
   json::object history;
-  for (const auto& member : table.json()) {
+  for (const auto& member : complete) {
     const std::string_view name = member.key();
     if (name == "snapshots" || name == "statistics" || name == "partition-statistics") {
       json::array& selected = history[name].emplace_array();
@@ -75,7 +76,7 @@ json::object expired_history(const TableMetadata& table, const std::set<std::int
       history[name] = member.value();
     }
   }
-  history[kRemovedLogMember] = log_until_first_kept(items(table.json(), "snapshot-log"), snapshots);
+  history[kRemovedLogMember] = log_until_first_kept(items(complete, "snapshot-log"), snapshots);
   json::object& removed_refs = history[kRemovedRefsMember].emplace_object();
   for (const std::string& name : refs) removed_refs[name] = child(table.json(), "refs").at(name);
   return history;

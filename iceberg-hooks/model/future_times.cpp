@@ -192,11 +192,19 @@ UnixMs latest_time(const json::object& table) {
   return latest;
 }
 
-UnixMs next_snapshot_time(const json::object& table, UnixMs now) {
-  const auto id = ref_snapshot_id(table, kMainBranch);
-  const json::object* head = id ? find_by_id(items(table, "snapshots"), "snapshot-id", *id) : nullptr;
+UnixMs latest_time(const TableMetadata& table) {
+  UnixMs latest = number(table.json(), "last-updated-ms");
+  for (const json::value& file : items(table.json(), "metadata-log")) latest = std::max(latest, time_of(file));
+  for (const HistoryList* list : {&table.history().snapshots, &table.history().log}) {
+    for (const HistoryItem& item : *list) latest = std::max(latest, item.time());
+  }
+  return latest;
+}
+
+UnixMs next_snapshot_time(const TableMetadata& table, UnixMs now) {
+  const HistoryItem* const head = table.history().find_snapshot(table.current_snapshot_id());
   if (head == nullptr) return now;
-  return std::clamp(time_after(number(*head, "timestamp-ms")), now, table_time(table, now) + kClockSkewMaxMs / 2);
+  return std::clamp(time_after(head->time()), now, table_time(table.json(), now) + kClockSkewMaxMs / 2);
 }
 
 UnixMs original_time(const json::object& snapshot) {
@@ -230,14 +238,19 @@ bool move_compactions_before(json::object& table, const json::object& snapshot) 
   return true;
 }
 
-void forget_doubtful_log(json::object& table, const json::object& snapshot) {
+void forget_doubtful_log(json::object& table, SnapshotHistory& unedited, const json::object& snapshot) {
   const auto is_doubtful = [](const json::object* each) {
     return each != nullptr && child(*each, "summary").contains(kDoubtfulTimeKey);
   };
   json::array& log = list_in(table, "snapshot-log");
-  if (log.empty() || is_own_compaction(snapshot)) return;
-  const json::object* first = find_by_id(items(table, "snapshots"), "snapshot-id", id_of(log.front()));
-  if (is_doubtful(&snapshot) || is_doubtful(first)) log.clear();
+  if ((unedited.log.empty() && log.empty()) || is_own_compaction(snapshot)) return;
+  const std::int64_t id = unedited.log.empty() ? id_of(log.front()) : unedited.log.front().snapshot_id();
+  const HistoryItem* const earlier = unedited.find_snapshot(id);
+  const json::object* first =
+      earlier ? &earlier->as_object() : find_by_id(items(table, "snapshots"), "snapshot-id", id);
+  if (!is_doubtful(&snapshot) && !is_doubtful(first)) return;
+  unedited.log.clear();
+  log.clear();
 }
 
 json::array repair_updates() {

@@ -5,8 +5,10 @@
 #include <boost/json/serialize.hpp>
 #include <boost/json/value_stack.hpp>
 #include <charconv>
+#include <utility>
+#include <vector>
 
-#include "firn/base/assert.h"
+#include "document.h"
 #include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/compression.h"
@@ -73,34 +75,23 @@ class TreeBuilder {
   std::size_t values_ = 0;
 };
 
-/// Whether `value` stays within `depth` levels and `budget` values. Lowers `budget`.
-bool fits(const json::value& value, std::size_t depth, std::size_t& budget) {
-  if (budget == 0 || (value.is_structured() && depth == 0)) return false;
-  --budget;
-  const auto inner_fits = [&](const json::value& inner) { return fits(inner, depth - 1, budget); };
-  if (value.is_array()) return std::ranges::all_of(value.get_array(), inner_fits);
-  if (!value.is_object()) return true;
-  return std::ranges::all_of(value.get_object(), [&](const auto& member) { return inner_fits(member.value()); });
+TreeSize append_history(std::string& file, const HistoryList& list) {
+  TreeSize size{1, 1};
+  file += '[';
+  for (const HistoryItem& item : list) {
+    const HistoryItem::Serialized& serialized = item.serialized();
+    if (&item != list.data()) file += ',';
+    file += serialized.text;
+    size.add_child({serialized.values, serialized.depth});
+  }
+  file += ']';
+  return size;
 }
 
-/// Returns whether the list `fits`.
-bool append_snapshots(std::string& file, const json::array& list, std::string_view earlier_file, SnapshotsText& known,
-                      std::size_t& budget) {
-  FIRN_ASSERT(known.count <= list.size());
-  if (budget <= known.values) return false;
-  const std::size_t budget_before = --budget;
-  budget -= known.values;
-  file += '[';
-  const std::size_t offset = file.size();
-  file += earlier_file.substr(known.offset, known.bytes);
-  for (std::size_t i = known.count; i < list.size(); ++i) {
-    if (!fits(list[i], kDepthMax - 2, budget)) return false;
-    if (i > 0) file += ',';
-    file += json::serialize(list[i]);
-  }
-  known = {offset, file.size() - offset, list.size(), budget_before - budget};
-  file += ']';
-  return true;
+std::size_t text_bytes(const HistoryList& list) {
+  std::size_t bytes = 2;
+  for (const HistoryItem& item : list) bytes += item.serialized().text.size() + 1;
+  return bytes;
 }
 
 }  // namespace
@@ -126,28 +117,33 @@ Result<json::object> parse_metadata_file(std::string_view file) {
   return parse_json_object(*plain);
 }
 
-Result<std::string> write_metadata_file(const json::object& document) {
-  SnapshotsText none;
-  return write_metadata_file(document, {}, none);
-}
-
-Result<std::string> write_metadata_file(const json::object& document, std::string_view earlier_file,
-                                        SnapshotsText& snapshots) {
-  constexpr std::size_t kRoomForCommitBytes = 8 << 10;
-  std::size_t budget = kValuesMax - 1;
-  std::string file;
-  file.reserve(earlier_file.size() + kRoomForCommitBytes);
-  file += '{';
+Result<std::string> write_metadata_file(const json::object& document, const SnapshotHistory* history) {
+  // The other members are serialized first, so that the file is allocated once.
+  std::vector<std::pair<std::string, const HistoryList*>> members;
+  TreeSize size{1, 1};
+  std::size_t bytes = 2;
   for (const auto& member : document) {
+    const HistoryList* const list = history ? history->member(member.key()) : nullptr;
+    members.emplace_back(json::serialize(member.key()) + ':' + (list ? "" : json::serialize(member.value())), list);
+    if (!list) size.add_child(measure_tree(member.value()));
+    bytes += members.back().first.size() + (list ? text_bytes(*list) : 0) + 1;
+  }
+  // Successive files of a table then begin with the same bytes, which the catalog stores once.
+  std::ranges::stable_partition(members, [history](const auto& member) {
+    return history && (member.second == &history->snapshots || member.first.starts_with(R"("format-version":)"));
+  });
+  std::string file;
+  file.reserve(bytes);
+  file += '{';
+  for (const auto& [start, list] : members) {
     if (file.size() > 1) file += ',';
-    file += json::serialize(member.key()) + ':';
-    const bool is_list = member.key() == "snapshots" && member.value().is_array();
-    const bool fit = is_list ? append_snapshots(file, member.value().get_array(), earlier_file, snapshots, budget)
-                             : fits(member.value(), kDepthMax - 1, budget);
-    if (!fit) return invalid("The metadata is too large or nested too deeply");
-    if (!is_list) file += json::serialize(member.value());
+    file += start;
+    if (list) size.add_child(append_history(file, *list));
   }
   file += '}';
+  if (size.values > kValuesMax || size.depth > kDepthMax) {
+    return invalid("The metadata is too large or nested too deeply");
+  }
   if (file.size() > kMetadataBytesMax) {
     Error failure = invalid("The metadata would exceed {} bytes: expire some snapshots first", kMetadataBytesMax);
     failure.detail = kOverLimitDetail;

@@ -6,8 +6,8 @@ namespace firn::iceberg {
 
 SnapshotsById snapshots_by_id(const TableMetadata& table) {
   SnapshotsById by_id;
-  for (const json::value& each : items(table.json(), "snapshots")) {
-    by_id[number(each.as_object(), "snapshot-id")] = &each.as_object();
+  for (const HistoryItem& each : table.history().snapshots) {
+    by_id[each.snapshot_id()] = &each.as_object();
   }
   return by_id;
 }

@@ -5,6 +5,7 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <limits>
 #include <map>
+#include <utility>
 
 #include "document.h"
 #include "firn/base/time_formats.h"
@@ -64,9 +65,13 @@ Result<> check_time(const json::object& table, const json::object& snapshot, Uni
 }
 
 /// Checks the order of each added snapshot whose parent is dated after `now`.
-Result<> check_parents(const json::object& table, const std::set<std::int64_t>& added, UnixMs now) {
+Result<> check_parents(const json::object& table, const HistoryList& unedited, const std::set<std::int64_t>& added,
+                       UnixMs now) {
   if (added.empty()) return {};
   std::map<std::int64_t, UnixMs> ahead;
+  for (const HistoryItem& snapshot : unedited) {
+    if (snapshot.time() > now) ahead[snapshot.snapshot_id()] = snapshot.time();
+  }
   // One pass is enough: a snapshot is added to the list after its parent.
   for (const json::value& item : items(table, "snapshots")) {
     const json::object& snapshot = item.as_object();
@@ -100,8 +105,9 @@ Result<json::object> item_in(const json::object& update, std::string_view name, 
   return item;
 }
 
-std::vector<std::int64_t> sorted_snapshot_ids(const json::object& table) {
+std::vector<std::int64_t> sorted_snapshot_ids(const json::object& table, const HistoryList& unedited) {
   std::vector<std::int64_t> ids;
+  for (const HistoryItem& snapshot : unedited) ids.push_back(snapshot.snapshot_id());
   for (const json::value& item : items(table, "snapshots")) ids.push_back(number(item.as_object(), "snapshot-id"));
   std::ranges::sort(ids);
   return ids;
@@ -115,12 +121,21 @@ void put_statistics(json::array& files, json::object file) {
 
 }  // namespace
 
-TableEditor::TableEditor(json::object& table, UnixMs now, bool is_by_job)
+TableEditor::TableEditor(json::object& table, SnapshotHistory& unedited, UnixMs now, bool is_by_job)
     : table_(table),
+      unedited_(unedited),
       now_(now),
       is_by_job_(is_by_job),
       main_before_(ref_snapshot_id(table, kMainBranch)),
-      earlier_(sorted_snapshot_ids(table)) {}
+      earlier_(sorted_snapshot_ids(table, unedited.snapshots)) {}
+
+void TableEditor::make_history_editable() { std::exchange(unedited_, {}).copy_into(table_); }
+
+UnixMs TableEditor::last_logged_time() const {
+  const json::array& log = items(table_, "snapshot-log");
+  if (!log.empty()) return number(log.back().as_object(), "timestamp-ms");
+  return unedited_.log.empty() ? 0 : unedited_.log.back().time();
+}
 
 bool TableEditor::has_snapshot(std::int64_t id) const {
   return (std::ranges::binary_search(earlier_, id) || added_.contains(id)) && !removed_.contains(id);
@@ -182,7 +197,8 @@ Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
   TRY_LET(const std::optional<UnixMs> corrected, take_repair_request(table_, now_));
-  if (!corrected) TRY(check_parents(table_, added_, now_));
+  if (corrected) make_history_editable();
+  if (!corrected) TRY(check_parents(table_, unedited_.snapshots, added_, now_));
   TRY(log_main_branch(corrected.has_value()));
   if (corrected) TRY(repair_future_times(table_, now_, *corrected));
   has_edited_snapshots_ |= corrected.has_value();
@@ -211,6 +227,7 @@ Result<> TableEditor::finish_removals() {
       return conflict("Cannot remove snapshot {}: the ref {} names it", id, std::string_view(ref.key()));
     }
   }
+  make_history_editable();
   for (const std::string_view list : {"snapshots", "statistics", "partition-statistics"}) {
     remove_by_id(list_in(table_, list), "snapshot-id", removed_);
   }
@@ -227,10 +244,10 @@ Result<> TableEditor::finish_removals() {
 Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const auto current = ref_snapshot_id(table_, kMainBranch);
   if (!current || current == main_before_) return {};
-  json::array& log = list_in(table_, "snapshot-log");
-  const UnixMs previous = log.empty() ? 0 : number(log.back().as_object(), "timestamp-ms");
-  const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
   const bool is_new = added_.contains(*current);
+  if (!is_new) make_history_editable();
+  const UnixMs previous = last_logged_time();
+  const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
   UnixMs time = is_new ? number(snapshot, "timestamp-ms") : now_;
   const bool is_own = is_new && is_by_firn(snapshot);
   // Only the clock dates a rollback or a fast-forward, so any time of the table can show that it is behind.
@@ -238,8 +255,8 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const UnixMs earlier = is_future(latest, now_) ? latest : std::max(previous, number(snapshot, "timestamp-ms"));
   if (!is_clock_confirmed && !is_own) TRY(check_order(table_, time, earlier, now_));
   if (is_new && time < previous - kClockSkewMaxMs) time = time_after(previous);
-  if (is_own) forget_doubtful_log(table_, snapshot);
-  log.push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
+  if (is_own) forget_doubtful_log(table_, unedited_, snapshot);
+  list_in(table_, "snapshot-log").push_back(json::object{{"timestamp-ms", time}, {"snapshot-id", *current}});
   return {};
 }
 
@@ -329,7 +346,10 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   const std::int64_t id = number(snapshot, "snapshot-id");
   if (has_snapshot(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
-  if (added_.empty()) has_edited_snapshots_ |= move_compactions_before(table_, snapshot);
+  if (added_.empty() && last_logged_time() >= number(snapshot, "timestamp-ms")) {
+    make_history_editable();
+    has_edited_snapshots_ |= move_compactions_before(table_, snapshot);
+  }
   TRY(check_time(table_, snapshot, now_));
   list_in(table_, "snapshots").push_back(std::move(snapshot));
   added_.insert(id);
@@ -374,8 +394,9 @@ Result<> TableEditor::remove_snapshots(const json::object& update) {
 Result<> TableEditor::restore_history(const json::object& update) {
   TRY(check_shape(update, kRestoreHistoryAction, {{"histories", Shape::object_list}}));
   has_edited_snapshots_ = true;
+  make_history_editable();
   TRY(restore_histories(table_, items(update, "histories")));
-  earlier_ = sorted_snapshot_ids(table_);
+  earlier_ = sorted_snapshot_ids(table_, unedited_.snapshots);
   return {};
 }
 

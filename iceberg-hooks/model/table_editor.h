@@ -8,6 +8,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/snapshot_history.h"
 #include "schema.h"
 
 namespace firn::iceberg {
@@ -15,7 +16,9 @@ namespace firn::iceberg {
 /// Applies the updates of one commit to a normalized table document. After an error the document is unusable.
 class TableEditor {
  public:
-  TableEditor(json::object& table, UnixMs now, bool is_by_job = false);
+  /// The snapshots and log entries of `table` follow those of `unedited`. An ordinary commit only appends to them. Any
+  /// other change first moves all of `unedited` into `table`.
+  TableEditor(json::object& table, SnapshotHistory& unedited, UnixMs now, bool is_by_job = false);
 
   /// Applies all updates in order, then checks the result as a whole.
   Result<> apply(const json::array& updates);
@@ -23,7 +26,10 @@ class TableEditor {
   bool has_kept_snapshots() const { return !has_edited_snapshots_ && removed_.empty(); }
 
  private:
+  void make_history_editable();
   bool has_snapshot(std::int64_t id) const;
+  /// 0 if the log is empty.
+  UnixMs last_logged_time() const;
   Result<> apply_one(std::string_view action, const json::object& update);
   Result<> finish();
   Result<> check_defaults();
@@ -54,6 +60,7 @@ class TableEditor {
   Result<> remove_encryption_key(const json::object& update);
 
   json::object& table_;
+  SnapshotHistory& unedited_;
   UnixMs now_;
   bool is_by_job_;
   bool has_edited_snapshots_ = false;

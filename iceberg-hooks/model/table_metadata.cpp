@@ -8,12 +8,12 @@
 #include "document.h"
 #include "firn/base/numbers.h"
 #include "firn/base/try.h"
+#include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "partitioning.h"
 #include "schema.h"
 #include "table_document.h"
 #include "table_editor.h"
-#include "tree_storage.h"
 
 namespace firn::iceberg {
 namespace {
@@ -43,12 +43,26 @@ constexpr auto kIdRequirements = std::to_array<IdRequirement>({
     {"assert-default-sort-order-id", "default-sort-order-id", "default-sort-order-id", "default sort order"},
 });
 
-Result<> require_ref(const json::object& table, const json::object& requirement) {
-  TRY(check_shape(requirement, "requirement", {{"ref", Shape::string}, {"snapshot-id", Shape::int64, kOptional}}));
+/// Follows only parents that are listed before their children, as those of appended snapshots are.
+bool descends_from(const HistoryList& snapshots, std::optional<std::int64_t> id, std::int64_t ancestor) {
+  for (auto each = snapshots.rbegin(); each != snapshots.rend() && id != ancestor; ++each) {
+    if (each->snapshot_id() == id) id = each->parent_id();
+  }
+  return id == ancestor;
+}
+
+Result<> require_ref(const TableMetadata& metadata, const json::object& requirement) {
+  TRY(check_shape(requirement, "requirement",
+                  {{"ref", Shape::string},
+                   {"snapshot-id", Shape::int64, kOptional},
+                   {kOrDescendantMember, Shape::boolean, kOptional}}));
+  const json::object& table = metadata.json();
   const std::string_view name = text(requirement, "ref");
   const auto expected = optional_number(requirement, "snapshot-id");
   const auto found = ref_snapshot_id(table, name);
   if (expected == found) return {};
+  const bool may_advance = expected && flag(requirement, kOrDescendantMember);
+  if (may_advance && descends_from(metadata.history().snapshots, found, *expected)) return {};
   if (!found) return conflict("Requirement failed: branch or tag {} is missing, expected {}", name, *expected);
   const std::string_view type = text(child(child(table, "refs"), name), "type");
   if (!expected) return conflict("Requirement failed: {} {} was created concurrently", type, name);
@@ -58,7 +72,7 @@ Result<> require_ref(const json::object& table, const json::object& requirement)
 Result<> require(const TableMetadata& table, std::string_view type, const json::object& requirement) {
   if (type == "assert-create") return conflict("Requirement failed: table already exists");
   if (type == "assert-table-uuid") return require_uuid(requirement, table.uuid(), "UUID");
-  if (type == "assert-ref-snapshot-id") return require_ref(table.json(), requirement);
+  if (type == "assert-ref-snapshot-id") return require_ref(table, requirement);
   const auto* rule = std::ranges::find(kIdRequirements, type, &IdRequirement::type);
   if (rule == kIdRequirements.end()) return invalid("Unknown table requirement: {}", type);
   TRY(check_shape(requirement, type, {{rule->stated, Shape::int32}}));
@@ -103,6 +117,12 @@ Result<json::object> with_fresh_sources(const json::object& request, std::string
   return item;
 }
 
+bool are_equal(const HistoryList& first, const HistoryList& second) {
+  return std::ranges::equal(first, second, [](const HistoryItem& a, const HistoryItem& b) {
+    return &a.as_object() == &b.as_object() || a.as_object() == b.as_object();
+  });
+}
+
 void log_previous_file(json::object& table, std::string_view file, UnixMs written) {
   const auto stated = optional_text(child(table, "properties"), "write.metadata.previous-versions-max");
   const auto size_max = static_cast<std::size_t>(
@@ -122,6 +142,11 @@ bool is_own_compaction(const json::object& snapshot) {
 bool is_delete_or_overwrite(const json::object& snapshot) {
   const auto operation = optional_text(child(snapshot, "summary"), "operation");
   return operation == "delete" || operation == "overwrite";
+}
+
+TableMetadata::TableMetadata(json::object document, SnapshotHistory earlier, bool extends_snapshots)
+    : document_(std::move(document)), history_(std::move(earlier)), extends_snapshots_(extends_snapshots) {
+  history_.take_from(document_);
 }
 
 Result<TableMetadata> TableMetadata::parse(std::string_view file) {
@@ -171,7 +196,8 @@ Result<TableMetadata> TableMetadata::create_from_updates(const json::array& upda
   all.push_back(
       json::object{{"action", "upgrade-format-version"}, {"format-version", initial_format_version(updates)}});
   all.insert(all.end(), updates.begin(), updates.end());
-  TRY(TableEditor(document, creation.now).apply(all));
+  SnapshotHistory none;
+  TRY(TableEditor(document, none, creation.now).apply(all));
   document.emplace("table-uuid", creation.uuid);
   document.emplace("location", creation.location);
   return TableMetadata(std::move(document));
@@ -191,17 +217,20 @@ Result<> TableMetadata::check(const TableMetadata* table, const json::array& req
 
 Result<std::optional<TableMetadata>> TableMetadata::apply(const json::array& updates, std::string_view own_file,
                                                           UnixMs now, bool is_by_job) const {
-  constexpr std::size_t kLargeSnapshotsMin = 100;
-  const std::size_t snapshots = items(document_, "snapshots").size();
-  json::object next(document_, snapshots >= kLargeSnapshotsMin ? large_tree_storage() : json::storage_ptr());
-  TableEditor editor(next, now, is_by_job);
+  json::object edited = document_;
+  SnapshotHistory().copy_into(edited);
+  SnapshotHistory unedited = history_;
+  TableEditor editor(edited, unedited, now, is_by_job);
   TRY(editor.apply(updates));
-  // Boost 1.81 copies each member that it compares, so most commits are told apart by their snapshot count.
-  if (items(next, "snapshots").size() == snapshots && next == document_) return std::optional<TableMetadata>();
-  const UnixMs written = number(next, "last-updated-ms");  // The editor may have repaired it.
-  next["last-updated-ms"] = std::max(now, written);        // The clocks of two nodes may differ.
-  log_previous_file(next, own_file, written);
-  return std::optional(TableMetadata(std::move(next), editor.has_kept_snapshots()));
+  TableMetadata next(std::move(edited), std::move(unedited), editor.has_kept_snapshots());
+  if (are_equal(next.history_.snapshots, history_.snapshots) && are_equal(next.history_.log, history_.log) &&
+      next.document_ == document_) {
+    return std::optional<TableMetadata>();
+  }
+  const UnixMs written = number(next.document_, "last-updated-ms");  // The editor may have repaired it.
+  next.document_["last-updated-ms"] = std::max(now, written);        // The clocks of two nodes may differ.
+  log_previous_file(next.document_, own_file, written);
+  return std::optional(std::move(next));
 }
 
 int TableMetadata::format_version() const { return static_cast<int>(number(document_, "format-version")); }
@@ -220,7 +249,7 @@ std::optional<std::int64_t> TableMetadata::current_snapshot_id() const {
 
 std::vector<SnapshotFiles> TableMetadata::snapshots() const {
   std::vector<SnapshotFiles> all;
-  for (const json::value& item : items(document_, "snapshots")) all.push_back(files_of_snapshot(item.as_object()));
+  for (const HistoryItem& item : history_.snapshots) all.push_back(files_of_snapshot(item.as_object()));
   return all;
 }
 
@@ -241,22 +270,22 @@ std::vector<std::string> TableMetadata::previous_metadata_files() const {
   return paths;
 }
 
-std::string TableMetadata::serialize() const { return json::serialize(document_); }
+json::object TableMetadata::complete_json() const {
+  json::object complete = document_;
+  history_.copy_into(complete);
+  return complete;
+}
 
-std::string TableMetadata::serialize_referenced() const {
+std::string TableMetadata::serialize() const { return json::serialize(complete_json()); }
+
+Result<std::string> TableMetadata::serialize_referenced() const {
   std::set<std::int64_t> named;
   for (const auto& ref : child(document_, "refs")) named.insert(number(ref.value().as_object(), "snapshot-id"));
-  std::string out = "{";
-  for (const auto& member : document_) {
-    if (member.key() != "snapshots") out += json::serialize(member.key()) + ':' + json::serialize(member.value()) + ',';
+  SnapshotHistory referenced{.log = history_.log};
+  for (const HistoryItem& snapshot : history_.snapshots) {
+    if (named.contains(snapshot.snapshot_id())) referenced.snapshots.push_back(snapshot);
   }
-  out += R"("snapshots":[)";
-  for (const json::value& snapshot : items(document_, "snapshots")) {
-    if (!named.contains(number(snapshot.as_object(), "snapshot-id"))) continue;
-    if (!out.ends_with('[')) out += ',';
-    out += json::serialize(snapshot);
-  }
-  return out + "]}";
+  return write_metadata_file(document_, &referenced);
 }
 
 }  // namespace firn::iceberg

@@ -60,7 +60,7 @@ UnixMs position_time(const json::object& summary, UnixMs time) {
 }
 
 json::object position_to_carry(const TableMetadata& table, std::size_t depth_min, UnixMs now) {
-  if (items(table.json(), "snapshots").size() <= depth_min) return {};
+  if (table.history().snapshots.size() <= depth_min) return {};
   const std::int64_t age_ms =
       parse_number<std::int64_t>(table.property(kWriterAgeProperty).value_or("")).value_or(kDefaultWriterAgeMs);
   const std::vector<const json::object*> chain = ancestors_of(table, table.current_snapshot_id());

@@ -34,6 +34,7 @@ firn_library(iceberg_pins
     include/firn/iceberg/reachable_set.h
     include/firn/iceberg/read_object.h
     include/firn/iceberg/s3_path.h
+    include/firn/iceberg/visited_paths.h
   DEPS base hash iceberg_format iceberg_model jobs metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -33,7 +33,7 @@ bool same_files(const SnapshotFiles& a, const SnapshotFiles& b) {
 
 /// For a commit that only appends snapshots. The cost hardly grows with the earlier ones.
 Difference compare_appended(const TableMetadata& before, const TableMetadata& after) {
-  const json::array &known = items(before.json(), "snapshots"), &all = items(after.json(), "snapshots");
+  const HistoryList &known = before.history().snapshots, &all = after.history().snapshots;
   Difference difference;
   std::set<std::int64_t> parents;
   for (std::size_t i = known.size(); i < all.size(); ++i) {

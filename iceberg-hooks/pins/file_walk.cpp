@@ -4,16 +4,12 @@
 
 #include <unordered_set>
 
-#include "firn/base/digest.h"
-
 namespace firn::iceberg {
 namespace {
 
 /// Engines merge manifests at about a hundred. These bound the memory for one list.
 constexpr std::size_t kManifestsPerListMax = 200'000;
 constexpr std::size_t kKeyBytesPerListMax = 32 << 20;
-/// The longest string that needs no allocation: 120 bits.
-constexpr std::size_t kDigestBytes = 15;
 constexpr std::size_t kAddedDataMax = 50'000;
 
 Task<> append(std::vector<NamedFile>& all, std::size_t& key_bytes, std::vector<NamedFile> batch) {
@@ -44,11 +40,6 @@ std::unordered_set<std::string_view> all_root_paths(const TableRoots& roots) {
 FileWalk::FileWalk(const WarehouseFiles& files, Sink sink, Options options)
     : files_(files), sink_(std::move(sink)), options_(std::move(options)) {}
 
-bool FileWalk::first_visit(Kind kind, std::string_view key) {
-  const std::string tagged = static_cast<char>(kind) + std::string(key);
-  return visited_.insert(sha256(as_bytes(tagged)).substr(0, kDigestBytes)).second;
-}
-
 Result<> FileWalk::tolerate(Error failure) {
   if (!options_.tolerate_damage || !is_damage(failure)) return failure;
   if (!damage_) damage_ = std::move(failure);
@@ -73,14 +64,14 @@ Task<> FileWalk::exclude_manifests(const SnapshotFiles& snapshot) {
   const auto manifests = co_await manifests_of(files_, snapshot);
   if (!manifests) co_return is_damage(manifests.error()) ? Result<>() : manifests.error();
   for (const NamedFile& manifest : manifests->files) {
-    if (!manifest.encrypted) first_visit(Kind::manifest, manifest.key);
+    if (!manifest.encrypted) manifests_.insert(manifest.key);
   }
   co_return Unit{};
 }
 
 Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
   const auto list = files_.key_of(snapshot.manifest_list);
-  if (list && !snapshot.encrypted && !first_visit(Kind::manifest_list, *list)) co_return Unit{};
+  if (list && !snapshot.encrypted && !lists_.insert(*list)) co_return Unit{};
   if (list && options_.may_read) CO_TRY(co_await options_.may_read(*list));
   auto manifests = co_await manifests_of(files_, snapshot);
   if (!manifests) {
@@ -88,7 +79,7 @@ Task<> FileWalk::visit(const SnapshotFiles& snapshot) {
     manifests = SnapshotManifests{};
   }
   for (const NamedFile& manifest : manifests->files) {
-    if (manifest.encrypted || first_visit(Kind::manifest, manifest.key)) CO_TRY(co_await visit_manifest(manifest));
+    if (manifest.encrypted || manifests_.insert(manifest.key)) CO_TRY(co_await visit_manifest(manifest));
   }
   if (list) CO_TRY(co_await report(std::string(*list), manifests->list_order));
   co_return Unit{};

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/iceberg/visited_paths.h"
 #include "warehouse_files.h"
 
 namespace firn::iceberg {
@@ -57,7 +57,6 @@ class FileWalk {
  private:
   using Kind = WarehouseFiles::Kind;
 
-  bool first_visit(Kind kind, std::string_view key);
   Result<> tolerate(Error failure);
   Task<> visit_manifest(const NamedFile& manifest);
   Task<> report(std::string key, std::optional<VersionOrder> order);
@@ -66,8 +65,7 @@ class FileWalk {
   const WarehouseFiles& files_;
   Sink sink_;
   Options options_;
-  boost::unordered_flat_set<std::string>
-      visited_;  // Truncated SHA-256 of kind and key: a collision would leave files unpinned.
+  VisitedPaths lists_, manifests_;
   std::optional<Error> damage_;
   bool saw_position_deletes_ = false, saw_backdated_data_ = false;
 };

@@ -41,6 +41,8 @@ Pins::Pins(Runtime& runtime, objects::Store& store) : state_(std::make_unique<St
 
 Pins::~Pins() { state_->context.store.set_pin_releaser(nullptr); }
 
+void Pins::set_metadata_cache(MetadataCache cache) { state_->context.cached_metadata = std::move(cache); }
+
 Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change) {
   const WarehouseFiles files(state_->context, warehouse);
   co_return co_await prepare_commit(files, commit, change);

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <random>
 #include <utility>
 
 #include "file_walk.h"
 #include "firn/base/log.h"
 #include "firn/iceberg/reachable_set.h"
+#include "firn/iceberg/snapshot_index.h"
 #include "firn/objects/names.h"
 #include "pin_batches.h"
 #include "purge.h"
@@ -76,6 +78,16 @@ Task<> pin_registered(const WarehouseFiles& files, Table& table) {
   co_return outrun();
 }
 
+/// Leaves out the first snapshots, as far as the two versions share them. `before` may be null.
+TableRoots roots_since(const TableMetadata* before, const TableMetadata& table) {
+  const HistoryList& all = table.history().snapshots;
+  const auto is_shared = [](const HistoryItem& a, const HistoryItem& b) { return &a.as_object() == &b.as_object(); };
+  auto next = before ? std::ranges::mismatch(all, before->history().snapshots, is_shared).in1 : all.begin();
+  TableRoots roots{.statistics = table.statistics_files()};
+  for (; next != all.end(); ++next) roots.snapshots.push_back(files_of_snapshot(next->as_object()));
+  return roots;
+}
+
 /// Releases the unreachable pins in one range of hashes.
 class ReleasePass {
  public:
@@ -122,9 +134,18 @@ class ReleasePass {
     for (const metadata::PinnedFile& file : std::exchange(unadded_, {})) reachable_.add(file.key);
   }
 
+  /// May include visited ones.
+  Task<TableRoots> unvisited_roots() {
+    const PinContext& context = files_.context();
+    const auto before = std::exchange(walked_, context.cached_metadata ? context.cached_metadata(table_) : nullptr);
+    if (!walked_) co_return co_await files_.read_roots(table_.pointer.metadata_location);
+    const std::function<Result<TableRoots>()> select = [&] { return roots_since(before.get(), *walked_); };
+    co_return co_await run_blocking(context.runtime, select);
+  }
+
   /// Adds what the table reaches now. Lists and manifests that were visited before are not read again.
   Task<> walk_current() {
-    CO_TRY_LET(const TableRoots roots, co_await files_.read_roots(table_.pointer.metadata_location));
+    CO_TRY_LET(const TableRoots roots, co_await unvisited_roots());
     CO_TRY(co_await walk_.visit_all(roots));
     CO_TRY(co_await walk_.visit_path(table_.pointer.metadata_location));
     const std::function<Result<>()> sort = [this] {
@@ -156,6 +177,7 @@ class ReleasePass {
   ReachableSet reachable_;
   std::vector<metadata::PinnedFile> unadded_;
   FileWalk walk_;
+  std::shared_ptr<const TableMetadata> walked_;  // Null if it was not cached.
 };
 
 Task<> release_live(PinContext& context, Table& table) {

@@ -40,13 +40,14 @@ std::size_t hash_of(std::string_view key) { return std::hash<std::string_view>()
 class History {
  public:
   explicit History(const TableMetadata& table) {
-    const json::array& snapshots = items(table.json(), "snapshots");
+    const HistoryList& snapshots = table.history().snapshots;
     nodes_.reserve(snapshots.size());
-    for (const json::value& each : snapshots) {
+    for (const HistoryItem& each : snapshots) {
       const json::object& snapshot = each.as_object();
+      Node& node = nodes_[each.snapshot_id()];
+      node = {&snapshot, each.parent_id()};
+      if (each.is_append()) continue;
       const json::object& summary = child(snapshot, "summary");
-      Node& node = nodes_[number(snapshot, "snapshot-id")];
-      node = {&snapshot, optional_number(snapshot, "parent-snapshot-id")};
       const bool replaces = optional_text(summary, "operation") == "replace";
       const auto converted = parse_number<std::int64_t>(optional_text(summary, kConvertedSequenceKey).value_or(""));
       if (!replaces && !converted) continue;

@@ -12,6 +12,7 @@
 
 #include "firn/base/runtime.h"
 #include "firn/iceberg/manifest.h"
+#include "firn/iceberg/pins.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
@@ -35,6 +36,7 @@ struct PinContext {
   std::atomic<unsigned> open_avro_files = 0;
   RegistrationCheck registration_check;  ///< Only for releases, which all run on one thread.
   RemovalCache removals;
+  Pins::MetadataCache cached_metadata;  ///< May be empty.
 
   metadata::Client& metadata() const { return store.metadata(); }
   /// Errc::cancelled once the node is stopping.

@@ -28,10 +28,9 @@ constexpr std::uint64_t kCenturySeconds = std::uint64_t{36'500} * 86'400;
 
 /// By the snapshots of the last day. 0 if expiry by age takes as many away before the limit.
 std::uint64_t daily_growth(const TableVersion& version, const Policy& policy, UnixMs now) {
-  const json::array& snapshots = items(version.metadata->json(), "snapshots");
-  const auto recent = static_cast<std::uint64_t>(std::ranges::count_if(snapshots, [now](const json::value& each) {
-    return number(each.as_object(), "timestamp-ms") > now - kGrowthWindowMs;
-  }));
+  const HistoryList& snapshots = version.metadata->history().snapshots;
+  const auto recent = static_cast<std::uint64_t>(
+      std::ranges::count_if(snapshots, [now](const HistoryItem& each) { return each.time() > now - kGrowthWindowMs; }));
   const std::uint64_t growth = recent == 0 ? 0 : version.metadata_bytes * recent / snapshots.size();
   if (!is_on(policy.expire)) return growth;
   const std::uint64_t age_seconds = policy.expire_older_than.value_or(5 * 86'400);
@@ -41,7 +40,7 @@ std::uint64_t daily_growth(const TableVersion& version, const Policy& policy, Un
 
 /// Returns whether the count should start an expiry now.
 bool review_count(const TableVersion& version, const Policy& policy, UnixMs now, GrowthState& state) {
-  const std::uint64_t snapshots = items(version.metadata->json(), "snapshots").size();
+  const std::uint64_t snapshots = version.metadata->history().snapshots.size();
   const std::uint64_t limit = *policy.expire_max_snapshots;
   const std::uint64_t slack = count_slack(static_cast<std::uint32_t>(limit));
   const std::uint64_t at_trigger = std::exchange(state.snapshots_at_trigger, 0);
@@ -64,7 +63,7 @@ bool may_expire_at_limit(const TableMetadata& table, const PolicyLevels& levels)
 
 /// The most snapshots that a count applies to: those of one branch, or those of the snapshot log.
 std::size_t longest_history(const TableMetadata& table) {
-  std::size_t longest = items(table.json(), "snapshot-log").size();
+  std::size_t longest = table.history().log.size();
   for (const auto& member : child(table.json(), "refs")) {
     const json::object& ref = member.value().as_object();
     if (text(ref, "type") != "branch") continue;

@@ -132,7 +132,7 @@ Task<> TableRun::run_jobs() {
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
   if (key->is_remote()) CO_TRY(co_await read_duties(table.bucket.id, true));
   if (schedule_.uuid != table.version.metadata->uuid()) CO_TRY(co_await begin_schedule(table));
-  if (table.row) schedule_.latest_time_ms = latest_time(table.version.metadata->json());
+  if (table.row) schedule_.latest_time_ms = latest_time(*table.version.metadata);
   const bool needs_pins = request && kind_of(request->job).needs_pins;
   CO_TRY_LET(const std::string obstacle, co_await find_obstacle(context_, table, needs_pins));
   if (!obstacle.empty()) co_return client_error(Errc::unprocessable, obstacle);

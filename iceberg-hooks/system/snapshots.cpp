@@ -32,7 +32,9 @@ const json::object& item_with_id(const TableMetadata& table, std::string_view li
 }
 
 const json::object& head_snapshot(const TableMetadata& table) {
-  return item_with_id(table, "snapshots", "snapshot-id", table.current_snapshot_id());
+  static const json::object kNone;
+  const HistoryItem* const head = table.history().find_snapshot(table.current_snapshot_id());
+  return head ? head->as_object() : kNone;
 }
 
 const json::array& partition_fields(const TableMetadata& table) {
@@ -83,7 +85,7 @@ json::object snapshot_summary(const TableMetadata& table, const NewSnapshot& sna
 
 json::array snapshot_updates(const TableMetadata& table, const NewSnapshot& snapshot, const ManifestListOptions& list,
                              const std::string& list_path) {
-  const UnixMs time = next_snapshot_time(table.json(), snapshot.time_ms);
+  const UnixMs time = next_snapshot_time(table, snapshot.time_ms);
   json::object summary = snapshot_summary(table, snapshot);
   if (time > snapshot.time_ms + kNodeSkewMs) summary[kDoubtfulTimeKey] = "true";
   json::object added{{"snapshot-id", snapshot.id},

@@ -27,17 +27,17 @@ void note_replacement(TimesById& times, std::int64_t id, UnixMs time) {
 
 TimesById times_of(const TableMetadata& table) {
   TimesById times;
-  const json::array& snapshots = items(table.json(), "snapshots");
-  for (const json::value& item : snapshots) {
-    times[number(item.as_object(), "snapshot-id")].created_ms = original_time(item.as_object());
+  const HistoryList& snapshots = table.history().snapshots;
+  for (const HistoryItem& item : snapshots) {
+    times[item.snapshot_id()].created_ms = original_time(item.as_object());
   }
-  for (const json::value& item : snapshots) {
-    const auto parent = optional_number(item.as_object(), "parent-snapshot-id");
-    if (parent) note_replacement(times, *parent, times.at(number(item.as_object(), "snapshot-id")).created_ms);
+  for (const HistoryItem& item : snapshots) {
+    const auto parent = item.parent_id();
+    if (parent) note_replacement(times, *parent, times.at(item.snapshot_id()).created_ms);
   }
-  const json::array& log = items(table.json(), "snapshot-log");
+  const HistoryList& log = table.history().log;
   for (std::size_t i = 1; i < log.size(); ++i) {
-    note_replacement(times, number(log[i - 1].as_object(), "snapshot-id"), number(log[i].as_object(), "timestamp-ms"));
+    note_replacement(times, log[i - 1].snapshot_id(), log[i].time());
   }
   return times;
 }

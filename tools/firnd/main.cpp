@@ -38,7 +38,8 @@ constexpr int kRestart = -1;
 
 /// Larger blocks go back to the system when they are freed. Left alone, glibc soon keeps those of up to 32 MiB, and
 /// what a burst of requests once took stays taken. Bodies don't suffer: they stream through buffers that are kept.
-constexpr int kKeptByMallocMax = 1 << 20;
+/// The metadata of a managed table, which each commit allocates twice, stays below this size.
+constexpr int kKeptByMallocMax = 2 << 20;
 
 /// Before the first thread: glibc reads the limit on arenas only once.
 void size_allocator(const firn::config::Config& config) {

@@ -377,8 +377,8 @@ void Process::start_backups(backup::Settings settings) {
 
 void Process::mount_catalog() {
   pins_.emplace(runtime_, node_.store());
-  boost::asio::post(runtime_.io(0), [this] { node_.jobs().runner().add(pins_->job()); });
   catalog_.emplace(runtime_, node_.store(), *pins_, config_.metadata_cache_bytes / 2, node_.agreed_clock());
+  boost::asio::post(runtime_.io(0), [this] { node_.jobs().runner().add(pins_->job()); });
   catalog_service_.emplace(runtime_, node_.store(), *catalog_, config_.region, config_.server_url);
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());

@@ -114,7 +114,7 @@ Task<metadata::Committed> Store::compose(ComposeRequest request) {
                           .attributes = std::move(request.attributes),
                           .parts = {{.number = 1, .size_bytes = layout.size_bytes}},
                           .body = {.extents = std::move(stored.ref.extents), .slices = std::move(layout.slices)},
-                          .cause = {.kind = metadata::Cause::Kind::maintenance},
+                          .cause = std::move(request.cause),
                           .cipher = std::move(runs)};
   const GuardedWrite write{metadata_, pin_releaser_};
   auto committed = co_await write.put(std::move(put));

@@ -12,12 +12,12 @@
 namespace firn::iceberg::rest {
 
 std::set<UnixMs> find_gaps(const TableMetadata& table) {
-  const json::array& log = items(table.json(), "snapshot-log");
+  const HistoryList& log = table.history().log;
   if (log.empty()) return {};
   std::set<UnixMs> gaps;
-  for (const json::value& snapshot : items(table.json(), "snapshots")) {
-    const UnixMs after = time_after(number(snapshot.as_object(), "timestamp-ms"));
-    if (after < number(log.front().as_object(), "timestamp-ms")) gaps.insert(after);
+  for (const HistoryItem& snapshot : table.history().snapshots) {
+    const UnixMs after = time_after(snapshot.time());
+    if (after < log.front().time()) gaps.insert(after);
   }
   return gaps;
 }
@@ -37,7 +37,7 @@ std::string serialize_with_gap_markers(const TableMetadata& table, const std::se
     marker["summary"].emplace_object()["operation"] = "append";
     markers.push_back(std::move(marker));
   }
-  json::object marked = table.json();
+  json::object marked = table.complete_json();
   for (const auto& [name, added] : {std::pair("snapshots", &markers), std::pair("snapshot-log", &entries)}) {
     json::array& list = marked[name].as_array();
     list.insert(list.begin(), added->begin(), added->end());

@@ -38,7 +38,10 @@ Task<Response> table_response(Call& call, const Loaded& loaded, Delegation deleg
       body += fmt::format("\"metadata-location\":{},", json::serialize(json::string(loaded.metadata_location)));
     }
     body += "\"metadata\":";
-    if (refs_only) return body + document.table->serialize_referenced() + '}';
+    if (refs_only) {
+      TRY_LET(const std::string referenced, document.table->serialize_referenced());
+      return std::move(body) + referenced + '}';
+    }
     const std::set<UnixMs> gaps = marks_gaps ? find_gaps(*document.table) : std::set<UnixMs>();
     if (!gaps.empty()) return body + serialize_with_gap_markers(*document.table, gaps) + '}';
     body.reserve(body.size() + document.text.size() + 1);
@@ -202,5 +205,4 @@ Task<Response> drop_table(Call& call) {
   co_return no_content();
 }
 
-/// Accepts a scan or commit report and discards it.
 }  // namespace firn::iceberg::rest

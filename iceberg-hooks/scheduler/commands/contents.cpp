@@ -50,11 +50,11 @@ Result<ContentsQuery> parse_query(const TableCommands::Settings& options) {
 }
 
 /// The newest snapshots, and those that a branch or tag names. Oldest first.
-json::array recent_snapshots(const json::object& document) {
+json::array recent_snapshots(const TableMetadata& table) {
   std::set<std::int64_t> referenced;
-  for (const auto& ref : child(document, "refs")) referenced.insert(number(ref.value().as_object(), "snapshot-id"));
+  for (const auto& ref : child(table.json(), "refs")) referenced.insert(number(ref.value().as_object(), "snapshot-id"));
   std::vector<const json::object*> all;
-  for (const json::value& snapshot : items(document, "snapshots")) all.push_back(&snapshot.as_object());
+  for (const HistoryItem& snapshot : table.history().snapshots) all.push_back(&snapshot.as_object());
   std::ranges::stable_sort(all, {}, [](const json::object* snapshot) { return number(*snapshot, "timestamp-ms"); });
   json::array listed;
   for (std::size_t i = 0; i < all.size(); ++i) {
@@ -72,9 +72,9 @@ json::object describe_metadata(const TableVersion& version) {
                            "default-sort-order-id", "properties", "current-snapshot-id", "refs"}) {
     if (const json::value* member = find_member(document, name)) shown[name] = *member;
   }
-  shown["snapshots"] = recent_snapshots(document);
+  shown["snapshots"] = recent_snapshots(*version.metadata);
   json::object out{{"metadata_location", version.metadata_location},
-                   {"snapshots", items(document, "snapshots").size()}};
+                   {"snapshots", version.metadata->history().snapshots.size()}};
   out["metadata"] = std::move(shown);
   return out;
 }

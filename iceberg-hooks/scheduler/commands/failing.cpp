@@ -64,7 +64,7 @@ boost::asio::awaitable<std::optional<UnixMs>> future_time_of(SchedulerContext& c
                                                              UnixMs known) {
   const std::optional<metadata::EntryFence> no_fence;
   const Result<OpenTable> table = co_await open_table(context, key, no_fence);
-  const UnixMs latest = table ? latest_time(table->version.metadata->json()) : known;
+  const UnixMs latest = table ? latest_time(*table->version.metadata) : known;
   co_return is_future(latest, context.now()) ? std::optional(latest) : std::nullopt;
 }
 

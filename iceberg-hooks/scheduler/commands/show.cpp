@@ -50,7 +50,7 @@ Task<> describe_contents(SchedulerContext& context, const OpenTable& table, cons
   out["metadata_location"] = table.version.metadata_location;
   out["format_version"] = document.format_version();
   out["updated_unix_ms"] = document.json().at("last-updated-ms");
-  out["snapshots"] = document.snapshots().size();
+  out["snapshots"] = document.history().snapshots.size();
   out["current_snapshot_id"] = nullptr;
   if (const auto current = document.current_snapshot_id()) out["current_snapshot_id"] = *current;
   RunControl control(context, nullptr);

@@ -30,7 +30,7 @@ Task<bool> check_table_times(SchedulerContext& context, const metadata::Table& r
   Caller firn;
   CO_TRY_LET(firn.warehouse, co_await context.metadata.find_bucket(warehouse));
   CO_TRY_LET(const Loaded loaded, co_await context.catalog.load(firn, row.id));
-  if (!is_future(latest_time(loaded.document->table.value().json()), context.now())) co_return false;
+  if (!is_future(latest_time(loaded.document->table.value()), context.now())) co_return false;
   if (!repairs) co_return true;
   const boost::json::array requirements, updates = repair_updates();
   std::vector<TableCommit> commits;

@@ -53,14 +53,15 @@ class FutureTimes : public testing::Test {
 
   /// Like a registered table, or one that an earlier release let a writer date in the future.
   void set_last_update(UnixMs time) {
-    json::object document = table_.json();
+    json::object document = table_.complete_json();
     document["last-updated-ms"] = kNow + time;
     table_ = *TableMetadata::parse(json::serialize(document));
   }
 
   std::vector<UnixMs> times(std::string_view list) const {
     std::vector<UnixMs> all;
-    for (const json::value& item : items(table_.json(), list)) {
+    const json::object document = table_.complete_json();
+    for (const json::value& item : items(document, list)) {
       all.push_back(number(item.as_object(), "timestamp-ms") - kNow);
     }
     return all;
@@ -80,7 +81,7 @@ TEST_F(FutureTimes, CompactionsMoveBeforeTheNextSnapshotOfAWriter) {
   append(3 * kHour, 3 * kHour);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 48, 49, 50, 3 * kHour - 1, 3 * kHour));
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + kHour);
+  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + kHour);
 }
 
 TEST_F(FutureTimes, ACompactionMovesAfterItsParentHasExpired) {
@@ -209,7 +210,7 @@ TEST_F(FutureTimes, ASnapshotAfterTheCorrectionMovesItsAncestorsBeforeIt) {
   append(200, kHour + 50);
   set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 198, 199, 200));
-  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + kHour);
+  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + kHour);
 }
 
 TEST_F(FutureTimes, ASnapshotBeforeTheCorrectionMovesAfterItsParent) {
@@ -288,7 +289,7 @@ TEST_F(FutureTimes, TheTimeOfTheCorrectionBoundsAllCommitsOfTheWrongClock) {
   set(kRepairTimesProperty, 1000, rfc3339(kNow + 100));
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
   EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + 500);
+  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + 500);
 }
 
 TEST_F(FutureTimes, ThePropertyNeedsTrueOrAPastTime) {
@@ -310,7 +311,7 @@ TEST_F(FutureTimes, AWriterFarBehindAnotherIsLoggedAfterIt) {
 
 TEST_F(FutureTimes, FirnsSnapshotFollowsTheHeadUnderAClockThatIsBehind) {
   append(kHour, kHour);
-  compact(next_snapshot_time(table_.json(), kNow) - kNow, 0);
+  compact(next_snapshot_time(table_, kNow) - kNow, 0);
   EXPECT_THAT(times("snapshots"), ElementsAre(kHour, kHour + 1));
 }
 
@@ -329,7 +330,7 @@ TEST_F(FutureTimes, ThePropertyForgetsAnOriginalTimeInTheFuture) {
   compact(kHour, kHour);
   append(50, 50);
   set(kRepairTimesProperty, 100);
-  EXPECT_EQ(original_time(items(table_.json(), "snapshots").at(1).as_object()), kNow + 49);
+  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + 49);
 }
 
 TEST_F(FutureTimes, ThePropertyKeepsTheCorrectTimesOfLaterCommits) {

@@ -32,18 +32,14 @@ std::string attempt(const TableMetadata& base, std::string_view updates) {
   return outcome(base.apply(list_of(updates), "s3://b/t/own.json", kNow + 1));
 }
 
-/// Also checks that the result reads back unchanged, and has the same text if it reuses that of `base`.
+/// Also checks that the result reads back unchanged, also when the texts of its history are reused.
 TableMetadata commit(const TableMetadata& base, std::string_view updates, std::string_view own_file = "own.json") {
   auto next = base.apply(list_of(updates), own_file, kNow + 1);
   EXPECT_EQ(outcome(next), "ok");
   if (!next || !*next) return base;
   const auto again = TableMetadata::parse((*next)->serialize());
-  EXPECT_TRUE(again && again->json() == (*next)->json()) << outcome(again);
-  SnapshotsText known;
-  const std::string earlier = *write_metadata_file(base.json(), {}, known);
-  if ((*next)->extends_snapshots()) {
-    EXPECT_EQ(*write_metadata_file((*next)->json(), earlier, known), (*next)->serialize());
-  }
+  EXPECT_TRUE(again && again->complete_json() == (*next)->complete_json()) << outcome(again);
+  EXPECT_EQ(object_of(*write_metadata_file((*next)->json(), &(*next)->history())), (*next)->complete_json());
   return **next;
 }
 
@@ -60,7 +56,7 @@ std::string set_ref(std::string_view name, int id, std::string_view type = "bran
 std::string append(int id) { return add_snapshot(id, id) + "," + set_ref("main", id); }
 
 std::string at(const TableMetadata& metadata, std::string_view pointer) {
-  return json::serialize(json::value(metadata.json()).at_pointer(pointer));
+  return json::serialize(json::value(metadata.complete_json()).at_pointer(pointer));
 }
 
 std::vector<std::int64_t> ids_in(const json::object& document, std::string_view list) {
@@ -211,19 +207,43 @@ TEST(TableUpdates, NeverRemoveASnapshotThatARefStillNames) {
   const std::string removal = R"({"action":"remove-snapshots","snapshot-ids":[1]})";
   EXPECT_THAT(attempt(base, removal), conflict_with("the ref keep"));
   const TableMetadata next = commit(base, removal + R"(,{"action":"remove-snapshot-ref","ref-name":"keep"})");
-  EXPECT_THAT(ids_in(next.json(), "snapshots"), ElementsAre(2));
+  EXPECT_THAT(ids_in(next.complete_json(), "snapshots"), ElementsAre(2));
 }
 
 TEST(TableUpdates, KeepTheSnapshotLogFreeOfGapsAndIntermediateSnapshots) {
   TableMetadata base = commit(commit(commit(table(), append(1)), append(2)), append(3) + "," + append(4));
-  EXPECT_THAT(ids_in(base.json(), "snapshot-log"), ElementsAre(1, 2, 4));
+  EXPECT_THAT(ids_in(base.complete_json(), "snapshot-log"), ElementsAre(1, 2, 4));
   base = commit(base, R"({"action":"set-partition-statistics","partition-statistics":
                           {"snapshot-id":2,"statistics-path":"stats","file-size-in-bytes":1}})");
   EXPECT_THAT(base.statistics_files(), ElementsAre("stats"));
-  EXPECT_THAT(ids_in(object_of(base.serialize_referenced()), "snapshots"), ElementsAre(4));
+  EXPECT_THAT(ids_in(object_of(*base.serialize_referenced()), "snapshots"), ElementsAre(4));
   base = commit(base, R"({"action":"remove-snapshots","snapshot-ids":[2]})");
-  EXPECT_THAT(ids_in(base.json(), "snapshot-log"), ElementsAre(4));
+  EXPECT_THAT(ids_in(base.complete_json(), "snapshot-log"), ElementsAre(4));
   EXPECT_THAT(base.statistics_files(), ElementsAre());
+}
+
+TEST(TableUpdates, ShareTheEarlierSnapshotsAndTheirTextWithTheVersionBefore) {
+  const TableMetadata base = commit(table(), append(1));
+  json::array updates = list_of(append(2));
+  updates.at(0).at("snapshot").at("timestamp-ms") = kNow + 1;
+  const TableMetadata next = base.apply(updates, "own.json", kNow + 1).value().value();
+  ASSERT_THAT(ids_in(next.complete_json(), "snapshots"), ElementsAre(1, 2));
+  EXPECT_EQ(&next.history().snapshots[0].serialized(), &base.history().snapshots[0].serialized());
+  EXPECT_EQ(&next.history().log[0].as_object(), &base.history().log[0].as_object());
+  EXPECT_THAT(ids_in(base.complete_json(), "snapshots"), ElementsAre(1));
+}
+
+TEST(TableRequirements, CanAcceptABranchThatHasAdvancedButNotOneThatWasRolledBack) {
+  const auto check = [](const TableMetadata& metadata, bool or_descendant) {
+    const std::string requirement = fmt::format(
+        R"({{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":2,"firn.or-descendant":{}}})", or_descendant);
+    return outcome(TableMetadata::check(&metadata, list_of(requirement)));
+  };
+  const TableMetadata advanced = commit(table(), append(1) + "," + append(2) + "," + append(3) + "," + append(4));
+  EXPECT_EQ(check(advanced, true), "ok");
+  EXPECT_THAT(check(advanced, false), conflict_with("has changed"));
+  EXPECT_THAT(check(commit(advanced, set_ref("main", 1)), true), conflict_with("has changed"));
+  EXPECT_THAT(check(commit(advanced, append(9)), true), conflict_with("has changed"));
 }
 
 TEST(TableUpdates, RejectASnapshotFromTheFuture) {
@@ -336,7 +356,7 @@ TEST(TableUpdates, OfAnyShapeFailCleanlyOrLeaveReadableMetadata) {
     const auto next = base.apply(updates.as_array(), "own.json", kNow);
     EXPECT_TRUE(!next || !*next || TableMetadata::parse((*next)->serialize())) << json::serialize(updates);
   });
-  for (json::value document : {json::value((*complete)->json()), json::parse(kEarlyFormat1)}) {
+  for (json::value document : {json::value((*complete)->complete_json()), json::parse(kEarlyFormat1)}) {
     mutate(document, [&] {
       const auto parsed = TableMetadata::parse(json::serialize(document));
       if (!parsed) return;

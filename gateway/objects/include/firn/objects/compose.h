@@ -26,6 +26,7 @@ struct ComposeRequest {
   std::vector<ComposeSource> sources;
   std::string tail;  ///< Takes one slice, unless it is empty.
   metadata::Attributes attributes = {};
+  metadata::Cause cause = {.kind = metadata::Cause::Kind::maintenance};
 };
 
 /// The number of slices that the range adds to a composed object, or of encrypted runs if these are more.

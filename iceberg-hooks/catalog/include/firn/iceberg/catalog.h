@@ -32,7 +32,6 @@ struct Document {
   std::optional<TableMetadata> table;
   std::optional<ViewMetadata> view;
   std::string text;  ///< Serialized.
-  SnapshotsText snapshots_text;
 
   std::string_view uuid() const { return table ? table->uuid() : view->uuid(); }
   std::string_view location() const { return table ? table->location() : view->location(); }

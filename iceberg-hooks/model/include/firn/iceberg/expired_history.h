@@ -13,6 +13,8 @@
 /// The part of a table's metadata that an expiry removes, and the update that puts it back.
 namespace firn::iceberg {
 
+/// With this member set to true, the requirement `assert-ref-snapshot-id` also holds if the ref has advanced since.
+inline constexpr std::string_view kOrDescendantMember = "firn.or-descendant";
 /// Its member `histories` lists results of `expired_history`, newest first. Only Firn's jobs may send it.
 inline constexpr std::string_view kRestoreHistoryAction = "firn-restore-history";
 /// The member of a history with the branches and tags that its expiry removed.

@@ -7,6 +7,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
+#include "firn/iceberg/table_metadata.h"
 
 /// Keeps the times in a validated table document in order when clocks differ. One time in the future hides all later
 /// snapshots from time travel and from expiry, and Java's writers refuse the table. See docs/decisions/0082.
@@ -30,9 +31,11 @@ bool is_by_firn(const boost::json::object& snapshot);
 /// `now`, or the time of the table's last commit if that is later. Leaves room to add periods.
 UnixMs table_time(const boost::json::object& table, UnixMs now);
 /// The latest time of the table's commits and snapshots.
+UnixMs latest_time(const TableMetadata& table);
+/// The same for a document that contains its history.
 UnixMs latest_time(const boost::json::object& table);
 /// The time for a snapshot that Firn adds to main: `now`, or just after the head if that is later.
-UnixMs next_snapshot_time(const boost::json::object& table, UnixMs now);
+UnixMs next_snapshot_time(const TableMetadata& table, UnixMs now);
 /// The snapshot's time. For one that was moved back, the time that it had first.
 UnixMs original_time(const boost::json::object& snapshot);
 
@@ -41,8 +44,8 @@ UnixMs original_time(const boost::json::object& snapshot);
 /// Returns whether it has moved any.
 bool move_compactions_before(boost::json::object& table, const boost::json::object& snapshot);
 /// Call it before `snapshot` is logged. Empties the log if the snapshot or a logged one has a doubtful time, so that
-/// time travel to that period fails instead of giving the wrong rows.
-void forget_doubtful_log(boost::json::object& table, const boost::json::object& snapshot);
+/// time travel to that period fails instead of giving the wrong rows. `unedited` precedes the history in `table`.
+void forget_doubtful_log(boost::json::object& table, SnapshotHistory& unedited, const boost::json::object& snapshot);
 /// The updates of a commit that does nothing but `repair_future_times`.
 boost::json::array repair_updates();
 /// Moves each time in the future to just before `corrected` or the next correct time, and dates each snapshot after its

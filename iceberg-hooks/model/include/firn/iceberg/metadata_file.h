@@ -8,6 +8,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
+#include "firn/iceberg/snapshot_history.h"
 
 namespace firn::iceberg {
 
@@ -28,17 +29,8 @@ Result<boost::json::object> parse_json_object(std::string_view text);
 Result<boost::json::object> parse_metadata_file(std::string_view file);
 
 /// Serializes a document. Errc::invalid_argument if `parse_metadata_file` would reject the result for its size.
-Result<std::string> write_metadata_file(const boost::json::object& document);
-
-/// Where a file of `write_metadata_file` has the items of its member `snapshots`.
-struct SnapshotsText {
-  std::size_t offset = 0, bytes = 0;
-  std::size_t count = 0, values = 0;
-};
-/// The same, and copies the text of the first snapshots from `earlier_file`. `snapshots` describes them, and afterwards
-/// those of the result.
-Result<std::string> write_metadata_file(const boost::json::object& document, std::string_view earlier_file,
-                                        SnapshotsText& snapshots);
+/// If `history` is given, it supplies its two members.
+Result<std::string> write_metadata_file(const boost::json::object& document, const SnapshotHistory* history = nullptr);
 
 /// Whether this is the error of `write_metadata_file` for a text above kMetadataBytesMax.
 bool exceeds_metadata_limit(const Error& failure);

@@ -10,6 +10,7 @@
 
 #include "firn/base/result.h"
 #include "firn/iceberg/metadata_file.h"
+#include "firn/iceberg/snapshot_history.h"
 
 namespace firn::iceberg {
 
@@ -68,16 +69,21 @@ class TableMetadata {
   /// Paths in the metadata log, oldest first.
   std::vector<std::string> previous_metadata_files() const;
 
+  /// All members but the two of `history`.
   const boost::json::object& json() const { return document_; }
+  const SnapshotHistory& history() const { return history_; }
+  /// A copy of the document with its history.
+  boost::json::object complete_json() const;
   std::string serialize() const;
   /// As `serialize`, with only the snapshots that a branch or tag names.
-  std::string serialize_referenced() const;
+  Result<std::string> serialize_referenced() const;
 
  private:
-  explicit TableMetadata(boost::json::object document, bool extends_snapshots = false)
-      : document_(std::move(document)), extends_snapshots_(extends_snapshots) {}
+  /// The snapshots and log entries of `document` follow those of `earlier`.
+  explicit TableMetadata(boost::json::object document, SnapshotHistory earlier = {}, bool extends_snapshots = false);
 
   boost::json::object document_;
+  SnapshotHistory history_;
   bool extends_snapshots_;
 };
 

@@ -25,6 +25,11 @@ class Pins {
   Pins(Runtime& runtime, objects::Store& store);
   ~Pins();
 
+  /// Returns the parsed metadata that a row points to, or null. Called on any io thread.
+  using MetadataCache = std::function<std::shared_ptr<const TableMetadata>(const metadata::Table&)>;
+  /// Lets a release catch up with a stream's commits without parsing each metadata file. Call it before the job starts.
+  void set_metadata_cache(MetadataCache cache);
+
   struct Commit {
     const TableMetadata* before = nullptr;  ///< Null if the commit creates the table.
     const TableMetadata* after = nullptr;   ///< If it is a result of `apply`, then of that of `before`.
