@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <zstd.h>
 
 #include <algorithm>
 #include <cstring>
@@ -34,6 +35,9 @@ constexpr std::size_t kBackupBlockBytes = 1 << 20;
 /// More than any backup block can be: a row is an object's record of 10,000 parts at most, some 2 MiB.
 constexpr std::uint32_t kBlockBytesMax = 64 << 20;
 constexpr std::size_t kBlockHeadBytes = 16;
+/// Set in a block's number of rows if its payload is a Zstandard frame.
+constexpr std::uint32_t kCompressedBlockFlag = 1U << 31;
+constexpr std::uint32_t kCompressedBackupLevel = 4;
 /// Written between two syncs: a drive that is given everything at once holds up all others that write to it.
 constexpr std::uint64_t kUnsyncedBytesMax = 64 << 20;
 /// More than gateways take in a millisecond.
@@ -54,11 +58,23 @@ std::string header_page(BackupHeader header) {
   return page;
 }
 
+Result<std::string> compress_block(std::string_view rows) {
+  constexpr int kFastestLevel = 1;
+  std::string frame(ZSTD_compressBound(rows.size()), '\0');
+  const std::size_t bytes = ZSTD_compress(frame.data(), frame.size(), rows.data(), rows.size(), kFastestLevel);
+  if (ZSTD_isError(bytes) != 0) return error(Errc::internal, ZSTD_getErrorName(bytes));
+  frame.resize(bytes);
+  return frame;
+}
+
 class Writer {
  public:
   explicit Writer(PosixFile file) : file_(std::move(file)) {}
 
-  Result<> begin(BackupHeader header) { return append(header_page(header)); }
+  Result<> begin(BackupHeader header) {
+    compresses_ = header.feature_level >= kCompressedBackupLevel;
+    return append(header_page(header));
+  }
 
   Result<> add(Family family, std::string_view key, std::string_view value) {
     append_little(payload_, static_cast<std::uint8_t>(family));
@@ -95,9 +111,13 @@ class Writer {
     return {};
   }
   Result<> write_block() {
+    const bool is_compressed = compresses_ && rows_ != 0;
+    if (is_compressed) {
+      TRY_LET(payload_, compress_block(payload_));
+    }
     std::string head;
     append_little(head, static_cast<std::uint32_t>(payload_.size()));
-    append_little(head, rows_);
+    append_little(head, is_compressed ? rows_ | kCompressedBlockFlag : rows_);
     append_little(head, xxh3(as_bytes(payload_), block_));
     TRY(append(head));
     TRY(append(payload_));
@@ -109,6 +129,7 @@ class Writer {
   }
 
   PosixFile file_;
+  bool compresses_ = false;
   std::uint64_t offset_ = 0;
   std::uint64_t block_ = 0;
   std::uint64_t all_rows_ = 0;
@@ -117,6 +138,16 @@ class Writer {
 };
 
 Error corrupt(std::string_view why) { return error(Errc::corrupt, "metadata backup: " + std::string(why)); }
+
+Result<std::string> decompress_block(std::string_view frame) {
+  const std::uint64_t bytes = ZSTD_getFrameContentSize(frame.data(), frame.size());  // Errors are large numbers.
+  if (bytes > kBlockBytesMax) return corrupt("invalid length of a compressed block");
+  std::string rows(bytes, '\0');
+  if (ZSTD_decompress(rows.data(), rows.size(), frame.data(), frame.size()) != bytes) {
+    return corrupt("invalid compressed block");
+  }
+  return rows;
+}
 
 using RowTaker = std::function<Result<>(Family, std::string_view key, std::string_view value)>;
 
@@ -163,14 +194,18 @@ class BlockReader {
       TRY_LET(const std::string head, read(file_, offset_, kBlockHeadBytes));
       ByteReader in(head);
       const auto payload_bytes = in.little<std::uint32_t>();
-      const auto rows = in.little<std::uint32_t>();
+      const auto flagged_rows = in.little<std::uint32_t>();
+      const std::uint32_t rows = flagged_rows & ~kCompressedBlockFlag;
       const auto digest = in.little<std::uint64_t>();
       if (payload_bytes > kBlockBytesMax) return corrupt("invalid block length");
       const std::uint64_t begin = offset_ + kBlockHeadBytes;
       offset_ = begin + payload_bytes;
       if (take) {
-        TRY_LET(const std::string payload, read(file_, begin, payload_bytes));
+        TRY_LET(std::string payload, read(file_, begin, payload_bytes));
         if (xxh3(as_bytes(payload), block_) != digest) return corrupt("block checksum mismatch");
+        if (rows != flagged_rows) {
+          TRY_LET(payload, decompress_block(payload));
+        }
         if (rows == 0 && payload != encoded(all_rows)) return corrupt("rows are missing");
         if (rows != 0) TRY(take(payload, rows));
       }

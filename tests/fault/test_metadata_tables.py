@@ -5,6 +5,7 @@ import os
 import pytest
 
 from harness.firn import Firn
+from harness.metadata_rows import decompressed
 
 ROUNDS = 6
 KEYS_PER_ROUND = 40
@@ -66,5 +67,5 @@ def test_backup_and_listing_are_complete_when_one_copy_of_a_table_is_damaged(fil
     server.start()
     Firn(server).text("metadata", "backup", tmp_path / "backup")
     assert listed(server) == keys
-    content = (tmp_path / "backup").read_bytes()
+    content = decompressed((tmp_path / "backup").read_bytes())
     assert [key for key in keys if key.encode() not in content] == []

@@ -3,25 +3,42 @@
 import collections
 import struct
 
+import pyarrow
+
 FAMILIES = ("current", "uploads", "inline", "extents", "degraded", "freed", "buckets", "default")
 # The keys of the other families begin with a number, and not with a letter for their kind.
 LETTERED = {"uploads", "extents", "degraded", "buckets", "default"}
 HEADER_BYTES = 4096
+COMPRESSED = 1 << 31
 BLOCK_HEAD, ROW_HEAD = struct.Struct("<IIQ"), struct.Struct("<BII")
+
+
+def blocks_in(backup):
+    """Yields each block's payload, decompressed, and its number of rows."""
+    block = HEADER_BYTES
+    while block < len(backup):
+        payload_bytes, rows, _ = BLOCK_HEAD.unpack_from(backup, block)
+        block += BLOCK_HEAD.size + payload_bytes
+        payload = backup[block - payload_bytes:block]
+        if rows & COMPRESSED:
+            payload = pyarrow.CompressedInputStream(pyarrow.BufferReader(payload), "zstd").read()
+        yield payload, rows & ~COMPRESSED
+
+
+def decompressed(backup):
+    """The rows, for a search for bytes."""
+    return b"".join(payload for payload, _ in blocks_in(backup))
 
 
 def rows_in(backup):
     """Yields the family and the key of each row."""
-    block = HEADER_BYTES
-    while block < len(backup):
-        payload_bytes, rows, _ = BLOCK_HEAD.unpack_from(backup, block)
-        row = block + BLOCK_HEAD.size
-        block = row + payload_bytes
+    for payload, rows in blocks_in(backup):
+        row = 0
         for _ in range(rows):
-            family, key_bytes, value_bytes = ROW_HEAD.unpack_from(backup, row)
+            family, key_bytes, value_bytes = ROW_HEAD.unpack_from(payload, row)
             key = row + ROW_HEAD.size
             row = key + key_bytes + value_bytes
-            yield FAMILIES[family], backup[key:key + key_bytes]
+            yield FAMILIES[family], payload[key:key + key_bytes]
 
 
 def kind_of(family, key):

@@ -24,6 +24,7 @@ from harness.encryption import (
 )
 from harness.firn import Firn
 from harness.identities import allow, document, make_user, unique
+from harness.metadata_rows import decompressed
 from harness.wire import md5_header
 
 MIB = 1 << 20
@@ -377,6 +378,7 @@ def test_drives_logs_and_backups_hold_no_plaintext_and_no_key(make_server, tmp_p
     assert wire.get(f"/{by_default}/internal", headers=internal).body == body
     assert wire.put(f"/{by_default}/failed", body, headers={"content-md5": md5_header(b"other")}).code == "BadDigest"
     Firn(server).text("metadata", "backup", str(tmp_path / "backup"))
+    (tmp_path / "backup").write_bytes(decompressed((tmp_path / "backup").read_bytes()))
     assert server.stop() == 0
 
     for name, key in (("customer key", CUSTOMER_KEY), ("master key", base64.b64decode(encryption.MASTER_KEYS["main"]))):

@@ -12,6 +12,7 @@ from harness.cluster import CLUSTER_KEY
 from harness.events import add_target
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_user
+from harness.metadata_rows import decompressed
 from harness.server import REPOSITORY, DidNotStart
 from harness.tiers import CREDENTIALS, wait_until
 
@@ -72,6 +73,7 @@ def test_drives_logs_and_backups_hold_no_secret(make_server, make_tier, make_web
     add_target(server, "hook", "--url", webhook.url, secret=webhook.token)
     assert read(user.s3) == BODY
     Firn(server).text("metadata", "backup", str(tmp_path / "backup"))
+    (tmp_path / "backup").write_bytes(decompressed((tmp_path / "backup").read_bytes()))
     server.stop()
 
     secrets = [server.secret_key, user.secret_key, CREDENTIALS[1], webhook.token, key.partition(":")[2],

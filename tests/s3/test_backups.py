@@ -26,6 +26,7 @@ from harness.clocks import DAY, move_clock
 from harness.cluster import clock_of
 from harness.firn import Firn
 from harness.identities import allow, make_user
+from harness.metadata_rows import decompressed
 from harness.server import DidNotStart
 from harness.support_bundle import leaks, unpack
 from harness.tier_proxy import TierProxy, s3_error
@@ -307,5 +308,5 @@ def test_the_keys_are_in_no_status_log_bundle_or_backup(make_server, vault):
     server.restart()
     wait_until(lambda: backup_failure(server))
     files = unpack(server.root / Firn(server).json("support-bundle")["file"])
-    files |= {"log": server.log_path.read_bytes(), "backup": backup}
+    files |= {"log": server.log_path.read_bytes(), "backup": decompressed(backup)}
     assert leaks(files, {"user": STORE_KEYS[0], "secret": STORE_KEYS[1], "wrong": "a-wrong-secret-91c2"}) == []

@@ -369,6 +369,24 @@ TEST_F(LeveledState, BackupFailsWhenItFindsFewerObjectsThanTheUsageCounter) {
   EXPECT_TRUE(backup(*this, reader));
 }
 
+TEST_F(LeveledState, BackupIsCompressedOnlyFromLevel4) {
+  const auto bytes_at = [this](std::uint32_t level) {
+    Progress progress = load_progress(machine.state).value();
+    progress.feature_level = level;
+    Transaction state(machine.state);
+    store_progress(state, progress);
+    const std::filesystem::path file = folder.path() / ("backup-" + std::to_string(level));
+    EXPECT_TRUE(write_backup({&state}, file));
+    const auto restored = *RocksStore::open({.directory = folder.path() / std::to_string(level)}, {});
+    EXPECT_TRUE(read_backup(*restored, file, {}, machine.now_ms));
+    EXPECT_EQ(objects(*this, RocksReader(*restored, Wait::allowed), "").value(), objects(*this, state, "").value());
+    return std::filesystem::file_size(file);
+  };
+  const std::uintmax_t plain = bytes_at(2);
+  EXPECT_EQ(bytes_at(3), plain);
+  EXPECT_LT(bytes_at(4), plain / 2);
+}
+
 TEST_F(LeveledState, NeverLosesTheManifestThatCurrentNames) {
   std::string current;
   std::ifstream(folder.path() / "state" / "CURRENT") >> current;
