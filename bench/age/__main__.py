@@ -41,6 +41,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--samples", type=int, default=20)
     parser.add_argument("--restarts", type=int, default=3, help="kills and starts the server so often")
     parser.add_argument("--only-stream", action="store_true", help="one server with only the managed table")
+    parser.add_argument("--drives", type=pathlib.Path, default=ROOT / "build", metavar="DIR",
+                        help="where the servers keep their data")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build" / "bench-results" / time.strftime("%Y%m%d-%H%M%S-age.json"))
     arguments = parser.parse_args()
@@ -59,7 +61,7 @@ def main() -> None:
     setup = machine.describe(ROOT, []) | {"command": " ".join(["./dev bench age", *sys.argv[1:]])}
     arguments.output.parent.mkdir(parents=True, exist_ok=True)
     rows: dict[str, Sample] = {}
-    with tempfile.TemporaryDirectory(prefix="age-", dir=ROOT / "build") as folder:
+    with tempfile.TemporaryDirectory(prefix="age-", dir=arguments.drives) as folder:
         for sample in run(pathlib.Path(folder), options):
             row = rows[str(sample["commits"])] = {name: round(value, 2) for name, value in sample.items()}
             print(", ".join(f"{name} {value}" for name, value in row.items() if not is_detail(name)), flush=True)

@@ -9,13 +9,20 @@ from collections.abc import Iterator
 from typing import Any
 
 from harness.aged_store import WAREHOUSE, AgedStore
+from harness.catalog import table_path
 from harness.metadata_rows import count_rows
 from harness.space import disk_usage
+from harness.steady_loads import TimedStream
 from lib import processes
 from tables.meter import cpu_seconds
 
 Sample = dict[str, float]
 COMMITS_PER_OTHER_STEP = 50
+NEW_TABLE_COMMITS = 20
+# Java's writers merge their manifests at this number.
+MANIFESTS_MAX = 100
+# The scheduler then looks for work every second.
+SETTINGS = {"FIRN_TABLE_DELAY": "10s"}
 # Prime, so that the points do not keep step with a job that works in batches.
 COMMITS_PER_POINT = 211
 
@@ -56,16 +63,26 @@ def count_stored(store: AgedStore) -> Sample:
     return figures
 
 
-def time_commits(store: AgedStore) -> list[float]:
+def time_commits(store: AgedStore, stream: TimedStream) -> list[float]:
     """The list receives the server's CPU time during each commit request, which includes that of jobs beside it."""
-    seconds, update = [], store.stream.update
+    seconds, update = [], stream.update
 
     def timed(*updates: Any, **options: Any) -> None:
         before = processes.cpu_seconds(store.server.process.pid)
         update(*updates, **options)
         seconds.append(processes.cpu_seconds(store.server.process.pid) - before)
 
-    store.stream.update = timed
+    stream.update = timed
+    return seconds
+
+
+def time_new_table(store: AgedStore) -> list[float]:
+    """The same for a table with about ten snapshots, which is then purged."""
+    stream = TimedStream(store.server, store.clock, WAREHOUSE, "new").create()
+    seconds = time_commits(store, stream)
+    for _ in range(NEW_TABLE_COMMITS):
+        stream.step()
+    stream.rest.ok("DELETE", table_path(stream.name) + "?purgeRequested=true")
     return seconds
 
 
@@ -75,6 +92,7 @@ def run_period(store: AgedStore, commits: int, interval_seconds: int) -> Sample:
     own_cpu, points = time.process_time(), []
     for commit in range(1, commits + 1):
         store.clock.advance(interval_seconds)
+        store.stream.await_compaction(MANIFESTS_MAX)
         store.stream.step()
         if store.stream.checkpoints % COMMITS_PER_OTHER_STEP == 0:
             store.step_other_loads()
@@ -92,8 +110,8 @@ def run(folder: pathlib.Path, options: Options) -> Iterator[Sample]:
     """Yields a sample for each of `samples` equal periods."""
     period = options.commits // options.samples
     crashes = {options.samples * (number + 1) // (options.restarts + 1) for number in range(options.restarts)}
-    with AgedStore(folder, options.only_stream) as store:
-        commit_seconds = time_commits(store)
+    with AgedStore(folder, options.only_stream, SETTINGS) as store:
+        commit_seconds = time_commits(store, store.stream)
         for number in range(1, options.samples + 1):
             sample = run_period(store, period, options.interval_seconds)
             yield {
@@ -101,6 +119,7 @@ def run(folder: pathlib.Path, options: Options) -> Iterator[Sample]:
                 "day": number * period * options.interval_seconds / 86_400,
                 "conflicts": store.stream.conflicts,
                 "commit_request_cpu_ms": statistics.quantiles(commit_seconds[-period:])[0] * 1000,
+                "new_table_commit_request_cpu_ms": statistics.quantiles(time_new_table(store))[0] * 1000,
             } | sample | count_stored(store)
             if number in crashes:
                 store.crash()

@@ -36,7 +36,9 @@ class AgedStore:
         with self.cleanup as cleanup:
             cleanup.enter_context(self.clock.signing())
             self.server = self.new_server("writer", self.settings).with_console()
-            if not self.only_stream:
+            if self.only_stream:
+                del self.server.environment["FIRN_PACK_AFTER"]
+            else:
                 self.server.environment["FIRN_AUDIT_TABLE"] = "audit/firn.audit"
                 Directory(self.folder / "backups").schedule(self.server, "6h", 28)
             self.admin = TableAdmin(self.server.start())

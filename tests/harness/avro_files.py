@@ -106,13 +106,16 @@ class Writer:
         self.schema, self.encode = json.dumps(schema), encoder(schema)
 
     def file(self, records, properties):
+        return self.file_of_encoded([self.encode(record) for record in records], properties)
+
+    def file_of_encoded(self, records, properties):
         properties = properties | {"avro.schema": self.schema, "avro.codec": "deflate"}
         parts = [MAGIC, encode_long(len(properties))]
         parts += [encode_bytes(str(text).encode()) for pair in properties.items() for text in pair]
         parts += [b"\0", SYNC]
         for first in range(0, len(records), 500):
             block = records[first : first + 500]
-            deflated = zlib.compress(b"".join(map(self.encode, block)), 1, wbits=-15)
+            deflated = zlib.compress(b"".join(block), 1, wbits=-15)
             parts += [encode_long(len(block)), encode_bytes(deflated), SYNC]
         return b"".join(parts)
 

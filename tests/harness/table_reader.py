@@ -34,7 +34,7 @@ class Objects:
     """Requests over one connection, at a fraction of the CPU time of an SDK or http.client. Not for several threads."""
 
     def __init__(self, server):
-        self.wire, self.stream = server.wire(), None
+        self.wire, self.stream, self.etag = server.wire(), None, ""
 
     def exchange(self, request):
         if not self.stream:
@@ -46,6 +46,9 @@ class Objects:
         self.stream.flush()
         head = list(iter(lambda: self.stream.readline().strip().lower(), b""))
         length = next((int(line[15:]) for line in head if line.startswith(b"content-length:")), None)
+        self.etag = next((line[5:].strip().decode() for line in head if line.startswith(b"etag:")), "")
+        if head and head[0].split()[1] == b"304":
+            return 304, b""
         if length is None or len(body := self.stream.read(length)) < length:
             raise ConnectionError("the response is incomplete")
         return int(head[0].split()[1]), body
