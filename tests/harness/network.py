@@ -8,8 +8,9 @@ import os
 import subprocess
 import uuid
 
-# Set aside for tests of networks (RFC 2544): no machine has addresses of it.
-SUBNETS = [f"198.{second}.{third}" for second in (18, 19) for third in range(256)]
+# Set aside for tests of networks (RFC 2544): no machine has addresses of it. The last three subnets are for
+# kubernetes/settings.py and wide_network.py.
+SUBNETS = [f"198.{second}.{third}" for second in (18, 19) for third in range(256)][:-3]
 BRIDGE_HOST = 254
 
 

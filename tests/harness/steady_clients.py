@@ -74,7 +74,7 @@ class SteadyClients(ClientThreads):
     def check(self, node):
         """All that was acknowledged, as this node gives it."""
         s3 = default_client(node)
-        for key, digest in self.digests.items():
+        for key, digest in list(self.digests.items()):
             body = s3.get_object(Bucket=self.bucket, Key=key)["Body"].read()
             assert hashlib.md5(body).hexdigest() == digest, f"{key} at node {node.number}"
 

@@ -1,4 +1,4 @@
-"""Firn on the one machine that there is: manifests and chart as they are, but for what asks for more of them."""
+"""Firn on the test Kubernetes. Manifests and chart are changed only where they need more machines or resources."""
 
 import copy
 import dataclasses
@@ -63,8 +63,9 @@ def documents(name):
 class Installation:
     """What docs/operations/deploying.md has an operator prepare: the seccomp profile, the secret, and local volumes."""
 
-    def __init__(self, machine):
-        self.machine = machine
+    def __init__(self, machine, machines=None):
+        """`machines` names those among which the disks are divided."""
+        self.machine, self.machines = machine, machines or [machine.name]
         self.kubectl = machine.kubectl
         self.drives = machine.folder / "drives"
 
@@ -78,7 +79,9 @@ class Installation:
         volumes = [storage_class]
         for number in range(1, DISKS + 1):
             volume = copy.deepcopy(disk)
-            volume["metadata"]["name"] = f"machine-1-disk{number}"
+            owner = self.machines[number % len(self.machines)]
+            volume["metadata"]["name"] = f"{owner}-disk{number}"
+            volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"] = [owner]
             volume["spec"]["local"]["path"] = str(self.drives / f"disk{number}")
             (self.drives / f"disk{number}").mkdir(parents=True)
             volumes.append(volume)

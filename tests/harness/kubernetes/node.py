@@ -1,8 +1,9 @@
-"""A Kubernetes of one machine, in namespaces of its own: whatever it starts, mounts or listens on ends with it."""
+"""A machine of a Kubernetes, in namespaces of its own: whatever it starts, mounts or listens on ends with it."""
 
 import contextlib
 import os
 import pathlib
+import shutil
 import subprocess
 import time
 import uuid
@@ -12,7 +13,6 @@ from harness.kubernetes.programs import Failed, run
 from harness.network import Network
 from harness.network import run as run_here
 
-MACHINE = "machine-1"  # As deploy/kubernetes/local-volumes.yaml calls it.
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
 
 # The first process of the namespaces. All others end with it, and it ends when the tests do, as its input ends then.
@@ -33,10 +33,15 @@ read -r || true
 
 
 class Node:
-    """Up within `with`. Pods and services are reached from here. Logs are in `folder`, those of pods in its var/log."""
+    """Up within `with`. Pods and services are reached from here. Logs are in `folder`, those of pods in its var/log.
 
-    def __init__(self, folder, programs):
-        self.folder, self.programs = folder, programs
+    The first machine makes the network and runs the control plane. The others are given it as `control`.
+    """
+
+    def __init__(self, folder, programs, number=1, control=None):
+        self.folder, self.programs, self.number, self.control = folder, programs, number, control
+        self.name = f"machine-{number}"  # As in deploy/kubernetes/local-volumes.yaml.
+        self.images = control.images if control else folder / "images.tar"
         self.kubeconfig = folder / "kubeconfig"
         self.undo = contextlib.ExitStack()
         self.outer = None
@@ -58,15 +63,38 @@ class Node:
         self.undo.close()
 
     def start(self):
-        network = Network(1)
-        self.undo.callback(network.close)
-        self.address = network.address(1)
-        for subnet in (settings.PODS, settings.SERVICES):
-            run_here("ip", "route", "add", subnet, "via", self.address)
-        settings.write(self.folder, self.programs, self.address, self.make_cgroup())
-        self.begin_namespaces(network)
-        self.start_control()
+        self.network = self.control.network if self.control else self.make_network()
+        self.address = self.network.address(self.number)
+        settings.write(self.folder, self.programs, self.network, self.number, self.make_cgroup())
+        self.begin_namespaces(self.network)
+        if not self.control:
+            image.save(self.images)
+            self.undo.callback(self.images.unlink)
+            self.start_control()
         self.start_machine()
+
+    def make_network(self):
+        network = Network(len(settings.PODS_BY_MACHINE))
+        self.undo.callback(network.close)
+        run_here("ip", "route", "add", settings.SERVICES, "via", network.address(1))
+        for number, pods in settings.PODS_BY_MACHINE.items():
+            route = ("ip", "route", "add", pods, "via", network.address(number))
+            run_here(*route)
+            for other in set(network.hosts) - {number}:
+                network.inside(other, *route)
+        return network
+
+    @contextlib.contextmanager
+    def all_machines(self):
+        """Adds three machines for a while, and yields the names of all four."""
+        with contextlib.ExitStack() as stack:
+            names = [self.name]
+            for number in self.network.hosts[1:]:
+                added = Node(self.folder / f"machine-{number}", self.programs, number, self)
+                stack.callback(shutil.rmtree, added.folder / "var/lib", ignore_errors=True)
+                stack.callback(self.kubectl, "delete", "node", added.name, "--ignore-not-found")
+                names.append(stack.enter_context(added).name)
+            yield names
 
     def make_cgroup(self):
         name = f"firn-{uuid.uuid4().hex[:8]}"
@@ -83,8 +111,8 @@ class Node:
 
     def begin_namespaces(self, network):
         apart = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-        self.outer = subprocess.Popen(network.command(1, [*apart, "bash", "-c", FIRST, self.folder]), text=True,
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.outer = subprocess.Popen(network.command(self.number, [*apart, "bash", "-c", FIRST, self.folder]),
+                                      text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.undo.enter_context(self.outer)
         assert self.outer.stdout.readline() == "ready\n", "no namespaces for a Kubernetes"
         self.first = pathlib.Path(f"/proc/{self.outer.pid}/task/{self.outer.pid}/children").read_text().strip()
@@ -120,15 +148,12 @@ class Node:
         self.launch("containerd", "--config", self.folder / "containerd.toml")
         ctr = self.command(self.programs / "usr/bin/ctr", "--namespace=k8s.io")
         self.wait_until(lambda: subprocess.run([*ctr, "version"], capture_output=True).returncode == 0, 30)
-        saved = self.folder / "images.tar"
-        image.save(saved)
-        run([*ctr, "images", "import", saved])
-        saved.unlink()
+        run([*ctr, "images", "import", self.images])
         self.launch("kubelet", "--config", self.folder / "kubelet.yaml", f"--kubeconfig={self.kubeconfig}",
-                    f"--hostname-override={MACHINE}", f"--node-ip={self.address}")
+                    f"--hostname-override={self.name}", f"--node-ip={self.address}")
         self.launch("kube-proxy", f"--kubeconfig={self.kubeconfig}", f"--cluster-cidr={settings.PODS}",
-                    f"--hostname-override={MACHINE}", "--conntrack-max-per-core=0")
-        self.wait_until(lambda: self.answers("wait", "--for=condition=Ready", f"node/{MACHINE}", "--timeout=60s"), 60)
+                    f"--hostname-override={self.name}", "--conntrack-max-per-core=0")
+        self.wait_until(lambda: self.answers("wait", "--for=condition=Ready", f"node/{self.name}", "--timeout=60s"), 60)
 
     def wait_until(self, holds, seconds):
         deadline = time.monotonic() + seconds

@@ -1,13 +1,15 @@
-"""What the programs of a Kubernetes of one machine are told."""
+"""What the programs of a Kubernetes are told."""
 
+import ipaddress
 import json
 
 import yaml
 
 from harness.kubernetes import image
 
-# Set aside for documentation (RFC 5737): no machine has addresses of them.
-PODS, SERVICES = "198.51.100.0/24", "203.0.113.0/24"
+# Of the range for network tests (RFC 2544), in subnets that harness/network.py leaves free.
+PODS, SERVICES = "198.19.253.0/24", "198.19.254.0/24"
+PODS_BY_MACHINE = dict(enumerate(map(str, ipaddress.ip_network(PODS).subnets(2)), 1))
 TOKEN = "administrator"
 
 CONTAINERD = """
@@ -46,8 +48,10 @@ cluster.local:53 {{
 }}
 """
 
-ADDRESSES = {"type": "host-local", "ranges": [[{"subnet": PODS}]], "routes": [{"dst": "0.0.0.0/0"}]}
-POD_NETWORK = {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": ADDRESSES}]}
+
+def pod_network(subnet):
+    addresses = {"type": "host-local", "ranges": [[{"subnet": subnet}]], "routes": [{"dst": "0.0.0.0/0"}]}
+    return {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": addresses}]}
 
 
 def kubeconfig(address):
@@ -57,23 +61,24 @@ def kubeconfig(address):
             "contexts": [{"name": "here", "context": {"cluster": "here", "user": "here"}}]}
 
 
-def kubelet(address, cgroup):
+def kubelet(address, control, cgroup):
     return {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "address": address,
             "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
             "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
             "authorization": {"mode": "AlwaysAllow"},
-            "clusterDNS": [address], "clusterDomain": "cluster.local", "resolvConf": "",
+            "clusterDNS": [control], "clusterDomain": "cluster.local", "resolvConf": "",
             "cgroupDriver": "cgroupfs", "cgroupRoot": f"/{cgroup}", "failSwapOn": False,
             "evictionHard": {"nodefs.available": "1%"}, "imageGCHighThresholdPercent": 100}
 
 
-def write(folder, programs, address, cgroup):
+def write(folder, programs, network, number, cgroup):
+    address, control = network.address(number), network.address(1)
     files = {"tokens": f'{TOKEN},administrator,1,"system:masters"\n',
              "containerd.toml": CONTAINERD.format(pause=image.PAUSE, programs=programs, folder=folder),
              "Corefile": COREFILE.format(address=address, folder=folder),
-             "cni/10-pods.conflist": json.dumps(POD_NETWORK),
-             "kubeconfig": yaml.safe_dump(kubeconfig(address)),
-             "kubelet.yaml": yaml.safe_dump(kubelet(address, cgroup))}
+             "cni/10-pods.conflist": json.dumps(pod_network(PODS_BY_MACHINE[number])),
+             "kubeconfig": yaml.safe_dump(kubeconfig(control)),
+             "kubelet.yaml": yaml.safe_dump(kubelet(address, control, cgroup))}
     for name, text in files.items():
-        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
