@@ -32,6 +32,15 @@ constexpr std::size_t kBatchedSnapshotsMin = 1000;
 /// About 20 MiB. Beyond it, a dry run may count a file twice.
 constexpr std::size_t kNominatedKeysMax = 500'000;
 
+/// Whether commits that advance the branch could as well follow the expiry. They cannot if the plan removes the branch,
+/// or a snapshot that is listed after its head and that a fast-forward might therefore publish.
+bool may_advance(const TableMetadata& table, const ExpiryPlan& plan, std::string_view name, const json::object& ref) {
+  if (text(ref, "type") != "branch" || std::ranges::count(plan.refs, name) != 0) return false;
+  const HistoryList& all = table.history().snapshots;
+  return std::none_of(std::ranges::find(all, number(ref, "snapshot-id"), &HistoryItem::snapshot_id), all.end(),
+                      [&plan](const HistoryItem& each) { return plan.snapshots.contains(each.snapshot_id()); });
+}
+
 json::array requirements_of(const TableMetadata& table, const ExpiryPlan& plan, bool remote) {
   json::array requirements;
   requirements.push_back(json::object{{"type", "assert-table-uuid"}, {"uuid", table.uuid()}});
@@ -39,10 +48,8 @@ json::array requirements_of(const TableMetadata& table, const ExpiryPlan& plan, 
     const json::object& members = ref.value().as_object();
     json::object requirement{
         {"type", "assert-ref-snapshot-id"}, {"ref", ref.key()}, {"snapshot-id", number(members, "snapshot-id")}};
-    // A commit to a branch that stays could as well follow the expiry. A busy writer would otherwise win every attempt.
-    if (!remote && text(members, "type") == "branch" && std::ranges::count(plan.refs, std::string(ref.key())) == 0) {
-      requirement[kOrDescendantMember] = true;
-    }
+    // A busy writer would otherwise win every attempt.
+    if (!remote && may_advance(table, plan, ref.key(), members)) requirement[kOrDescendantMember] = true;
     requirements.push_back(std::move(requirement));
   }
   for (const auto& [name, id] : plan.restore_points) {
@@ -263,7 +270,12 @@ class Expiry {
         count_removal(current);
         before_ = version.metadata_location;
       }
-      if (committed) co_return Unit{};
+      if (committed) {
+        // In the built-in catalog, commits may lie between the plan's file and the expiry.
+        const std::vector<std::string> logged = committed->metadata->previous_metadata_files();
+        if (job_.table.id() && !logged.empty()) before_ = logged.back();
+        co_return Unit{};
+      }
       ambiguous_commits_ += ambiguous;
       const bool repeats =
           ambiguous ? ambiguous_commits_ < kAmbiguousCommitsMax : committed.code() == Errc::commit_conflict;

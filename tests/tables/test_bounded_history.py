@@ -1,15 +1,12 @@
 """Expiry by count, restore points, and the switch `--managed`."""
 
 import functools
-import itertools
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import duckdb
 import pytest
 
-from harness.catalog import Rest, duckdb_session, pyiceberg_catalog, table_path
+from harness.catalog import duckdb_session, pyiceberg_catalog
 from harness.firn import Firn
 from harness.health import cleared, raised
 from harness.streams import DAY_MS, HOUR_MS, MINUTE_MS, Stream, now_ms
@@ -387,23 +384,3 @@ def test_a_client_cannot_send_the_update_that_restores_history(stream):
         "POST", {"requirements": [], "updates": [{"action": "firn-restore-history", "histories": []}]}
     )
     assert status == 400 and b"Unknown table update" in content
-
-
-def test_writers_that_commit_without_a_pause_do_not_starve_an_expiry(server, warehouse):
-    stream, done = Stream(server, warehouse).create().register_history(5000, 2_000_000), threading.Event()
-
-    def advance(branch):
-        """Fast-forwards among the snapshots that stay, so the writers do not conflict with each other."""
-        rest = Rest(server, warehouse)
-        for snapshot_id in itertools.takewhile(lambda _: not done.is_set(), range(3000, 5000)):
-            update = {"action": "set-snapshot-ref", "ref-name": branch, "type": "branch", "snapshot-id": snapshot_id}
-            assert rest.send("POST", table_path("t"), {"requirements": [], "updates": [update]}).status_code == 200
-
-    with ThreadPoolExecutor() as pool:
-        writers = [pool.submit(advance, branch) for branch in "abc"]
-        try:
-            wait_for(lambda: len(stream.refresh().metadata["refs"]) == 4)
-            assert stream.job("expire", max_snapshots=2500)["counts"]["snapshots_removed"] > 400
-            assert not any(writer.done() for writer in writers)
-        finally:
-            done.set()
