@@ -1,6 +1,7 @@
 #include "firn/iceberg/metadata_file.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value_stack.hpp>
@@ -88,6 +89,15 @@ TreeSize append_history(std::string& file, const HistoryList& list) {
   return size;
 }
 
+/// Successive files of a table begin with the same bytes, which the catalog stores once. Cleanup looks for the UUID
+/// near the start.
+std::ptrdiff_t rank_of(std::string_view member_text) {
+  static constexpr auto kFirstMembers =
+      std::to_array<std::string_view>({R"("format-version":)", R"("table-uuid":)", R"("snapshots":)"});
+  const auto begins = [member_text](std::string_view start) { return member_text.starts_with(start); };
+  return std::ranges::find_if(kFirstMembers, begins) - kFirstMembers.begin();
+}
+
 std::size_t text_bytes(const HistoryList& list) {
   std::size_t bytes = 2;
   for (const HistoryItem& item : list) bytes += item.serialized().text.size() + 1;
@@ -128,10 +138,7 @@ Result<std::string> write_metadata_file(const json::object& document, const Snap
     if (!list) size.add_child(measure_tree(member.value()));
     bytes += members.back().first.size() + (list ? text_bytes(*list) : 0) + 1;
   }
-  // Successive files of a table then begin with the same bytes, which the catalog stores once.
-  std::ranges::stable_partition(members, [history](const auto& member) {
-    return history && (member.second == &history->snapshots || member.first.starts_with(R"("format-version":)"));
-  });
+  if (history) std::ranges::stable_sort(members, {}, [](const auto& member) { return rank_of(member.first); });
   std::string file;
   file.reserve(bytes);
   file += '{';

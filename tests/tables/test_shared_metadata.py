@@ -5,7 +5,9 @@ import json
 import pytest
 
 from harness.backups import lose_metadata, restore
+from harness.encryption import master_keys, mode_of, set_default
 from harness.firn import Firn
+from harness.sites import contents, make_site  # noqa: F401
 from harness.streams import Stream
 
 FILE_BYTES = 200_000
@@ -26,7 +28,9 @@ def commit_shares(stream):
     """Commits, and compares the stored file with the catalog's result. Only a composed object has such an ETag."""
     stream.checkpoint()
     stored = stream.server.client().get_object(Bucket=stream.warehouse, Key=current_key(stream))
-    assert json.loads(stored["Body"].read()) == stream.metadata
+    document = json.loads(stored["Body"].read())
+    assert document == stream.metadata
+    assert list(document)[:3] == ["format-version", "table-uuid", "snapshots"]
     assert stored["ContentType"] == "application/json"
     return stored["ETag"].endswith('-1"')
 
@@ -70,3 +74,30 @@ def test_a_backup_opens_the_table_after_the_file_that_it_shares_was_deleted(make
     stream.connect(server.start())
     assert stream.ids_at() == [1, 2]
     assert server.run_job("verify")["problems"] == 0
+
+
+def test_each_file_has_the_encryption_of_its_time(make_server):
+    server = make_server(environment=master_keys()).start()
+    stream, s3 = long_stream(server), server.client()
+    for mode, key in [("s3", None), ("kms", "sales"), ("kms", "legal"), ("plain", None)]:
+        if mode == "plain":
+            s3.delete_bucket_encryption(Bucket=stream.warehouse)
+        else:
+            set_default(s3, stream.warehouse, key)
+        commit_shares(stream)
+        assert mode_of(s3.head_object(Bucket=stream.warehouse, Key=current_key(stream))) == mode
+        assert commit_shares(stream)
+
+
+def test_a_promoted_site_continues_the_table(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    stream = long_stream(east.server)
+    east.add(west)
+    assert commit_shares(stream)
+    east.settle()
+    assert contents(east.s3, stream.warehouse) == contents(west.s3, stream.warehouse)
+    east.server.kill()
+    west.firn.json("site", "promote", "--force")
+    stream.connect(west.server)
+    assert [commit_shares(stream), commit_shares(stream)] == [False, True]
+    assert stream.ids_at() == [1, 2, 3, 4]
