@@ -35,8 +35,7 @@ objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership
       .volumes = node_.volumes,
       .clock = system_clock_source(),
       .drive = [this](DriveIndex drive) { return node_.drives.find_service(drive); },
-      .first_open_lease =
-          [this](GroupId group) { return node_.state.keeps_orphans() ? LeaseId{} : store_.first_open_lease(group); },
+      .first_open_lease = [this](GroupId group) { return node_.state.reported_lease(store_.first_open_lease(group)); },
       .renew_leases = [this] { return store_.renew_leases(); },
       .reads_since = [this](GroupId group) { return store_.reads_since(group); }};
   if (leadership == nullptr) return context;

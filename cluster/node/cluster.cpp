@@ -110,7 +110,11 @@ Result<> Cluster::compare(const Hello& peer) {
   clocks_.heard(peer.node, peer.unix_ms);
   const std::lock_guard lock(mutex_);
   const bool has_same_key = peer.key_id == facts_.key_id;
-  has_same_key ? void(with_same_key_.insert(peer.node)) : void(with_same_key_.erase(peer.node));
+  if (has_same_key) {
+    with_same_key_.insert(peer.node);
+  } else {
+    with_same_key_.erase(peer.node);
+  }
   if (has_same_key || peer.key_id == 0) roots_.heard(peer.node, peer.root_digest);  // The digest depends on the key.
   return {};
 }
@@ -402,10 +406,10 @@ Task<> Cluster::record_first_map(metadata::Node& node, metadata::MapRecord map, 
   co_return co_await node.client().put_cluster_map(std::move(map));
 }
 
-Task<metadata::MapRecord> Cluster::await_map(metadata::Node& node, std::function<bool()> closing) {
+Task<> Cluster::await_map(metadata::Node& node, std::function<bool()> closing) {
   bool said = false;
   while (!closing()) {
-    if (auto known = map()) co_return *std::move(known);
+    if (map()) co_return Unit{};
     if (node.is_leader()) {
       const auto answers = co_await ask_all();
       auto first = first_map_of(answers);

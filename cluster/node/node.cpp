@@ -286,7 +286,6 @@ void Node::close() {
   if (metadata_) metadata_->expect_stop();  // Otherwise background work would wait for a leader that is gone too.
   wait_on(runtime_.io(0), stop_background());
   if (cluster_) wait_on(runtime_.io(0), cluster_->stop_sharing());
-  if (cluster_) cluster_->on_hello(nullptr);  // It reads from the metadata service.
   if (metadata_) metadata_->stop();
   if (cluster_) cluster_->stop();
   wait_on(runtime_.io(0), local_drives_.close_all());

@@ -68,13 +68,9 @@ void Peers::describe(Hello& heartbeat) const {
   heartbeat.repairing_bytes_per_second = repaired.bytes_per_second;
   heartbeat.repairs_failing = repaired.extents_failing;
   if (store) {
-    // The leader sweeps no orphans while a node reports no lease.
-    const auto open_lease = [&](metadata::GroupId group) {
-      return node_.state.keeps_orphans() ? LeaseId{} : store->first_open_lease(group);
-    };
-    heartbeat.first_open_lease = open_lease({});
+    heartbeat.first_open_lease = node_.state.reported_lease(store->first_open_lease({}));
     for (metadata::GroupId group{1}; group.value < heartbeat.metadata_groups; ++group.value) {
-      heartbeat.other_open_leases.push_back(open_lease(group));
+      heartbeat.other_open_leases.push_back(node_.state.reported_lease(store->first_open_lease(group)));
     }
     for (metadata::GroupId group; group.value < heartbeat.metadata_groups; ++group.value) {
       heartbeat.reads_since.push_back(store->reads_since(group));

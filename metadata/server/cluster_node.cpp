@@ -239,10 +239,11 @@ void ClusterNode::hand_over() {
   while (is_leader() && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(kLookPeriod);
 }
 
-bool ClusterNode::is_leader() const { return log().standing().leads; }
-NodeId ClusterNode::leader() const { return node_of(log().standing().leader); }
+NodeId ClusterNode::leader() const { return node_of(raft_status().leader); }
 
 std::vector<Node::Member> ClusterNode::members() const {
+  const Gatekeeper::Pass pass(accessors_);
+  if (!pass) return {};
   std::vector<Member> members;
   for (const FirnRaftMember& member : log().raft_members()) {
     members.push_back({.node = node_of(member.id),

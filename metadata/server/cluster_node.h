@@ -29,13 +29,13 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   ClusterNode(Runtime& runtime, ClusterOptions options, Events events);
   ~ClusterNode() override;
 
-  bool is_leader() const override;
+  bool is_leader() const override { return raft_status().leads; }
   NodeId leader() const override;
   std::uint64_t history() const override { return history_; }
   std::vector<Member> members() const override;
   Status status() const override {
     Status status = LocalNode::status();
-    status.last_index = log().standing().last;
+    status.last_index = raft_status().last;
     return status;
   }
   Task<> change_members(MemberChange change, NodeId node) override;
@@ -60,6 +60,11 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
 
  private:
   RaftLog& log() const { return static_cast<RaftLog&>(*log_); }
+  /// All zero after the stop.
+  FirnRaftStatus raft_status() const {
+    const Gatekeeper::Pass pass(accessors_);
+    return pass ? log().standing() : FirnRaftStatus{};
+  }
   RaftLog::Options log_options();
   RaftLog::Events log_events();
   std::uint64_t new_number() const;

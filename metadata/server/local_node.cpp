@@ -292,6 +292,8 @@ void LocalNode::drive_returned(DriveIndex drive, std::filesystem::path directory
 }
 
 Node::Status LocalNode::status() const {
+  const Gatekeeper::Pass pass(accessors_);
+  if (!pass) return {};
   const LogSetRecord record = set_->record();
   const ReplicatedLog::Status log = log_->status();
   Status status{.log_set = record.number,
@@ -399,6 +401,7 @@ void LocalNode::stop() {
     const Result<> flushed = store_->flush();
     if (!flushed) log::warn("metadata: flush at shutdown failed: {}", flushed.error().detail);
   }
+  accessors_.close();
   close();
 }
 

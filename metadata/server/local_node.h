@@ -85,6 +85,8 @@ class LocalNode : public Node {
   const Events events_;
   Clock& clock_;
   Gatekeeper gatekeeper_;
+  /// Guards the accessors that read the log. It closes last: the node's own threads call them while they stop.
+  mutable Gatekeeper accessors_;
   std::mutex locks_mutex_;
   std::map<DriveIndex, PosixFile> locks_;  ///< Guarded by locks_mutex_. Of a drive that left none: it can be unmounted.
   Reserve reserve_;

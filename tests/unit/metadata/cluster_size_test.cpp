@@ -23,5 +23,17 @@ TEST(ClusterSize, ANodeKnowsAllMembersOfALargeCluster) {
   EXPECT_EQ((*node)->members().size(), kMembers);
 }
 
+TEST(ClusterSize, AStoppedNodeReportsNoLeaderAndNoMembers) {
+  TestCluster cluster(1);
+  cluster.begin(1);
+  ASSERT_EQ(cluster.leader(), 1U);
+  Node& node = cluster.node(1);
+  node.stop();
+  EXPECT_FALSE(node.is_leader());
+  EXPECT_EQ(node.leader(), NodeId{});
+  EXPECT_TRUE(node.members().empty());
+  EXPECT_EQ(node.status().last_index, 0U);
+}
+
 }  // namespace
 }  // namespace firn::metadata

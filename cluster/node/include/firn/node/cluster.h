@@ -102,8 +102,8 @@ class Cluster {
   void set_report(NodeReport report);
   /// What this node answers to `asker`.
   Hello hello(NodeId asker) const;
-  /// The map as it is; where there is none yet, the node that leads records the first when all nodes are there.
-  Task<metadata::MapRecord> await_map(metadata::Node& node, std::function<bool()> closing);
+  /// Waits until there is a map. In a new cluster, the leader records the first one when all nodes are there.
+  Task<> await_map(metadata::Node& node, std::function<bool()> closing);
 
   /// Serves the own drives to the peers, and begins to reach theirs.
   Result<> share(const Drives& drives, volume::RemoteDrives::Events events);

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "firn/base/gate.h"
+#include "firn/base/ids.h"
 #include "firn/base/runtime.h"
 
 namespace firn::server {
@@ -34,6 +35,8 @@ class RunState {
   /// A recovery is not finished. Orphans may be the data of objects that it lost, so the sweep keeps them.
   bool keeps_orphans() const { return keeps_orphans_.load(); }
   void set_keeps_orphans(bool keeps) { keeps_orphans_ = keeps; }
+  /// The lease that this node reports to the orphan sweep. The sweep deletes nothing while a node reports none.
+  LeaseId reported_lease(LeaseId first_open) const { return keeps_orphans() ? LeaseId{} : first_open; }
 
   /// Runs `work` in the background, inside the gate. Returns false, and runs nothing, once the gate is closed.
   bool spawn(boost::asio::awaitable<void> work);
