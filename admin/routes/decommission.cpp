@@ -42,7 +42,8 @@ Task<boost::json::object> check_stop(const RouteRequest& request, const NodeServ
   const NodeId candidate{request.path.id};
   if (!node.cluster->roster().find(candidate)) co_return denial("There is no such node.");
   const Heartbeats heartbeats = co_await node.cluster->ask_all();
-  CO_TRY_LET(const std::string why, co_await why_needed(node, heartbeats, candidate));
+  const bool adds_nodes = request.http.parameter("adds-nodes") == "1";
+  CO_TRY_LET(const std::string why, co_await why_needed(node, heartbeats, candidate, adds_nodes));
   co_return boost::json::object{{"may_stop", why.empty()}, {"why", why}};
 }
 

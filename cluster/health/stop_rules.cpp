@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/cluster/health/drive_condition.h"
 #include "firn/placement/map_lookup.h"
 
 namespace firn::server {
@@ -58,8 +59,25 @@ std::string StopCheck::quorum_loss() const {
     if (!can_write(state_.map, {node}) && can_write(state_.map, {}) && can_write(healthy, {node})) {
       return fmt::format("without node {}, too few drives would accept writes", node.value);
     }
+    if (!state_.full.empty() && !has_room_without({node}) && has_room_without({}) && can_write(healthy, {node})) {
+      return fmt::format("without node {}, too few drives would accept writes, because node {} has a full drive",
+                         node.value, owner_of(state_.map, *state_.full.begin()).value);
+    }
   }
   return {};
+}
+
+/// Whether the leader would form sets that avoid the full drives.
+bool StopCheck::has_room_without(const NodeSet& nodes) const {
+  metadata::MapRecord map = without_nodes(state_.map, nodes);
+  std::size_t online = 0, full = 0;
+  for (auto& drive : map.drives) {
+    if (drive.out) continue;
+    ++online;
+    drive.out = state_.full.contains(drive.index);
+    full += drive.out ? 1 : 0;
+  }
+  return is_minority(full, online) && has_write_quorum(map, state_.feature_level);
 }
 
 std::string StopCheck::read_loss(SetId id, erasure::ShardMask missing) const {

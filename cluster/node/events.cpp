@@ -17,7 +17,10 @@ namespace firn::server {
 
 metadata::Node::Events NodeEvents::metadata_events() {
   metadata::Node::Events events;
-  events.drive_failed = [this](DriveIndex drive, const Error& why) { drive_failed(drive, why); };
+  events.drive_failed = [this](DriveIndex drive, const Error& why) {
+    // The node has taken a slow drive out of the metadata itself. Its shards stay in use.
+    if (why.code != Errc::drive_out || !drives_.condition(drive).slow) drive_failed(drive, why);
+  };
   events.failed = [this](const Error& why) {
     metadata_failed_ = true;
     log::error("metadata accepts no more writes: {} {}", to_string(why.code), why.detail);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "firn/base/log.h"
@@ -30,14 +31,28 @@ constexpr std::chrono::seconds kTurnLogPause{10};
 struct StopQuestion {
   NodeSet candidates;
   bool waits_for_repair = false;
+  bool ignores_full_drives = false;
   Steady::time_point deadline = Steady::time_point::max();
 };
+
+std::set<DriveIndex> reported_full_drives(const Cluster& cluster, Heartbeats heartbeats) {
+  heartbeats.emplace(cluster.own(), cluster.hello(cluster.own()));
+  std::set<DriveIndex> full;
+  for (const auto& [node, heartbeat] : heartbeats) {
+    if (!heartbeat) continue;
+    for (const Hello::Drive& drive : heartbeat->drives) {
+      if (drive.condition.full) full.insert(drive.index);
+    }
+  }
+  return full;
+}
 
 /// The heartbeats, `map` and the repair queue must be read in this order. A node serves only after its replaced drives
 /// are marked out, and they are marked in only after their shards are in the queue.
 Task<std::string> find_stop_obstacle(const NodeServices& node, const Heartbeats& heartbeats,
                                      const metadata::MapRecord& map, const StopQuestion& question) {
   StopCheck::State state{map, node.metadata.applied_feature_level(), {}, nodes_down(heartbeats)};
+  if (!question.ignores_full_drives) state.full = reported_full_drives(*node.cluster, heartbeats);
   for (const auto* const group : node.metadata_node.groups()) {
     state.groups.push_back(group->members());
     for (const auto& member : state.groups.back()) {
@@ -66,10 +81,8 @@ Task<std::string> find_stop_obstacle(const NodeServices& node, const Heartbeats&
   }
 }
 
-Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate,
-                            Steady::time_point deadline) {
+Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbeats, StopQuestion question) {
   CO_TRY_LET(const metadata::MapRecord map, co_await node.metadata.cluster_map());
-  const StopQuestion question{.candidates = NodeSet{candidate}, .deadline = deadline};
   co_return co_await find_stop_obstacle(node, heartbeats, map, question);
 }
 
@@ -91,15 +104,17 @@ Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadli
         co_return fmt::format("node {} is stopping", peer.value);
       }
     }
-    CO_TRY_LET(std::string why, co_await ask_about(node, heartbeats, node.cluster->own(), deadline));
+    const StopQuestion question{.candidates = NodeSet{node.cluster->own()}, .deadline = deadline};
+    CO_TRY_LET(std::string why, co_await ask_about(node, heartbeats, question));
     if (!why.empty() || !state.waits.exchange(false)) co_return why;
   }
 }
 
 }  // namespace
 
-Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate) {
-  return ask_about(node, heartbeats, candidate, Steady::time_point::max());
+Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate,
+                             bool adds_nodes) {
+  return ask_about(node, heartbeats, {.candidates = NodeSet{candidate}, .ignores_full_drives = adds_nodes});
 }
 
 Task<std::string> why_unsettled(const NodeServices& node, const Heartbeats& heartbeats) {

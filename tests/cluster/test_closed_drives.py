@@ -1,7 +1,6 @@
 """Uploads go on beside a node that is full or silent, and beside a drive that stalls."""
 
 import shutil
-import threading
 import time
 
 import pytest
@@ -9,7 +8,7 @@ import pytest
 from cluster.test_drive_sizes import MIB, Objects
 from cluster.test_growth import wait_until_settled
 from harness import health
-from harness.failing_drives import run
+from harness.failing_drives import run, stalling
 from harness.firn import Firn
 
 
@@ -64,6 +63,25 @@ def test_one_full_node_stops_no_upload_and_is_used_again_when_it_has_room(mounte
 
 
 @pytest.mark.faults_only
+def test_a_node_waits_to_stop_while_only_one_other_has_room(make_drives, make_cluster, rng):
+    cluster = make_cluster(nodes=3, drives=make_drives([[512] * 2] * 3), flags=["--stop-wait", "9m"]).start()
+    first, full, last = cluster.nodes
+    objects = Objects(cluster, rng)
+    files = fill_from_outside(cluster, full)
+    prepare = ("prepare", "--patience", 1, "--pool", "*", "--members", *(f"*:{node.port}" for node in cluster.nodes))
+    assert "node 2 has a full drive" in Firn(first).refused(*prepare)
+    Firn(first).text(*prepare, "added-node:*")
+    last.ask_to_stop()
+    cluster.wait_until(lambda: "node 2 has a full drive" in last.log_text(), 60)
+    objects.clients = [first.client()]
+    objects.put_more(20)
+    for file in files:
+        file.unlink()
+    assert last.process.wait(120) == 0
+    objects.check_all()
+
+
+@pytest.mark.faults_only
 def test_a_full_node_can_be_drained(mounted, rng):
     cluster = mounted()
     objects = Objects(cluster, rng)
@@ -102,31 +120,41 @@ def test_a_drive_that_keeps_stalling_is_listed_and_avoided(mounted, rng):
     cluster = mounted(each=3)
     first, mount = cluster.nodes[0], cluster.nodes[3].drives[2].parent
     objects = Objects(cluster, rng)
-    ends = threading.Event()
-
-    def stall():
-        while not ends.is_set():
-            run("fsfreeze", "-f", mount)
-            ends.wait(10)
-            run("fsfreeze", "-u", mount)
-            time.sleep(0.2)
 
     def appended():
         return next(row["live_bytes"] for row in first.status()["drives"] if row["drive"] == 12)
 
-    staller = threading.Thread(target=stall)
-    staller.start()
-    try:
+    with stalling(mount):
         objects.put_more(16)
         assert health.raised(first, "drive_slow")["subject"] == "12"
         time.sleep(2)
         before = appended()
         objects.put_more(200)
         assert appended() == before
-    finally:
-        ends.set()
-        staller.join()
     health.cleared(first, "drive_slow", 330)
+    objects.check_all()
+
+
+@pytest.mark.faults_only
+@pytest.mark.parametrize(("each", "leads"), [(2, True), (3, False)])
+def test_a_stalling_drive_gives_up_its_copy_of_the_metadata(mounted, rng, each, leads):
+    cluster = mounted(each=each)
+    leader = cluster.leader()
+    node = leader if leads else next(other for other in cluster.nodes if other is not leader)
+    objects = Objects(cluster, rng)
+    mount = node.drives[0].parent
+    with stalling(mount):
+        objects.put_more(16)
+        cluster.wait_until(lambda: "the metadata continues without it" in node.log_text(), 60)
+    run("fsfreeze", "--freeze", mount)
+    try:  # An upload that waited for the drive would time out.
+        objects.clients = [node.client(read_timeout=8)]
+        objects.put_more(8)
+    finally:
+        run("fsfreeze", "--unfreeze", mount)
+    assert cluster.drives_in() == 4 * each
+    health.cleared(node, "drive_slow", 330)
+    cluster.wait_until(lambda: len(node.status()["metadata"]["drives"]) == 2, 60)
     objects.check_all()
 
 

@@ -15,6 +15,7 @@ import contextlib
 import os
 import pathlib
 import subprocess
+import threading
 import time
 
 
@@ -47,6 +48,26 @@ def wait_for(path, seconds=20):
         if time.monotonic() > deadline:
             raise RuntimeError(f"{path} did not appear")
         time.sleep(0.02)
+
+
+@contextlib.contextmanager
+def stalling(mount_point):
+    """Writes to the file system wait for ten seconds, again and again."""
+    def stall():
+        while not ends.is_set():
+            run("fsfreeze", "--freeze", mount_point)
+            ends.wait(10)
+            run("fsfreeze", "--unfreeze", mount_point)
+            time.sleep(0.2)
+
+    ends = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        stalled = pool.submit(stall)
+        try:
+            yield
+        finally:
+            ends.set()
+        stalled.result()
 
 
 class LogDrive:

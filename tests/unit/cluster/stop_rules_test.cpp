@@ -65,6 +65,16 @@ TEST(StopCheck, KeepsWritesPossibleWhereTheHealthyClusterWould) {
   EXPECT_EQ(StopCheck(three, numbered({1})).quorum_loss(), "");
 }
 
+TEST(StopCheck, CountsNoFullDriveAsWritable) {
+  auto three = state_of(3, 3), four = state_of(4, 3);
+  three.full = four.full = {DriveIndex{0}, DriveIndex{1}};
+  EXPECT_THAT(StopCheck(three, numbered({2})).quorum_loss(), HasSubstr("node 1 has a full drive"));
+  EXPECT_EQ(StopCheck(three, numbered({1})).quorum_loss(), "");
+  EXPECT_EQ(StopCheck(four, numbered({2})).quorum_loss(), "");
+  for (const auto& drive : three.map.drives) three.full.insert(drive.index);
+  EXPECT_EQ(StopCheck(three, numbered({2})).quorum_loss(), "") << "writes fail already";
+}
+
 TEST(StopCheck, WaitsForNoRepairThatCannotHappen) {
   auto state = state_of(6, 5);
   const metadata::SetRecord set = state.map.sets.front();

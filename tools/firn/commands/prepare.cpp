@@ -76,9 +76,9 @@ class Preparation {
   Preparation(const AdminClient& server, std::string fallback, const Arguments& arguments)
       : server_(server), fallback_(std::move(fallback)), arguments_(arguments) {}
 
-  Result<> await_may_stop(std::uint64_t node) const {
+  Result<> await_may_stop(std::uint64_t node, bool adds_nodes = false) const {
     return repeat([&]() -> Result<> {
-      TRY_LET(const std::string why, why_needed(node));
+      TRY_LET(const std::string why, why_needed(node, adds_nodes));
       if (why.empty()) return Unit{};
       return client_error(Errc::io_error, fmt::format("node {} cannot stop now: {}", node, why));
     });
@@ -114,13 +114,14 @@ class Preparation {
   }
 
  private:
-  Result<boost::json::object> ask(const std::string& method, const std::string& path) const {
-    auto response = server_.call(method, path, {});
-    return response.code() == Errc::drive_unreachable ? server_.at(fallback_).call(method, path, {}) : response;
+  Result<boost::json::object> ask(const std::string& method, const std::string& path,
+                                  const AdminClient::Parameters& parameters = {}) const {
+    auto response = server_.call(method, path, parameters);
+    return response.code() == Errc::drive_unreachable ? server_.at(fallback_).call(method, path, parameters) : response;
   }
 
-  Result<std::string> why_needed(std::uint64_t node) const {
-    const auto verdict = ask("GET", fmt::format("nodes/{}/may-stop", node));
+  Result<std::string> why_needed(std::uint64_t node, bool adds_nodes) const {
+    const auto verdict = ask("GET", fmt::format("nodes/{}/may-stop", node), {{"adds-nodes", adds_nodes ? "1" : "0"}});
     if (verdict) return text_at(*verdict, "why");
     if (verdict.code() != Errc::invalid_request) return verdict.error();
     // Release 0.3.0 lacks that route, so all other nodes must be whole.
@@ -158,7 +159,8 @@ Result<> prepare_pool(const AdminClient& server, const Arguments& arguments, con
   TRY(preparation.drain(plan.surplus, status));
   // A StatefulSet restarts its last pod first. From then on, the pods hold the rollout themselves.
   if (!arguments.flag("--force")) {
-    if (const Result<> may = preparation.await_may_stop(plan.staying.back()); !may) {
+    const bool adds_nodes = arguments.list("--members").size() > plan.staying.size();
+    if (const Result<> may = preparation.await_may_stop(plan.staying.back(), adds_nodes); !may) {
       return followed_by(
           may.error(),
           "If this change repairs a pod that is down, apply it with helm's --no-hooks, and then delete that pod.");

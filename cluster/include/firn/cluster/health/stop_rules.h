@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,12 +25,13 @@ class StopCheck {
     std::uint32_t feature_level = 1;
     std::vector<std::vector<metadata::Node::Member>> groups;
     NodeSet down;
+    std::set<DriveIndex> full = {};
   };
   StopCheck(State state, NodeSet candidates);
   StopCheck(const StopCheck&) = delete;
   StopCheck& operator=(const StopCheck&) = delete;
 
-  /// Checks the majority of metadata voters and the write quorum.
+  /// Checks the majority of metadata voters and the write quorum, also without the full drives.
   std::string quorum_loss() const;
   /// Checks that an extent of this set, which lacks these shards, stays readable.
   std::string read_loss(SetId set, erasure::ShardMask missing) const;
@@ -42,6 +44,7 @@ class StopCheck {
     metadata::SetAvailability availability;
     std::map<NodeId, erasure::ShardMask> candidate_shards;
   };
+  bool has_room_without(const NodeSet& nodes) const;
   std::string drives_of(const Set& set, erasure::ShardMask shards) const;
 
   State state_;  // Its map has the drives of `down` marked out.

@@ -12,8 +12,9 @@
 /// Threads: io thread 0. A call may read the whole repair queue.
 namespace firn::server {
 
-/// Why the cluster cannot do without `candidate` now. Empty if it can.
-Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate);
+/// Why the cluster cannot do without `candidate` now. Empty if it can. Full drives are no reason against a change
+/// that `adds_nodes`, which is their remedy.
+Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate, bool adds_nodes);
 
 /// Empty if this node's drives are in, any serving node may stop, and repair has nothing that it can rebuild.
 Task<std::string> why_unsettled(const NodeServices& node, const Heartbeats& heartbeats);
