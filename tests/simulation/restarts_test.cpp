@@ -2,12 +2,16 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <map>
 #include <random>
 #include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "firn/cluster/health/stop_rules.h"
 #include "firn/cluster/rebalance/growth.h"
 #include "firn/placement/map_change.h"
 #include "machine.h"
@@ -69,6 +73,44 @@ class Restarts {
   void start(std::uint32_t node) {
     for_drives(node, &MapChange::put_in);
     --away_;
+  }
+
+  /// Stops the node if the stop rules allow it, and compares their verdict with what the drives hold.
+  bool stop_if_granted(NodeId node, const server::NodeSet& down, const std::vector<metadata::Node::Member>& members) {
+    const server::StopCheck rules({map_, metadata::kFeatureLevel, {members}, down}, {node});
+    std::string obstacle = rules.quorum_loss();
+    for (const auto& [key, extent] : committed_) obstacle += rules.read_loss(set_of_.at(extent), 0);
+    for (const auto& extent : degraded()) obstacle += rules.read_loss(extent.set, extent.missing);
+    if (!obstacle.empty()) return false;
+
+    const auto has_majority = [&](NodeId without) {
+      int lead = 0;
+      for (const auto& member : members) {
+        if (member.voter) lead += down.contains(member.node) || member.node == without ? -1 : 1;
+      }
+      return lead > 0;
+    };
+    const auto abilities = [&](NodeId without) {
+      std::set<std::string> all;
+      if (has_majority(without)) all.insert("a majority");
+      if (!writable_sets().empty()) all.insert("writes");
+      for (const auto& [key, extent] : committed_) {
+        if (readable(extent) >= needed(extent)) all.insert(to_string(extent));
+      }
+      return all;
+    };
+    std::set<std::string> before = abilities({});
+    // A moving shard is recorded as missing when either of its drives is replaced. The rules go by that record, and
+    // do not wait for an extent that it calls lost.
+    for (const auto& extent : degraded()) {
+      const unsigned recorded = kShape.total() - static_cast<unsigned>(std::popcount(extent.missing));
+      if (recorded < needed(extent.extent)) before.erase(to_string(extent.extent));
+    }
+    for_drives(node.value, &MapChange::put_out);
+    ++away_;
+    const std::set<std::string> after = abilities(node);
+    for (const auto& each : before) EXPECT_TRUE(after.contains(each)) << "node " << node.value << " cost " << each;
+    return true;
   }
 
   /// An empty drive takes the place of one of a node that is away, if the others have enough of everything.
@@ -152,12 +194,17 @@ class Restarts {
     ASSERT_TRUE(machine_.apply(metadata::MarkMissing{extents}));
   }
 
-  void write() {
+  std::vector<metadata::SetRecord> writable_sets() const {
     const auto map = server::to_cluster_map(map_);
     std::vector<metadata::SetRecord> open;
     std::ranges::copy_if(map_.sets, std::back_inserter(open), [&](const auto& set) {
       return set.open && write_quorum(map, *map.find_set(set.id)).reachable();
     });
+    return open;
+  }
+
+  void write() {
+    const auto open = writable_sets();
     if (open.empty()) {
       ++refused_;
       return;
@@ -373,6 +420,36 @@ TEST(Restarts, ThatFindEverythingHalfDoneLeaveAllWholeAndTheSetsFew) {
     EXPECT_GT(cluster.committed(), 100U);
     EXPECT_LE(cluster.map().sets.size(), 2 * server::sets_for(cluster.map().drives.size()));
   }
+}
+
+TEST(Restarts, ThatAreGrantedCostNoQuorumAndNoReadableObject) {
+  unsigned granted = 0, granted_beside_another = 0, rejected = 0;
+  for (const auto& size : kSizes) {
+    Restarts cluster(size, 1);
+    std::vector<metadata::Node::Member> members;
+    for (std::uint32_t node = 1; node <= size.nodes; ++node) members.push_back({NodeId{node}, node <= 3});
+    server::NodeSet down;
+    for (int i = 0; i < 400; ++i) {
+      SCOPED_TRACE(testing::Message() << size.nodes << " nodes of " << size.drives_each << " drives, step " << i);
+      const NodeId node{1 + cluster.chance(size.nodes)};
+      if (down.erase(node) > 0) {
+        if (cluster.chance(3) == 0) cluster.replace_drive(node.value);
+        cluster.start(node.value);
+      } else if (down.empty() && cluster.chance(4) == 0) {
+        cluster.stop(node.value);  // A failure asks nobody.
+        down.insert(node);
+      } else if (cluster.stop_if_granted(node, down, members)) {
+        ++(down.empty() ? granted : granted_beside_another);
+        down.insert(node);
+      } else {
+        ++rejected;
+      }
+      cluster.work(cluster.chance(3));
+    }
+  }
+  EXPECT_GT(granted, 100U);
+  EXPECT_GT(granted_beside_another, 50U);
+  EXPECT_GT(rejected, 100U);
 }
 
 }  // namespace restarts_test
