@@ -16,7 +16,8 @@ struct CodeRow {
 /// Names are released and never change. docs/operations/health.md has a section for each. Within one severity, the
 /// health list has this order.
 inline constexpr CodeRow kCodes[]{
-    {"metadata_no_leader", kCritical, "Bring back a majority of the voting nodes."},
+    {"metadata_no_leader", kCritical,
+     "Bring back a majority of the voting nodes. If they are lost for good, run 'firn recover'."},
     {"objects_unreadable", kCritical, "Bring back the drives that are out. 'firn verify' lists the objects."},
     {"writes_rejected", kCritical, "Bring back or replace the drives that are out."},
     {"metadata_full", kCritical, "Delete objects, or free space on the drives' file systems."},

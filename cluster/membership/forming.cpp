@@ -182,6 +182,10 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
     const bool speaks = !answer && (answer.error().code != Errc::drive_unreachable || !answer.error().message.empty());
     if (speaks) refused += "; " + why_silent(node, answer.error());
   }
+  if (self.has_records) {
+    return wait_for("no node that responds has the metadata of these drives: start the others, or run `firn recover`" +
+                    refused);
+  }
   return wait_for("the cluster has not formed yet; " + node_name(kFirstNode) +
                   " bootstraps it once all nodes have responded" + refused);
 }

@@ -1,5 +1,6 @@
 """`firn recover` on running nodes: after the loss of a quorum, and after the loss of all metadata."""
 
+import base64
 import re
 import shutil
 import time
@@ -70,6 +71,34 @@ def test_a_standalone_server_gets_its_metadata_back(make_server, tmp_path):
     assert server.client().get_object(Bucket="bucket", Key="key")["Body"].read() == bytes(100_000)
     finish(server, [server])
     assert "not the current one" in recover(server, "--backup", backup, "--accept-loss", plan).stderr
+
+
+def test_a_plan_ends_when_its_backup_is_replaced(make_server, tmp_path):
+    server = make_server().start()
+    older = back_up(server, tmp_path).rename(tmp_path / "older")
+    server.client().create_bucket(Bucket="later")
+    backup = back_up(server, tmp_path)
+    plan = re.search(r"--accept-loss (\w+)", recover(server, "--backup", backup).stdout)[1]
+    older.replace(backup)
+    assert "not the current one" in recover(server, "--backup", backup, "--accept-loss", plan).stderr
+
+
+@pytest.mark.faults_only
+def test_a_restore_without_the_master_key_of_its_time_is_no_success(make_server, tmp_path):
+    old, new = (f"{name}:{base64.b64encode(name.encode().ljust(32)).decode()}" for name in ("old", "new"))
+    server = make_server(environment={"FIRN_MASTER_KEY": old}).start()
+    server.client().create_bucket(Bucket="bucket")
+    server.client().put_object(Bucket="bucket", Key="key", Body=b"secret", ServerSideEncryption="AES256")
+    backup = back_up(server, tmp_path)
+    server.environment = {"FIRN_MASTER_KEY": f"{new},{old}"}
+    Firn(server.restart()).text("kms", "rotate", "--from", "old")
+    server.environment = {"FIRN_MASTER_KEY": new}
+    plan = re.search(r"--accept-loss (\w+)", recover(server.restart(), "--backup", backup).stdout)[1]
+    done = recover(server, "--backup", backup, "--accept-loss", plan)
+    assert done.returncode != 0 and re.search(r"CRITICAL: .*\bold\b", done.stdout), done
+    server.environment = {"FIRN_MASTER_KEY": f"{new},{old}"}
+    assert recover(server.restart(), "--backup", backup, "--accept-loss", plan).returncode == 0
+    assert server.client().get_object(Bucket="bucket", Key="key")["Body"].read() == b"secret"
 
 
 def test_a_restore_that_fails_puts_the_metadata_back(make_server, tmp_path):
@@ -148,6 +177,31 @@ def test_all_metadata_is_restored_although_everything_is_killed_again_and_again(
     assert done.returncode == 0, done
     holds(cluster.nodes[0], bodies)
     finish(node, cluster.nodes)
+
+
+@pytest.mark.faults_only
+def test_the_output_leads_from_corrupt_metadata_to_a_restore(make_cluster, rng, tmp_path):
+    cluster = make_cluster(nodes=3).start()
+    bodies = fill(cluster, rng)
+    node = cluster.nodes[1]
+    backup = back_up(node, tmp_path)
+    cluster.kill()
+    for file in cluster.root.glob("*/*/meta/*/CURRENT"):
+        file.write_text("damaged")
+    node.launch()
+    assert node.process.wait(60) == 1
+    node.environment |= {"FIRN_NODES": cluster.places.list, "FIRN_LISTEN": f"{node.host}:{node.port}"}
+    assert "rename DRIVE/meta to DRIVE/meta.corrupt" in recover(node).stderr
+    for each in cluster.nodes:
+        for drive in each.drives:
+            (drive / "meta").rename(drive / "meta.corrupt")
+        each.launch()
+    cluster.wait_until(lambda: "run `firn recover`" in Firn(node).run("status").stderr, 60)
+    stranger = Firn(node, {"FIRN_ROOT_USER": node.access_key, "FIRN_ROOT_PASSWORD": "another-password"})
+    assert "only its own root credential" in stranger.refused("recover")
+    plan = await_plan(cluster, node, "nodes 1, 2, 3 are only unmounted", "--backup", backup)
+    assert recover(node, "--backup", backup, "--accept-loss", plan).returncode == 0
+    holds(cluster.nodes[0], bodies)
 
 
 @pytest.mark.faults_only

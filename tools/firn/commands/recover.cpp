@@ -61,7 +61,7 @@ class LocalRestore {
     const auto drive = server::RecoveryFiles(drives_).roomiest_drive();
     if (!drive) {
       return usage("a backup is restored on the node where this command runs, with firnd's settings or --drives, but " +
-                   drive.error().message);
+                   drive.error().message + ". If they are new, run it on a node that has kept a drive");
     }
     staging_ = drive->string();
     struct stat status{};
@@ -145,9 +145,15 @@ Result<> begin_plan(const AdminClient& server, const Survey& survey, const Recov
 /// A standalone server without metadata does not stay up, so its drives stand in for it.
 Result<Survey> survey_or_read_drives(const AdminClient& server, LocalRestore& local, bool names_backup) {
   auto survey = survey_nodes(server);
+  if (survey.code() == Errc::slow_down) {
+    return followed_by(survey.error(), "A node without metadata accepts only its own root credential.");
+  }
   if (survey.code() != Errc::drive_unreachable) return survey;
-  if (!local.find_drives() || local.is_cluster())
-    return followed_by(survey.error(), "Start firnd on all surviving nodes.");
+  if (!local.find_drives() || local.is_cluster()) {
+    return followed_by(survey.error(),
+                       "Start firnd on all surviving nodes. If one exits because its metadata is corrupt, rename "
+                       "DRIVE/meta to DRIVE/meta.corrupt on each of its drives first.");
+  }
   if (local.has_metadata() && !names_backup) {
     return followed_by(survey.error(),
                        "The drives have metadata, so start firnd. If it rejects them, run this command on another "
@@ -180,8 +186,10 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
   }
   const RecoveryPlan plan = choose_plan(survey, names_backup, backup);
   const bool has_steps = plan.kind != RecoveryPlan::Kind::none && plan.kind != RecoveryPlan::Kind::wait;
-  const std::string id =
-      has_steps ? plan_id(plan, survey, plan.kind == RecoveryPlan::Kind::restore ? backup.name : "") : "";
+  // A file may be replaced under its name, and the plan then loses something else.
+  const std::string restored =
+      plan.kind == RecoveryPlan::Kind::restore ? fmt::format("{} {}", backup.name, backup.log_entries) : "";
+  const std::string id = has_steps ? plan_id(plan, survey, restored) : "";
   boost::json::object result{{"nodes", surveyed_rows(survey)},
                              {"plan", id},
                              {"description", describe(plan, survey, backup)},

@@ -50,8 +50,16 @@ std::string warn_of_silent_nodes(const Survey& survey) {
   if (silent.empty() || survey.size() == 1) return "";
   return fmt::format(
       "\nFirst try to bring back {}, which may have newer metadata. If enough voters return, the cluster recovers\n"
-      "by itself and loses nothing.",
+      "by itself and loses nothing. Otherwise make sure that such a node is stopped: nodes that are only cut off may\n"
+      "still acknowledge writes, and those are lost too.",
       silent);
+}
+
+std::string warn_of_empty_nodes(const Survey& survey) {
+  const std::string empty =
+      numbers_of(survey, [](const auto& node) { return node.responds() && node.log_entries() == 0; });
+  if (empty.empty()) return "";
+  return fmt::format("\nIf the real drives of {} are only unmounted, mount them and restart firnd instead.", empty);
 }
 
 std::string describe_force(std::uint64_t node, const Survey& survey, const SurveyedBackup& backup) {
@@ -63,7 +71,7 @@ std::string describe_force(std::uint64_t node, const Survey& survey, const Surve
       backup.name.empty()
           ? "No scheduled backup could be read here. If this node was down for long, compare one with --backup."
           : "The newest backup has no later changes.",
-      warn_of_silent_nodes(survey));
+      warn_of_empty_nodes(survey) + warn_of_silent_nodes(survey));
 }
 
 std::string describe_restore(const Survey& survey, const SurveyedBackup& backup) {
@@ -79,7 +87,7 @@ std::string describe_restore(const Survey& survey, const SurveyedBackup& backup)
                 ? "\nThe backup is newer than the metadata of every node that responds."
                 : fmt::format("\nThe metadata of {} is as new or newer. Without --backup, it is used.", best->name());
   }
-  return text + warn_of_silent_nodes(survey);
+  return text + warn_of_empty_nodes(survey) + warn_of_silent_nodes(survey);
 }
 
 }  // namespace
@@ -134,7 +142,7 @@ std::string describe(const RecoveryPlan& plan, const Survey& survey, const Surve
     case PlanKind::rejoin:
       return fmt::format(
           "Plan: set the stale metadata of {} aside, and copy it from the leader.\n"
-          "The served data does not change, but the earlier recovery can no longer be undone from there.",
+          "LOSES for good every acknowledged change that only the stale metadata has. The served data does not change.",
           numbers_of(survey, [&](const SurveyedNode& node) { return is_stale(node, *find_led_node(survey)); }));
   }
   return {};

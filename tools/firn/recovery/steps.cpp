@@ -103,13 +103,11 @@ Result<> check_recovered(const AdminClient& server, const Survey& survey) {
       return client_error(Errc::invalid_request,
                           node.name() + " does not serve. Start it, on empty drives if its own are lost, or retire it");
     }
-    TRY_LET(const auto jobs, client_of(server, node).call("GET", "jobs", {}));
-    for (const auto& job : array_at(jobs, "jobs")) {
-      const std::string reason = text_at(object_at(job.as_object(), "last_run"), "reason");
-      const bool is_current = text_at(job.as_object(), "state") != "standby";
-      if (is_current && reason.starts_with("packs are kept"))
-        return client_error(Errc::invalid_request, "some objects are not recovered: " + reason);
-    }
+  }
+  if (flag_at(object_at(status, "reconciliation"), "packs_kept")) {
+    return client_error(Errc::invalid_request,
+                        "some packed objects are not recovered yet. `firn jobs` on the leader shows the reason under "
+                        "pack-recovery");
   }
   return {};
 }

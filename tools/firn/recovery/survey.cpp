@@ -20,7 +20,6 @@ SurveyedNode read_surveyed_node(const boost::json::object& response) {
                     .is_opening = flag_at(response, "has_metadata") && !response.contains("groups"),
                     .history = number_at(response, "history"),
                     .plan = text_at(mark, "plan"),
-                    .role = text_at(mark, "role"),
                     .state = text_at(mark, "state"),
                     .failure = text_at(mark, "failure")};
   for (const auto& each : array_at(response, "groups")) {

@@ -28,7 +28,7 @@ struct SurveyedNode {
   std::uint64_t history = 0;  ///< Changes with each recovery.
   std::vector<Group> groups = {};
   /// Its recovery mark, if it has one. The state is "pending", "failed" or "done".
-  std::string plan = {}, role = {}, state = {}, failure = {};
+  std::string plan = {}, state = {}, failure = {};
 
   bool responds() const { return why_silent.empty(); }
   /// Over all groups. 0 if it has no metadata.
