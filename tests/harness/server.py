@@ -139,13 +139,13 @@ class FirnServer:
         return self.process is not None and self.process.poll() is None
 
     def await_ready(self, seconds=120):
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
+        began = time.monotonic()
+        while (waited := time.monotonic() - began) < seconds:
             if self.process.poll() is not None:
                 raise DidNotStart(f"firnd ended with {self.process.returncode}:\n{self.log_tail()}")
             if self.health("/firn/health/ready") == 200:
                 return self
-            time.sleep(0.01)
+            time.sleep(min(0.01 + waited / 10, 0.25))
         self.kill()
         raise DidNotStart(f"firnd was not ready within {seconds} s:\n{self.log_tail()}")
 

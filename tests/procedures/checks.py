@@ -3,6 +3,7 @@
 import itertools
 import json
 
+from harness.steady_clients import default_client
 from harness.table_reader import TableReader
 from procedures.clients import NO_RESPONSE, expect, list_versions
 from procedures.model import MARKER, WAREHOUSE, Version, body_of
@@ -60,9 +61,9 @@ def check_table(server, timeline, where):
     assert len(appends) == len(ids), f"the table at {where} has lost snapshots"
 
 
-def check_contents(trial, store, why):
+def check_contents(trial, store, why, nodes=None):
     """Reads every version and every row, once. While the tier is down, it only lists the versions."""
-    server, where = trial.rng_of_checks.choice(store.running()), f"{store.name} ({why})"
+    server, where = trial.rng_of_checks.choice(nodes or store.running()), f"{store.name} ({why})"
     wire, failures = server.wire(), []
     for client in trial.object_clients:
         rows = observe(wire, client, where)
@@ -70,6 +71,21 @@ def check_contents(trial, store, why):
             failures += filter(None, (read_failure(wire, client.bucket, row) for row in rows if row.size))
     assert not failures, f"unreadable at {where}:\n" + "\n".join(failures)
     check_table(server, trial.table_client.timeline, where)
+
+
+def check_serving(trial, store, nodes):
+    """These nodes read everything, and store new objects: from boto3 with its default retries, or from the writer."""
+    is_writer = store is trial.writer
+    with trial.writing(nodes=nodes if is_writer else None) as writing:
+        s3 = default_client(trial.rng_of_checks.choice(nodes if is_writer else trial.writer.nodes))
+        for size in (200_000, 200_000, 2_000_000):
+            s3.put_object(Bucket="plain", Key="probe", Body=body_of(size))
+        s3.delete_object(Bucket="plain", Key="probe")
+        writing.finish()
+    if not is_writer:
+        trial.observe()
+        trial.await_replica()
+    check_contents(trial, store, "during a step", nodes)
 
 
 def check_if_healthy(trial, store, removed=None):

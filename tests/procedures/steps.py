@@ -15,7 +15,7 @@ from harness.sites import eventually
 from procedures import checks
 from procedures.clients import NO_RESPONSE, expect
 from procedures.model import body_of, stored
-from procedures.stores import FLAGS, VOLUME_SIZE, overwrite_in_place, slowly
+from procedures.stores import FLAGS, VOLUME_SIZE, overwrite_in_place, resize, slowly
 
 
 @dataclasses.dataclass
@@ -150,37 +150,6 @@ def restore_by_one_command(trial, store):
     store.insist("recover", "--finish")
 
 
-def roll(trial, store, change):
-    """Restarts the nodes as Kubernetes does: the next one as soon as the probe passes."""
-    trial.check([store])
-    for node in reversed(store.nodes):
-        with trial.writing():
-            assert node.stop(120) == 0
-            change(node)
-            store.start([node])
-            slowly(lambda node=node: node.health("/firn/health/ready?settled=true") == 200)
-
-
-def new_volumes(trial, store):
-    def empty(node):
-        for drive in node.drives if store.is_cluster else ():
-            shutil.rmtree(drive)
-            drive.mkdir()
-
-    roll(trial, store, empty)
-
-
-def rotate_cluster_key(trial, store):
-    if not store.is_cluster:
-        return rotate(trial, store)
-    old = store.server.environment["FIRN_CLUSTER_KEY"]
-    keys = {"FIRN_CLUSTER_KEY": old + "+", "FIRN_ACCEPTED_CLUSTER_KEY": old}
-    roll(trial, store, lambda node: node.environment.update(keys))
-    for node in store.nodes:
-        del node.environment["FIRN_ACCEPTED_CLUSTER_KEY"]
-    store.restart()
-
-
 def lose_quorum(trial, store):
     """Only the first node keeps its metadata. It may have missed the last writes."""
     if not store.is_cluster:
@@ -219,7 +188,7 @@ def await_reconciliation(store):
         return checks.status_of(store.server)["reconciliation"]["state"]
 
     slowly(lambda: state() in ("done", "waiting_for_nodes"), state)
-    # An extent whose deletion was interrupted lacks shards, so the leader waits for --rebuild-after, which is 600 s.
+    # An extent whose deletion was interrupted lacks shards, so the leader waits for --rebuild-after, at most 600 s.
     eventually(lambda: state() == "done", 780, state)
 
 
@@ -273,7 +242,7 @@ def resync(trial):
 def delete_again(store, removed):
     """Only the versions that were deleted in the lost time may be unreadable, and `firn verify` must name them.
 
-    It does not read the tier, which keeps deleted data for only two seconds here.
+    It does not read the tier, which keeps deleted data for only seconds here.
     """
     wire, named = store.server.wire(), store.unreadable_objects()
     for client, allowed in removed.items():
@@ -385,9 +354,9 @@ def wrong_clock(trial, store):
 def full_volume(trial, store):
     """Other data takes the free space, and large objects what the drives have left. The operator adds space."""
     restarts, wire, ballast = trial.rng.random() < 0.5, trial.writer.server.wire(), []
-    if not store.volume:
+    if not store.volumes:
         return
-    slowly(lambda: store.resize(shutil.disk_usage(store.volume).used + (128 << 10)))
+    slowly(lambda: all(map(resize, store.volumes)))
     with trial.writing():
         with contextlib.suppress(*NO_RESPONSE):
             while len(ballast) < 6:
@@ -397,7 +366,8 @@ def full_volume(trial, store):
             store.kill()
             store.launch()
         time.sleep(1.5)
-        store.resize(VOLUME_SIZE)
+        for volume in store.volumes:
+            resize(volume, VOLUME_SIZE)
     store.start()
     for path in ballast:
         checks.patiently(lambda path=path: expect(wire.delete(path)))
@@ -406,4 +376,4 @@ def full_volume(trial, store):
 OUTAGES = (drive_outage, tier_outage, replica_outage)
 STEPS = (*OUTAGES, drive_outage, kill_during_requests, stale_drive, backup, snapshot, restore, lose_quorum,
          roll_back, run_a_copy, switchover, failover, rotate, wrong_key, wrong_clock, full_volume,
-         restore_by_one_command, new_volumes, rotate_cluster_key)
+         restore_by_one_command)

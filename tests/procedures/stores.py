@@ -18,6 +18,9 @@ from harness.tier_trial import flags
 
 # The jobs poll four times in each of these periods, so shorter ones cost CPU time.
 FLAGS = [*flags(lifecycle_day=2, tier_delete_after=2, tier_sweep_period=2), "--pack-after", "1s", "--io-threads", "1"]
+# In a cluster, each poll is a round of Raft messages.
+CLUSTER_FLAGS = [*flags(lifecycle_day=10, tier_delete_after=10, tier_sweep_period=10), "--pack-after", "3s",
+                 "--io-threads", "1", "--membership", "cluster", "--stop-wait", "9m", "--rebuild-after", "60"]
 VOLUME_SIZE = "1g"
 
 
@@ -48,15 +51,21 @@ def volume_at(path):
             subprocess.run(["umount", "--lazy", path], check=True)
 
 
-class Store(Site):
-    """`volume` is the tmpfs that holds all drives, or None."""
+def resize(volume, size=None):
+    """By default it leaves almost no free space. Returns False if the volume holds more than `size`."""
+    size = size or shutil.disk_usage(volume).used + (128 << 10)
+    return subprocess.run(["mount", "-o", f"remount,size={size}", volume], capture_output=True).returncode == 0
 
-    def __init__(self, name, nodes, volume):
+
+class Store(Site):
+    """`volumes` has each node's tmpfs, or is empty. `spares` are the nodes that a cluster can grow by."""
+
+    def __init__(self, name, nodes, volumes, spares=()):
         super().__init__(name, nodes[0])
-        self.nodes, self.volume = nodes, volume
+        self.nodes, self.volumes, self.spares = nodes, volumes, list(spares)
         backups = self.server.root / "scheduled-backups"
         backups.mkdir()
-        for node in nodes:
+        for node in nodes + self.spares:
             node.flags += ["--backup-target", str(backups)]
         self.drives = [drive for node in nodes for drive in node.drives]
         self.keys, self.rotations = ["key-0"], 0
@@ -77,7 +86,8 @@ class Store(Site):
 
         kept = {name: each for name, each in node.environment.items() if name.endswith("CLUSTER_KEY")}
         node.environment = kept | {"FIRN_MASTER_KEY": ",".join(f"{name}:{value(name)}" for name in self.keys),
-                                   "FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1"}
+                                   "FIRN_TABLE_MAINTENANCE": "auto",
+                                   "FIRN_TABLE_DELAY": "10" if self.is_cluster else "1"}
         if clock:
             (node.root / "wrong-clock").write_text(clock)
             node.environment |= clock_of(node.root / "wrong-clock")
@@ -130,10 +140,6 @@ class Store(Site):
     def verify(self):
         done = slowly(lambda: (run := self.firn.run("verify", "--json")).returncode in (0, 3) and run)
         return json.loads(done.stdout)["unreadable_objects"]
-
-    def resize(self, size):
-        """Fails if the volume holds more than that."""
-        return subprocess.run(["mount", "-o", f"remount,size={size}", self.volume], capture_output=True).returncode == 0
 
     def location(self, drive):
         return drive.with_suffix(".out") if drive in self.out else drive

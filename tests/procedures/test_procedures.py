@@ -10,7 +10,7 @@ import os
 import pytest
 
 from harness.tiers import make_tier  # noqa: F401
-from procedures.stores import FLAGS, Store, volume_at
+from procedures.stores import CLUSTER_FLAGS, FLAGS, Store, volume_at
 from procedures.trial import Trial
 
 SHORT_SEQUENCES = {
@@ -29,15 +29,17 @@ def seeds(variable, default):
 def run_trial(make_server, make_cluster, make_tier, tmp_path):  # noqa: F811
     with contextlib.ExitStack() as stack:
         def make_store(name, is_cluster=False):
-            volume = tmp_path / f"{name}-volume"
-            mounted = stack.enter_context(volume_at(volume))
-            drives = [volume / f"drive{number}" for number in range(1, 9)]
+            volumes = [tmp_path / f"{name}-volume{number}" for number in range(1, 7 if is_cluster else 2)]
+            mounted = [volume for volume in volumes if stack.enter_context(volume_at(volume))]
             if is_cluster:
-                nodes = make_cluster(name, drives=[drives[i:i + 2] for i in range(0, 8, 2)], flags=FLAGS).nodes
+                drives = [[volume / f"drive{2 * at + each}" for each in (1, 2)] for at, volume in enumerate(volumes)]
+                cluster = make_cluster(name, drives=drives, flags=CLUSTER_FLAGS, room=6)
+                spares = [cluster.make_node(number, cluster.places) for number in (5, 6)]
+                store = Store(name, cluster.nodes, mounted[:4], spares)
             else:
-                nodes = [make_server(name, drives=drives[:6], flags=FLAGS)]
-            store = Store(name, nodes, volume if mounted else None)
-            stack.callback(store.kill)
+                drives = [volumes[0] / f"drive{number}" for number in range(1, 7)]
+                store = Store(name, [make_server(name, drives=drives, flags=FLAGS)], mounted)
+            stack.callback(store.kill, store.nodes + store.spares)
             return store
 
         def run(seed, steps, with_cluster=False):
@@ -49,6 +51,7 @@ def run_trial(make_server, make_cluster, make_tier, tmp_path):  # noqa: F811
             except Exception as failure:
                 failure.add_note("\n".join([f"seed {seed}, steps:", *trial.log]))
                 raise
+            print(*trial.log, sep="\n")
 
         yield run
 

@@ -1,6 +1,7 @@
 """Two sites with a tier, their clients, and the loop of steps and checks. The seed fixes choices, but not timing."""
 
 import itertools
+import os
 import random
 import time
 
@@ -10,13 +11,15 @@ from harness.lifecycle_rules import put_rules, rule
 from harness.table_admin import TableAdmin
 from harness.table_writer import TableWriter
 from harness.tiers import transition_rule
-from procedures import checks, steps
+from procedures import checks, cluster_steps, steps
 from procedures.clients import ObjectClient, TableClient, Writing, expect, list_versions
 from procedures.model import BUCKETS, WAREHOUSE
 from procedures.stores import slowly
 
-# With days of two seconds, only a clock that is months ahead reaches this age.
+# With days of a few seconds, only a clock that is weeks ahead reaches this age.
 EXPIRY_DAYS = 500_000
+# The share of the reads without two drives that are made. Their restarts cost more than most steps.
+DRIVE_CHECKS = float(os.environ.get("FIRN_PROCEDURE_DRIVE_CHECKS", "1"))
 
 
 class Trial:
@@ -38,6 +41,10 @@ class Trial:
 
     def set_up(self):
         for store in self.stores:
+            store.launch()
+        for store in self.stores:
+            if store.is_cluster:
+                store.insist("init")
             store.start()
             slowly(lambda store=store: self.tier.try_add(store.server), lambda store=store: self.tier.add(store.server))
         s3, server = self.writer.server.client(retries=8), self.writer.server
@@ -54,8 +61,8 @@ class Trial:
         TableAdmin(server).policy(table.full_name, expire="on", expire_older_than="30d")
         self.writer.add(self.replica)
 
-    def writing(self, must_succeed=False):
-        return Writing(self.clients, self.writer.running(), must_succeed)
+    def writing(self, must_succeed=False, nodes=None):
+        return Writing(self.clients, nodes or self.writer.running(), must_succeed)
 
     def write(self, must_succeed=False):
         with self.writing(must_succeed) as writing:
@@ -69,7 +76,7 @@ class Trial:
     def age(self):
         """Writes, and leaves time for packing, transitions and deletions."""
         self.write()
-        time.sleep(self.rng.choice((0, 3, 6)))
+        time.sleep(self.rng.choice((0, 3, 6)) * (3 if self.writer.is_cluster else 1))
 
     def swap_roles(self):
         self.writer, self.replica, self.term = self.replica, self.writer, self.term + 1
@@ -129,7 +136,7 @@ class Trial:
             self.await_health(store)
             if store is self.replica:
                 self.await_replica()
-            if store in without_drives_of:
+            if store in without_drives_of and self.rng_of_checks.random() < DRIVE_CHECKS:
                 checks.check_without_two_drives(self, store)
                 self.await_health(store)
             else:
@@ -159,11 +166,13 @@ class Trial:
         self.set_up()
         self.write()
         self.check()
+        choices = steps.STEPS + (cluster_steps.STEPS if self.stores[0].is_cluster else ())
+        by_name = {step.__name__: step for step in choices}
         for name in names or [None] * count:
-            step, store = self.rng.choice(steps.STEPS), self.rng.choice((self.writer, self.writer, self.replica))
+            step, store = self.rng.choice(choices), self.rng.choice((self.writer, self.writer, self.replica))
             if name:
-                step, store = getattr(steps, name.split(":")[0]), self.stores[name.endswith(":west")]
-            self.run_step(step, store)
+                step, store = by_name[name.split(":")[0]], self.stores[name.endswith(":west")]
+            self.run_step(step, self.stores[0] if step in cluster_steps.STEPS else store)
         self.note("the end")
         self.check(self.stores)
         self.writer.insist("site", "verify", "--deep")
