@@ -7,7 +7,7 @@ import yaml
 
 from harness.kubernetes import image
 
-# Of the range for network tests (RFC 2544), in subnets that harness/network.py leaves free.
+# These subnets are in the range for network tests (RFC 2544), and harness/network.py does not use them.
 PODS, SERVICES = "198.19.253.0/24", "198.19.254.0/24"
 PODS_BY_MACHINE = dict(enumerate(map(str, ipaddress.ip_network(PODS).subnets(2)), 1))
 TOKEN = "administrator"
