@@ -37,6 +37,11 @@ JsonTask set_table_policy(const RouteRequest&, iceberg::TableCommands&);
 JsonTask request_table_job(const RouteRequest&, iceberg::TableCommands&);
 JsonTask get_table_request(const RouteRequest&, iceberg::TableCommands&);
 JsonTask set_table_guard(const RouteRequest&, iceberg::TableCommands&);
+JsonTask hold_table(const RouteRequest&, iceberg::TableCommands&);
+JsonTask repair_table_times(const RouteRequest&, iceberg::TableCommands&);
+JsonTask list_dropped_tables(const RouteRequest&, iceberg::TableCommands&);
+JsonTask undrop_table(const RouteRequest&, iceberg::TableCommands&);
+JsonTask forget_table(const RouteRequest&, iceberg::TableCommands&);
 JsonTask list_catalogs(iceberg::RemoteCatalogs&, metadata::Client&);
 JsonTask add_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
 JsonTask remove_catalog(const RouteRequest&, iceberg::RemoteCatalogs&);
@@ -198,6 +203,11 @@ constexpr Route kRoutes[]{
     {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
     {"POST", "tables/undo-expiry", "firn:UndoTableExpiry", respond<request_table_job>, kAccepted},
     {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
+    {"POST", "tables/hold", "firn:HoldTable", respond<hold_table>},
+    {"POST", "tables/repair-times", "firn:RepairTableTimes", respond<repair_table_times>},
+    {"GET", "tables/dropped", "firn:ListDroppedTables", respond<list_dropped_tables>},
+    {"POST", "tables/undrop", "firn:UndropTable", respond<undrop_table>},
+    {"POST", "tables/forget", "firn:ForgetTable", respond<forget_table>},
     {"GET", "tiers", "firn:ListTiers", respond<list_tiers>},
     {"PUT", "tiers/{name}", "firn:AddTier", respond<add_tier>},
     {"DELETE", "tiers/{name}", "firn:RemoveTier", respond<remove_tier>},

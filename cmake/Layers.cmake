@@ -61,7 +61,7 @@ set(ALLOW_import             gateway jobs lifecycle_rules metadata_client object
 
 # Tables.
 set(ALLOW_iceberg_format     "")
-set(ALLOW_iceberg_model      iceberg_format)
+set(ALLOW_iceberg_model      config iceberg_format)
 set(ALLOW_iceberg_filter     iceberg_format iceberg_model)
 set(ALLOW_iceberg_pins       iceberg_format iceberg_model jobs metadata_client objects)
 set(TABLE_JOBS               iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_pins metadata_client

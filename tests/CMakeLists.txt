@@ -20,6 +20,7 @@ if(FIRN_TESTS)
   firn_test_binary(feature_tests unit/policy unit/identity unit/changelog unit/lifecycle unit/tier_store unit/events)
   firn_test_binary(iceberg_tests unit/iceberg_format unit/iceberg_model unit/iceberg_catalog unit/iceberg_pins
                                  unit/iceberg_stitch unit/iceberg_worker unit/iceberg_tiering unit/iceberg_filter)
+  firn_test_binary(table_job_tests unit/iceberg_jobs)  # Their private headers have names that the catalog's have too.
   add_subdirectory(unit/formats)
   add_subdirectory(simulation)
 endif()

@@ -15,6 +15,7 @@
 #include "firn/iceberg/system_tables.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/kms/keys.h"
+#include "firn/lifecycle/engine.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/cluster.h"
 #include "firn/node/node.h"
@@ -157,6 +158,12 @@ Task<> check_tables(const Context& context, Findings& findings) {
       findings.add("table_maintenance_failing", table,
                    fmt::format("Maintenance of table {} fails: {}", table, *failure));
     }
+    if (const auto& held = trouble.held) {
+      findings.add(
+          "table_compaction_held", table,
+          fmt::format("Compaction of {} of table {} waits for {}.", count_of(held->files, "file"), table, held->hold),
+          held->since_ms);
+    }
     if (const auto future_ms = trouble.future_time_ms) {
       const auto ahead = std::chrono::milliseconds(*future_ms - context.node.agreed_clock().now_unix_ms());
       findings.add("table_times_ahead", table,
@@ -170,6 +177,20 @@ Task<> check_tables(const Context& context, Findings& findings) {
         "table_history_large", table,
         fmt::format("Old snapshots of table {} keep {} GiB, and no policy expires them.", table, history_bytes >> 30));
   }
+  co_return Unit{};
+}
+
+Task<> check_catalogs(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto failures, co_await context.mounted.tables.list_failing_catalogs());
+  for (const auto& [catalog, reason] : failures) {
+    findings.add("catalog_failing", catalog, fmt::format("No table of catalog {} is maintained: {}", catalog, reason));
+  }
+  co_return Unit{};
+}
+
+Task<> check_lifecycle_rules(const Context& context, Findings& findings) {
+  CO_TRY_LET(const auto warnings, co_await context.mounted.lifecycle.find_endangered_tables());
+  for (const auto& [bucket, warning] : warnings) findings.add("lifecycle_breaks_table", bucket, warning);
   co_return Unit{};
 }
 

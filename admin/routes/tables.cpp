@@ -75,4 +75,26 @@ JsonTask set_table_guard(const RouteRequest& request, TableCommands& tables) {
   co_return co_await tables.set_guard(request.http.parameter("table"), state == "on");
 }
 
+JsonTask hold_table(const RouteRequest& request, TableCommands& tables) {
+  return tables.hold(request.http.parameter("table"), request.http.parameter("name"), request.http.parameter("for"));
+}
+
+JsonTask repair_table_times(const RouteRequest& request, TableCommands& tables) {
+  const std::string dry_run = request.http.parameter("dry_run");
+  return tables.repair_times(request.http.parameter("target"), !dry_run.empty() && dry_run != "false");
+}
+
+JsonTask list_dropped_tables(const RouteRequest& request, TableCommands& tables) {
+  return tables.dropped().list(request.http.parameter("warehouse"));
+}
+
+JsonTask undrop_table(const RouteRequest& request, TableCommands& tables) {
+  return tables.dropped().undrop(request.http.parameter("table"), request.http.parameter("id"),
+                                 request.http.parameter("as"));
+}
+
+JsonTask forget_table(const RouteRequest& request, TableCommands& tables) {
+  return tables.dropped().forget(request.http.parameter("table"), request.http.parameter("id"));
+}
+
 }  // namespace firn::server

@@ -38,6 +38,8 @@ firn_library(iceberg_catalog
     rest/table_handlers.cpp
     shared_prefix.cpp
     shared_prefix.h
+    sightings.cpp
+    sightings.h
     stale_commit.cpp
     stale_commit.h
     turns.cpp

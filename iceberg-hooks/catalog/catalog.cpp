@@ -14,12 +14,14 @@
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/scan_log.h"
 #include "firn/metadata/former_names.h"
+#include "firn/metadata/table_queue.h"
 #include "firn/objects/store.h"
 #include "location_rights.h"
 #include "locations.h"
 #include "outcomes.h"
 #include "planner.h"
 #include "publisher.h"
+#include "sightings.h"
 #include "turns.h"
 
 namespace firn::iceberg {
@@ -34,21 +36,6 @@ constexpr int kAttemptsAtLimitMax = 4;
 /// Unambiguous, because names have no control characters.
 std::string queue_key(const Caller& caller, const TableName& name) {
   return fmt::format("{}\n{}\n{}", caller.warehouse.name, fmt::join(name.levels, "\x1f"), name.name);
-}
-
-/// The updates must have been applied, so that their shapes are known.
-bool moves_main(const TableCommit& commit) {
-  return commit.kind == TableKind::table && std::ranges::any_of(*commit.updates, [](const json::value& update) {
-           const json::object& members = update.as_object();
-           return text(members, "action") == "set-snapshot-ref" && text(members, "ref-name") == "main";
-         });
-}
-
-bool adds_delete_or_overwrite(const TableCommit& commit) {
-  return std::ranges::any_of(*commit.updates, [](const json::value& update) {
-    const json::object& members = update.as_object();
-    return text(members, "action") == "add-snapshot" && is_delete_or_overwrite(child(members, "snapshot"));
-  });
 }
 
 }  // namespace
@@ -153,6 +140,7 @@ struct Catalog::State {
   Turns commits;
   ScanLog scans;
   LimitHandler limit_handler;
+  DropHandler drop_handler;
 };
 
 Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes, const Clock& clock)
@@ -169,6 +157,12 @@ Catalog::~Catalog() { state_->pins.set_metadata_cache({}); }
 const Clock& Catalog::clock() const { return state_->clock; }
 
 ScanLog& Catalog::scans() { return state_->scans; }
+
+boost::asio::awaitable<void> Catalog::observe(const Caller& caller, const Loaded& table, const Sighting& sighting) {
+  return record_sighting(state_->store.metadata(), caller, table, sighting, clock().now_unix_ms());
+}
+
+void Catalog::set_drop_handler(DropHandler handler) { state_->drop_handler = std::move(handler); }
 
 void Catalog::set_limit_handler(LimitHandler handler) { state_->limit_handler = std::move(handler); }
 
@@ -215,12 +209,22 @@ Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vecto
     co_return invalid("A transaction must change 1 to {} tables", metadata::kTableChangesMax);
   }
   const std::span<const TableCommit> all(commits);
-  CO_TRY_LET(std::vector<Loaded> committed, co_await state_->commit(caller, all));
+  auto result = co_await state_->commit(caller, all);
+  for (std::size_t i = 0; i < commits.size() && result.code() == Errc::commit_conflict; ++i) {
+    auto refused = sighting_of_commit(commits[i]);
+    if (!refused || refused->kind != Sighting::Kind::change) continue;
+    refused->kind = Sighting::Kind::attempt;
+    const auto current = co_await load(caller, commits[i].kind, commits[i].name);
+    if (current) co_await observe(caller, *current, *refused);
+  }
+  CO_TRY_LET(std::vector<Loaded> committed, std::move(result));
   for (std::size_t i = 0; i < commits.size() && !caller.fence; ++i) {
-    if (!moves_main(commits[i])) continue;
+    const auto sighting = sighting_of_commit(commits[i]);
+    if (!sighting) continue;
     // The commit has happened, so a failure from here on only leaves the writer behind the job.
+    co_await observe(caller, committed[i], *sighting);
     const auto offered = co_await offer_handover(state_->store.metadata(), caller.warehouse.id, committed[i].id,
-                                                 adds_delete_or_overwrite(commits[i]));
+                                                 sighting->kind == Sighting::Kind::change);
     if (!offered || !*offered) continue;
     auto latest = co_await load(caller, commits[i].kind, commits[i].name);
     if (latest && latest->id == committed[i].id) committed[i] = *std::move(latest);
@@ -243,6 +247,13 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
   }
   const auto revision = applied(std::move(change));
   if (!revision) co_return naming(revision.error(), source);
+  if (kind != TableKind::table || source.levels == target.levels) co_return Unit{};
+  // The new namespace may have another policy. After a failure, it applies from the table's next check.
+  if (const auto row = co_await find(caller, kind, target)) {
+    metadata::QueueTables check{metadata::group_scope(metadata::group_of(row->bucket))};
+    check.tables.push_back(metadata::table_key(row->bucket, row->id));
+    (void)co_await state_->store.metadata().execute(std::move(check));
+  }
   co_return Unit{};
 }
 
@@ -250,19 +261,20 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
   Planner planning = state_->planner(caller);
   for (Backoff backoff;;) {
-    metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller)};
+    CO_TRY_LET(const metadata::Table row, co_await find(caller, kind, name));
+    metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller), row.id, row.version};
     if (purge) {
-      CO_TRY_LET(const Loaded loaded, co_await load(caller, kind, name));
+      CO_TRY_LET(const Loaded loaded, co_await state_->load(caller, row));
       CO_TRY_LET(const std::string prefix, key_prefix(caller.warehouse.name, loaded.document->location()));
       const KeyUse deletion{.action = "s3:DeleteObject", .key = prefix, .is_prefix = true, .table = &name};
       CO_TRY(co_await caller.may(deletion));
       CO_TRY_LET(const bool shared, co_await planning.has_other_format(*loaded.document));
       command.purge = !shared && loaded.document->is_enabled("gc.enabled", true);
-      command.expected_id = loaded.id;
-      command.expected_version = loaded.version;
     }
-    if (kind == TableKind::table)
+    if (kind == TableKind::table) {
       CO_TRY(co_await metadata::remember_name(state_->store.metadata(), caller.warehouse.id, name));
+      if (state_->drop_handler) CO_TRY(co_await state_->drop_handler(row, command.purge));
+    }
     const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
     if (revision) co_return Unit{};
     if (revision.code() != Errc::revision_mismatch) co_return naming(revision.error(), name);

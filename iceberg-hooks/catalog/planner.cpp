@@ -133,7 +133,7 @@ Task<> Planner::rebase(Plan& plan, const TableCommit& commit) {
   repeated.updates = &*updates;
   const auto update = [&] { return updated(plan, repeated); };
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, json_bytes, update));
-  co_return Unit{};
+  co_return co_await check_move(plan);  // A replacement can have any update.
 }
 
 Task<Plan> Planner::plan_staged(const TableCommit& commit) {

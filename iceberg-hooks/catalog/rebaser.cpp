@@ -27,7 +27,9 @@ constexpr std::size_t kRebaseWrittenBytesMax = 32 << 20;
 /// Of one decoded manifest list.
 constexpr std::size_t kRebaseListBytesMax = 32 << 20;
 constexpr std::size_t kRebaseManifestsMax = 64;
-constexpr std::size_t kRebaseEntriesMax = 100'000;
+constexpr std::size_t kRebaseEntriesMax = 100'000, kRebaseTargetsMax = 10'000;
+/// Bounds the manifests that are searched for the targets of position deletes.
+constexpr std::size_t kRebaseSearchBytesMax = 64 << 20;
 
 Error not_rebased(std::string_view reason) { return error(Errc::commit_conflict, std::string(reason)); }
 
@@ -86,7 +88,6 @@ Result<ManifestEntry> without_numbers(ManifestEntry entry, const json::object& s
   const bool is_new = entry.status == EntryStatus::added && entry.snapshot_id == number(snapshot, "snapshot-id") &&
                       entry.sequence_number == sequence_number && entry.file_sequence_number == sequence_number;
   if (!is_new || entry.file.first_row_id) return not_rebased("an entry is not new");
-  if (entry.file.content == FileContent::position_deletes) return not_rebased("position deletes are added");
   entry.sequence_number = entry.file_sequence_number = std::nullopt;
   return entry;
 }
@@ -108,8 +109,9 @@ Result<std::unique_ptr<ManifestWriter>> writer_like(const ManifestReader& reader
        .layout = std::move(layout)});
 }
 
+/// Adds the data files that position deletes name to `targets`.
 Result<WrittenManifest> copy_entries(std::string_view bytes, ManifestFile manifest, const json::object& snapshot,
-                                     int format_version) {
+                                     int format_version, Rebaser::Paths& targets) {
   manifest.first_row_id.reset();  // Only a row id that an entry states itself remains.
   ManifestReader reader(manifest, Projection::all);
   reader.feed(bytes);
@@ -120,6 +122,11 @@ Result<WrittenManifest> copy_entries(std::string_view bytes, ManifestFile manife
       return not_rebased("a manifest is too large");
     }
     TRY_LET(const ManifestEntry copy, without_numbers(*std::move(entry), snapshot));
+    if (copy.file.content == FileContent::position_deletes) {
+      const auto target = stated_delete_target(copy.file);
+      if (!target || targets.size() == kRebaseTargetsMax) return not_rebased("position deletes name many files");
+      targets.emplace(*target);
+    }
     TRY(writer->add(copy));
     TRY_LET(entry, reader.next());
   }
@@ -127,14 +134,25 @@ Result<WrittenManifest> copy_entries(std::string_view bytes, ManifestFile manife
   return writer->finish();
 }
 
+Result<> erase_live_files(std::string_view bytes, const ManifestFile& manifest, Rebaser::Paths& paths) {
+  ManifestReader reader(manifest, Projection::scalars);
+  reader.feed(bytes);
+  while (true) {
+    TRY_LET(const std::optional<ManifestEntry> entry, reader.next());
+    if (!entry) return reader.finish();
+    if (entry->live()) paths.erase(entry->file.path);
+  }
+}
+
 }  // namespace
 
 Task<json::array> Rebaser::rebase(const StaleCommit& stale, const json::array& updates) {
   SnapshotMover mover(*plan_.before->table, stale);
-  CO_TRY_LET(ManifestList stale_parent, co_await read_list(*stale.base, Projection::scalars));
-  CO_TRY_LET(ManifestList parent, co_await read_list(*stale.head, Projection::all));
+  CO_TRY_LET(ManifestList stale_parent, co_await read_list(stale.base, Projection::scalars));
+  CO_TRY_LET(ManifestList parent, co_await read_list(stale.head, Projection::all));
+  const ManifestList head = parent;
   for (const json::object* snapshot : stale.added) {
-    CO_TRY_LET(ManifestList stale_list, co_await read_list(*snapshot, Projection::scalars));
+    CO_TRY_LET(ManifestList stale_list, co_await read_list(snapshot, Projection::scalars));
     const std::function<Result<ManifestList>()> compare = [&] { return added_manifests(stale_parent, stale_list); };
     CO_TRY_LET(const ManifestList added, co_await run_blocking(runtime_, compare));
     ManifestList list;
@@ -158,7 +176,24 @@ Task<json::array> Rebaser::rebase(const StaleCommit& stale, const json::array& u
     stale_parent = std::move(stale_list);
   }
   CO_TRY_LET(plan_.encryption, co_await inherited_encryption(store_, caller_.warehouse.id, read_keys_));
+  // A data file can have only one deletion vector.
+  if (!targets_.empty() && stale.missed_deletes) co_return not_rebased("a compaction has added deletes");
+  CO_TRY(co_await check_targets(head));
   co_return mover.moved_updates(updates);
+}
+
+Task<> Rebaser::check_targets(const ManifestList& head) {
+  std::size_t searched_bytes = 0;
+  for (const ManifestFile& manifest : head) {
+    if (targets_.empty() || searched_bytes > kRebaseSearchBytesMax) break;
+    if (manifest.content != ManifestContent::data) continue;
+    CO_TRY_LET(const std::string bytes, co_await read(manifest.path));
+    searched_bytes += bytes.size();
+    const std::function<Result<>()> search = [&] { return erase_live_files(bytes, manifest, targets_); };
+    CO_TRY(co_await run_blocking(runtime_, search));
+  }
+  if (!targets_.empty()) co_return not_rebased("position deletes name a compacted file");
+  co_return Unit{};
 }
 
 Task<std::string> Rebaser::read(std::string_view path) {
@@ -170,8 +205,9 @@ Task<std::string> Rebaser::read(std::string_view path) {
   co_return co_await read_object(store_, caller_.warehouse.id, read_keys_.emplace_back(*key), kRebaseReadBytesMax);
 }
 
-Task<Rebaser::ManifestList> Rebaser::read_list(const json::object& snapshot, Projection projection) {
-  CO_TRY_LET(const std::string bytes, co_await read(text(snapshot, "manifest-list")));
+Task<Rebaser::ManifestList> Rebaser::read_list(const json::object* snapshot, Projection projection) {
+  if (snapshot == nullptr) co_return ManifestList();
+  CO_TRY_LET(const std::string bytes, co_await read(text(*snapshot, "manifest-list")));
   const std::function<Result<ManifestList>()> decode = [&] { return decode_list(bytes, projection); };
   co_return co_await run_blocking(runtime_, decode);
 }
@@ -180,7 +216,7 @@ Task<ManifestFile> Rebaser::copy_manifest(const ManifestFile& manifest, const js
   if (manifest.key_metadata && !manifest.key_metadata->empty()) co_return not_rebased("a manifest is encrypted");
   CO_TRY_LET(const std::string bytes, co_await read(manifest.path));
   const std::function<Result<WrittenManifest>()> copy = [&] {
-    return copy_entries(bytes, manifest, snapshot, plan_.before->table->format_version());
+    return copy_entries(bytes, manifest, snapshot, plan_.before->table->format_version(), targets_);
   };
   CO_TRY_LET(WrittenManifest written, co_await run_blocking(runtime_, copy));
   CO_TRY_LET(written.file.path, add_file(manifest.path, new_uuid() + "-m0.avro", std::move(written.bytes)));

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <limits>
-#include <map>
 #include <string_view>
 
 #include "firn/base/assert.h"
 #include "firn/base/numbers.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/iceberg/snapshot_index.h"
 
 namespace firn::iceberg {
 namespace {
@@ -25,16 +25,17 @@ bool has_room(const TableMetadata& table, std::string_view counter) {
 }
 
 /// Whether a writer that knew the table's format has made an appending snapshot on `parent`.
-bool is_movable(const json::object& snapshot, std::int64_t parent, int format_version) {
+bool is_movable(const json::object& snapshot, std::optional<std::int64_t> parent, int format_version) {
   const Result<> shaped = check_shape(snapshot, "snapshot",
                                       {{"snapshot-id", Shape::int64},
-                                       {"parent-snapshot-id", Shape::int64},
+                                       {"parent-snapshot-id", Shape::int64, kOptional},
                                        {"sequence-number", Shape::count, format_version >= 2},
                                        {"first-row-id", Shape::count, format_version >= 3},
                                        {"timestamp-ms", Shape::count},
                                        {"manifest-list", Shape::string},
                                        {"summary", Shape::string_map}});
-  if (!shaped || number(snapshot, "parent-snapshot-id") != parent || find_member(snapshot, "key-id")) return false;
+  if (!shaped || optional_number(snapshot, "parent-snapshot-id") != parent || find_member(snapshot, "key-id"))
+    return false;
   if (format_version >= 2 && number(snapshot, "sequence-number") == 0) return false;
   // A `replace` that adds files keeps the rows, which the writer cannot know of the new head.
   return optional_text(child(snapshot, "summary"), "operation") != "replace";
@@ -85,14 +86,10 @@ bool lost_sequence_number(const TableMetadata& table, const json::object& snapsh
 bool follow_compactions(const TableMetadata& table, std::int64_t base, StaleCommit& stale) {
   const json::object& ref = child(child(table.json(), "refs"), stale.branch);
   if (optional_text(ref, "type") != "branch") return false;
-  std::map<std::int64_t, const json::object*> unvisited;
-  for (const HistoryItem& each : table.history().snapshots) {
-    unvisited[each.snapshot_id()] = &each.as_object();
-  }
-  for (auto id = optional_number(ref, "snapshot-id"); id && unvisited.contains(*id);) {
-    const json::object& snapshot = *unvisited.extract(*id).mapped();
+  for (const json::object* ancestor : ancestors_of(table, optional_number(ref, "snapshot-id"))) {
+    const json::object& snapshot = *ancestor;
     if (!find_member(snapshot, "manifest-list") || find_member(snapshot, "key-id")) return false;
-    if (*id == base) {
+    if (number(snapshot, "snapshot-id") == base) {
       stale.base = &snapshot;
       if (stale.head) return true;
       stale.head = &snapshot;
@@ -100,9 +97,26 @@ bool follow_compactions(const TableMetadata& table, std::int64_t base, StaleComm
     }
     if (!is_own_compaction(snapshot)) return false;
     if (!stale.head) stale.head = &snapshot;
-    id = optional_number(snapshot, "parent-snapshot-id");
+    stale.missed_deletes |= child(snapshot, "summary").contains("added-delete-files");
   }
   return false;
+}
+
+/// A replacement of the table has a first snapshot without a parent. Only its numbers can be out of date.
+std::optional<StaleCommit> find_replacement(const TableMetadata& table, const TableCommit& commit) {
+  StaleCommit stale{.requirements = *commit.requirements};
+  std::optional<std::int64_t> last;
+  for (const json::value& item : *commit.updates) {
+    const json::object* update = item.if_object();
+    if (!update || !check_shape(*update, "update", {{"action", Shape::string}})) return std::nullopt;
+    if (text(*update, "action") != "add-snapshot") continue;
+    if (!check_shape(*update, "update", {{"snapshot", Shape::object}})) return std::nullopt;
+    const json::object* snapshot = stale.added.emplace_back(&child(*update, "snapshot"));
+    if (!is_movable(*snapshot, last, table.format_version())) return std::nullopt;
+    last = number(*snapshot, "snapshot-id");
+  }
+  if (!last || stale.added.size() > kStaleSnapshotsMax || table.format_version() < 3) return std::nullopt;
+  return TableMetadata::check(&table, stale.requirements) ? std::optional(std::move(stale)) : std::nullopt;
 }
 
 /// A total that one of the three snapshots lacks is left out.
@@ -130,8 +144,9 @@ void correct_totals(json::object& summary, const StaleCommit& stale) {
 std::optional<StaleCommit> find_stale_commit(const TableMetadata& table, const TableCommit& commit) {
   StaleCommit stale;
   const auto base = read_updates(*commit.updates, table.format_version(), stale);
-  if (!base || !follow_compactions(table, *base, stale)) return std::nullopt;
   if (!has_room(table, "last-sequence-number") || !has_room(table, "next-row-id")) return std::nullopt;
+  if (!base) return find_replacement(table, commit);
+  if (!follow_compactions(table, *base, stale)) return std::nullopt;
   stale.requirements = *commit.requirements;
   bool asserts_base = false;
   for (json::value& item : stale.requirements) {
@@ -156,19 +171,20 @@ SnapshotMover::SnapshotMover(const TableMetadata& table, const StaleCommit& stal
 ManifestListOptions SnapshotMover::next_list() const {
   return {.format_version = format_version_,
           .snapshot_id = number(*stale_.added.at(moved_.size()), "snapshot-id"),
-          .parent_snapshot_id = number(moved_.empty() ? *stale_.head : moved_.back(), "snapshot-id"),
+          .parent_snapshot_id = parent() ? optional_number(*parent(), "snapshot-id") : std::nullopt,
           .sequence_number = format_version_ >= 2 ? sequence_number_ + 1 : 0,
           .first_row_id = next_row_id_};
 }
 
 void SnapshotMover::move_next(const std::string& manifest_list, std::int64_t added_rows) {
   const ManifestListOptions list = next_list();
-  const json::object& parent = moved_.empty() ? *stale_.head : moved_.back();
   json::object snapshot = *stale_.added.at(moved_.size());
-  snapshot["parent-snapshot-id"] = number(parent, "snapshot-id");
-  snapshot["timestamp-ms"] = std::max(number(snapshot, "timestamp-ms"), time_after(number(parent, "timestamp-ms")));
+  if (const json::object* const before = parent()) {
+    snapshot["parent-snapshot-id"] = number(*before, "snapshot-id");
+    snapshot["timestamp-ms"] = std::max(number(snapshot, "timestamp-ms"), time_after(number(*before, "timestamp-ms")));
+  }
   snapshot["manifest-list"] = manifest_list;
-  correct_totals(snapshot["summary"].as_object(), stale_);
+  if (stale_.head) correct_totals(snapshot["summary"].as_object(), stale_);
   if (format_version_ >= 2) snapshot["sequence-number"] = sequence_number_ = list.sequence_number;
   if (format_version_ >= 3) {
     snapshot["first-row-id"] = list.first_row_id;

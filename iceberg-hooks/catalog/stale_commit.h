@@ -12,14 +12,15 @@
 
 namespace firn::iceberg {
 
-/// A commit that adds snapshots to a branch, and has missed only Firn's compactions. All
-/// pointers are into the table and the request.
+/// A commit that adds snapshots to a branch, and has missed only Firn's compactions. Or one that replaces the table,
+/// and so has neither a base nor a head. All pointers are into the table and the request.
 struct StaleCommit {
   std::string branch;
   const boost::json::object* base = nullptr;  ///< The snapshot that the writer asserts.
   const boost::json::object* head = nullptr;
   std::vector<const boost::json::object*> added;  ///< Each is the parent of the next.
   boost::json::array requirements;                ///< The request's, with `head` in place of `base`. They hold.
+  bool missed_deletes = false;                    ///< One of the compactions has added delete files.
 };
 
 /// Decides from the JSON alone. Nothing if `commit` is malformed, conflicts in another way, or has an update that a
@@ -40,6 +41,9 @@ class SnapshotMover {
   boost::json::array moved_updates(boost::json::array updates) const;
 
  private:
+  /// That of the next snapshot, or null.
+  const boost::json::object* parent() const { return moved_.empty() ? stale_.head : &moved_.back(); }
+
   const StaleCommit& stale_;
   int format_version_;
   std::int64_t sequence_number_, next_row_id_;

@@ -20,8 +20,6 @@ firn_library(iceberg_cleanup
     table_space.cpp
     trash.cpp
     trash.h
-    trash_layout.cpp
-    trash_layout.h
     trash_mover.cpp
     trash_mover.h
     trash_versions.cpp

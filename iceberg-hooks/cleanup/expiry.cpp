@@ -13,10 +13,10 @@
 #include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/iceberg/wording.h"
 #include "firn/objects/names.h"
 #include "old_metadata.h"
-#include "trash_layout.h"
 #include "trash_mover.h"
 
 namespace firn::iceberg {

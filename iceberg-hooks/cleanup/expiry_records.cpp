@@ -12,8 +12,8 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/table_files.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/objects/store.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg::cleanup {
 namespace {

@@ -7,8 +7,8 @@
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/other_formats.h"
 #include "firn/iceberg/read_object.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/objects/store.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg::cleanup {
 namespace {

@@ -5,10 +5,10 @@
 
 #include "expiry_records.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/iceberg/wording.h"
 #include "firn/objects/store.h"
 #include "foreign_files.h"
-#include "trash_layout.h"
 #include "trash_mover.h"
 
 namespace firn::iceberg {

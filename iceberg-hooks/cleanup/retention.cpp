@@ -88,9 +88,9 @@ class Retention {
       : table_(table.json()), log_(table.history().log), limits_(limits), now_(now) {
     for (const HistoryItem& item : table.history().snapshots) {
       const json::object& snapshot = item.as_object();
-      // A compaction that was moved before a commit from a slow clock keeps its age.
+      // The time of a compaction's commit is a wrong clock's if it is that far ahead. `now` may lag by a day.
       const UnixMs original = original_time(snapshot);
-      const UnixMs time = original <= now ? original : number(snapshot, "timestamp-ms");
+      const UnixMs time = original <= now + 2 * kDayMs ? original : item.time();
       const std::int64_t id = number(snapshot, "snapshot-id");
       snapshots_[id] = {.id = id,
                         .time = time,

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg {
 

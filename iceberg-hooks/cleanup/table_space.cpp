@@ -6,11 +6,11 @@
 
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/metadata/upload_bytes.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 #include "table_scope.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg {
 namespace cleanup {

@@ -11,13 +11,13 @@
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/read_object.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/iceberg/wording.h"
 #include "firn/metadata/catalog.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
 #include "live_files.h"
-#include "trash_layout.h"
 #include "trash_mover.h"
 #include "trash_versions.h"
 
@@ -248,25 +248,25 @@ Task<> empty_table_trash(const TableJob& job, Emptying& emptying, std::chrono::m
   co_return co_await emptying.remove_hidden(scope.uuid);
 }
 
-Task<> restore_file(const TableJob& job, const TrashBucket& bucket, const TrashedFile& file) {
+Task<> restore_file(const TrashBucket& bucket, const TrashedFile& file, bool dry_run) {
   if (file.original_key.empty()) co_return Errc::not_found;
-  if (job.dry_run) {
+  if (dry_run) {
     CO_TRY_LET(const bool taken, co_await exists(bucket, file.original_key));
     co_return taken ? Result<>(Errc::precondition_failed) : Result<>();
   }
-  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(job.store.metadata(), bucket.id));
+  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(bucket.store.metadata(), bucket.id));
   if (versioning.state != metadata::Versioning::State::off) {
     CO_TRY_LET(const bool undeleted, co_await undelete(bucket, file.original_key, file.entry.etag));
     if (undeleted) {
       std::vector<std::string> copy(1, file.entry.key);
-      CO_TRY(co_await delete_own_objects(job.store, bucket.id, std::move(copy)));
+      CO_TRY(co_await delete_own_objects(bucket.store, bucket.id, std::move(copy)));
       co_return Unit{};
     }
   }
   metadata::RenameObject rename{.bucket = bucket.id, .source_key = file.entry.key, .key = file.original_key};
   rename.cause = maintenance_cause();
   rename.conditions.if_none_match = "*";
-  CO_TRY(co_await job.store.rename(std::move(rename)));
+  CO_TRY(co_await bucket.store.rename(std::move(rename)));
   co_return Unit{};
 }
 
@@ -276,7 +276,7 @@ Task<> restore_files(const TableJob& job, const TrashBucket& bucket, JobReport& 
     metadata::PinFiles pin{.bucket = bucket.id, .skip_missing = true, .fence = job.fence};
     std::vector<Task<>> restores;
     for (std::size_t i = first; i < std::min(files.size(), first + kConcurrentRenames); ++i) {
-      restores.push_back(restore_file(job, bucket, files[i]));
+      restores.push_back(restore_file(bucket, files[i], job.dry_run));
     }
     const auto results = co_await gather(job.runtime, std::move(restores));
     for (std::size_t i = 0; i < results.size(); ++i) {
@@ -298,6 +298,19 @@ Task<> restore_files(const TableJob& job, const TrashBucket& bucket, JobReport& 
     // A registration skips missing files, so a live file may come back without a pin. A release removes the others.
     pin.id = *job.table.id();
     CO_TRY(co_await job.store.metadata().execute(std::move(pin)));
+  }
+  co_return Unit{};
+}
+
+Task<> restore_purged_files(Runtime& runtime, const TrashBucket& bucket, std::vector<TrashedFile> files) {
+  for (std::size_t first = 0; first < files.size(); first += kConcurrentRenames) {
+    std::vector<Task<>> restores;
+    for (std::size_t i = first; i < std::min(files.size(), first + kConcurrentRenames); ++i) {
+      restores.push_back(restore_file(bucket, files[i], false));
+    }
+    for (const Result<>& result : co_await gather(runtime, std::move(restores))) {
+      if (result.code() != Errc::precondition_failed && result.code() != Errc::no_such_key) CO_TRY(result);
+    }
   }
   co_return Unit{};
 }
@@ -343,6 +356,19 @@ Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uui
                                           bucket.clock.now_unix_ms() - older_than.count()));
   CO_TRY(co_await emptying.remove_hidden(uuid));
   co_return emptying.report();
+}
+
+Task<> restore_purged(Runtime& runtime, const TrashBucket& bucket, std::string uuid, UnixMs dropped_ms) {
+  CO_TRY_LET(const std::vector<cleanup::Folder> folders, co_await cleanup::list_folders(bucket, uuid));
+  const cleanup::FileVisitor visit =
+      std::bind_front(cleanup::restore_purged_files, std::ref(runtime), std::cref(bucket));
+  for (const cleanup::Folder& folder : folders) {
+    if (folder.time != dropped_ms) continue;
+    CO_TRY(co_await cleanup::visit_folder(bucket, folder, visit));
+    CO_TRY(co_await cleanup::delete_key_files(bucket, folder));
+  }
+  CO_TRY(co_await cleanup::remove_hidden_versions(bucket, cleanup::trash_prefix(uuid)));
+  co_return Unit{};
 }
 
 Task<bool> has_trash(metadata::Client& client, BucketId bucket, std::string uuid) {

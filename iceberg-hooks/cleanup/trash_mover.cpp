@@ -7,9 +7,8 @@
 #include "firn/base/sleep.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/objects/store.h"
-#include "firn/objects/text_body.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg::cleanup {
 namespace {
@@ -42,17 +41,7 @@ Task<std::uint64_t> move_to_trash(const TableJob& job, std::string key, TrashKey
   CO_TRY_LET(const metadata::FoundObject found, co_await job.store.find(job.bucket.id, key));
   if (found.object.modified_ms > modified_max) co_return Errc::precondition_failed;
   if (only_count) co_return found.object.size_bytes;
-  if (target.needs_key_file) {
-    objects::PutRequest request{.bucket = job.bucket.id, .key = target.key + std::string(kKeyFileSuffix)};
-    request.cause = maintenance_cause();
-    objects::TextBody body(key);
-    CO_TRY(co_await job.store.put(std::move(request), body));
-  }
-  metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key, .key = target.key};
-  rename.source_conditions.if_match = found.object.etag;
-  rename.conditions.if_none_match = "*";
-  rename.cause = maintenance_cause();
-  CO_TRY(co_await job.store.rename(std::move(rename)));
+  CO_TRY(co_await rename_into_trash(job.store, job.bucket.id, std::move(key), found.object.etag, std::move(target)));
   co_return found.object.size_bytes;
 }
 

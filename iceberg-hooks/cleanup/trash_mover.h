@@ -5,14 +5,11 @@
 #include <string>
 #include <vector>
 
+#include "firn/iceberg/trash_layout.h"
 #include "live_files.h"
 #include "table_scope.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg::cleanup {
-
-/// Renames that are under way at once, so that they share the log's syncs.
-inline constexpr std::size_t kConcurrentRenames = 64;
 
 /// Moves one file, unless it was written after `modified_max`. Returns its size.
 Task<std::uint64_t> move_to_trash(const TableJob& job, std::string key, TrashKey target, UnixMs modified_max,

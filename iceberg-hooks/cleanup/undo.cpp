@@ -12,9 +12,9 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/snapshot_index.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/iceberg/wording.h"
 #include "trash.h"
-#include "trash_layout.h"
 
 namespace firn::iceberg {
 namespace cleanup {

@@ -8,6 +8,8 @@ firn_library(iceberg_compaction
     bin_sorter.h
     bins.cpp
     bins.h
+    branches.cpp
+    branches.h
     commit_timing.cpp
     commit_timing.h
     committer.cpp
@@ -19,6 +21,10 @@ firn_library(iceberg_compaction
     file_names.cpp
     file_names.h
     history.cpp
+    hold_reader.cpp
+    hold_reader.h
+    holds.cpp
+    holds.h
     indexer.cpp
     indexer.h
     input_checks.cpp
@@ -52,10 +58,12 @@ firn_library(iceberg_compaction
     table_notes.h
     table_schemas.cpp
     table_schemas.h
+    unsorted_files.cpp
+    unsorted_files.h
+    vector_pack.cpp
+    vector_pack.h
     view.cpp
     view.h
-    writers.cpp
-    writers.h
   HEADERS
     include/firn/iceberg/compaction.h
   DEPS base iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_pins iceberg_stitch iceberg_tasks

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 
 namespace firn::iceberg::compaction {
@@ -16,7 +17,7 @@ Activity::Activity(const View& view) : view_(view) {
     const bool overwrites = optional_text(summary, "operation") == "overwrite" &&
                             optional_text(summary, "deleted-data-files").value_or("0") != "0";
     constexpr UnixMs kTimeMax = std::numeric_limits<UnixMs>::max() / 2;  // Leaves room to add periods.
-    commits_[id] = {std::min(number(snapshot, "timestamp-ms"), kTimeMax), overwrites};
+    commits_[id] = {std::min(original_time(snapshot), kTimeMax), overwrites};
     if (const auto parent = optional_number(snapshot, "parent-snapshot-id")) parents[id] = *parent;
   }
   for (auto id = view.table().current_snapshot_id(); id && commits_.contains(*id);) {

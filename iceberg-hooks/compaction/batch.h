@@ -24,6 +24,7 @@ struct Context {
   const CompactionOptions& options;
   RowMaps row_maps{job};
   bool cancelled = false;         ///< The policy has changed, so the job starts no further batch.
+  std::size_t held_batches = 0;   ///< They were discarded because of a hold.
   IdSet unstitchable = {};        ///< Data files whose position deletes could not be carried over.
   std::string last_failure = {};  ///< The reason of the latest task that failed.
 

@@ -34,6 +34,7 @@ struct Limits {
   std::int64_t final_group_bytes = 0;
   std::optional<std::int64_t> stitch_group_bytes;  ///< Files with row groups of this size are stitched.
   std::optional<Ordering> order;
+  IdSet unsorted = {};  ///< Files that are known not to follow it.
 
   static Limits of(const TableMetadata& table, const CompactionOptions& options);
   /// Any two small files fit into one output.

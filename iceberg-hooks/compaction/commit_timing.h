@@ -10,8 +10,8 @@
 
 namespace firn::iceberg::compaction {
 
-/// Chooses the moment of a job's commits, so that they fail no writer: directly behind a writer's commit while these
-/// come regularly, and not while a branch waits to be published. See docs/decisions/0074.
+/// Chooses the moment of a job's commits: when no hold binds them, which may be directly behind a writer's commit. See
+/// docs/decisions/0074.
 ///
 /// Threads: the job's coroutine.
 class CommitTiming {
@@ -19,7 +19,7 @@ class CommitTiming {
   enum class Decision : std::uint8_t {
     send,
     reload,   ///< The table has changed.
-    give_up,  ///< Any commit might fail a writer.
+    give_up,  ///< A hold is not about to end.
     cancel,   ///< Compaction was turned off during the wait.
   };
 
@@ -27,23 +27,25 @@ class CommitTiming {
 
   /// Before the first `decide` for a batch. If the writer's commit has invalidated the previous batch, its response
   /// still waits, so that a quick repeat can follow it.
-  void begin(const Courtesy& courtesy);
+  void begin(const Plan& plan, const Batch& batch);
 
-  /// For a commit that is ready to follow the head of `table`. It may wait for a writer. `live_files` tells how much
-  /// memory the job holds meanwhile.
-  Task<Decision> decide(const TableMetadata& table, std::size_t live_files);
+  /// For a commit that is ready to follow the head of `table`. It may wait for a writer. `view` has the files of that
+  /// version, or of an earlier one.
+  Task<Decision> decide(const TableMetadata& table, const View& view);
   /// After a commit, and at the end of the job: releases the writer's response.
   Task<> release();
 
  private:
-  /// False if no writer has committed by `deadline`.
-  Task<bool> await_writer(UnixMs deadline, std::size_t live_files);
+  /// Sets `offered_` if a writer makes such a commit by `deadline`.
+  Task<> await_writer(Opening opening, UnixMs deadline, std::size_t live_files);
   bool must_yield() const { return !lent_ && context_.should_yield(); }
 
   Context& context_;
-  Courtesy courtesy_;
-  std::optional<Handover> handover_;  // Unset if the job waits for no writer.
-  bool offered_ = false, lent_ = false;
+  Holds quiet_periods_;               // Of the batch's partitions.
+  std::int64_t oldest_input_ = 0;     // Its file sequence number.
+  std::optional<Handover> handover_;  // Set by the first wait.
+  Opening offered_ = Opening::none;
+  bool lent_ = false;
   int waits_ = 0;
 };
 

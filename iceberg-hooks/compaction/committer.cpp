@@ -83,10 +83,11 @@ Task<> Committer::commit() {
     }
     reloaded = !reloaded && job.clock.steady_now() - started > kFreshRebase;
     if (reloaded) continue;
-    CO_TRY_LET(const auto decision, co_await timing_.decide(view->table(), batch_.start->file_count()));
+    CO_TRY_LET(const auto decision, co_await timing_.decide(view->table(), *draft_.base));
     if (decision == CommitTiming::Decision::reload) continue;
     if (decision != CommitTiming::Decision::send) {
       context_.cancelled = decision == CommitTiming::Decision::cancel;
+      ++context_.held_batches;
       context_.report.counts["outputs_discarded"] += std::exchange(batch_.outputs, {}).size();
       co_return Unit{};
     }
@@ -186,12 +187,15 @@ Task<> Committer::rebase(const View& view) {
   };
   CO_TRY(co_await run_charged(context_.job, validate));
   std::vector<Output> outputs = std::exchange(batch_.outputs, {});
+  VectorPack vectors(context_, view.table(), written_);
   for (std::size_t i = 0; i < outputs.size(); ++i) {
-    bool keep = positions[i].has_value();
-    if (keep && needs_delete_files(outputs[i], *positions[i])) {
-      CO_TRY_LET(keep, co_await carry_deletes(outputs[i], *positions[i], view));
-    }
-    if (keep) {
+    if (!positions[i] || !needs_delete_files(outputs[i], *positions[i])) continue;
+    CO_TRY_LET(const bool carried, co_await carry_deletes(outputs[i], *positions[i], view, vectors));
+    if (!carried) positions[i].reset();
+  }
+  CO_TRY(co_await vectors.flush());
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    if (positions[i]) {
       batch_.outputs.push_back(std::move(outputs[i]));
     } else {
       ++context_.report.counts["outputs_discarded"];
@@ -200,7 +204,7 @@ Task<> Committer::rebase(const View& view) {
   co_return Unit{};
 }
 
-Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const View& view) {
+Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const View& view, VectorPack& vectors) {
   if (std::ranges::any_of(deletes, [](const LiveFile* file) { return file->obstacle != Obstacle::none; })) {
     co_return false;
   }
@@ -220,13 +224,15 @@ Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const 
     if (output.method == Method::conversion) task.data_path = task.inputs.front().file.path;
     task.output_path = new_deletes_path(view.table());
     CO_TRY_LET(task.rows, co_await piece.rows.load());
-    auto carried = co_await context_.worker.carry(task);
+    const bool is_vector = task.format_version >= 3;
+    auto carried = co_await (is_vector ? vectors.carry(task, piece) : context_.worker.carry(task));
     if (carried.code() == Errc::unprocessable) {
       note_failed_carry(output, carried.error().message);
       co_return false;
     }
     if (!carried) co_return carried.error();
     if (carried->restores_rows) co_return false;
+    if (is_vector) continue;
     if (carried->file) written_.insert(task.output_path);
     piece.carried = std::move(carried->file);
   }
@@ -281,7 +287,8 @@ SnapshotChange Committer::describe_change(const View& view) {
   }
   if (!first_dangling_) first_dangling_ = change.removed;
   change.removed.merge(replaced);
-  change.shows_as_delete = !context_.job.table.id() && !batch_.converted.empty() && !change.added.empty();
+  change.is_built_in = context_.job.table.id().has_value();
+  change.shows_as_delete = !change.is_built_in && !batch_.converted.empty() && !change.added.empty();
   return change;
 }
 

@@ -11,8 +11,10 @@
 #include "conversion.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/wording.h"
+#include "hold_reader.h"
 #include "output_writer.h"
 #include "planner.h"
+#include "unsorted_files.h"
 
 namespace firn::iceberg {
 namespace compaction {
@@ -21,6 +23,8 @@ namespace {
 /// Outputs that turn out small, conflicts and bad files call for another plan.
 constexpr int kPassesMax = 8;
 constexpr UnixMs kResumeMs = 60'000;
+/// While a writer changes files faster than they are compacted, only the first few of so many runs work under a hold.
+constexpr int kWastedRunsMax = 5, kWastedRunsCycle = 50;
 
 /// One commit holds about 20 s of rewriting. A lost job repeats no more, and the memory for entries and row maps is
 /// bounded.
@@ -78,8 +82,8 @@ class Run {
   Task<JobReport> run() {
     const auto done = co_await run_passes();
     (void)co_await timing_.release();
-    if (report_.changed) notes_.wasted_runs = 0;
-    if (!report_.changed && work_remains_ && report_.counts.at("outputs_discarded") > 0) ++notes_.wasted_runs;
+    if (notes_.wasted_runs > 0 || report_.counts.at("outputs_discarded") > 0) ++notes_.wasted_runs;
+    if (report_.changed || report_.hold.empty()) notes_.wasted_runs = 0;
     if (!job_.dry_run) notes_.save(job_);
     if (!done && done.code() != Errc::unprocessable) co_return done.error();
     if (!done) {
@@ -129,7 +133,7 @@ class Run {
   /// Grows with everything that can change the next plan. The first failure counts, since it may be transient.
   std::uint64_t progress() const {
     return report_.counts.at("commits") + report_.counts.at("outputs_discarded") + notes_.failed.size() +
-           (context_.last_failure.empty() ? 0 : 1);
+           context_.held_batches + (context_.last_failure.empty() ? 0 : 1);
   }
 
   Task<Plan> plan_pass(int pass) {
@@ -141,11 +145,18 @@ class Run {
         return first_view_->find(file.id) || outputs_.contains(file.id);
       };
     }
+    CO_TRY_LET(request.unsorted, co_await find_unsorted_files(job_, options_, inventory_, *view_));
+    CO_TRY_LET(request.holds, co_await read_holds(job_, options_, view_->table(), *view_));
+    request.works_ahead = context_.held_batches == 0 && notes_.wasted_runs % kWastedRunsCycle < kWastedRunsMax;
     const std::function<Result<Plan>()> work = [&] { return make_plan(request); };
     CO_TRY_LET(Plan plan, co_await run_charged(job_, work));
     // A later pass sees only some files, so without a commit it ends no wait.
-    if (!job_.manual && (!request.in_scope || report_.changed)) notes_.held_since = plan.held_since;
-    work_remains_ = plan.due() || !plan.held_since.empty();
+    if (!job_.manual && (!request.in_scope || report_.changed)) {
+      notes_.held_since = plan.held_since;
+      notes_.planned_at = request.now;
+    }
+    report_.held_files = plan.held_files;
+    report_.hold = plan.hold ? plan.hold->describe() : "";
     report_.reason = plan.reason;
     report_.skipped = plan.skipped;
     report_.due_again = plan.due_again;
@@ -156,9 +167,12 @@ class Run {
     const std::size_t total = count_inputs(plan.bins);
     // A conversion comes last, because a rewrite spares it files. In another catalog it needs a snapshot of its own.
     const Files none;
+    const auto is_outdated = [this, held = context_.held_batches] {
+      return context_.cancelled || context_.held_batches > held;
+    };
     bool converted = plan.conversions.empty();
     for (std::span<const Bin> rest = plan.bins; !rest.empty();) {
-      if (context_.cancelled || yields()) co_return Unit{};
+      if (is_outdated() || yields()) co_return Unit{};
       job_.control.set_progress(total - count_inputs(rest), total, "files");
       const std::span<const Bin> bins = first_batch(rest, plan.limits);
       rest = rest.subspan(bins.size());
@@ -169,7 +183,7 @@ class Run {
     }
     job_.control.set_progress(total, total, "files");
     const bool tidies = plan.metadata_due && !report_.changed && report_.counts.at("outputs_discarded") == 0;
-    if (!context_.cancelled && (!converted || tidies)) {
+    if (!is_outdated() && (!converted || tidies)) {
       CO_TRY(co_await run_batch(std::span<const Bin>(), plan.conversions, plan));
     }
     co_return Unit{};
@@ -193,7 +207,7 @@ class Run {
     Result<> result = co_await writer.write(bins);
     DeleteConverter converter(context_, batch);
     if (result && !conversions.empty()) result = co_await converter.convert(conversions);
-    timing_.begin(plan.courtesy);
+    timing_.begin(plan, batch);
     Committer committer(context_, batch, timing_);
     if (result && (bins.empty() || !batch.outputs.empty())) result = co_await committer.commit();
     const auto cleaned = co_await committer.clean_up();
@@ -264,7 +278,6 @@ class Run {
   CommitTiming timing_;
   std::shared_ptr<const View> first_view_, view_;
   IdSet outputs_;
-  bool work_remains_ = false;  // By the latest plan.
 };
 
 }  // namespace

@@ -1,13 +1,18 @@
 #include <array>
 #include <cstdint>
 
+#include <algorithm>
+#include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/compaction.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/schema_columns.h"
+#include "firn/iceberg/wording.h"
+#include "hold_reader.h"
 #include "inventory.h"
 #include "planner.h"
 #include "sorted_runs.h"
+#include "unsorted_files.h"
 
 namespace firn::iceberg {
 namespace compaction {
@@ -23,6 +28,25 @@ json::object describe_overlap(const View& view, const Ordering& order) {
     if (column != nullptr && mean) overlap[column->name] = *mean;
   }
   return overlap;
+}
+
+/// The quiet periods become one row.
+json::array describe_holds(Holds holds, const Plan& plan) {
+  if (!plan.quiet_periods.empty()) holds.push_back(std::ranges::max(plan.quiet_periods, {}, &Hold::until));
+  std::ranges::stable_sort(holds, {}, &Hold::cause);
+  json::array rows;
+  for (const Hold& hold : holds) {
+    std::string covers = "the table";
+    if (hold.sequence_number != Hold().sequence_number)
+      covers = fmt::format("files up to sequence number {}", hold.sequence_number);
+    if (hold.cause == Hold::Cause::quiet_period) covers = counted(plan.quiet_periods.size(), "partition");
+    rows.push_back(json::object{{"cause", hold.name()},
+                                {"holder", hold.holder},
+                                {"covers", covers},
+                                {"waits_for", hold.describe()},
+                                {"until_unix_ms", hold.until}});
+  }
+  return rows;
 }
 
 json::object describe(const View& view, const Plan& plan) {
@@ -60,6 +84,7 @@ json::object describe(const View& view, const Plan& plan) {
                            {"target_file_bytes", plan.limits.bytes},
                            {"due", plan.due()},
                            {"due_files", due_files},
+                           {"held_files", plan.held_files},
                            {"reason", plan.reason}};
   if (view.head()) description["snapshot_id"] = number(*view.head(), "snapshot-id");
   json::object& skipped = description["skipped"].emplace_object();
@@ -80,11 +105,17 @@ Task<json::object> describe_files(const TableJob& job, const CompactionOptions& 
   compaction::Inventory inventory(job, options, nullptr);
   const auto view = co_await inventory.refresh();
   if (!view && view.code() != Errc::unprocessable) co_return view.error();
+  if (!view) co_return json::object{{"due", false}, {"reason", view.error().message}};
+  const auto notes = compaction::TableNotes::load(job);
+  compaction::PlanRequest request{**view, options, notes, false, job.clock.now_unix_ms()};
+  const auto unsorted = co_await compaction::find_unsorted_files(job, options, inventory, **view);
+  request.unsorted = unsorted.value_or({});
+  CO_TRY_LET(request.holds, co_await compaction::read_holds(job, options, (*view)->table(), **view));
   const std::function<Result<json::object>()> work = [&] {
-    if (!view) return json::object{{"due", false}, {"reason", view.error().message}};
-    const auto notes = compaction::TableNotes::load(job);
-    return compaction::describe(**view,
-                                compaction::make_plan({**view, options, notes, false, job.clock.now_unix_ms()}));
+    const compaction::Plan plan = compaction::make_plan(request);
+    json::object description = compaction::describe(**view, plan);
+    description["holds"] = compaction::describe_holds(request.holds, plan);
+    return description;
   };
   co_return co_await run_charged(job, work);
 }

@@ -31,8 +31,7 @@ std::string directory(const TableMetadata& table, std::string_view property, std
 }
 
 std::string data_path(const TableMetadata& table, std::string_view suffix) {
-  return fmt::format("{}/{}{}{}", directory(table, "write.data.path", "data"), kPrefix, to_string(random_uuid()),
-                     suffix);
+  return fmt::format("{}/{}{}{}", data_directory(table), kPrefix, to_string(random_uuid()), suffix);
 }
 
 std::string metadata_directory(const TableMetadata& table) {
@@ -40,6 +39,8 @@ std::string metadata_directory(const TableMetadata& table) {
 }
 
 }  // namespace
+
+std::string data_directory(const TableMetadata& table) { return directory(table, "write.data.path", "data"); }
 
 std::string new_rewritten_path(const TableMetadata& table) { return data_path(table, ".parquet"); }
 

@@ -10,6 +10,9 @@
 /// The paths of the files that compaction writes. Each call returns a new one, below the table's location.
 namespace firn::iceberg::compaction {
 
+/// Without a final slash.
+std::string data_directory(const TableMetadata& table);
+
 std::string new_rewritten_path(const TableMetadata& table);
 /// The name holds the number of row groups, which manifests do not record.
 std::string new_stitched_path(const TableMetadata& table, std::uint64_t row_groups);

@@ -13,8 +13,8 @@
 namespace firn::iceberg::compaction {
 namespace {
 
-/// Engines truncate bounds to 16 characters.
-constexpr std::size_t kBoundBytesMax = 128;
+/// Engines truncate bounds to 16 characters, and Firn those of sort columns to 256.
+constexpr std::size_t kBoundBytesMax = 1024;
 /// Sums over all live files stay below 2^63.
 constexpr std::int64_t kCountMax = std::int64_t{1} << 41;
 

@@ -11,7 +11,6 @@
 #include "firn/iceberg/wording.h"
 #include "manifest_groups.h"
 #include "sorted_runs.h"
-#include "writers.h"
 
 namespace firn::iceberg::compaction {
 namespace {
@@ -35,15 +34,8 @@ constexpr std::int64_t kBytesPerDeleteFile = 512 << 10;
 constexpr std::int64_t kDeleteFilesEnough = 1000;
 /// ...or once this share of its rows is deleted by position. It is the default of Spark's rewrite_data_files.
 constexpr double kDeletedShare = 0.3;
-/// A quiet period is ignored after this many of them, or at this multiple of `min_input_files`.
-constexpr int kQuietPeriodsMax = 4;
+/// A quiet period is ignored at this multiple of `min_input_files`.
 constexpr std::size_t kBacklogFactor = 100;
-/// Unpublished changes hold a table for this many quiet periods.
-constexpr int kBranchQuietPeriods = 4;
-/// After this many, the writer changes files faster than they are compacted, and the quiet period applies to it too.
-constexpr int kWastedRunsMax = 5;
-/// Allows for the time that a due job waits for its turn.
-constexpr UnixMs kQueueDelayMs = 600'000;
 /// An automatic run commits for manifests alone if it saves this many.
 constexpr std::size_t kManifestsDue = 50;
 constexpr std::size_t kSkipReasonsMax = 20;
@@ -57,6 +49,7 @@ class Planner {
       : request_(request),
         view_(request.view),
         activity_(request.view),
+        rules_(request.view.table(), request.options, request.notes, request.now),
         threshold_(request.manual ? 1 : std::max(request.options.min_input_files, 1U)),
         converts_(request.manual ? request.options.method == CompactionMethod::deletes
                                  : request.options.converts_deletes),
@@ -64,9 +57,7 @@ class Planner {
     plan_.limits = Limits::of(view_.table(), request.options);
     if (is_behind_) plan_.limits.stitch_group_bytes = kStitchedRowGroupBytesMin;
     add_unreadable(view_.global_deletes(), unreadable_global_);
-    if (request.manual || !request.options.writer_margin) return;
-    plan_.courtesy.writer_margin_ms = request.options.writer_margin->count();
-    plan_.courtesy.waits_after_first_commit = plan_.limits.order.has_value();
+    plan_.limits.unsorted = request.unsorted;
   }
 
   Plan run() {
@@ -77,7 +68,6 @@ class Planner {
       if (!request_.in_scope) plan_metadata();
     }
     if (!request_.in_scope || !request_.manual) plan_conversions();
-    if (plan_.due()) spare_branches();
     plan_.reason = plan_.due() ? describe_work() : explain_idleness();
     return std::move(plan_);
   }
@@ -132,6 +122,12 @@ class Planner {
     const DeleteLoad load = view_.load_on(file, many && counts_equality ? enough : 0);
     return (many && load.files >= enough) ||
            (load.rows > 0 && static_cast<double>(load.rows) >= kDeletedShare * static_cast<double>(file.records));
+  }
+
+  /// An earlier release, or a table property since changed, may have left a sorted file with useless bounds.
+  bool needs_bounds(const LiveFile& file) const {
+    return request_.options.method == CompactionMethod::rewrite && !request_.in_scope && plan_.limits.is_sorted(file) &&
+           has_truncated_bounds(view_, file, *plan_.limits.order);
   }
 
   /// For a stitched file with small row groups: whether this plan has room to rewrite it.
@@ -201,55 +197,40 @@ class Planner {
     return bins;
   }
 
-  /// Whether writers that would fail after a compaction have been at work in the partition.
-  bool hold(const Id& id, const Partition& partition, std::size_t backlog) {
-    const UnixMs period = request_.options.quiet_period.count();
-    if (request_.manual || period <= 0 || backlog >= kBacklogFactor * threshold_) return false;
-    if (!is_quiet_period(id, activity_.last_contested(partition), period)) return false;
-    if (!expects_delete_) expects_delete_ = expects_commit(true);
-    if (!*expects_delete_) return true;
-    // Directly after a delete, its writer has no other under way. After an append, another process may have one.
-    plan_.courtesy.only_behind_writer = plan_.courtesy.needs_delete = true;
-    return false;
-  }
-
-  /// Whether the table's only writer will commit soon. It walks all snapshots, so only a plan that would wait asks.
-  bool expects_commit(bool only_deletes) const {
-    const std::optional<UnixMs>& margin_ms = plan_.courtesy.writer_margin_ms;
-    return margin_ms && request_.notes.wasted_runs < kWastedRunsMax &&
-           has_one_writer(view_.table(), request_.now - request_.options.quiet_period.count()) &&
-           next_commit_expected_by(view_.table(), *margin_ms, only_deletes) > request_.now;
-  }
-
-  /// A commit to main would keep it from being fast-forwarded to a branch.
-  void spare_branches() {
-    const UnixMs period = kBranchQuietPeriods * request_.options.quiet_period.count();
-    if (request_.manual || period <= 0) return;
-    const auto changed = last_unpublished_change(view_.table());
-    const bool held = is_quiet_period(Id(), changed, period);
-    const bool waited_enough = !held && changed > request_.now - period;
-    if (!waited_enough) plan_.courtesy.spares_branches_since = request_.now - period;
-    plan_.courtesy.only_behind_writer |= held;
-    if (!held || expects_commit(false)) return;
-    plan_.bins.clear();
-    plan_.conversions.clear();
-    plan_.metadata_due = false;
-  }
-
-  /// Whether a `period` after `contested` lasts, and the wait for `id` has not been too long. Notes the wait.
-  bool is_quiet_period(const Id& id, std::optional<UnixMs> contested, UnixMs period) {
-    if (!contested || *contested + period <= request_.now) return false;
-    const TableNotes& notes = request_.notes;
-    const auto before = notes.held_since.find(id);
-    // After a longer gap, another node has probably compacted the partition since.
-    const bool continues =
-        before != notes.held_since.end() && request_.now - notes.saved_at <= kQuietPeriodsMax * period + kQueueDelayMs;
-    const UnixMs since = continues ? before->second : request_.now;
-    const UnixMs until = std::min(*contested + period, since + kQuietPeriodsMax * period);
-    if (until <= request_.now) return false;
-    plan_.held_since[id] = since;
-    wake_at(until);
+  /// Call it for a hold that covers work which is due. Returns whether that work must be left to a later run.
+  bool postpones(const Hold& hold) {
+    plan_.held_since[hold.key()] = rules_.held_since(hold);
+    if (!rules_.binds(hold)) return false;
+    if (!plan_.hold || hold.cause < plan_.hold->cause) plan_.hold = hold;
+    const HoldRules::Period opening = rules_.expected(hold);
+    const bool may_wait = request_.works_ahead || hold.cause == Hold::Cause::writer;
+    if (may_wait && opening.contains(request_.now)) return false;
+    if (may_wait && opening.from > request_.now) wake_at(opening.from);
+    wake_at(rules_.end_of(hold));
     return true;
+  }
+
+  /// For work whose oldest file has that sequence number: the last one that stays held, or -1.
+  std::int64_t held_up_to(std::int64_t oldest) {
+    std::int64_t last = -1;
+    for (const Hold& hold : request_.holds) {
+      if (oldest <= hold.sequence_number && postpones(hold)) last = std::max(last, hold.sequence_number);
+    }
+    return last;
+  }
+
+  /// The same for work on `files`, with the quiet period of their partition.
+  std::int64_t held_up_to(const Id& partition, const Files& files, std::size_t backlog) {
+    if (files.empty()) return -1;
+    const std::int64_t last =
+        held_up_to(std::ranges::min(files, {}, &LiveFile::file_sequence_number)->file_sequence_number);
+    const UnixMs period = request_.options.quiet_period.count();
+    if (request_.manual || period <= 0 || backlog >= kBacklogFactor * threshold_) return last;
+    const auto contested = activity_.last_contested(view_.partition(partition));
+    if (!contested || *contested + period <= request_.now) return last;
+    const Hold quiet{.cause = Hold::Cause::quiet_period, .until = *contested + period, .partition = partition};
+    if (!plan_.held_since.contains(quiet.key())) plan_.quiet_periods.push_back(quiet);
+    return postpones(quiet) ? quiet.sequence_number : last;
   }
 
   void find_usable(const Id& id, const Partition& partition) {
@@ -282,12 +263,22 @@ class Planner {
     const std::size_t deletes = equalities + partition.positions.size();
     Bin files;
     for (const LiveFile* file : usable_.at(id)) {
-      if (in_scope(*file)) files.push_back({file, needs_deletes_applied(*file, deletes, equalities > 0)});
+      if (in_scope(*file))
+        files.push_back({file, needs_bounds(*file) || needs_deletes_applied(*file, deletes, equalities > 0)});
     }
-    std::vector<Bin> bins = plan_.limits.order ? plan_sorts(files, partition) : plan_merges(files, partition);
-    std::size_t inputs = 0;
-    for (const Bin& bin : bins) inputs += bin.size();
-    if (bins.empty() || hold(id, partition, std::max(inputs, deletes))) return;
+    const auto plan_bins = [&] {
+      return plan_.limits.order ? plan_sorts(files, partition) : plan_merges(files, partition);
+    };
+    std::vector<Bin> bins = plan_bins();
+    Files inputs;
+    for (const Bin& bin : bins) std::ranges::copy(files_of(bin), std::back_inserter(inputs));
+    if (const std::int64_t held = held_up_to(id, inputs, std::max(inputs.size(), deletes)); held >= 0) {
+      // A statement does not depend on the files that a stream has added since its start.
+      const auto is_held = [held](const LiveFile* file) { return file->file_sequence_number <= held; };
+      plan_.held_files += static_cast<std::size_t>(std::ranges::count_if(inputs, is_held));
+      std::erase_if(files, [&](const Input& input) { return is_held(input.file); });
+      bins = plan_bins();
+    }
     std::ranges::move(bins, std::back_inserter(plan_.bins));
   }
 
@@ -315,11 +306,15 @@ class Planner {
     // A new position delete fails a writer that is deleting from the same file.
     IdSet held;
     for (const Id& id : affected) {
-      if (hold(id, view_.partition(id), view_.partition(id).equality.size() + global.size())) held.insert(id);
+      const Partition& partition = view_.partition(id);
+      if (held_up_to(id, partition.data, partition.equality.size() + global.size()) >= 0) held.insert(id);
     }
     std::int64_t rows = 0;
     for (const LiveFile* file : deletes) {
-      if (file->manifest->unpartitioned ? !held.empty() : held.contains(file->partition)) continue;
+      if (file->manifest->unpartitioned ? !held.empty() : held.contains(file->partition)) {
+        ++plan_.held_files;
+        continue;
+      }
       if (rows >= kConvertedRowsMax) return wake_at(request_.now);
       plan_.conversions.push_back(file);
       rows += file->records;
@@ -340,6 +335,9 @@ class Planner {
     // Each of Firn's commits leaves a few manifests. They alone are no reason for another.
     plan_.metadata_due =
         plan_.dangling_deletes >= threshold_ || saved >= kManifestsDue || (request_.manual && has_foreign);
+    if (!plan_.metadata_due || held_up_to(0) < 0) return;
+    plan_.metadata_due = false;
+    plan_.held_files = std::max<std::size_t>(plan_.held_files, 1);
   }
 
   void wake_at(UnixMs time) { plan_.due_again = std::min(plan_.due_again.value_or(time), time); }
@@ -360,11 +358,11 @@ class Planner {
 
   std::string explain_idleness() const {
     if (!view_.head()) return "The table has no snapshot.";
-    if (plan_.held_since.contains(Id())) return "Waiting for a branch or a staged snapshot to be published.";
-    if (!plan_.held_since.empty()) {
+    if (plan_.hold && plan_.hold->cause == Hold::Cause::quiet_period) {
       return fmt::format("Waiting for the quiet period of {} with recent position deletes or overwrites.",
-                         counted(plan_.held_since.size(), "partition"));
+                         counted(plan_.quiet_periods.size(), "partition"));
     }
+    if (plan_.hold) return fmt::format("Waiting for {}.", plan_.hold->describe());
     std::string reason = request_.manual ? "No partition has 2 small files or a file with deletes"
                                          : fmt::format("No partition has {} small files or enough deletes", threshold_);
     if (request_.options.method == CompactionMethod::deletes) reason = "No equality delete can be converted";
@@ -377,13 +375,13 @@ class Planner {
   const PlanRequest& request_;
   const View& view_;
   Activity activity_;
+  HoldRules rules_;
   std::size_t threshold_;
   bool converts_, is_behind_;
   IdMap<Files> usable_;  // The data files that are not skipped, by partition.
   IdSet unblocked_;      // The same.
   std::size_t inconvertible_global_ = 0;
   std::int64_t taken_stitched_bytes_ = 0;
-  std::optional<bool> expects_delete_;  // Computed for the first partition in a quiet period.
   Files unreadable_global_;
   std::size_t skipped_files_ = 0, deferred_files_ = 0;
   Plan plan_;

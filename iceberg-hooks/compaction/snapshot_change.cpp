@@ -4,11 +4,11 @@
 #include <array>
 #include <string_view>
 
+#include "branches.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "firn/iceberg/writer_positions.h"
-#include "writers.h"
 
 namespace firn::iceberg::compaction {
 namespace {
@@ -148,12 +148,10 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
   }
   const std::vector<std::string> branches = moved_branches(table);
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";
-  // Time travel uses a snapshot's schema, so a clock that is behind must not date a new schema before its commit.
-  const bool has_new_schema = optional_number(*view.head(), "schema-id") != number(table.json(), "current-schema-id");
-  const UnixMs time = next_snapshot_time(table, has_new_schema ? table_time(table.json(), now) : now);
+  fields[kOriginalTimeKey] = std::to_string(now);
   json::object snapshot{{"snapshot-id", change.snapshot_id},
                         {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
-                        {"timestamp-ms", time},
+                        {"timestamp-ms", compaction_time(table, change.is_built_in)},
                         {"manifest-list", change.manifest_list},
                         {"schema-id", number(table.json(), "current-schema-id")}};
   snapshot["summary"] = std::move(fields);

@@ -32,6 +32,7 @@ struct SnapshotChange {
   /// An engine's compaction that began earlier looks for new position deletes only in deletes and overwrites. If it
   /// missed a conversion, it would bring rows back. Only the built-in catalog rejects such a commit itself.
   bool shows_as_delete = false;
+  bool is_built_in = true;  ///< The table is in the built-in catalog.
 };
 
 /// A key in the summary: the bytes that added files share with removed ones.

@@ -68,10 +68,10 @@ std::map<const LiveFile*, std::uint32_t> find_foreign_runs(const std::vector<Spa
   return numbers;
 }
 
-/// Spark sorts its files but gives them no sort order id, so an automatic run takes their order on trust.
+/// Spark sorts its files but gives them no sort order id, so an automatic run needs only that their bounds agree.
 bool is_in_order(const LiveFile& file, const Limits& limits, bool manual) {
   const std::optional<std::int32_t>& id = limits.order->sort_order_id;
-  return limits.is_sorted(file) || (id && (!manual || file.sort_order_id == id));
+  return limits.is_sorted(file) || (id && !limits.unsorted.contains(file.id) && (!manual || file.sort_order_id == id));
 }
 
 /// Whether half as many files would do, as after deletes, better compression or a larger target size.
@@ -150,6 +150,16 @@ std::vector<Bin> pack_runs(const Pool& pool, const Limits& limits) {
     if ((next - first > 1 || first->is_required) && limits.is_worthwhile(bin)) bins.push_back(std::move(bin));
   }
   return bins;
+}
+
+bool has_truncated_bounds(const View& view, const LiveFile& file, const Ordering& order) {
+  return std::ranges::any_of(file.ranges, [&](const KeyRange& range) {
+    constexpr std::size_t kTruncatedBytesMin = 16;
+    const std::size_t size = range.lower.size();
+    return std::ranges::count(order.columns, range.column) != 0 && view.type_of(range.column).is_bytes() &&
+           size >= kTruncatedBytesMin && range.upper.size() == size && range.upper.back() == range.lower.back() + 1 &&
+           range.upper.starts_with(std::string_view(range.lower).substr(0, size - 1));
+  });
 }
 
 std::optional<double> mean_overlap(const View& view, std::int32_t column) {

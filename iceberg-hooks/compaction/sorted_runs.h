@@ -18,6 +18,9 @@ std::vector<Pool> find_runs(const View& view, const Bin& files, const Limits& li
 /// Divides the pool into the inputs of sorts. Each becomes one run.
 std::vector<Bin> pack_runs(const Pool& pool, const Limits& limits);
 
+/// Whether the bounds of an ordered column look cut off before its values differ.
+bool has_truncated_bounds(const View& view, const LiveFile& file, const Ordering& order);
+
 /// The mean number of files of a partition whose bounds of `column` include a value, over the files' lower bounds.
 /// Nothing if no file has bounds.
 std::optional<double> mean_overlap(const View& view, std::int32_t column);

@@ -22,7 +22,6 @@ TableNotes TableNotes::load(const TableJob& job) {
 
 void TableNotes::save(const TableJob& job) {
   if (failed.empty() && held_since.empty()) return all_notes().erase(job.table.name());
-  saved_at = job.clock.now_unix_ms();
   all_notes().put(job.table.name(), std::make_shared<const TableNotes>(*this));
 }
 

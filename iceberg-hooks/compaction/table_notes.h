@@ -18,12 +18,11 @@ struct TableNotes {
     UnixMs retry_at = 0;
   };
   IdMap<Failure> failed;
-  /// When each partition that is due was first left alone for its quiet period. The zero id stands for the whole
-  /// table, which a branch holds.
+  /// When each hold first delayed the work that is due.
   IdMap<UnixMs> held_since;
-  /// Runs in a row that discarded outputs and committed nothing.
+  UnixMs planned_at = 0;  ///< When `held_since` was last confirmed.
+  /// Runs without a commit, since the first one that discarded its outputs.
   int wasted_runs = 0;
-  UnixMs saved_at = 0;
 
   /// Without the failures that are to be tried again now.
   static TableNotes load(const TableJob& job);

@@ -5,6 +5,7 @@ firn_library(iceberg_model
     document.h
     expired_history.cpp
     future_times.cpp
+    hold_property.cpp
     json_shape.cpp
     metadata_file.cpp
     partitioning.cpp
@@ -24,6 +25,7 @@ firn_library(iceberg_model
   HEADERS
     include/firn/iceberg/expired_history.h
     include/firn/iceberg/future_times.h
+    include/firn/iceberg/hold_property.h
     include/firn/iceberg/json_shape.h
     include/firn/iceberg/metadata_file.h
     include/firn/iceberg/primitive_columns.h
@@ -33,6 +35,6 @@ firn_library(iceberg_model
     include/firn/iceberg/table_metadata.h
     include/firn/iceberg/view_metadata.h
     include/firn/iceberg/writer_positions.h
-  DEPS base iceberg_format
+  DEPS base config iceberg_format
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -1,5 +1,6 @@
 #include "firn/iceberg/snapshot_index.h"
 
+#include <algorithm>
 #include "firn/iceberg/json_shape.h"
 
 namespace firn::iceberg {
@@ -20,6 +21,17 @@ std::vector<const json::object*> ancestors_of(const TableMetadata& table, std::o
     id = optional_number(*ancestors.back(), "parent-snapshot-id");
   }
   return ancestors;
+}
+
+std::vector<UnixMs> last_writes(const TableMetadata& table) {
+  const HistoryList& log = table.history().log;
+  const UnixMs updated = number(table.json(), "last-updated-ms");  // A writer's clock may be ahead.
+  std::vector<UnixMs> times;
+  for (auto entry = log.rbegin(); entry != log.rend() && times.size() < 2; ++entry) {
+    const HistoryItem* const snapshot = table.history().find_snapshot(entry->snapshot_id());
+    if (!snapshot || !is_own_compaction(snapshot->as_object())) times.push_back(std::min(entry->time(), updated));
+  }
+  return times;
 }
 
 SnapshotFiles files_of_snapshot(const json::object& snapshot) {

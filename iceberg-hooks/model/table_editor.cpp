@@ -12,6 +12,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/future_times.h"
+#include "firn/iceberg/hold_property.h"
 #include "partitioning.h"
 #include "table_document.h"
 
@@ -137,6 +138,12 @@ UnixMs TableEditor::last_logged_time() const {
   return unedited_.log.empty() ? 0 : unedited_.log.back().time();
 }
 
+const json::object* TableEditor::find_snapshot(std::int64_t id) const {
+  if (const json::object* edited = find_by_id(items(table_, "snapshots"), "snapshot-id", id)) return edited;
+  const HistoryItem* const item = unedited_.find_snapshot(id);
+  return item ? &item->as_object() : nullptr;
+}
+
 bool TableEditor::has_snapshot(std::int64_t id) const {
   return (std::ranges::binary_search(earlier_, id) || added_.contains(id)) && !removed_.contains(id);
 }
@@ -188,7 +195,10 @@ Result<> TableEditor::apply_one(std::string_view action, const json::object& upd
   if (action == kRestoreHistoryAction && is_by_job_) return restore_history(update);
   if (action == "assign-uuid") return assign_uuid(table_, "table-uuid", update);
   if (action == "set-location") return set_location(table_, update);
-  if (action == "set-properties") return set_properties(table_, update);
+  if (action == "set-properties") {
+    TRY(set_properties(table_, update));
+    return resolve_hold_property(table_, update, now_);
+  }
   if (action == "remove-properties") return remove_properties(table_, update);
   return invalid("Unknown table update: {}", action);
 }
@@ -197,11 +207,13 @@ Result<> TableEditor::finish() {
   TRY(check_defaults());
   TRY(finish_removals());
   TRY_LET(const std::optional<UnixMs> corrected, take_repair_request(table_, now_));
-  if (corrected) make_history_editable();
   if (!corrected) TRY(check_parents(table_, unedited_.snapshots, added_, now_));
   TRY(log_main_branch(corrected.has_value()));
-  if (corrected) TRY(repair_future_times(table_, now_, *corrected));
-  has_edited_snapshots_ |= corrected.has_value();
+  if (corrected) {
+    make_history_editable();
+    repair_future_times(table_, now_, *corrected);
+    has_edited_snapshots_ = true;
+  }
   derive_members(table_);
   return {};
 }
@@ -245,13 +257,12 @@ Result<> TableEditor::log_main_branch(bool is_clock_confirmed) {
   const auto current = ref_snapshot_id(table_, kMainBranch);
   if (!current || current == main_before_) return {};
   const bool is_new = added_.contains(*current);
-  if (!is_new) make_history_editable();
   const UnixMs previous = last_logged_time();
-  const json::object& snapshot = *find_by_id(items(table_, "snapshots"), "snapshot-id", *current);
+  const json::object& snapshot = *find_snapshot(*current);
   UnixMs time = is_new ? number(snapshot, "timestamp-ms") : now_;
   const bool is_own = is_new && is_by_firn(snapshot);
   // Only the clock dates a rollback or a fast-forward, so any time of the table can show that it is behind.
-  const UnixMs latest = is_new ? previous : latest_time(table_);
+  const UnixMs latest = is_new ? previous : latest_time(table_, unedited_);
   const UnixMs earlier = is_future(latest, now_) ? latest : std::max(previous, number(snapshot, "timestamp-ms"));
   if (!is_clock_confirmed && !is_own) TRY(check_order(table_, time, earlier, now_));
   if (is_new && time < previous - kClockSkewMaxMs) time = time_after(previous);
@@ -346,11 +357,12 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   const std::int64_t id = number(snapshot, "snapshot-id");
   if (has_snapshot(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
-  if (added_.empty() && last_logged_time() >= number(snapshot, "timestamp-ms")) {
-    make_history_editable();
-    has_edited_snapshots_ |= move_compactions_before(table_, snapshot);
+  // A compaction that is not dated before its child would hide the child from time travel.
+  const HistoryItem* const parent = unedited_.find_snapshot(optional_number(snapshot, "parent-snapshot-id"));
+  if (parent && is_own_compaction(parent->as_object()) && !is_future(time_after(parent->time()), now_)) {
+    snapshot["timestamp-ms"] = std::max(number(snapshot, "timestamp-ms"), time_after(parent->time()));
   }
-  TRY(check_time(table_, snapshot, now_));
+  if (!is_by_job_ || !is_own_compaction(snapshot)) TRY(check_time(table_, snapshot, now_));
   list_in(table_, "snapshots").push_back(std::move(snapshot));
   added_.insert(id);
   return {};

@@ -28,6 +28,7 @@ class TableEditor {
  private:
   void make_history_editable();
   bool has_snapshot(std::int64_t id) const;
+  const json::object* find_snapshot(std::int64_t id) const;
   /// 0 if the log is empty.
   UnixMs last_logged_time() const;
   Result<> apply_one(std::string_view action, const json::object& update);

@@ -139,9 +139,11 @@ bool is_own_compaction(const json::object& snapshot) {
   return optional_text(summary, "operation") == "replace" && optional_text(summary, "firn.job") == "compact";
 }
 
-bool is_delete_or_overwrite(const json::object& snapshot) {
-  const auto operation = optional_text(child(snapshot, "summary"), "operation");
-  return operation == "delete" || operation == "overwrite";
+bool changes_files(const json::object& snapshot) {
+  const json::object& summary = child(snapshot, "summary");
+  const auto operation = optional_text(summary, "operation");
+  return (operation == "delete" || operation == "overwrite") && !summary.contains("firn.job") &&
+         optional_text(summary, "added-equality-deletes").value_or("0") == "0";
 }
 
 TableMetadata::TableMetadata(json::object document, SnapshotHistory earlier, bool extends_snapshots)

@@ -5,6 +5,7 @@ firn_library(iceberg_pins
     file_walk.cpp
     file_walk.h
     handover.cpp
+    hold_record.cpp
     own_objects.cpp
     pending_tables.cpp
     pending_tables.h
@@ -23,10 +24,12 @@ firn_library(iceberg_pins
     s3_path.cpp
     stale_deletes.cpp
     stale_deletes.h
+    trash_layout.cpp
     warehouse_files.cpp
     warehouse_files.h
   HEADERS
     include/firn/iceberg/handover.h
+    include/firn/iceberg/hold_record.h
     include/firn/iceberg/other_formats.h
     include/firn/iceberg/own_objects.h
     include/firn/iceberg/pin_owners.h
@@ -34,6 +37,7 @@ firn_library(iceberg_pins
     include/firn/iceberg/reachable_set.h
     include/firn/iceberg/read_object.h
     include/firn/iceberg/s3_path.h
+    include/firn/iceberg/trash_layout.h
     include/firn/iceberg/visited_paths.h
   DEPS base hash iceberg_format iceberg_model jobs metadata_client objects
   PUBLIC_LINKS Boost::json

@@ -2,15 +2,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include "file_walk.h"
+#include "firn/base/ascii.h"
+#include "firn/base/gather.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
+#include "firn/iceberg/trash_layout.h"
+#include "firn/metadata/table_queue.h"
 #include "release.h"
 
 namespace firn::iceberg {
 namespace {
 
 using metadata::Table;
+using Deletes = std::vector<metadata::DeleteObject>;
+
+constexpr auto kLastingErrors = std::to_array({Errc::no_such_key, Errc::precondition_failed, Errc::object_pinned,
+                                               Errc::object_locked, Errc::insufficient_storage});
 
 /// Tables registered before the drop are always covered. This bounds how late a purge notices a later registration.
 constexpr std::chrono::seconds kCheckReuseMax{1};
@@ -51,6 +61,30 @@ Task<> pin_registered_tables(PinContext& context, const Table& dropped) {
   co_return Unit{};
 }
 
+/// Returns the files that cannot move. Those are deleted, so that a purge always ends.
+Task<Deletes> move_purged(PinContext& context, const Table& dropped, Deletes files) {
+  const metadata::GetEntry query{metadata::group_scope(metadata::group_of(dropped.bucket)),
+                                 std::string(cleanup::kUndropKind), metadata::table_key(dropped.bucket, dropped.id)};
+  CO_TRY_LET(const auto record, co_await context.metadata().read(query));
+  if (!record) co_return files;
+  Deletes unmoved;
+  for (std::size_t first = 0; first < files.size(); first += cleanup::kConcurrentRenames) {
+    std::vector<Task<>> moves;
+    for (std::size_t i = first; i < std::min(files.size(), first + cleanup::kConcurrentRenames); ++i) {
+      const auto target = cleanup::trash_key(lower_case(dropped.pointer.uuid), record->modified_ms, files[i].key);
+      moves.push_back(cleanup::rename_into_trash(context.store, dropped.bucket, files[i].key,
+                                                 files[i].conditions.if_match, target));
+    }
+    const auto results = co_await gather(context.runtime, std::move(moves));
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      if (results[i]) continue;
+      if (std::ranges::count(kLastingErrors, results[i].error().code) == 0) co_return results[i].error();
+      if (results[i].code() != Errc::no_such_key) unmoved.push_back(std::move(files[first + i]));
+    }
+  }
+  co_return unmoved;
+}
+
 Task<> purge_reported(PinContext& context, const Table& dropped, std::vector<metadata::PinnedFile> files) {
   std::vector<std::string> keys;
   for (metadata::PinnedFile& file : files) keys.push_back(std::move(file.key));
@@ -68,7 +102,7 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
   // The delete itself spares files that a guarded table pins. This also spares those of tables without a guard.
   const metadata::GetPins query{dropped.bucket, keys};
   CO_TRY_LET(const std::vector<bool> shared, co_await find_pinned(context.metadata(), query, dropped.id));
-  std::vector<metadata::DeleteObject> deletes;
+  Deletes deletes;
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (shared[i]) continue;
     const auto found = co_await context.store.find(dropped.bucket, keys[i]);
@@ -77,6 +111,7 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
     deletes.push_back(
         {.key = std::move(keys[i]), .conditions = {.if_match = found->object.etag}, .cause = maintenance_cause()});
   }
+  CO_TRY_LET(deletes, co_await move_purged(context, dropped, std::move(deletes)));
   if (!deletes.empty()) CO_TRY(co_await context.metadata().delete_objects(dropped.bucket, std::move(deletes)));
   co_return Unit{};
 }

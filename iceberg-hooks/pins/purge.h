@@ -7,7 +7,7 @@
 
 namespace firn::iceberg {
 
-/// Deletes those of `keys` (at most kPinFilesMax) that belong to the dropped table alone: they lie below its location,
+/// Removes those of `keys` (at most kPinFilesMax) that belong to the dropped table alone: they lie below its location,
 /// only dropped tables pin them, and they were not written after the drop. Pins the bucket's registered tables first.
 Task<> purge_files(PinContext& context, const metadata::Table& dropped, std::vector<std::string> keys);
 

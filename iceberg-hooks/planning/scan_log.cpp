@@ -4,13 +4,14 @@
 #include <cmath>
 #include <functional>
 
+#include "firn/base/numbers.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 
 namespace firn::iceberg {
 namespace {
 
-constexpr std::size_t kUsedTablesMax = 10'000, kUsedColumnsMax = 64;
+constexpr std::size_t kUsedTablesMax = 10'000, kUsedColumnsMax = 64, kShapesMax = 64, kShapeColumnsMax = 8;
 constexpr UnixMs kHourMs = 3'600'000;
 constexpr double kHalfLifeHours = 7 * 24;
 /// Keeps sums far from overflowing.
@@ -53,6 +54,10 @@ void TableUsage::decay(UnixMs now) {
   for (ColumnUse& use : columns) {
     for (std::uint64_t* count : {&use.equality_weight, &use.range_weight, &use.kibibytes}) scale(*count);
   }
+  for (ScanShape& shape : shapes) {
+    for (std::uint64_t* count : {&shape.weight, &shape.kibibytes, &shape.table_kibibytes}) scale(*count);
+  }
+  std::erase_if(shapes, [](const ScanShape& shape) { return shape.weight == 0; });
   std::erase_if(columns, [](const ColumnUse& use) { return use.weight() == 0; });
 }
 
@@ -67,6 +72,15 @@ void TableUsage::add(const TableUsage& more) {
   }
   std::ranges::stable_sort(columns, std::greater(), &ColumnUse::weight);
   columns.resize(std::min(columns.size(), kUsedColumnsMax));
+  for (const ScanShape& added : more.shapes) {
+    auto shape = std::ranges::find_if(shapes, std::bind_front(&ScanShape::is_like, &added));
+    if (shape == shapes.end()) shape = shapes.insert(shape, {added.equalities, added.ranges});
+    shape->weight += added.weight;
+    shape->kibibytes += added.kibibytes;
+    shape->table_kibibytes += added.table_kibibytes;
+  }
+  std::ranges::stable_sort(shapes, std::greater(), &ScanShape::weight);
+  shapes.resize(std::min(shapes.size(), kShapesMax));
 }
 
 Result<ScanReport> ScanReport::parse(const json::object& body, const TableMetadata& table) {
@@ -83,16 +97,25 @@ Result<ScanReport> ScanReport::parse(const json::object& body, const TableMetada
   return report;
 }
 
-void ScanLog::record(BucketId warehouse, Uuid table, const Filter& filter, std::uint64_t bytes) {
+void ScanLog::record(BucketId warehouse, Uuid id, const TableMetadata& table, const Filter& filter,
+                     std::uint64_t bytes) {
   TableUsage scan{.weight = kScanWeight};
+  ScanShape& shape = scan.shapes.emplace_back(ScanShape{.weight = kScanWeight});
+  shape.kibibytes = std::min(bytes, kScanBytesMax) >> 10;
+  if (const HistoryItem* head = table.history().find_snapshot(table.current_snapshot_id())) {
+    const auto size = parse_number(optional_text(child(head->as_object(), "summary"), "total-files-size").value_or(""));
+    shape.table_kibibytes = std::min(size.value_or(0), kScanBytesMax) >> 10;
+  }
   for (const auto& [column, is_equality] : restricted_columns(filter)) {
+    auto& ids = is_equality ? shape.equalities : shape.ranges;
+    if (ids.size() < kShapeColumnsMax) ids.push_back(static_cast<std::uint64_t>(column));
     scan.columns.push_back({.column = static_cast<std::uint64_t>(column),
                             .equality_weight = is_equality ? kScanWeight : 0,
                             .range_weight = is_equality ? 0 : kScanWeight,
                             .kibibytes = std::min(bytes, kScanBytesMax) >> 10});
   }
   const MutexLock lock(mutex_);
-  if (usages_.size() < kUsedTablesMax || usages_.contains({warehouse, table})) usages_[{warehouse, table}].add(scan);
+  if (usages_.size() < kUsedTablesMax || usages_.contains({warehouse, id})) usages_[{warehouse, id}].add(scan);
 }
 
 ScanLog::Usages ScanLog::take() {

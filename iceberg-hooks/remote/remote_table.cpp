@@ -49,17 +49,6 @@ const json::object* find_item(const json::array& list, std::string_view key, std
   return nullptr;
 }
 
-/// Firn cannot correct a time in another catalog later, so a new snapshot must not be far ahead of `latest`.
-json::array without_future_times(json::array updates, UnixMs latest) {
-  constexpr UnixMs kAheadMaxMs = 2000;  // A Date header has whole seconds.
-  for (json::value& update : updates) {
-    if (text(update.as_object(), "action") != "add-snapshot") continue;
-    json::object& snapshot = update.at("snapshot").as_object();
-    if (number(snapshot, "timestamp-ms") - kAheadMaxMs > latest) snapshot["timestamp-ms"] = latest;
-  }
-  return updates;
-}
-
 enum class Verdict : std::uint8_t { applied, not_applied, unknown };
 
 /// Whether the commit that added the snapshot `added` is part of `table`. It is not if the branch that the commit
@@ -90,8 +79,7 @@ class RestTable final : public TableAccess {
         name_(catalog + '/' + dotted(table_)),
         uuid_(opened.version.metadata->uuid()),
         location_(opened.version.metadata->location()),
-        bucket_(opened.bucket.id),
-        updated_ms_(number(opened.version.metadata->json(), "last-updated-ms")) {}
+        bucket_(opened.bucket.id) {}
 
   const std::string& name() const override { return name_; }
   std::optional<metadata::TableId> id() const override { return std::nullopt; }
@@ -106,7 +94,6 @@ class RestTable final : public TableAccess {
     if (bucket.id != bucket_ || version.metadata->location() != location_) {
       co_return client_error(Errc::unprocessable, "The table's location changed during the job.");
     }
-    updated_ms_ = number(version.metadata->json(), "last-updated-ms");
     co_return version;
   }
 
@@ -114,9 +101,7 @@ class RestTable final : public TableAccess {
     CO_TRY_LET(const auto session, co_await sessions_());
     CO_TRY_LET(const Routes routes, co_await session->routes());
     outbound::Request request{.method = "POST", .path = routes.table(table_), .response_bytes_max = kMetadataBytesMax};
-    const std::optional<UnixMs> now = session->catalog_time();
-    request.body =
-        commit_body(requirements, now ? without_future_times(updates, std::max(*now, updated_ms_)) : updates);
+    request.body = commit_body(requirements, updates);
     CO_TRY_LET(const auto response, co_await session->send(std::move(request)));
     auto version = co_await session->parse(response, parse_table);
     if (version) co_return version;
@@ -160,7 +145,6 @@ class RestTable final : public TableAccess {
   const TableName table_;
   const std::string name_, uuid_, location_;
   const BucketId bucket_;
-  UnixMs updated_ms_;  ///< Of the last version that was loaded.
 };
 
 }  // namespace

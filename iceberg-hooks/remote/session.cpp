@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "firn/base/digest.h"
-#include "firn/base/time_formats.h"
 
 namespace firn::iceberg::remote {
 namespace {
@@ -126,14 +125,7 @@ Task<outbound::Response> Session::send_once(outbound::Request request) {
   if (!request.body.empty()) request.headers.emplace_back("Content-Type", "application/json");
   auto response = co_await catalog_.send(request);
   if (!response) co_return failure(response.error().code, response.error().message);
-  date_ = parse_date(response->header("date"));
-  date_received_ = SteadyClock::now();
   co_return response;
-}
-
-std::optional<UnixMs> Session::catalog_time() const {
-  if (!date_) return std::nullopt;
-  return *date_ + std::chrono::ceil<std::chrono::milliseconds>(SteadyClock::now() - date_received_).count();
 }
 
 Task<outbound::Response> Session::send(outbound::Request request) {

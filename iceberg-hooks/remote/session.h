@@ -31,8 +31,6 @@ class Session {
   Task<outbound::Response> send(outbound::Request request);
   Task<outbound::Response> get(std::string path, std::size_t response_bytes_max);
   void close();
-  /// The time by the catalog's clock, from the Date header of its last response.
-  std::optional<UnixMs> catalog_time() const;
 
   /// Parses the body of a 200 response, on the blocking pool if it is large.
   template <class T>
@@ -71,8 +69,6 @@ class Session {
   Time token_renewal_;
   Routes routes_;
   Time routes_expiry_;
-  std::optional<UnixMs> date_;
-  Time date_received_;
 };
 
 }  // namespace firn::iceberg::remote

@@ -5,7 +5,11 @@ firn_library(iceberg_scheduler
     advice.h
     commands/configure.cpp
     commands/contents.cpp
+    commands/dropped_tables.cpp
+    commands/failing.cpp
+    commands/hold.cpp
     commands/list.cpp
+    commands/repair_times.cpp
     commands/requests.cpp
     commands/running_job.h
     commands/show.cpp
@@ -16,6 +20,8 @@ firn_library(iceberg_scheduler
     context.h
     dispatcher.cpp
     dispatcher.h
+    drops.cpp
+    drops.h
     due_times.cpp
     due_times.h
     growth.cpp
@@ -45,9 +51,10 @@ firn_library(iceberg_scheduler
     table_run.h
     tables.cpp
     tables.h
-    commands/failing.cpp
-    commands/system_times.cpp
+    workload.cpp
+    workload.h
   HEADERS
+    include/firn/iceberg/dropped_tables.h
     include/firn/iceberg/scheduler.h
     include/firn/iceberg/table_commands.h
   DEPS base config gateway iceberg_access iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_filter iceberg_pins

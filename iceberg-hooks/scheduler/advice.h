@@ -23,18 +23,24 @@ struct Advice {
   };
   double scans = 0;
   std::vector<Column> columns;          ///< The most used first. Without those that partitions already serve.
-  std::vector<std::string> cluster_by;  ///< One or two of them, or none.
+  std::vector<std::string> cluster_by;  ///< One or two of them, or none. It is best for all scans together.
+  std::vector<ScanShape> shapes;        ///< The scans that it follows from.
+  /// After a choice of Firn's: the bytes that scans plan, over those before. And the column whose scans lost most.
+  std::optional<double> planned_ratio;
+  std::string worst_column;
+  std::vector<std::string> undone;  ///< Earlier choices that did harm.
 };
 
 /// `policy` is the effective one. Its columns stay advised while they are used, although their scans now read little.
 Task<Advice> read_advice(SchedulerContext& context, const TableKey& key, const TableMetadata& table,
-                         const Policy& policy);
+                         const Policy& policy, const TableSchedule& schedule);
 boost::json::object to_json(const Advice& advice);
 
 /// If the policy's columns are kAdvisedColumns, replaces them by those that the schedule has chosen.
 void apply_chosen_columns(Policy& policy, const TableSchedule& schedule, const TableMetadata& table);
-/// Chooses the advised columns, at most once a week.
-void follow_advice(const Advice& advice, UnixMs now, TableSchedule& schedule);
+/// Chooses the advised columns, at most once a week. Undoes a choice at once if scans plan more bytes than before it.
+Task<> follow_advice(SchedulerContext& context, const TableKey& key, const TableMetadata& table, Policy policy,
+                     TableSchedule& schedule);
 
 /// One step of the job that adds the scans of this node to the stored counts.
 Task<jobs::Outcome> store_scan_counts(SchedulerContext& context);

@@ -46,8 +46,8 @@ struct SchedulerContext {
   Duration slow_period() const {
     return std::clamp<Duration>(180 * options.delay, Duration(3'000), Duration(3'600'000));
   }
-  /// How much later than usual a writer may commit before a compaction stops waiting for it.
-  Duration writer_margin() const { return std::min(10 * options.delay, Duration(10'000)); }
+  /// For a policy that does not set it. By default four minutes.
+  Duration writer_pause() const { return std::min<Duration>(12 * options.delay, std::chrono::minutes(15)); }
   /// The pause before the next automatic attempt. By default one minute at first, and at most six hours.
   Duration backoff(std::uint32_t failures) const {
     const Duration first = std::max(3 * options.delay, Duration(1'000));

@@ -29,7 +29,11 @@ CompactionOptions compaction_options(const TableJob& job, const JobSettings& set
   options.target_file_bytes = settings.policy.target_file_size;
   options.min_input_files = static_cast<std::uint32_t>(settings.policy.min_input_files.value());
   options.quiet_period = duration_of(settings.policy.quiet_period);
-  if (job.table.id()) options.writer_margin = settings.writer_margin;
+  if (job.table.id()) options.writer_pause = duration_of(settings.policy.writer_pause);
+  if (const std::uint64_t window = settings.policy.compaction_window.value_or(0); window != 0) {
+    options.window = {static_cast<int>(window / kDayMinutes), static_cast<int>(window % kDayMinutes)};
+  }
+  options.read_record = settings.read_holds;
   options.is_still_wanted = settings.is_compaction_on;
   options.position_depth_max = position_depth_max(settings.policy);
   options.method = settings.method;

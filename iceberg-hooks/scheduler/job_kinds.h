@@ -21,7 +21,7 @@ struct JobSettings {
   CompactionMethod method = CompactionMethod::automatic;
   WorkerOptions worker;
   std::function<bool()> should_yield;
-  std::chrono::milliseconds writer_margin{0};
+  std::function<Task<HoldRecord>()> read_holds = {};
   std::function<Task<bool>()> is_compaction_on = {};  ///< Reads the policy again.
   TieringOptions tiering;                             ///< Without the members that follow from the policy.
   TieringState* tiering_state = nullptr;

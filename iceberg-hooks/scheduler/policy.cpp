@@ -30,7 +30,7 @@ constexpr std::uint64_t seconds_of(std::chrono::milliseconds duration) {
   return static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::seconds>(duration).count());
 }
 
-enum class Kind : std::uint8_t { on_off, count, count_or_off, bytes, duration };
+enum class Kind : std::uint8_t { on_off, count, count_or_off, bytes, duration, window };
 
 struct Setting {
   std::string_view name;
@@ -45,6 +45,8 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"target_file_size", &Policy::target_file_size, Kind::bytes, kMiB / 16, 16'384 * kMiB},
     {"min_input_files", &Policy::min_input_files, Kind::count, 2, kCountMax},
     {"quiet_period", &Policy::quiet_period, Kind::duration, 0, 7 * kDay},
+    {"writer_pause", &Policy::writer_pause, Kind::duration, 0, 3600},
+    {"compaction_window", &Policy::compaction_window, Kind::window, 0, kDayMinutes * kDayMinutes},
     {"convert_deletes", &Policy::convert_deletes, Kind::on_off},
     {"expire", &Policy::expire, Kind::on_off},
     {"expire_older_than", &Policy::expire_older_than, Kind::duration, 0, kSecondsMax},
@@ -61,7 +63,7 @@ constexpr auto kSettings = std::to_array<Setting>({
 constexpr std::string_view kColdTier = "cold_tier", kClusterBy = "cluster_by", kExtraLocation = "extra_location";
 constexpr std::size_t kColumnListBytesMax = 2000;
 
-Policy defaults() {
+Policy defaults(const PolicyLevels& levels) {
   const CompactionOptions compaction;
   return {.compaction = 1,
           .min_input_files = compaction.min_input_files,
@@ -76,7 +78,9 @@ Policy defaults() {
           .convert_deletes = compaction.converts_deletes,
           .expire_max_snapshots = 0,
           .restore_points = 1,
-          .managed = 0};
+          .managed = 0,
+          .writer_pause = levels.default_writer_pause,
+          .compaction_window = 0};
 }
 
 /// The values that the jobs use if neither a policy nor a property states one.
@@ -102,18 +106,24 @@ Policy with_implied(Policy policy) {
   return policy;
 }
 
-/// The parent's settings. A table that has `managed` off inherits none of those that it stands for.
+/// The settings from above the table. A level that has `managed` off inherits none of those that it stands for.
 Policy inherited_settings(const PolicyLevels& levels) {
-  Policy parent = with_implied(levels.parent);
-  if (levels.table.managed == 0) {
-    parent.managed = parent.expire_max_snapshots = parent.expire = parent.orphans = std::nullopt;
-    parent.expires_metadata = false;
+  Policy inherited = with_implied(levels.parent);
+  const auto pass_to = [&inherited](const Policy& level) {
+    if (level.managed != 0) return;
+    inherited.managed = inherited.expire_max_snapshots = inherited.expire = inherited.orphans = std::nullopt;
+    inherited.expires_metadata = false;
+  };
+  for (const Policy& level : levels.namespaces) {
+    pass_to(level);
+    inherited = overlay(with_implied(level), inherited);
   }
-  return parent;
+  pass_to(levels.table);
+  return inherited;
 }
 
 Policy server_settings(const PolicyLevels& levels) {
-  if (!levels.is_managed_by_server || levels.table.managed || levels.parent.managed) return {};
+  if (!levels.is_managed_by_server || levels.table.managed || levels.above().managed) return {};
   return with_implied({.managed = 1, .expires_metadata = true});
 }
 
@@ -131,7 +141,11 @@ std::string scaled(std::uint64_t value, std::span<const Scale> scales, std::stri
 /// Exact, and accepted as input.
 std::string format_setting(Kind kind, std::uint64_t value) {
   if (kind == Kind::on_off) return value != 0 ? "on" : "off";
-  if (kind == Kind::count_or_off && value == 0) return "off";
+  if ((kind == Kind::count_or_off || kind == Kind::window) && value == 0) return "off";
+  if (kind == Kind::window) {
+    const std::uint64_t start = value / kDayMinutes, end = (start + value) % kDayMinutes;
+    return fmt::format("{:02}:{:02}-{:02}:{:02}", start / 60, start % 60, end / 60, end % 60);
+  }
   if (kind == Kind::bytes) return scaled(value, kSizeScales, "");
   return kind == Kind::duration ? scaled(value, kTimeScales, "s") : std::to_string(value);
 }
@@ -140,7 +154,24 @@ Error must_be(std::string_view name, std::string_view what) {
   return client_error(Errc::invalid_argument, fmt::format("{} must be {}.", name, what));
 }
 
+std::optional<std::uint64_t> parse_minute_of_day(std::string_view text) {
+  const std::size_t colon = text.find(':');
+  if (colon == std::string_view::npos || colon > 2 || text.size() != colon + 3) return std::nullopt;
+  const auto hour = parse_number(text.substr(0, colon)), minute = parse_number(text.substr(colon + 1));
+  if (!hour || !minute || *minute >= 60 || 60 * *hour + *minute > kDayMinutes) return std::nullopt;
+  return (60 * *hour + *minute) % kDayMinutes;
+}
+
+Result<std::uint64_t> parse_window(std::string_view name, std::string_view text) {
+  if (text == "off") return std::uint64_t{0};
+  const std::size_t dash = text.find('-');
+  const auto start = parse_minute_of_day(text.substr(0, dash)), end = parse_minute_of_day(text.substr(dash + 1));
+  if (!start || !end || start == end) return must_be(name, "off, or two different times in UTC, such as 06:00-23:30");
+  return *start * kDayMinutes + (*end + kDayMinutes - *start) % kDayMinutes;
+}
+
 Result<std::uint64_t> parse_setting(const Setting& setting, std::string_view text) {
+  if (setting.kind == Kind::window) return parse_window(setting.name, text);
   if (setting.kind == Kind::duration) return parse_seconds(setting.name, text);
   if (setting.kind == Kind::count_or_off && text == "off") return std::uint64_t{0};
   if (setting.kind == Kind::count || setting.kind == Kind::count_or_off) return parse_count(setting.name, text);
@@ -199,14 +230,20 @@ Policy overlay(Policy over, const Policy& under) {
   return over;
 }
 
+Policy PolicyLevels::above() const {
+  Policy stated = parent;
+  for (const Policy& level : namespaces) stated = overlay(level, stated);
+  return stated;
+}
+
 Policy PolicyLevels::effective() const {
   Policy inherited = inherited_settings(*this);
-  const Policy stated = prevailing(properties.value_or(Policy()), parent);
+  const Policy stated = prevailing(properties.value_or(Policy()), above());
   for (const Setting& setting : kSettings) {
     if (inherited.*setting.member && stated.*setting.member) inherited.*setting.member = stated.*setting.member;
   }
   if (!stated.cluster_by.empty()) inherited.cluster_by = stated.cluster_by;
-  return overlay(with_implied(table), overlay(std::move(inherited), overlay(server_settings(*this), defaults())));
+  return overlay(with_implied(table), overlay(std::move(inherited), overlay(server_settings(*this), defaults(*this))));
 }
 
 Policy policy_of_properties(const TableMetadata& table) {
@@ -226,8 +263,15 @@ Policy policy_of_properties(const TableMetadata& table) {
 
 boost::json::object PolicyLevels::describe() const {
   const Policy own = with_implied(table), inherited = inherited_settings(*this), server = server_settings(*this);
-  const Policy stated = prevailing(properties.value_or(Policy()), parent);
+  const Policy stated = prevailing(properties.value_or(Policy()), above());
   const Policy values = properties ? overlay(effective(), overlay(stated, property_defaults())) : effective();
+  const Policy nearer = inherited_settings({.namespaces = namespaces});
+  const auto source_of = [&](std::string Policy::* member) -> std::string_view {
+    if (!(table.*member).empty()) return "table";
+    if (!(stated.*member).empty()) return "sort order";
+    if (!(nearer.*member).empty()) return "namespace";
+    return (parent.*member).empty() ? "default" : parent_kind;
+  };
   boost::json::object described;
   for (const Setting& setting : kSettings) {
     const Policy::Value& value = values.*setting.member;
@@ -235,16 +279,13 @@ boost::json::object PolicyLevels::describe() const {
     boost::json::object row{{"value", nullptr}, {"source", has_property ? "table property" : "default"}};
     if (value) row["value"] = format_setting(setting.kind, *value);
     if (server.*setting.member) row["source"] = "server";
-    if (inherited.*setting.member) row["source"] = parent_kind;
+    if (inherited.*setting.member) row["source"] = nearer.*setting.member ? "namespace" : parent_kind;
     if (stated.*setting.member) row["source"] = "table property";
     if (own.*setting.member) row["source"] = "table";
     described[setting.name] = std::move(row);
   }
-  const std::string_view above = parent.cold_tier.empty() ? "default" : parent_kind;
-  described[kColdTier] = {{"value", values.cold_tier}, {"source", table.cold_tier.empty() ? above : "table"}};
-  std::string_view source = parent.cluster_by.empty() ? "default" : parent_kind;
-  if (!stated.cluster_by.empty()) source = "sort order";
-  described[kClusterBy] = {{"value", values.cluster_by}, {"source", table.cluster_by.empty() ? source : "table"}};
+  described[kColdTier] = {{"value", values.cold_tier}, {"source", source_of(&Policy::cold_tier)}};
+  described[kClusterBy] = {{"value", values.cluster_by}, {"source", source_of(&Policy::cluster_by)}};
   described[kExtraLocation] = {{"value", "off"}, {"source", "default"}};
   if (!table.extra_location.empty()) described[kExtraLocation] = {{"value", table.extra_location}, {"source", "table"}};
   return described;

@@ -13,8 +13,8 @@ namespace firn::iceberg {
 
 class TableMetadata;
 
-/// The maintenance settings of a table, a warehouse or a catalog. An unset member is inherited. Switches are 0 or 1,
-/// and durations are in seconds. Stored by position: append only.
+/// The maintenance settings of a table, a namespace, a warehouse or a catalog. An unset member is inherited. Switches
+/// are 0 or 1, and durations are in seconds. Stored by position: append only.
 struct Policy {
   using Value = std::optional<std::uint64_t>;
   Value compaction, target_file_size, min_input_files, quiet_period;
@@ -35,9 +35,13 @@ struct Policy {
   Value managed;  ///< Stands for several settings, as far as the same level leaves them unset.
   /// Not a setting. Expiry also removes old metadata files, unless release 0.3.0 or an earlier one stored the policy.
   bool expires_metadata = false;
+  Value writer_pause;
+  Value compaction_window;  ///< 0: the whole day. Otherwise `kDayMinutes` times its first minute, plus its length.
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
+
+inline constexpr std::uint64_t kDayMinutes = 1440;
 
 inline constexpr std::string_view kNoColdTier = "off";
 inline bool has_cold_tier(const Policy& policy) { return !policy.cold_tier.empty() && policy.cold_tier != kNoColdTier; }
@@ -61,13 +65,17 @@ struct PolicyLevels {
   /// The settings that the table's Iceberg properties state. Unset if the table could not be loaded.
   std::optional<Policy> properties;
   bool is_managed_by_server = false;
+  std::vector<Policy> namespaces = {};  ///< Between the parent and the table, outermost first.
+  std::uint64_t default_writer_pause = 0;
 
+  /// The settings that the namespaces and the parent state.
+  Policy above() const;
   /// Leaves only those members unset that the table's properties decide. A table's own policy wins. The parent's
   /// cannot shorten the retention that the properties state, and yields to their target file size and to the
   /// table's sort order.
   Policy effective() const;
   /// Whether a level has `expire` off, and not only by default.
-  bool forbids_expiry() const { return (table.expire || parent.expire) && !is_on(effective().expire); }
+  bool forbids_expiry() const { return (table.expire || above().expire) && !is_on(effective().expire); }
   /// {name: {"value", "source"}}
   boost::json::object describe() const;
 };

@@ -7,6 +7,7 @@
 
 #include "firn/base/numbers.h"
 #include "firn/iceberg/handover.h"
+#include "firn/iceberg/hold_record.h"
 #include "firn/iceberg/scan_log.h"
 #include "firn/metadata/table_queue.h"
 
@@ -82,12 +83,25 @@ Task<> queue_tables(metadata::Client& client, BucketId scope, std::vector<std::s
   co_return Unit{};
 }
 
+Task<> change_entry(metadata::Client& client, BucketId scope, metadata::EntryChange change) {
+  metadata::ChangeEntries command{.scope = scope};
+  command.changes.push_back(std::move(change));
+  CO_TRY(co_await client.execute(std::move(command)));
+  co_return Unit{};
+}
+
+Task<> mark_trash_bucket(metadata::Client& client, std::string bucket) {
+  CO_TRY_LET(const auto marked, co_await read_entry(client, metadata::kClusterScope, kTrashKind, bucket));
+  if (!marked) CO_TRY(co_await change_entry(client, metadata::kClusterScope, put_entry(kTrashKind, bucket)));
+  co_return Unit{};
+}
+
 Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string table) {
   CO_TRY_LET(const auto schedule, co_await read_record<TableSchedule>(client, scope, table));
   CO_TRY_LET(const auto queued, co_await read_entry(client, scope, metadata::kTableQueuedKind, table));
   Changes changes;
-  for (const std::string_view kind :
-       {TableSchedule::kKind, TableHistory::kKind, TableUsage::kKind, HandoverRecord::kKind, kPolicyKind}) {
+  for (const std::string_view kind : {TableSchedule::kKind, TableHistory::kKind, TableUsage::kKind,
+                                      HandoverRecord::kKind, HoldRecord::kKind, kPolicyKind}) {
     changes.push_back(remove_entry(kind, table));
   }
   if (schedule && schedule->timer_ms) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/iceberg/scan_log.h"
 #include "firn/iceberg/table_space.h"
 #include "firn/iceberg/tiering.h"
 #include "firn/metadata/entries.h"
@@ -24,7 +25,8 @@ inline constexpr std::string_view kTimerKind = "table-timer";
 /// Cluster scope. Key: the name of a bucket that may have a trash. No value.
 inline constexpr std::string_view kTrashKind = "table-trash";
 /// Value: a Policy. For a warehouse, in its bucket's scope under the empty key. For a remote catalog or table, in the
-/// cluster scope under its key. A built-in table has its policy in its row.
+/// cluster scope under its key. A namespace follows its parent: see `policy_key`. A built-in table has its policy in
+/// its row.
 inline constexpr std::string_view kPolicyKind = "table-policy";
 
 /// The index of a row in `job_kinds`.
@@ -72,6 +74,22 @@ struct SpaceState {
   std::optional<UnixMs> due_ms;  ///< Set if the table has changed since.
 };
 
+/// Compaction that was due and stayed under a hold, at the last automatic run.
+struct HeldState {
+  UnixMs since_ms = 0;  ///< 0 if nothing is held.
+  std::uint64_t files = 0;
+  std::string hold;
+  bool is_backlog = false;  ///< So many that queries are slow.
+};
+
+/// Checks whether the columns that Firn has chosen helped.
+struct ChoiceCheck {
+  std::vector<ScanShape> before;  ///< The scans that led to the choice. Empty if there is nothing to check.
+  std::string previous_columns;
+  bool is_sorted = false;            ///< The table's stored scans began after the sort.
+  std::vector<std::string> harmful;  ///< Earlier choices that were undone.
+};
+
 /// Key: the table's. Written only under its claim.
 struct TableSchedule {
   static constexpr std::string_view kKind = "table-schedule";
@@ -93,6 +111,9 @@ struct TableSchedule {
   UnixMs latest_time_ms = 0;  ///< In the metadata of a built-in table, at the last check.
   GrowthState growth;
   SpaceState space;
+  HeldState held;
+  ChoiceCheck check;
+  std::uint64_t partitions = 0;  ///< When its space was measured.
 
   JobSchedule& of(JobId job);
 };
@@ -155,6 +176,12 @@ struct RequestResult {
   JobRecord record;
 };
 
+/// Cluster scope. Key: the id of a remote catalog whose polls fail.
+struct CatalogFailure {
+  static constexpr std::string_view kKind = "table-poll-failure";
+  std::string reason;
+};
+
 using Changes = std::vector<metadata::EntryChange>;
 
 metadata::EntryChange put_entry(std::string_view kind, std::string key, std::string value = {});
@@ -183,6 +210,10 @@ Task<> for_each_table_page(metadata::Client& client, BucketId scope,
 
 /// Has maintenance check these tables of one group, as after a commit.
 Task<> queue_tables(metadata::Client& client, BucketId scope, std::vector<std::string> tables);
+/// The sweep looks for the trash of dropped tables only in marked buckets.
+Task<> mark_trash_bucket(metadata::Client& client, std::string bucket);
+/// Applies one change.
+Task<> change_entry(metadata::Client& client, BucketId scope, metadata::EntryChange change);
 /// The changes that remove all entries of a table that no longer exists, except its claim.
 Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string table);
 

@@ -25,8 +25,15 @@ constexpr int kFailuresInRowMax = 3;
 Task<jobs::Outcome> RemotePoller::pass(jobs::Run& run) {
   if (run.first()) catalogs_.clear();
   CO_TRY_LET(const auto catalogs, co_await context_.remotes.list());
-  std::erase_if(catalogs_,
-                [&](const auto& each) { return !std::ranges::count(catalogs, each.first, &RemoteCatalog::id); });
+  const auto is_removed = [&](const auto& each) {
+    return !std::ranges::count(catalogs, each.first, &RemoteCatalog::id);
+  };
+  for (const auto& each : catalogs_) {
+    if (!is_removed(each)) continue;
+    const auto removal = remove_entry(CatalogFailure::kKind, each.first);
+    CO_TRY(co_await change_entry(context_.metadata, metadata::kClusterScope, removal));
+  }
+  std::erase_if(catalogs_, is_removed);
   std::size_t queued = 0;
   std::string problems;
   for (const RemoteCatalog& catalog : catalogs) {
@@ -36,15 +43,28 @@ Task<jobs::Outcome> RemotePoller::pass(jobs::Run& run) {
     if (run.stopping() || context_.stopping) co_return jobs::Outcome{};
     queued += polled.value_or(0);
     watched.failures = polled ? 0 : watched.failures + 1;
+    CO_TRY(co_await note_result(catalog, watched, polled ? "" : reason_of(polled.error())));
     if (polled) continue;
     table_metrics().poll_failures.add();
     watched.retry = context_.clock.steady_now() +
                     std::min<SchedulerContext::Duration>(context_.backoff(watched.failures), kPollPeriodMax);
     problems += fmt::format("; cannot poll {}", catalog.name);
-    if (watched.failures == 1) log::warn("cannot poll catalog {}: {}", catalog.name, reason_of(polled.error()));
   }
   if (queued == 0 && problems.empty()) co_return jobs::Outcome{};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("tables queued: {}{}", queued, problems)};
+}
+
+/// A single failure is usually a restart of the catalog, so only the next one reaches the health list.
+Task<> RemotePoller::note_result(const RemoteCatalog& catalog, Watched& watched, std::string reason) {
+  if (std::exchange(watched.logged, reason) != reason && !reason.empty()) {
+    log::warn("cannot poll catalog {}: {}", catalog.name, reason);
+  }
+  if (watched.failures == 1 || watched.stored == reason) co_return Unit{};
+  const auto change =
+      reason.empty() ? remove_entry(CatalogFailure::kKind, catalog.id) : put_record(catalog.id, CatalogFailure{reason});
+  CO_TRY(co_await change_entry(context_.metadata, metadata::kClusterScope, change));
+  watched.stored = std::move(reason);
+  co_return Unit{};
 }
 
 /// Continues from the versions that were last checked, so that a new leader does not queue every table.

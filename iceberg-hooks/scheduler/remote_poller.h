@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,12 @@ class RemotePoller {
     bool loaded = false;
     std::uint32_t failures = 0;
     TimePoint retry;
+    std::string logged;                 ///< The reason of the last failure.
+    std::optional<std::string> stored;  ///< That in its CatalogFailure, once this leader has written or removed it.
   };
 
+  /// `reason` is empty after a success.
+  Task<> note_result(const RemoteCatalog& catalog, Watched& watched, std::string reason);
   Task<> load_known(const RemoteCatalog& catalog, Tables& tables);
   /// Returns the number of tables queued.
   Task<std::size_t> poll_catalog(jobs::Run& run, const RemoteCatalog& catalog, Watched& watched);

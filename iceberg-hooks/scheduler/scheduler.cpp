@@ -6,6 +6,7 @@
 #include "advice.h"
 #include "context.h"
 #include "dispatcher.h"
+#include "drops.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/compaction.h"
 #include "firn/jobs/runner.h"
@@ -35,6 +36,7 @@ Scheduler::Scheduler(Runtime& runtime, objects::Store& store, Catalog& catalog, 
     : state_(std::make_unique<State>(runtime, store, catalog, remotes, std::move(options))) {
   table_metrics();
   set_manifest_cache_bytes(state_->context.options.manifest_cache_bytes);
+  catalog.set_drop_handler(std::bind_front(record_drop, std::ref(state_->context)));
   catalog.set_limit_handler(std::bind_front(expire_at_limit, std::ref(state_->context)));
 }
 

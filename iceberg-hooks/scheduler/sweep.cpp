@@ -5,9 +5,11 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <set>
 
+#include "drops.h"
 #include "due_times.h"
 #include "firn/base/log.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/hold_record.h"
 #include "firn/metadata/backup_times.h"
 #include "firn/metadata/binding_list.h"
 #include "firn/metadata/former_replicas.h"
@@ -37,6 +39,7 @@ class Sweep {
       CO_TRY(co_await reconcile(scope));
       CO_TRY(co_await remove_old_results(scope));
     }
+    CO_TRY(co_await end_old_drops());
     if (context_.options.automatic) CO_TRY(co_await empty_abandoned());
     if (queued_ + forgotten_ + emptied_ == 0) co_return jobs::Outcome{};
     co_return jobs::Outcome{
@@ -88,6 +91,7 @@ class Sweep {
     CO_TRY(co_await visit(scope, metadata::kTableQueuedKind, note));
     CO_TRY(co_await visit(scope, TableSchedule::kKind, note_schedule));
     CO_TRY(co_await visit(scope, kPolicyKind, note));
+    CO_TRY(co_await visit(scope, HoldRecord::kKind, note));
 
     std::vector<std::string> unchecked;
     const std::function<void(const std::vector<metadata::Table>&)> compare = [&](const auto& rows) {
@@ -135,6 +139,29 @@ class Sweep {
       CO_TRY(co_await write(scope, std::move(changes)));
     }
     co_return Unit{};
+  }
+
+  /// The trash of a table that can be brought back stays. A purge is a request, so it ends also without automatic jobs.
+  Task<> end_old_drops() {
+    CO_TRY_LET(const std::vector<Drop> drops, co_await list_drops(client_, std::nullopt));
+    for (const Drop& drop : drops) {
+      if (drop.end() > context_.now()) uuids_.insert(drop.uuid());
+    }
+    for (const Drop& drop : drops) {
+      if (drop.end() > context_.now()) continue;
+      CO_TRY(co_await check_running(run_));
+      const auto ended = co_await end_drop(context_, drop, uuids_.contains(drop.uuid()), false);
+      if (ended.code() != Errc::slow_down && ended.code() != Errc::unprocessable) CO_TRY(ended);
+      if (ended) note_emptied(drop.uuid(), warehouse_of(drop.record.row), *ended);
+    }
+    co_return Unit{};
+  }
+
+  void note_emptied(const std::string& uuid, const std::string& bucket, const JobReport& report) {
+    if (!report.changed) return;
+    log::info("trash of the dropped table {} in {}: {}", uuid, bucket, report.reason);
+    count_work(JobId::empty_trash, Counts(report.counts.begin(), report.counts.end()));
+    ++emptied_;
   }
 
   Task<> empty_abandoned() {
@@ -185,10 +212,7 @@ class Sweep {
       // Another site may have maintained a table whose catalog is unknown here.
       if (uuids_.contains(uuid) || (shared_.contains(bucket->id) && !dropped.contains(uuid))) continue;
       CO_TRY_LET(const JobReport report, co_await empty_abandoned_trash(trash, uuid, retention));
-      if (!report.changed) continue;
-      log::info("trash of the dropped table {} in {}: {}", uuid, name, report.reason);
-      count_work(JobId::empty_trash, Counts(report.counts.begin(), report.counts.end()));
-      ++emptied_;
+      note_emptied(uuid, name, report);
     }
     co_return Unit{};
   }
@@ -196,7 +220,7 @@ class Sweep {
   SchedulerContext& context_;
   metadata::Client& client_;
   jobs::Run& run_;
-  std::set<std::string> uuids_;  // The tables that empty their own trash.
+  std::set<std::string> uuids_;  // The tables that empty their own trash, or can be brought back.
   std::set<BucketId> replicas_;
   std::set<BucketId> shared_;  // Buckets that have had more than one term.
   std::set<std::string> trash_buckets_;

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include <algorithm>
 #include "firn/metadata/table_queue.h"
 
 namespace firn::iceberg {
@@ -60,6 +61,16 @@ Result<QualifiedName> parse_qualified_name(std::string_view text) {
     return client_error(Errc::invalid_argument, "A table is named WAREHOUSE/NAMESPACE.TABLE.");
   }
   return parsed;
+}
+
+Result<QualifiedName> parse_target(std::string_view text) {
+  const std::size_t slash = text.find('/');
+  QualifiedName parsed{.scope = std::string(text.substr(0, slash))};
+  if (slash == std::string_view::npos) return parsed;
+  metadata::TableName& name = parsed.name = split_name(text.substr(slash + 1));
+  if (name.levels.empty()) name.levels.push_back(std::exchange(name.name, {}));
+  if (std::ranges::none_of(name.levels, &std::string::empty)) return parsed;
+  return client_error(Errc::invalid_argument, "Name a WAREHOUSE, WAREHOUSE/NAMESPACE or WAREHOUSE/NAMESPACE.TABLE.");
 }
 
 std::string qualified_name(std::string_view scope, const metadata::TableName& name) {

@@ -33,6 +33,8 @@ struct QualifiedName {
 
 /// Splits SCOPE/NAMESPACE.TABLE. A backslash makes the next character literal. Errc::invalid_argument.
 Result<QualifiedName> parse_qualified_name(std::string_view text);
+/// Also accepts SCOPE, SCOPE/NAMESPACE and SCOPE/OUTER.INNER. with a final dot. These have no table's name.
+Result<QualifiedName> parse_target(std::string_view text);
 /// The inverse of `parse_qualified_name`.
 std::string qualified_name(std::string_view scope, const metadata::TableName& name);
 

@@ -61,14 +61,13 @@ void log_record(const std::string& table, const JobRecord& record) {
   log::at(level, "table {}: {} {}: {}", table, kind_of(record.job).name, to_string(record.outcome), record.reason);
 }
 
-/// The sweep looks for the trash of dropped tables only in these buckets.
-Task<> mark_trash_bucket(metadata::Client& client, const std::string& bucket) {
-  CO_TRY_LET(const auto marked, co_await read_entry(client, metadata::kClusterScope, kTrashKind, bucket));
-  if (marked) co_return Unit{};
-  metadata::ChangeEntries command{.scope = metadata::kClusterScope};
-  command.changes.push_back(put_entry(kTrashKind, bucket));
-  CO_TRY(co_await client.execute(std::move(command)));
-  co_return Unit{};
+/// A commit of other files ends the wait, unless the held ones are a backlog.
+void note_held(const JobReport& report, const Policy& policy, UnixMs now, HeldState& held) {
+  constexpr std::uint64_t kHeldBacklogFactor = 100;
+  const bool is_backlog = report.held_files >= kHeldBacklogFactor * policy.min_input_files.value();
+  const bool continues = held.since_ms != 0 && (is_backlog || !report.changed);
+  held = {continues ? std::min(held.since_ms, now) : now, report.held_files, report.hold, is_backlog};
+  if (report.hold.empty()) held = {};
 }
 
 }  // namespace
@@ -96,10 +95,14 @@ Task<> TableRun::execute() {
   if (interrupted) table_metrics().interruptions.add();
   if (ran.code() == Errc::stale_attempt) co_return ran;
   if (ran) schedule_.failures = 0;
-  if (!ran && !interrupted) note_obstacle(ran.error());
+  const auto key = TableKey::parse(assignment_.table);
+  if (!ran && !interrupted) {
+    std::string name;
+    if (key) name = (co_await name_of_table(context_, *key)).value_or("");
+    note_obstacle(name.empty() ? assignment_.table : name, ran.error());
+  }
   schedule_.timer_ms = interrupted ? std::optional(context_.now()) : next_timer_without_paused_jobs();
 
-  const auto key = TableKey::parse(assignment_.table);
   const bool missing = ran.code() == Errc::no_such_table;
   schedule_.missing = missing ? schedule_.missing + 1 : 0;
   const bool gone = missing && (!key || !key->is_remote() || schedule_.missing >= kMissingChecksMax);
@@ -147,6 +150,9 @@ Task<> TableRun::run_jobs() {
   }
   const bool has_commits = schedule_.metadata_location != table.version.metadata_location;
   plan_jobs(context_, schedule_, policy, table.version.metadata_location, tiering);
+  // A hold may have been released, which is no commit.
+  JobSchedule& compaction = schedule_.of(JobId::compact);
+  if (schedule_.held.since_ms != 0 && compaction.failures == 0) compaction.due_ms = context_.now();
   const JobSettings settings = job_settings(policy);
   for (const JobKind& kind : job_kinds()) {
     duties_.braked |= context_.is_braked(request.has_value());
@@ -171,6 +177,7 @@ Task<> TableRun::update_space(const OpenTable& table, const JobSettings& setting
   const TableJob job = reading_job(context_, table, control_);
   const auto files = co_await describe_table_files(job, settings);
   Result<TableSpace> space = Errc::unprocessable;
+  if (files && files->contains("partitions")) schedule_.partitions = files->at("partitions").to_number<std::uint64_t>();
   if (files) space = co_await measure_table(job, *files);
   if (control_.interrupted()) co_return Errc::cancelled;
   state = {table.bucket.name, space.value_or(state.space), context_.now(), std::nullopt};
@@ -187,19 +194,23 @@ Task<Policy> TableRun::review_table(const TableKey& key, const TableVersion& ver
   CO_TRY_LET(const GrowthReview growth, co_await run_blocking(context_.runtime, review));
   plan_growth(context_, schedule_, growth);
   schedule_.excess_history_bytes = 0;
-  if (!is_on(policy.expire) && !levels.table.expire && !levels.parent.expire) {
+  if (!is_on(policy.expire) && !levels.table.expire && !levels.above().expire) {
     const std::function<Result<HistoryBytes>()> count = [&] { return count_history(table); };
     CO_TRY_LET(const HistoryBytes bytes, co_await run_blocking(context_.runtime, count));
     const bool is_excessive = bytes.replaced > std::max(kHistoryFactor * bytes.live, kHistoryBytesMin);
     if (is_excessive) schedule_.excess_history_bytes = bytes.replaced;
   }
   schedule_.follows_advice = policy.cluster_by == kAdvisedColumns && !has_sort_order(table);
-  if (schedule_.follows_advice) {
-    Policy so_far = policy;
-    apply_chosen_columns(so_far, schedule_, table);
-    CO_TRY_LET(const Advice advice, co_await read_advice(context_, key, table, so_far));
-    follow_advice(advice, context_.now(), schedule_);
-  }
+  if (schedule_.follows_advice && !is_dry_run())
+    CO_TRY(co_await follow_advice(context_, key, table, policy, schedule_));
+  if (!schedule_.follows_advice) schedule_.check = {};
+  if (!is_on(policy.compaction)) schedule_.held = {};
+  const auto tell_catalog = [&policy](HoldRecord& record) {
+    record.writer_pause_ms = 1000 * static_cast<UnixMs>(policy.writer_pause.value());
+    record.quiet_period_ms = 1000 * static_cast<UnixMs>(policy.quiet_period.value());
+    return Result<>();
+  };
+  if (!key.is_remote()) CO_TRY(co_await edit_hold_record(context_.metadata, key.scope(), key.text(), tell_catalog));
   apply_chosen_columns(policy, schedule_, table);
   co_return policy;
 }
@@ -226,10 +237,12 @@ JobSettings TableRun::job_settings(const Policy& policy) {
   const SchedulerOptions& options = context_.options;
   JobSettings settings{.policy = policy,
                        .worker = options.worker,
-                       .writer_margin = context_.writer_margin(),
                        .tiering = {.mover = options.mover, .day = options.lifecycle_day},
                        .tiering_state = &schedule_.tiering,
                        .automatic = options.automatic};
+  settings.read_holds = [this] {
+    return read_hold_record(context_.metadata, assignment_.fence.scope, assignment_.table);
+  };
   settings.is_compaction_on = [this] { return is_compaction_on(); };
   settings.tiering.stopping = [this] { return control_.interrupted(); };
   if (const std::optional<JobRequest>& request = assignment_.request) {
@@ -282,6 +295,8 @@ Task<> TableRun::run_job(const JobKind& kind, const OpenTable& table, const JobS
   if (!report && control_.interrupted()) co_return Errc::cancelled;
   // The writer changed during the job.
   if (report.code() == Errc::read_only_replica) CO_TRY(co_await read_duties(table.bucket.id, duties_.is_remote));
+  if (kind.id == JobId::compact && report && !record.manual)
+    note_held(*report, settings.policy, context_.now(), schedule_.held);
   fill(record, report);
   record.finished_ms = context_.now();
   record.cpu_ms = static_cast<std::uint64_t>(control_.cpu() / std::chrono::milliseconds(1));
@@ -319,7 +334,7 @@ JobRecord TableRun::new_record(JobId job) const {
           .finished_ms = context_.now()};
 }
 
-void TableRun::note_obstacle(const Error& failure) {
+void TableRun::note_obstacle(const std::string& table, const Error& failure) {
   // A table that must not be maintained is skipped. That is no failure, and waiting would not change it.
   const bool skipped = failure.code == Errc::unprocessable;
   schedule_.obstacle = shortened(reason_of(failure), kReasonBytesMax);
@@ -331,7 +346,7 @@ void TableRun::note_obstacle(const Error& failure) {
     count_job(record);
   } else if (!skipped && failure.code != Errc::no_such_table) {
     table_metrics().load_failures.add();
-    log::warn("cannot check table {} for maintenance: {}", assignment_.table, schedule_.obstacle);
+    log::warn("cannot check table {} for maintenance: {}", table, schedule_.obstacle);
   }
 }
 

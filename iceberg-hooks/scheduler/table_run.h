@@ -53,7 +53,7 @@ class TableRun {
   Task<JobReport> call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
   JobRecord new_record(JobId job) const;
   /// Records why no job could run.
-  void note_obstacle(const Error& failure);
+  void note_obstacle(const std::string& table, const Error& failure);
   Task<Changes> table_changes();
   Task<> release(Changes changes);
 

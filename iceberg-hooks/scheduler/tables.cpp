@@ -208,21 +208,48 @@ Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string 
   co_return decode_policy(entry ? entry->value : std::string());
 }
 
+std::string policy_key(const TableKey& key, metadata::NamespaceName levels) {
+  const std::string parent = key.is_remote() ? catalog_key(key.catalog_id) : "";
+  return parent + qualified_name("", {std::move(levels), ""}).substr(1);
+}
+
+Task<PolicyLevels> read_policies_above(SchedulerContext& context, const TableKey& key,
+                                       const metadata::NamespaceName& path) {
+  PolicyLevels levels{.parent_kind = key.is_remote() ? "catalog" : "warehouse",
+                      .is_managed_by_server = !key.is_remote() && context.options.managed,
+                      .default_writer_pause = static_cast<std::uint64_t>(context.writer_pause().count() / 1000)};
+  metadata::NamespaceName outer;
+  CO_TRY_LET(levels.parent, co_await read_policy(context, key.bucket, policy_key(key, outer)));
+  for (const std::string& level : path) {
+    outer.push_back(level);
+    if (policy_key(key, outer).size() > metadata::kEntryKeyBytesMax) break;
+    CO_TRY_LET(levels.namespaces.emplace_back(), co_await read_policy(context, key.bucket, policy_key(key, outer)));
+  }
+  co_return levels;
+}
+
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
                                  const std::optional<metadata::Table>& row, const TableMetadata* table) {
-  PolicyLevels levels;
+  CO_TRY_LET(PolicyLevels levels, co_await read_policies_above(context, key, row ? row->name.levels : key.name.levels));
   if (table) levels.properties = policy_of_properties(*table);
   if (row) {
-    levels.is_managed_by_server = context.options.managed;
     CO_TRY_LET(levels.table, decode_policy(row->policy));
-    CO_TRY_LET(levels.parent, co_await read_policy(context, row->bucket, ""));
     co_return levels;
   }
-  levels.parent_kind = "catalog";
   CO_TRY_LET(levels.table, co_await read_policy(context, key.scope(), key.text()));
   if (table && !table->uuid().empty() && levels.table.table_uuid != table->uuid()) levels.table = {};
-  CO_TRY_LET(levels.parent, co_await read_policy(context, key.scope(), catalog_key(key.catalog_id)));
   co_return levels;
+}
+
+Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key) {
+  if (key.is_remote()) {
+    CO_TRY_LET(const auto catalogs, co_await context.remotes.list());
+    const auto catalog = std::ranges::find(catalogs, key.catalog_id, &RemoteCatalog::id);
+    co_return catalog == catalogs.end() ? std::string() : qualified_name(catalog->name, key.name);
+  }
+  const auto row = co_await live_row(context.metadata, key.bucket, key.id);
+  if (!row && row.code() != Errc::no_such_table) co_return row.error();
+  co_return row ? qualified_name(warehouse_of(*row), row->name) : std::string();
 }
 
 std::string warehouse_of(const metadata::Table& row) {

@@ -57,11 +57,19 @@ Task<std::string> find_obstacle(SchedulerContext& context, const OpenTable& tabl
 /// An empty value is the empty policy.
 Result<Policy> decode_policy(std::string_view value);
 Task<Policy> read_policy(SchedulerContext& context, BucketId scope, std::string key);
+/// The key of a namespace's policy, or without levels that of the warehouse or catalog of `key`. Its scope is the key's
+/// bucket, which for a remote table is the cluster's scope.
+std::string policy_key(const TableKey& key, metadata::NamespaceName levels);
+/// The policies of the warehouse or catalog of `key`, and of the namespaces on `path`.
+Task<PolicyLevels> read_policies_above(SchedulerContext& context, const TableKey& key,
+                                       const metadata::NamespaceName& path);
 /// `row` is that of a built-in table. A remote table's own policy is ignored if it was set for another UUID than that
 /// of `table`, which is null if it could not be loaded.
 Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
                                  const std::optional<metadata::Table>& row, const TableMetadata* table);
 
+/// Empty if the table or its catalog is gone.
+Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key);
 /// The name of the bucket of a built-in table.
 std::string warehouse_of(const metadata::Table& row);
 

@@ -1,5 +1,7 @@
 firn_library(iceberg_stitch
   SOURCES
+    bounds_order.cpp
+    bounds_order.h
     join.cpp
     join.h
     output_schema.cpp
@@ -12,6 +14,6 @@ firn_library(iceberg_stitch
     verify.cpp
     verify.h
   HEADERS include/firn/iceberg/stitch.h
-  DEPS base iceberg_access iceberg_format iceberg_model iceberg_parquet metadata_client objects
+  DEPS base iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_parquet metadata_client objects
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

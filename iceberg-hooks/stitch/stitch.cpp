@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "bounds_order.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/compose.h"
@@ -221,6 +222,17 @@ Task<StitchProbe> probe_for_stitch(const TableJob& job, const TableMetadata& tab
   Result<StitchProbe> probed = co_await probe(job, input, table.format_version() >= kLineageFormat);
   if (probed.code() == Errc::unprocessable) co_return StitchProbe{.obstacle = probed.error().message};
   co_return probed;
+}
+
+Task<BoundsOrder> probe_order(const TableJob& job, const ManifestEntry& input, std::int32_t column, ValueType type) {
+  LoadedFiles files;
+  const Result<> loaded = co_await load_file(job, input, files);
+  if (loaded.code() == Errc::unprocessable) co_return BoundsOrder::unknown;
+  CO_TRY(loaded);
+  const std::function<Result<BoundsOrder>()> judge = [&] {
+    return judge_bounds(files.sources.front(), column, type).value_or(BoundsOrder::unknown);
+  };
+  co_return co_await run_charged(job, judge);
 }
 
 Task<DataFile> stitch(const TableJob& job, const TableMetadata& table, std::span<const ManifestEntry> inputs,

@@ -97,6 +97,7 @@ class Examination {
                       "node. Unless another node has it on auto, their files move only with `firn table tier`.",
                       counted(with_transition_, "table")));
     }
+    findings_.endangered = warned_.size();
     co_return std::move(findings_);
   }
 

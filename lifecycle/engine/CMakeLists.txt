@@ -11,6 +11,8 @@ firn_library(lifecycle
     pace.h
     services.cpp
     services.h
+    table_watch.cpp
+    table_watch.h
     transition_job.cpp
   HEADERS
     include/firn/lifecycle/engine.h

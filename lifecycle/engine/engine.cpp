@@ -8,12 +8,14 @@
 #include "firn/objects/store.h"
 #include "forecast.h"
 #include "services.h"
+#include "table_watch.h"
 
 namespace firn::lifecycle {
 
 struct Engine::State {
   Runtime& runtime;
   Services services;
+  TableWatch tables{services};
 };
 
 Engine::Engine(Runtime& runtime, objects::Store& store, tiers::Mover& mover, TableAdvisor& tables,
@@ -34,5 +36,7 @@ Task<boost::json::object> Engine::check(std::string bucket) {
   return boost::asio::co_spawn(state_->runtime.io(0), forecast(state_->services, std::move(bucket)),
                                boost::asio::use_awaitable);
 }
+
+Task<std::map<std::string, std::string>> Engine::find_endangered_tables() { return state_->tables.warnings(); }
 
 }  // namespace firn::lifecycle

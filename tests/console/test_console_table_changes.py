@@ -167,3 +167,16 @@ def test_a_limited_user_is_offered_only_what_it_may_read(console_server, open_co
     press(page, button(dialog(page), "Roll back"))
     expect(dialog(page)).to_contain_text("s3tables:UpdateTableMetadataLocation")
     assert head(table) == IDS[2]
+
+
+def test_holds_are_listed_and_a_purged_table_comes_back(console_server, open_console, table):
+    TableAdmin(console_server).hold(table.full_name, "2h", "<b>nightly</b>")
+    page = open_console(console_server, table_path(table.full_name, "maintenance"))
+    expect(rows_of(page, "Holds").first).to_contain_text("requested hold (<b>nightly</b>)")
+    table.rest.ok("DELETE", "namespaces/db/tables/t?purgeRequested=true")
+    page = open_console(console_server, f"/tables?warehouse={table.warehouse}")
+    press(page, "button", f"Undrop {table.full_name}")
+    check_page(page, "table-undrop")
+    submit(page, "Undrop")
+    expect(rows_of(page, "Recently dropped")).to_have_count(0)
+    assert head(table) == IDS[2]

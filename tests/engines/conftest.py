@@ -13,8 +13,8 @@ from engines.spark_sql import SparkSql
 from engines.trino_server import TrinoServer
 
 
-def running(engine_class, tmp_path_factory):
-    engine = engine_class(tmp_path_factory.mktemp(engine_class.__name__))
+def running(engine_class, tmp_path_factory, *arguments):
+    engine = engine_class(tmp_path_factory.mktemp(engine_class.__name__), *arguments)
     yield engine
     engine.stop()
 
@@ -41,7 +41,8 @@ def trino_catalogs(request):
 
 @pytest.fixture(scope="session")
 def spark_sql(tmp_path_factory):
-    yield from running(SparkSql, tmp_path_factory)
+    # A statement has one task at a time. The further slots are for concurrent statements that sleep.
+    yield from running(SparkSql, tmp_path_factory, {"spark.master": "local[40]", "spark.default.parallelism": "1"})
 
 
 @pytest.fixture(scope="session")

@@ -1,17 +1,15 @@
 """Snapshot times after a race or a wrong clock, as Spark and Trino see them."""
 
 import datetime
-import re
 import time
 
 import pyarrow
 import pytest
 
 from engines.rest_catalog import firn_catalog
-from harness.catalog import pyiceberg_catalog
+from harness.catalog import Rest, pyiceberg_catalog, set_property, table_path
 from harness.clocks import restart_with_offset
 from harness.compaction import new_table, rows, small_files
-from harness.server import REPOSITORY
 from harness.table_admin import TableAdmin
 
 pytestmark = pytest.mark.engines
@@ -59,9 +57,7 @@ def test_writes_and_time_travel_work_after_the_repair(make_server, spark_sql, tr
     with pytest.raises(Exception, match="Expected sorted snapshot log entries"):
         spark_sql.query(f"insert into {table} values (2)")
 
-    page = (REPOSITORY / "docs/operations/deletion-pause.md").read_text()
-    [repair] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    exec(repair, {"catalog": pyiceberg_catalog(server, "lake"), "input": lambda _: corrected})
+    Rest(server, "lake").ok("POST", table_path("orders", "sales"), set_property("firn.repair-future-times", corrected))
     spark_sql.query(f"refresh table {table}")
     assert spark_sql.query(f"select count(*) from {table} timestamp as of '{corrected}'")[0][0] == 2
     assert count_as_of_now(spark_sql, trino_server, table) == 2

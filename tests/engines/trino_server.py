@@ -12,7 +12,7 @@ from harness.server import free_port
 
 VERSION = 476
 JAVA_VERSION = 25
-PLUGINS = ("iceberg", "delta-lake", "hive")
+PLUGINS = ("iceberg", "delta-lake", "hive", "blackhole")
 FILE_METASTORE = {
     "iceberg": {"iceberg.catalog.type": "TESTING_FILE_METASTORE"},
     "delta_lake": {"hive.metastore": "file"},
@@ -28,7 +28,7 @@ JVM_FLAGS = ["-Xms1g", "-Xmx3g", "-XX:ReservedCodeCacheSize=256m",
 
 def install():
     """Returns the directory of the unpacked server, which has only the plugins that the tests use."""
-    home = downloads.CACHE / f"trino-{VERSION}"
+    home = downloads.CACHE / f"trino-{VERSION}-with-{len(PLUGINS)}-plugins"
     if not home.exists():
         [archive] = jars.fetch([f"io.trino:trino-server:{VERSION}:tar.gz"])
         with downloads.staged(home) as staging:

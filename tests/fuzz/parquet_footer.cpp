@@ -6,6 +6,7 @@
 
 #include "firn/base/assert.h"
 #include "memory_files.h"
+#include "bounds_order.h"
 
 using namespace firn::iceberg;
 
@@ -20,6 +21,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string edited = test::Sample().bytes();
   for (std::size_t i = 0; i + 1 < size; i += 2) edited[data[i] % edited.size()] = input[i + 1];
   for (const std::string& file : {std::string(input), edited}) {
+    ManifestEntry entry;
+    if (const auto source = test::source_of(file, entry)) (void)judge_bounds(*source, 1, {ValueType::Kind::string});
     for (const bool lineage : {false, true}) {
       FIRN_ASSERT(test::stitch_in_memory({file, file}, lineage).code() != firn::Errc::internal);
     }

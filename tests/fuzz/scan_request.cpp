@@ -51,7 +51,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto body = parse_json_object(text);
   if (!body) return 0;
   ScanLog log;
-  if (const auto report = ScanReport::parse(*body, table)) log.record({}, {}, report->filter, report->bytes);
+  if (const auto report = ScanReport::parse(*body, table)) log.record({}, {}, table, report->filter, report->bytes);
   const auto request = ScanRequest::parse(*body, table);
   if (!request) return 0;
   DataFile file{.partition = {std::int64_t{1}, std::string("ab"), std::int64_t{-1}, std::monostate()}};

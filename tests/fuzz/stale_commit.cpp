@@ -13,6 +13,7 @@
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_metadata.h"
+#include "sightings.h"
 
 namespace {
 
@@ -36,17 +37,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   boost::system::error_code failure;
   const json::value body = json::parse({reinterpret_cast<const char*>(data), size}, failure);
   const json::object* request = body.if_object();
+  HoldRecord record;
+  if (request) record.note(sighting_of_report(*request).value_or(sighting_of_scan(*request, table)));
   if (!request ||
       !check_shape(*request, "commit", {{"requirements", Shape::object_list}, {"updates", Shape::object_list}})) {
     return 0;
   }
   const TableCommit commit{.requirements = &items(*request, "requirements"), .updates = &items(*request, "updates")};
+  if (const auto sighting = sighting_of_commit(commit)) record.note(*sighting);
   const auto stale = find_stale_commit(table, commit);
   if (!stale) return 0;
   SnapshotMover mover(table, *stale);
   for (std::size_t i = 0; i < stale->added.size(); ++i) mover.move_next("s3://lake/t/moved", 1);
   const auto after = table.apply(mover.moved_updates(*commit.updates), "s3://lake/t/m", 3);
-  if (!after) return 0;
+  if (!after || !stale->head) return 0;
   const auto snapshots = after->value().snapshots();
   FIRN_ASSERT(snapshots.size() == 2 + stale->added.size() &&
               after->value().current_snapshot_id() == snapshots.back().id);

@@ -44,7 +44,8 @@ class AgedStore:
             self.admin = TableAdmin(self.server.start())
             self.server.client().create_bucket(Bucket=WAREHOUSE)
             Rest(self.server, WAREHOUSE).create_namespace("db")
-            self.admin.policy(WAREHOUSE, managed="on")
+            # The stream sometimes waits for a compaction, in real time.
+            self.admin.policy(WAREHOUSE, managed="on", writer_pause="10s")
             self.stream = TimedStream(self.server, self.clock, WAREHOUSE).create()
             if not self.only_stream:
                 self.add_features()

@@ -9,7 +9,7 @@ import pyarrow
 from harness.catalog import Rest, duckdb_session, pyiceberg_catalog
 from harness.server import FirnServer
 
-# The shortest delay with which a compaction waits for a writer as long as it does by default.
+# The writer pause is then 12 s.
 MAINTENANCE = {"FIRN_TABLE_MAINTENANCE": "auto", "FIRN_TABLE_DELAY": "1s"}
 
 

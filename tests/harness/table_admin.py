@@ -99,6 +99,17 @@ class TableAdmin:
         """Changes the settings given, for a table, a warehouse or a catalog. The value "default" resets one."""
         return self.call("POST" if settings else "GET", "tables/policy", target=target, **settings)
 
+    def hold(self, table: str, duration: str, name: str = "") -> Json:
+        """The duration "0s" releases it."""
+        return self.call("POST", "tables/hold", table=table, name=name, **{"for": duration})
+
+    def holds(self, table: str) -> list[str]:
+        """Their causes."""
+        return [hold["cause"] for hold in self.show(table)["files"]["holds"]]
+
+    def undrop(self, table: str, new_name: str = "", **options: Option) -> Json:
+        return self.call("POST", "tables/undrop", table=table, **options, **{"as": new_name})
+
     def tables(self, warehouse: str = "") -> list[Json]:
         """The rows of `firn table list`."""
         page = self.call("GET", "tables", warehouse=warehouse)

@@ -35,6 +35,7 @@ class TableTrial:
         self.totals = collections.Counter()
         self.model = self.job = self.killer = None
         self.job_saw_crash = False
+        self.held_at = None  # The table's sequence number when a hold was taken.
         self.s3 = self.server.client()
         self.s3.create_bucket(Bucket=self.warehouse)
         Rest(self.server, self.warehouse).create_namespace("db")
@@ -58,6 +59,7 @@ class TableTrial:
             self.killer.start()
         try:
             self.tend_job()
+            self.administer()
             self.change()
             if number % CHECK_EVERY == 0:
                 self.check()
@@ -92,7 +94,35 @@ class TableTrial:
             ((name, options),) = self.rng.choices(*zip(*JOBS, strict=True))
             self.job = admin.start(name, self.model.table.full_name, **options)
 
+    def administer(self):
+        """Only while no crash is due, because the model must know the outcome."""
+        if self.killer or self.job:
+            return
+        if self.rng.random() < (0.004 if self.held_at is None else 0.03):
+            self.toggle_hold()
+        elif self.held_at is None and self.rng.random() < 0.003:
+            self.drop_and_undrop(purge=self.rng.random() < 0.3)
+
+    def toggle_hold(self):
+        table, takes = self.model.table, self.held_at is None
+        TableAdmin(self.server).hold(table.full_name, "1h" if takes else "0s")
+        self.held_at = table.refresh().metadata["last-sequence-number"] if takes else None
+        self.totals["holds"] += takes
+
+    def drop_and_undrop(self, purge):
+        table = self.model.table
+        before = table.refresh().metadata
+        table.rest.ok("DELETE", table_path(table.name), params={"purgeRequested": purge})
+        TableAdmin(self.server).undrop(table.full_name)
+        assert table.refresh().metadata == before
+        self.totals["undrops after a purge" if purge else "undrops"] += 1
+        self.check(listing=True)
+
     def end_job(self, result):
+        if self.held_at is not None and result["job"] == "compact":
+            snapshots = self.model.table.refresh().metadata.get("snapshots", [])
+            assert all(each["sequence-number"] <= self.held_at for each in snapshots if "firn.job" in each["summary"])
+            self.totals["compactions under a hold"] += 1
         self.job = None
         assert result["outcome"] != "failed" or self.job_saw_crash or self.killer, result
         assert result["job"] != "compact" or not result.get("skipped"), result
@@ -153,6 +183,8 @@ class TableTrial:
         if self.job:
             self.end_job(admin.wait(self.job))
         self.job_saw_crash = False
+        if self.held_at is not None:
+            self.toggle_hold()
         for (name, options), _ in JOBS:
             self.end_job(admin.run(name, table.full_name, **options))
         self.totals.update({"rebased commits": self.model.rebased, "plans that pruned": self.model.pruned})
@@ -161,4 +193,5 @@ class TableTrial:
         self.check(listing=True)
         extra = {path for path in self.paths() - table.reachable() if not path.endswith(".metadata.json")}
         assert not extra, f"cleanup left {sorted(extra)[:5]}"
+        admin.policy(table.full_name, trash_retention="0s")
         table.rest.ok("DELETE", table_path(table.name), params={"purgeRequested": "true"})

@@ -291,6 +291,8 @@ class TableWriter(TableReader):
         new = [self.write_manifest(snapshot_id, spec_id, entries) for (spec_id, _), entries in groups.items()]
         appends = not removed and all(file.content == DATA for file in added)
         summary = {"operation": "append" if appends else "overwrite"} | (summary or {})
+        if keys := sum(file.fields["record_count"] for file in added if file.content == EQUALITY_DELETES):
+            summary["added-equality-deletes"] = str(keys)
         for attempt in range(attempts):
             self.metadata = base or self.refresh().metadata
             parent = self.snapshot(branch)

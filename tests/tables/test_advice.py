@@ -6,6 +6,7 @@ from harness.catalog import table_path
 from harness.compaction import random_file
 from harness.firn import Firn
 from harness.table_admin import wait_for
+from harness.table_jobs import await_checked
 
 SECRET = "a-literal-of-a-filter"
 
@@ -62,6 +63,7 @@ def test_auto_clusters_by_the_advice_and_does_not_flap(auto):
 
     report(table, 10, equals("id"))
     wait_for(lambda: len(table.files()) > 20)
+    await_checked(auto.admin, table.full_name)
     assert len(table.plan(filter={"type": "eq", "term": "id", "value": 500})) <= 2
 
     report(table, 60, equals("value"))

@@ -242,3 +242,30 @@ def test_a_sort_leaves_the_quota_to_the_writers(server, admin, rng):
     assert admin.compact(table.full_name)["reason"] == "The bucket's quota leaves too little room for a sort."
     Firn(server).text("quota", "set", table.warehouse, 6 * size)
     assert admin.compact(table.full_name)["counts"]["files_sorted"] == 8
+
+
+def test_bounds_tell_files_apart_whose_keys_share_a_long_prefix(server, admin, rng):
+    table = points_table(server, rng)
+    mode = "write.metadata.metrics.column.y"
+    lookup = {"type": "eq", "term": "y", "value": "y" * 20 + "500000"}
+    table.update({"action": "set-properties", "updates": {mode: "truncate(16)"}})
+    admin.policy(table.full_name, cluster_by="y")
+    admin.compact(table.full_name)
+    assert len(table.refresh().plan(filter=lookup)) == len(table.files()) > 5
+    table.update({"action": "remove-properties", "removals": [mode]})
+    assert admin.compact(table.full_name, method="rewrite")["outcome"] == "changed"
+    assert len(table.refresh().plan(filter=lookup)) <= 2 and len(table.files()) > 5
+
+
+@pytest.mark.parametrize("layout", [{}, {"row_group_size": 20_000}, {"write_page_index": True, "data_page_size": 8192}],
+                         ids=["one group", "groups", "pages"])
+@pytest.mark.parametrize("is_sorted", [False, True])
+def test_the_bounds_within_a_lone_file_decide_whether_it_is_sorted(auto, layout, is_sorted):
+    table = auto.table(options={"columns": POINTS, "write-order": BY_X})
+    xs = numpy.random.default_rng(1).integers(1 << 60, size=100_000)
+    columns = [numpy.arange(len(xs)), numpy.sort(xs) if is_sorted else xs, [None] * len(xs)]
+    body = parquet_bytes(pyarrow.table(columns, schema=arrow_schema(POINTS)), use_dictionary=False, **layout)
+    # The writer's word counts only where the bounds cannot tell.
+    table.commit([table.raw_file(body, len(xs), sort_order_id=int(is_sorted != bool(layout)))])
+    assert auto.run(table)["outcome"] == ("unchanged" if is_sorted else "changed")
+    assert auto.run(table)["outcome"] == "unchanged"

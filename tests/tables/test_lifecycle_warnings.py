@@ -6,6 +6,7 @@ import deltalake
 import pyarrow
 import pytest
 
+from harness import health
 from harness.catalog import table_path
 from harness.firn import Firn
 from harness.table_admin import wait_for
@@ -71,3 +72,15 @@ def test_a_search_that_reaches_its_limit_says_so(server, warehouse, check):
         [warning] = check(prefix)["warnings"]
         assert "too many keys" in warning
     assert not check("wide/1")["warnings"]
+
+
+def test_the_health_list_names_a_table_that_appears_under_an_expiry_rule(make_server):
+    server = make_server().start()
+    s3 = server.client()
+    s3.create_bucket(Bucket="lake")
+    s3.put_bucket_lifecycle_configuration(Bucket="lake", LifecycleConfiguration={"Rules": [expiry_rule("", days=30)]})
+    health.healthy(server)
+    write_delta_table(server, "s3://lake/delta")
+    assert "Delta table at s3://lake/delta/" in health.raised(server, "lifecycle_breaks_table", "lake", 300)["message"]
+    s3.delete_bucket_lifecycle(Bucket="lake")
+    health.cleared(server, "lifecycle_breaks_table")

@@ -50,7 +50,7 @@ def test_a_writer_without_retries_sees_no_error(make_server, make_writer, rng, r
 def slow_writer(server, monkeypatch, **options):
     """A table with ten small files, whose writer has committed once a minute until now. Compaction is off."""
     table = new_table(server, **options)
-    TableAdmin(server).policy(table.full_name, compaction="off")
+    TableAdmin(server).policy(table.full_name, compaction="off", writer_pause="4m")
     written = table.new_snapshot
     for minutes in (2, 1, 0):
         then = {"timestamp-ms": int(time.time() - 60 * minutes) * 1000}
@@ -83,6 +83,7 @@ def test_a_waiting_job_lets_other_tables_run_and_takes_deletes_along(server, mon
     admin, table = TableAdmin(server), slow_writer(server, monkeypatch, format_version=format_version)
     await_waiting(admin, table)
     other = new_table(server)
+    admin.policy(other.full_name, writer_pause="0s")
     other.commit(small_files(other, 10))
     await_run(admin, other, "compact")
     assert not compactions(table.refresh())
@@ -97,10 +98,12 @@ def test_a_sort_waits_after_the_first_commit(server):
     admin, table = TableAdmin(server), new_table(server)
     admin.policy(table.full_name, compaction="off", cluster_by="id")
     table.commit(small_files(table, 10))
-    await_waiting(admin, table)
-    time.sleep(1)  # A job that does not wait has committed by now.
+    admin.policy(table.full_name, compaction="default", writer_pause="4m")
+    await_reason(admin, table, "Waiting for the writers' next commit")
     assert not compactions(table.refresh())
-    commit_until_compacted(table, 100)
+    table.append(rows([100]), attempts=1)
+    await_waiting(admin, table)
+    commit_until_compacted(table, 101)
 
 
 def test_the_jobs_of_many_tables_wait_for_their_writers(make_server, monkeypatch):
@@ -132,17 +135,9 @@ def test_a_request_does_not_wait_for_the_writer(server, monkeypatch):
     assert admin.compact(table.full_name)["counts"]["files_removed"] == 12
 
 
-def test_the_quiet_period_stays_for_a_table_with_two_writers(server, monkeypatch):
-    admin, table = TableAdmin(server), slow_writer(server, monkeypatch)
-    for key in (7, 8):
-        table.delete_where(lambda row, key=key: row["id"] == key, summary={"app-id": "another"})
-    admin.policy(table.full_name, compaction="default")
-    await_reason(admin, table, "Waiting for the quiet period")
-    assert admin.show(table.full_name)["jobs"]["compact"]["last"]["counts"]["outputs_discarded"] == 0
-
-
 def test_outputs_are_dropped_if_a_deleting_writer_does_not_come_back(server):
     admin, table = TableAdmin(server), new_table(server)
+    admin.policy(table.full_name, writer_pause="4s")
     table.commit(small_files(table, 9))
     for key in (7, 8):
         table.delete_where(lambda row, key=key: row["id"] == key)
@@ -187,6 +182,7 @@ def test_main_waits_until_a_change_is_published(server, state):
         staged = table.append(rows([100]), branch="audit")
     assert not compactions(table.refresh())
     table.set_ref("main", "branch", staged)
+    admin.policy(table.full_name, writer_pause="0s")
     await_run(admin, table, "compact")
     assert ids(table) == list(range(101))
 
@@ -194,10 +190,11 @@ def test_main_waits_until_a_change_is_published(server, state):
 def test_a_branch_that_is_never_published_holds_main_for_a_bounded_time(server):
     admin, table = TableAdmin(server), with_branch(server, quiet_period="1s")
     head = table.append(rows([100]), branch="audit")
-    admin.policy(table.full_name, compaction="default")
+    ended = table.snapshot("audit")["timestamp-ms"] + 4000
+    admin.policy(table.full_name, compaction="default", writer_pause="0s")
     await_run(admin, table, "compact")
     assert table.refresh().snapshot("audit")["snapshot-id"] == head
-    assert compactions(table)[0]["timestamp-ms"] >= table.snapshot("audit")["timestamp-ms"] + 4000
+    assert int(compactions(table)[0]["summary"]["firn.original-timestamp-ms"]) >= ended
 
 
 def test_a_staging_branch_is_compacted_with_main(server):

@@ -12,4 +12,5 @@ def test_a_table_agrees_with_its_model(make_server, rng, full):
     print(*(f"{name}: {count}" for name, count in sorted(totals.items()) if count), sep="\n")
     assert totals["compact delete_files_converted"] and totals["plans that pruned"]
     assert steps < 10_000 or (totals["compact files_sorted"] and totals["rebased commits"])
+    assert steps < 10_000 or (totals["compactions under a hold"] and totals["undrops after a purge"])
     assert totals["compact files_rewritten"] and totals["compact files_stitched"] and totals["expire changed"]

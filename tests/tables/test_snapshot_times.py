@@ -1,12 +1,11 @@
 """A compaction under a wrong clock must not hide snapshots from time travel, or let them expire early."""
 
-import email.utils
 import time
 
 import pytest
 
 from harness import health
-from harness.catalog_proxy import CatalogProxy, Connection
+from harness.catalog_proxy import CatalogProxy
 from harness.clocks import CPU_FOR_AN_OFFSET, HOUR, restart_with_offset
 from harness.compaction import ids, new_table, rows, small_files
 from harness.firn import Firn
@@ -33,12 +32,14 @@ def test_a_compaction_under_a_clock_that_is_ahead_hides_no_later_append(make_ser
     table.commit(small_files(table, 3))
     compact(restart_with_offset(server, tmp_path / "clock", AHEAD_SECONDS), table)
     table.connect(server)
-    assert table.refresh().snapshot()["timestamp-ms"] > (time.time() + 60) * 1000
+    assert table.refresh().snapshot()["timestamp-ms"] == table.metadata["snapshots"][0]["timestamp-ms"] + 1
     table.append(rows([30]))
     log = [entry["timestamp-ms"] for entry in table.metadata["snapshot-log"]]
     assert log[0] < log[1] < log[2] == table.snapshot()["timestamp-ms"] <= time.time() * 1000
 
     table.connect(restart_with_offset(server, tmp_path / "clock", 0))
+    Firn(server).text("table", "repair-times", table.full_name)
+    assert [entry["timestamp-ms"] for entry in table.refresh().metadata["snapshot-log"]] == log
     TableAdmin(server).expire(table.full_name, older_than="0s")
     assert len(table.refresh().metadata["snapshots"]) == 1
     assert ids(table) == list(range(31))
@@ -51,6 +52,7 @@ def test_a_rebased_append_is_dated_after_the_compaction(server):
     stale = table.metadata
     compact(server, table)
     compacted = table.refresh().snapshot()["timestamp-ms"]
+    date_snapshots(table, -50)
     table.append(rows([30]), base=stale)
     assert [each["timestamp-ms"] for each in table.metadata["snapshots"][1:]] == [compacted, compacted + 1]
 
@@ -89,7 +91,9 @@ def test_a_table_with_future_times_is_listed_and_main_moves_only_after_the_repai
     with pytest.raises(AssertionError, match="The table has a time"):
         table.append(rows([2]))
     assert Firn(server).json("deletion", "resume")["misdated_tables"] == []
-    table.update({"action": "set-properties", "updates": {"firn.repair-future-times": "true"}})
+    for flags in (["--dry-run"], []):
+        assert Firn(server).json("table", "repair-times", table.warehouse, *flags)["tables"] == [table.full_name]
+    assert len(table.refresh().metadata["snapshot-log"]) == 1
     health.cleared(server, "table_times_ahead")
     table.update(rollback)
     assert ids(table) == [0]
@@ -116,7 +120,7 @@ def test_a_clock_that_was_set_back_is_listed_and_dates_no_rollback(make_server, 
     assert ids(table) == [0]
 
 
-def test_a_compaction_that_moved_before_a_slow_writers_snapshot_keeps_its_age(server):
+def test_a_compaction_ages_from_its_commit(server):
     table = new_table(server)
     date_snapshots(table, -7200)
     table.commit(small_files(table, 3))
@@ -129,20 +133,18 @@ def test_a_compaction_that_moved_before_a_slow_writers_snapshot_keeps_its_age(se
     assert "kept" in table.refresh().metadata["refs"]
 
 
-@pytest.mark.parametrize(("catalog_behind", "writer_behind"), [(3600, 3700), (3600, 0)])
-def test_another_catalog_or_its_writer_dates_a_compaction(make_server, monkeypatch, catalog_behind, writer_behind):
+def test_a_compaction_in_another_catalog_is_dated_by_that_tables_own_times(make_server):
     server = make_server().start()
     server.client().create_bucket(Bucket="lake")
-    monkeypatch.setattr(Connection, "date_time_string",
-                        lambda _: email.utils.formatdate(time.time() - catalog_behind, usegmt=True))
     proxy = CatalogProxy(SmallCatalog(server))
     try:
         Firn(server).text("catalog", "add", "other", "--url", proxy.url)
         table = proxy.backend.create("t", "s3://lake/t")
-        date_snapshots(table, -writer_behind)
+        date_snapshots(table, -3700)
         table.commit(small_files(table, 3))
-        expected = max(table.snapshot()["timestamp-ms"], (time.time() - catalog_behind - 1) * 1000)
+        table.update({"action": "set-properties", "updates": {"later": "change"}})
+        updated = table.metadata["last-updated-ms"]
         assert TableAdmin(server).compact("other/db.t")["outcome"] == "changed"
     finally:
         proxy.close()
-    assert expected <= table.refresh().snapshot()["timestamp-ms"] < expected + 600_000
+    assert table.refresh().snapshot()["timestamp-ms"] == updated

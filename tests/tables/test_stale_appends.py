@@ -1,4 +1,4 @@
-"""A writer commits on a head that only a compaction has replaced. An append is rebased. Other changes get 409."""
+"""A writer commits on a head that only a compaction has replaced. It is rebased unless it needs a compacted file."""
 
 import contextlib
 
@@ -8,7 +8,7 @@ import pytest
 from harness.catalog import duckdb_session, pyiceberg_catalog, table_path
 from harness.compaction import check_snapshot, ids, new_table, rows, small_files
 from harness.identities import deny
-from harness.manifest_schemas import DATA
+from harness.manifest_schemas import ADDED, DATA
 from harness.table_admin import TableAdmin
 from harness.table_reader import TableReader
 from harness.table_rights import catalog_user, prefix_of, table_rights
@@ -221,3 +221,34 @@ def test_an_append_to_a_branch_follows_a_compaction_of_main(server):
     with unaware(table):
         table.append(rows([30]), branch="dev", attempts=1)
     assert len(table.rows("dev")) == 31
+
+
+@FORMATS
+def test_a_position_delete_in_a_file_that_was_not_compacted_is_rebased(server, format_version):
+    table = compactable(server, format_version, partition_by=["region"])
+    table.append(rows([30, 31], "b"))
+    compact(server, table.full_name)
+    with unaware(table):
+        table.delete_where(lambda row: row["id"] == 30, attempts=1)
+    assert ids(table) == [*range(30), 31]
+
+
+def test_a_second_vector_for_a_file_whose_deletes_were_converted_conflicts(server):
+    table = compactable(server, 3)
+    table.commit([table.equality_delete_file([{"id": 1}])])
+    assert TableAdmin(server).compact(table.full_name, method="deletes")["outcome"] == "changed"
+    with unaware(table), pytest.raises(Conflict):
+        table.delete_where(lambda row: row["id"] == 2, attempts=1)
+
+
+def test_a_replacement_in_format_3_gets_new_row_ids(server):
+    table = compactable(server, 3)
+    manifest = table.write_manifest(7, 0, [(ADDED, table.data_file(rows([100, 101])))])
+    snapshot = table.new_snapshot(7, None, [manifest], {"operation": "append"})
+    compact(server, table.full_name)
+    free = table.refresh().metadata["next-row-id"]
+    assert free > snapshot["first-row-id"]
+    table.update({"action": "remove-snapshot-ref", "ref-name": "main"}, {"action": "add-snapshot", "snapshot": snapshot},
+                 {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 7})
+    assert [(row.values[1], row.row_id) for row in table.scan(table.snapshot())] == [(100, free), (101, free + 1)]
+    assert table.metadata["next-row-id"] == free + 2 and "parent-snapshot-id" not in table.snapshot()

@@ -58,6 +58,8 @@ firn_library(cli
     commands/table_jobs.cpp
     commands/table_settings.cpp
     commands/table_status.cpp
+    commands/table_times.cpp
+    commands/table_undrop.cpp
     commands/tier.cpp
     commands/tier.h
     commands/trace.cpp

@@ -11,7 +11,7 @@ extern const Command kInit, kPrepare, kRecover;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
-    kTableUndoExpiry;
+    kTableUndoExpiry, kTableDropped, kTableUndrop, kTableForget, kTableHold, kTableRepairTimes;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck, kDeletionResume;
@@ -79,6 +79,9 @@ constexpr std::array kCommands{
     &kTableSnapshots,
     &kTableRollback,
     &kTableDrop,
+    &kTableDropped,
+    &kTableUndrop,
+    &kTableForget,
     &kTableCompact,
     &kTableExpire,
     &kTableUndoExpiry,
@@ -86,7 +89,9 @@ constexpr std::array kCommands{
     &kTableTrash,
     &kTableTier,
     &kTablePolicy,
+    &kTableHold,
     &kTableGuard,
+    &kTableRepairTimes,
     &kTier,
     &kTierAdd,
     &kTierList,

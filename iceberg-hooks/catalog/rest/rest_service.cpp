@@ -8,6 +8,7 @@
 #include "firn/gateway/authorized_bucket.h"
 #include "firn/gateway/client_auth.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/identity/principal.h"
 #include "firn/metadata/sites.h"
 #include "firn/objects/store.h"
 #include "offload.h"
@@ -199,6 +200,21 @@ Task<Response> get_config(Call& call) {
   co_return config_response(call);
 }
 
+/// Stays the same across a job's runs, which have other addresses, tokens and sessions.
+std::string client_name(const gateway::ServiceRequest& request) {
+  constexpr std::size_t kPartBytesMax = 100;
+  const auto& principal = request.identity.principal;
+  std::string name = principal ? (principal->role_arn.empty() ? principal->name : principal->role_arn) : "";
+  if (name.empty()) name = request.identity.anonymous() ? "anonymous" : "root";
+  for (const std::string_view header : {"user-agent", "x-client-version"}) {
+    const std::string* value = request.header(header);
+    if (value == nullptr) continue;
+    name += ", ";
+    for (const char byte : value->substr(0, kPartBytesMax)) name += byte < ' ' ? '?' : byte;
+  }
+  return name;
+}
+
 Result<json::object> parse_body(const Route& route, std::string_view text) {
   TRY_LET(json::object body, parse_json_object(text));
   for (const Member& member : route.body.members) TRY(check_shape(body, "request", {member}));
@@ -259,6 +275,7 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   CO_TRY_LET(call.caller.warehouse, co_await gateway::find_authorized_bucket(store_, request, route));
   // Exactly the routes that change the catalog have a `replay`.
   if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));
+  call.caller.client = rest::client_name(request);
   call.caller.authorize = [&call](KeyUse use) { return call.authorize_key(use); };
   if (row.path.find("view") != std::string_view::npos) call.kind = metadata::TableKind::view;
   CO_TRY_LET(call.name, rest::name_in(row, request));

@@ -14,6 +14,7 @@
 #include "rest/errors.h"
 #include "rest/handlers.h"
 #include "rest/scan_plans.h"
+#include "sightings.h"
 
 namespace firn::iceberg::rest {
 namespace {
@@ -67,6 +68,27 @@ Task<ScanRequest> resume_scan(Call& call, const Loaded& loaded, std::string_view
   co_return co_await offload<ScanRequest>(call.runtime, task.size() + loaded.document->text.size(), resume);
 }
 
+/// Only a caller that can commit to the table holds it.
+Task<> observe_writer(Call& call, const Loaded& loaded, Sighting sighting) {
+  if (sighting.kind != Sighting::Kind::read) {
+    CO_TRY_LET(const bool writes, co_await call.is_allowed("s3tables:UpdateTableMetadataLocation", call.name));
+    if (!writes) co_return Unit{};
+  }
+  co_await call.catalog.observe(call.caller, loaded, sighting);
+  co_return Unit{};
+}
+
+Task<Response> report_commit(Call& call) {
+  const std::optional<Sighting> attempt = sighting_of_report(call.body);
+  if (!attempt || !check_shape(call.body, "report", {{"snapshot-id", Shape::int64}})) co_return no_content();
+  // Java's client can report the first commit of a staged table before the request that creates it.
+  const auto loaded = co_await call.catalog.load(call.caller, call.kind, call.name);
+  if (loaded && !loaded->document->table->history().find_snapshot(number(call.body, "snapshot-id"))) {
+    CO_TRY(co_await observe_writer(call, *loaded, *attempt));
+  }
+  co_return no_content();
+}
+
 /// A plan is found only through its table.
 std::string plan_key(const Loaded& loaded, std::string_view id) {
   return fmt::format("{} {}", to_string(loaded.id), id);
@@ -79,9 +101,11 @@ Task<Response> plan_scan(Call& call) {
   const auto parse = [&] { return ScanRequest::parse(call.body, *loaded.document->table); };
   const std::size_t json_bytes = call.request.body.size() + loaded.document->text.size();
   CO_TRY_LET(const ScanRequest request, co_await offload<ScanRequest>(call.runtime, json_bytes, parse));
+  CO_TRY(co_await observe_writer(call, loaded, sighting_of_scan(call.body, *loaded.document->table)));
   CO_TRY_LET(json::object members, co_await completed_plan(call, loaded));
   CO_TRY_LET(const ScanPage page, co_await plan_page(call, loaded, request));
-  call.catalog.scans().record(call.caller.warehouse.id, loaded.id, request.filter, page.data_bytes);
+  call.catalog.scans().record(call.caller.warehouse.id, loaded.id, *loaded.document->table, request.filter,
+                              page.data_bytes);
   const std::string id = to_string(random_uuid());
   call.plans.remember(plan_key(loaded, id), request.plan_task(request.start));
   members["plan-id"] = id;
@@ -120,14 +144,15 @@ Task<Response> fetch_scan_tasks(Call& call) {
 }
 
 Task<Response> report_metrics(Call& call) {
-  // Java's client can report the first append of a staged table before the commit that creates it.
-  if (text(call.body, "report-type") == "commit-report") co_return no_content();
+  if (text(call.body, "report-type") == "commit-report") co_return co_await report_commit(call);
   const json::value* expression = find_member(call.body, "filter");
   if (text(call.body, "report-type") != "scan-report" || expression == nullptr) co_return co_await table_exists(call);
   CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, call.kind, call.name));
+  CO_TRY(co_await observe_writer(call, loaded, sighting_of_scan(call.body, *loaded.document->table)));
   const auto read = [&]() -> Result<> {
     TRY_LET(const ScanReport report, ScanReport::parse(call.body, *loaded.document->table));
-    call.catalog.scans().record(call.caller.warehouse.id, loaded.id, report.filter, report.bytes);
+    call.catalog.scans().record(call.caller.warehouse.id, loaded.id, *loaded.document->table, report.filter,
+                                report.bytes);
     return Unit{};
   };
   // Only those who can scan the table have a say in its order.

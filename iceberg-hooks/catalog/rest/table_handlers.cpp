@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "firn/base/try.h"
+#include "firn/iceberg/hold_record.h"
 #include "offload.h"
 #include "rest/gap_markers.h"
 #include "rest/handlers.h"
@@ -112,17 +113,17 @@ Task<Response> load_table(Call& call) {
     co_return invalid("The parameter snapshots must be all or refs");
   }
   const Delegation delegation = delegation_of(call);
+  CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, call.kind, call.name));
+  co_await call.catalog.observe(call.caller, loaded, Sighting());
   // A response of 304 would leave the client with credentials that expire.
   if (const std::string* known = call.request.header("if-none-match"); known && delegation != Delegation::credentials) {
-    CO_TRY_LET(const metadata::Table row, co_await call.catalog.find(call.caller, call.kind, call.name));
-    const std::string tag = entity_tag(call, row.id, row.version, refs_only);
+    const std::string tag = entity_tag(call, loaded.id, loaded.version, refs_only);
     if (*known == "*" || known->find(tag) != std::string::npos) {
       Response unchanged{.status = 304};
       unchanged.headers.emplace_back("ETag", tag);
       co_return unchanged;
     }
   }
-  CO_TRY_LET(const Loaded loaded, co_await call.catalog.load(call.caller, call.kind, call.name));
   co_return co_await table_response(call, loaded, delegation, refs_only && loaded.document->table);
 }
 

@@ -1,7 +1,10 @@
 // Policies and the guard.
+#include <algorithm>
 #include "firn/base/log.h"
 #include "firn/base/try.h"
+#include "firn/iceberg/caller.h"
 #include "firn/iceberg/compaction.h"
+#include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/metadata/table_queue.h"
@@ -35,15 +38,15 @@ Result<std::string> changed_policy(std::string_view stored, const Settings& chan
 }
 
 /// Rejects settings that would not be used.
-Task<> check_usable(SchedulerContext& context, const std::string& target, const Settings& changes) {
+Task<> check_usable(SchedulerContext& context, const QualifiedName& target, const Settings& changes) {
   Policy policy;
   for (const auto& [name, text] : changes) CO_TRY(change_policy(policy, name, text));
-  if (!policy.extra_location.empty() && target.find('/') == std::string::npos) {
+  if (!policy.extra_location.empty() && target.name.name.empty()) {
     co_return client_error(Errc::invalid_argument, "Only a single table can have an extra location.");
   }
   const bool follows_advice = policy.cluster_by == kAdvisedColumns;
   if (!has_cold_tier(policy) && !follows_advice) co_return Unit{};
-  CO_TRY_LET(const TableScope scope, co_await find_scope(context, target.substr(0, target.find('/'))));
+  CO_TRY_LET(const TableScope scope, co_await find_scope(context, target.scope));
   if (scope.catalog && follows_advice) {
     co_return client_error(Errc::invalid_argument,
                            "Firn sees only the scans of the built-in catalog. Name the columns.");
@@ -139,27 +142,45 @@ Task<> queue_all(metadata::Client& client, const TableScope& scope) {
   co_return co_await queue_tables(client, metadata::kClusterScope, std::move(keys));
 }
 
-Task<PolicyLevels> parent_policy(SchedulerContext& context, const std::string& name, const Settings& changes) {
-  CO_TRY_LET(const TableScope scope, co_await find_scope(context, name));
-  const BucketId entry_scope = scope.warehouse ? scope.warehouse->id : metadata::kClusterScope;
-  const std::string key = scope.catalog ? catalog_key(scope.catalog->id) : std::string();
+/// Only resets may go to a namespace that does not exist, so that a typing error does not pass for a protection.
+Task<> check_namespace(SchedulerContext& context, const TableScope& scope, const metadata::NamespaceName& levels,
+                       const Settings& changes) {
+  constexpr std::uint32_t kLevelOfNamespacePolicies = 4;  // An earlier release would expire what such a policy keeps.
+  if (!changes.empty() && std::ranges::all_of(changes, [](const auto& each) { return each.second == "default"; })) {
+    co_return Unit{};
+  }
+  if (scope.warehouse) {
+    const metadata::GetNamespace query{scope.warehouse->id, levels};
+    const auto found = co_await context.metadata.read(query);
+    if (found.code() == Errc::no_such_namespace) co_return invalid("There is no namespace {}.", display_name(levels));
+    CO_TRY(found);
+  }
+  if (changes.empty() || context.metadata.applied_feature_level() >= kLevelOfNamespacePolicies) co_return Unit{};
+  co_return client_error(Errc::feature_level_required,
+                         "A namespace's policy needs feature level 4. Run `firn raise-level`.");
+}
+
+Task<PolicyLevels> parent_policy(SchedulerContext& context, const QualifiedName& target, const Settings& changes) {
+  CO_TRY_LET(const TableScope scope, co_await find_scope(context, target.scope));
+  const metadata::NamespaceName& path = target.name.levels;
+  const TableKey key = scope.catalog ? TableKey{.catalog_id = scope.catalog->id} : TableKey{scope.warehouse.value().id};
+  if (!path.empty()) CO_TRY(co_await check_namespace(context, scope, path, changes));
   if (!changes.empty()) {
-    CO_TRY(co_await change_policy_entry(context.metadata, entry_scope, key, changes, ""));
+    CO_TRY(co_await change_policy_entry(context.metadata, key.bucket, policy_key(key, path), changes, ""));
     CO_TRY(co_await queue_all(context.metadata, scope));
   }
-  PolicyLevels levels{.properties = Policy()};
-  if (scope.catalog) levels.parent_kind = "catalog";
-  levels.is_managed_by_server = !scope.catalog && context.options.managed;
-  CO_TRY_LET(levels.parent, co_await read_policy(context, entry_scope, key));
+  CO_TRY_LET(PolicyLevels levels, co_await read_policies_above(context, key, path));
+  levels.properties = Policy();
   co_return levels;
 }
 
 }  // namespace
 
 Task<json::object> TableCommands::policy(std::string target, Settings changes, MayDelete may_delete) {
-  CO_TRY(co_await check_usable(context_, target, changes));
-  auto change = target.find('/') == std::string::npos ? parent_policy(context_, target, changes)
-                                                      : table_policy(context_, target, changes, may_delete);
+  CO_TRY_LET(const QualifiedName parsed, parse_target(target));
+  CO_TRY(co_await check_usable(context_, parsed, changes));
+  auto change = parsed.name.name.empty() ? parent_policy(context_, parsed, changes)
+                                         : table_policy(context_, target, changes, may_delete);
   CO_TRY_LET(const PolicyLevels levels, co_await std::move(change));
   for (const auto& [name, text] : changes) log::info("table policy of {}: {} is {}", target, name, text);
   co_return json::object{{"target", target}, {"policy", levels.describe()}};

@@ -45,18 +45,12 @@ bool note_growth(const TableSchedule& schedule, UnixMs now, TableCommands::Troub
   return trouble.growth || trouble.held_snapshots > 0 || trouble.old_metadata_bytes > 0;
 }
 
-/// Empty if the table or its catalog is gone.
-Task<std::string> name_of_table(SchedulerContext& context, const TableKey& key) {
-  if (key.is_remote()) {
-    CO_TRY_LET(const auto catalogs, co_await context.remotes.list());
-    const auto catalog = std::ranges::find(catalogs, key.catalog_id, &RemoteCatalog::id);
-    co_return catalog == catalogs.end() ? std::string() : qualified_name(catalog->name, key.name);
-  }
-  const metadata::GetTableById query{key.bucket, key.id};
-  const auto row = co_await context.metadata.read(query);
-  if (!row && row.code() != Errc::no_such_table && row.code() != Errc::no_such_bucket) co_return row.error();
-  if (!row || row->state != metadata::TableState::live) co_return std::string();
-  co_return qualified_name(warehouse_of(*row), row->name);
+/// By default after a day, or after an hour for a backlog. A daily window makes a backlog on purpose.
+bool is_starved(const SchedulerContext& context, const TableSchedule& schedule) {
+  const HeldState& held = schedule.held;
+  const int periods = held.is_backlog && !is_on(schedule.policy.compaction_window) ? 1 : 24;
+  return held.since_ms != 0 && schedule.obstacle.empty() &&
+         context.now() - held.since_ms > periods * context.slow_period().count();
 }
 
 /// Asks the table itself, because no check may have followed its repair. Returns `known` if it cannot be loaded.
@@ -70,13 +64,29 @@ boost::asio::awaitable<std::optional<UnixMs>> future_time_of(SchedulerContext& c
 
 }  // namespace
 
+Task<std::map<std::string, std::string>> TableCommands::list_failing_catalogs() {
+  std::map<std::string, std::string> reasons;
+  if (!context_.options.automatic) co_return reasons;  // No poll would end an earlier failure.
+  CO_TRY_LET(const auto catalogs, co_await context_.remotes.list());
+  for (const RemoteCatalog& catalog : catalogs) {
+    CO_TRY_LET(const auto failure,
+               co_await read_record<CatalogFailure>(context_.metadata, metadata::kClusterScope, catalog.id));
+    if (failure) reasons[catalog.name] = failure->reason;
+  }
+  co_return reasons;
+}
+
 Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
   std::vector<std::pair<TableKey, Trouble>> found;
-  std::size_t failing = 0, large = 0, misdated = 0, growing = 0;
+  std::size_t failing = 0, large = 0, misdated = 0, growing = 0, held = 0;
   const UnixMs now = context_.now();
   const std::function<bool(const metadata::Entry&)> visit = [&](const metadata::Entry& entry) {
     const TableSchedule schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
+    if (schedule.missing > 0) return true;  // Dropped in another catalog.
     Trouble trouble{.failure = repeated_failure(schedule)};
+    if (is_starved(context_, schedule) && held++ < kFailingTablesMax) {
+      trouble.held = Trouble::Held{schedule.held.since_ms, schedule.held.files, schedule.held.hold};
+    }
     if (schedule.excess_history_bytes > 0 && large++ < kFailingTablesMax) {
       trouble.excess_history_bytes = schedule.excess_history_bytes;
     }
@@ -86,7 +96,8 @@ Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
     failing += trouble.failure.has_value();
     const bool grows = growing < kFailingTablesMax && note_growth(schedule, now, trouble);
     growing += grows;
-    const bool is_listed = trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms || grows;
+    const bool is_listed =
+        trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms || grows || trouble.held;
     const auto key = TableKey::parse(entry.key);
     if (key && is_listed) found.emplace_back(*key, std::move(trouble));
     return failing < kFailingTablesMax;

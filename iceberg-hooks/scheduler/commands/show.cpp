@@ -42,7 +42,7 @@ Task<json::object> describe_space(const TableJob& job, const Result<json::object
 }
 
 /// Adds the facts that need the table's metadata and files.
-Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const Policy& policy,
+Task<> describe_contents(SchedulerContext& context, const OpenTable& table, const JobSettings& settings,
                          const SpaceState& known, json::object& out) {
   const TableMetadata& document = *table.version.metadata;
   out["uuid"] = document.uuid();
@@ -55,8 +55,6 @@ Task<> describe_contents(SchedulerContext& context, const OpenTable& table, cons
   if (const auto current = document.current_snapshot_id()) out["current_snapshot_id"] = *current;
   RunControl control(context, nullptr);
   const TableJob job = reading_job(context, table, control);
-  const JobSettings settings{
-      .policy = policy, .worker = context.options.worker, .writer_margin = context.writer_margin()};
   auto files = co_await describe_table_files(job, settings);
   out["space"] = value_or_error(co_await describe_space(job, files, known));
   if (table.row) out["metadata_file_bytes"] = table.version.metadata_bytes;
@@ -127,13 +125,17 @@ Task<json::object> TableCommands::show(std::string table) {
   if (open) {
     const TableMetadata& document = *open->version.metadata;
     apply_chosen_columns(outlook.policy, schedule, document);
-    CO_TRY_LET(const Advice advice, co_await read_advice(context_, found.key, document, outlook.policy));
-    if (advice.scans > 0) out["advice"] = to_json(advice);
     CO_TRY_LET(outlook.obstacle, co_await find_obstacle(context_, *open, true));
     CO_TRY_LET(const auto duties, co_await metadata::read_duties(context_.metadata, open->bucket.id));
     outlook.site = {open->bucket.id, duties, found.key.is_remote(), context_.is_braked(true)};
     if (!duties.writes) outlook.obstacle = kReplicaObstacle;
-    CO_TRY(co_await describe_contents(context_, *open, outlook.policy, schedule.space, out));
+    JobSettings settings{.policy = outlook.policy, .worker = context_.options.worker};
+    settings.read_holds = [&] { return read_hold_record(context_.metadata, scope, key); };
+    CO_TRY(co_await describe_contents(context_, *open, settings, schedule.space, out));
+    const json::value* partitions = find_member(child(out, "files"), "partitions");
+    if (partitions) schedule.partitions = partitions->to_number<std::uint64_t>();
+    CO_TRY_LET(const Advice advice, co_await read_advice(context_, found.key, document, outlook.policy, schedule));
+    if (advice.scans > 0) out["advice"] = to_json(advice);
   } else {
     outlook.obstacle = reason_of(open.error());
   }

@@ -1,6 +1,8 @@
 #include "firn/iceberg/future_times.h"
 
 #include <boost/json/serialize.hpp>
+#include <map>
+#include <random>
 #include <vector>
 
 #include "firn/base/time_formats.h"
@@ -31,7 +33,7 @@ class FutureTimes : public testing::Test {
 
   std::string addition(int id, std::string_view summary, UnixMs time) const {
     return fmt::format(R"({{"action":"add-snapshot","snapshot":{{"snapshot-id":{0},"sequence-number":{0},
-             "parent-snapshot-id":{4},"timestamp-ms":{1},"manifest-list":"list","summary":{2}}}}},{3})",
+             "parent-snapshot-id":{4},"timestamp-ms":{1},"schema-id":0,"manifest-list":"list","summary":{2}}}}},{3})",
                        id, kNow + time, summary, is_staged_ ? set_ref("stage", id) : set_ref("main", id), id - 1);
   }
 
@@ -71,34 +73,6 @@ class FutureTimes : public testing::Test {
   int snapshots_ = 0;
   bool is_staged_ = false;
 };
-
-TEST_F(FutureTimes, CompactionsMoveBeforeTheNextSnapshotOfAWriter) {
-  append(10, 10);
-  compact(kHour, kHour);
-  compact(2 * kHour, 2 * kHour);
-  append(50, 100);
-  compact(3 * kHour, 3 * kHour);
-  append(3 * kHour, 3 * kHour);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 48, 49, 50, 3 * kHour - 1, 3 * kHour));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + kHour);
-}
-
-TEST_F(FutureTimes, ACompactionMovesAfterItsParentHasExpired) {
-  append(10, 10);
-  compact(kHour, kHour);
-  commit(R"({"action":"remove-snapshots","snapshot-ids":[1]})", kHour);
-  append(50, 50);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(49, 50));
-}
-
-TEST_F(FutureTimes, ACompactionMovesBeforeItsChildOnAnotherBranch) {
-  append(10, 10);
-  compact(kHour, kHour);
-  is_staged_ = true;
-  append(50, 50);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49));
-}
 
 TEST_F(FutureTimes, ARollbackToACompactionKeepsItsTime) {
   append(10, 10);
@@ -161,30 +135,22 @@ TEST_F(FutureTimes, OneCommitRepairsAndAppends) {
   append(kHour, kHour);
   commit(addition(3, kAppend, 90) + "," + setting(kRepairTimesProperty, "true"), 100);
   EXPECT_THAT(times("snapshots"), ElementsAre(10, 89, 90));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-}
-
-TEST_F(FutureTimes, AnAppendWithTheRepairStaysAfterTheCorrectionIfItsWriterIsSlightlyAhead) {
-  append(10, 10);
-  append(kHour, kHour);
-  commit(setting(kRepairTimesProperty, rfc3339(kNow + 50)) + "," + addition(3, kAppend, 105), 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 49, 99));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(99));
 }
 
 TEST_F(FutureTimes, ARollbackWithTheRepairIsDatedInThePresent) {
   append(10, 10);
   append(kHour, kHour);
   commit(set_ref("main", 1) + "," + setting(kRepairTimesProperty, rfc3339(kNow + 50)), 100);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 49, 99));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(100));
 }
 
 TEST_F(FutureTimes, ThePropertyRepairsASnapshotThatIsAheadOfTheLastCommit) {
   append(10, 10);
   append(40'000, 20);
   set(kRepairTimesProperty, 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 99));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 100));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(100));
 }
 
 TEST_F(FutureTimes, ThePropertyAlsoRepairsTheLastMinute) {
@@ -192,7 +158,7 @@ TEST_F(FutureTimes, ThePropertyAlsoRepairsTheLastMinute) {
   append(40'000, 40'000);
   set(kRepairTimesProperty, 100, rfc3339(kNow + 5));
   append(110, 110);
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 99, 110));
+  EXPECT_THAT(times("snapshot-log"), ElementsAre(100, 110));
 }
 
 TEST_F(FutureTimes, ThePropertyDoesNotTakeASlowWriterForAClockThatWasAhead) {
@@ -201,28 +167,6 @@ TEST_F(FutureTimes, ThePropertyDoesNotTakeASlowWriterForAClockThatWasAhead) {
   append(200, kHour + 50);
   set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
   EXPECT_THAT(times("snapshot-log"), ElementsAre(10, kHour, kHour + 1));
-}
-
-TEST_F(FutureTimes, ASnapshotAfterTheCorrectionMovesItsAncestorsBeforeIt) {
-  append(10, 10);
-  append(kHour, kHour);
-  append(kHour + 5, kHour + 5);
-  append(200, kHour + 50);
-  set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 198, 199, 200));
-  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + kHour);
-}
-
-TEST_F(FutureTimes, ASnapshotBeforeTheCorrectionMovesAfterItsParent) {
-  append(10, 10);
-  append(kHour, kHour);
-  append(200, kHour + 50);
-  is_staged_ = true;
-  append(300, kHour + 60);
-  append(kHour + 70, kHour + 70);
-  set(kRepairTimesProperty, 2 * kHour);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, kHour + 1, kHour + 2, kHour + 70));
-  EXPECT_FALSE(*table_.apply(repair_updates(), "own.json", kNow + 3 * kHour));
 }
 
 TEST_F(FutureTimes, AWriterCannotBuildOnACommitInTheFuture) {
@@ -239,36 +183,6 @@ TEST_F(FutureTimes, AWriterWaitsForTheLastMinuteUnlessOnlyAnotherWriterWasAhead)
   EXPECT_EQ(early.code(), Errc::commit_conflict);
 }
 
-TEST_F(FutureTimes, ARightWriterUnderTheWrongClockIsNoSignOfTheCorrection) {
-  append(10, 10);
-  append(kHour, kHour);
-  append(20, kHour + 10);
-  append(kHour + 20, kHour + 20);
-  set(kRepairTimesProperty, 1000, rfc3339(kNow + 100));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 19, 20, 99));
-}
-
-TEST_F(FutureTimes, ATimeOfTheCorrectionRepairsAnInvertedTableAfterTheFutureHasPassed) {
-  append(10, 10);
-  append(kHour, kHour);
-  append(200, kHour);
-  set(kRepairTimesProperty, 2 * kHour);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, kHour, kHour + 1));
-  set(kRepairTimesProperty, 2 * kHour, rfc3339(kNow + 100));
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 199, 200));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-}
-
-TEST_F(FutureTimes, ATimeOfTheCorrectionBeforeTheWholeHistoryIsRefused) {
-  append(10, 10);
-  append(kHour, kHour);
-  const std::string repair = setting(kRepairTimesProperty, rfc3339(kNow));
-  for (const std::string& updates : {repair, repair + "," + set_ref("main", 1)}) {
-    EXPECT_THAT(outcome(table_.apply(list_of(updates), "own.json", kNow + 100)),
-                testing::HasSubstr("before the table's history"));
-  }
-}
-
 TEST_F(FutureTimes, TheLogOfASystemTableStartsAgainAfterDoubtfulTimes) {
   add(kSystemAppend, 10, 10);
   add(kSystemAppend, kHour, kHour);
@@ -280,16 +194,6 @@ TEST_F(FutureTimes, TheLogOfASystemTableStartsAgainAfterDoubtfulTimes) {
   EXPECT_THAT(times("snapshot-log"), ElementsAre(2 * kHour, 3 * kHour));
   set(kRepairTimesProperty, 2 * kHour + 100);
   EXPECT_THAT(times("snapshot-log"), ElementsAre(2 * kHour + 99));
-}
-
-TEST_F(FutureTimes, TheTimeOfTheCorrectionBoundsAllCommitsOfTheWrongClock) {
-  append(10, 10);
-  append(500, 500);  // Wrong, but in the past by the time of the repair.
-  append(kHour, kHour);
-  set(kRepairTimesProperty, 1000, rfc3339(kNow + 100));
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 98, 99));
-  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
-  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + 500);
 }
 
 TEST_F(FutureTimes, ThePropertyNeedsTrueOrAPastTime) {
@@ -325,26 +229,60 @@ TEST_F(FutureTimes, ThePropertyMovesAnUnloggedParentBeforeItsChild) {
   EXPECT_THAT(times("snapshot-log"), ElementsAre(99));
 }
 
-TEST_F(FutureTimes, ThePropertyForgetsAnOriginalTimeInTheFuture) {
+TEST_F(FutureTimes, ACompactionIsDatedAfterItsParentOrTheRollbackToIt) {
   append(10, 10);
-  compact(kHour, kHour);
-  append(50, 50);
-  set(kRepairTimesProperty, 100);
-  EXPECT_EQ(original_time(table_.history().snapshots.at(1).as_object()), kNow + 49);
+  append(20, 20);
+  set("any", 500);
+  EXPECT_EQ(compaction_time(table_, true), kNow + 21);
+  EXPECT_EQ(compaction_time(table_, false), kNow + 500);
+  commit(set_ref("main", 1), 600);
+  EXPECT_EQ(compaction_time(table_, true), kNow + 601);
 }
 
-TEST_F(FutureTimes, ThePropertyKeepsTheCorrectTimesOfLaterCommits) {
+TEST_F(FutureTimes, ASlowWritersSnapshotFollowsTheCompactionThatItBuildsOn) {
   append(10, 10);
-  append(35, 35);  // Wrong, but in the past by the time of the repair.
+  compact(500, 500);
+  append(50, 600);
+  EXPECT_THAT(times("snapshots"), ElementsAre(10, 500, 501));
+  EXPECT_EQ(times("snapshot-log"), times("snapshots"));
+}
+
+TEST_F(FutureTimes, TheLogStartsAgainAtTheCorrectionButMovesNoCorrectCommit) {
+  append(10, 10);
+  append(500, 500);
   append(kHour, kHour);
-  append(30, kHour);  // The log has these two after the future entry.
-  append(40, kHour);
-  commit(set_ref("main", 4) + "," + json::serialize(repair_updates().front()), 100);
-  EXPECT_THAT(times("snapshots"), ElementsAre(10, 28, 29, 30, 40));
-  EXPECT_THAT(times("snapshot-log"), ElementsAre(10, 28, 29, 30, 40, 99));
-  EXPECT_THAT(times("metadata-log"), ElementsAre(0, 10, 35, 100, 100, 100));
-  EXPECT_EQ(number(table_.json(), "last-updated-ms"), kNow + 100);
-  EXPECT_FALSE(table_.property(kRepairTimesProperty));
+  const TableMetadata misdated = table_;
+  for (const auto& [corrected, start] : {std::pair(800, 799), std::pair(0, 501)}) {
+    table_ = misdated;
+    set(kRepairTimesProperty, 1000, rfc3339(kNow + corrected));
+    EXPECT_THAT(times("snapshots"), ElementsAre(10, 500, start));
+    EXPECT_THAT(times("snapshot-log"), ElementsAre(start));
+    EXPECT_EQ(latest_time(table_), kNow + 1000);
+    EXPECT_FALSE(table_.property(kRepairTimesProperty));
+  }
+}
+
+TEST_F(FutureTimes, EveryReadOfThePastIsExactOrFails) {
+  std::mt19937 random(1);
+  std::map<std::int64_t, int> rows;  // By snapshot: the last append.
+  std::map<UnixMs, int> truth;
+  int last = 0;
+  for (UnixMs now = 1000; now < 400'000; now += 1000) {
+    const auto step = last == 0 ? 0 : random() % 40;
+    if (step >= 20) compact(compaction_time(table_, true) - kNow, now);
+    if (step < 19) append(now, now);
+    if (step == 19) {
+      append(now + kHour, now + kHour);
+      set(kRepairTimesProperty, now + 500);
+    }
+    if (step < 20) truth[kNow + now] = last = snapshots_;
+    rows[snapshots_] = last;
+    const HistoryList& log = table_.history().log;
+    for (UnixMs time = log.front().time(); time < kNow + now + 900; time += 333) {
+      const auto read = std::ranges::upper_bound(log, time, {}, &HistoryItem::time) - 1;
+      ASSERT_EQ(rows.at(read->snapshot_id()), std::prev(truth.upper_bound(time))->second) << time - kNow;
+    }
+  }
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ using Json = boost::json::object;
 
 constexpr Option kDropOptions[]{
     kOwnTableArgument,
-    {"--purge", Option::Kind::flag, "", "Also delete the table's files. They do not go to the trash."},
+    {"--purge", Option::Kind::flag, "", "Also move the table's files to the trash."},
     {"--force", Option::Kind::flag, "", "Drop the table. Without it, the command only shows what would happen."},
 };
 
@@ -49,13 +49,14 @@ Report render_drop(const Json& result, const Arguments&) {
   const std::string table = text_at(result, "table"), files = location.empty() ? "files" : "files in " + location;
   if (!dropped) {
     return {fmt::format("{} would be dropped. Its {} would {}.\nNothing was changed. Add --force to drop it.\n", table,
-                        files, purge ? "be deleted for good" : "stay"),
+                        files, purge ? "be purged" : "stay"),
             ExitCode::failure};
   }
-  if (purge) return {fmt::format("Dropped {}. A purge of its {} runs in the background.\n", table, files)};
-  std::string out = fmt::format("Dropped {}. Its {} stay, and are no longer guarded.\n", table, files);
+  std::string out = purge ? fmt::format("Dropped {}. A purge of its {} runs in the background.\n", table, files)
+                          : fmt::format("Dropped {}. Its {} stay, and are no longer guarded.\n", table, files);
   const bool is_system = location.find(metadata::kSystemTablePrefix) != std::string::npos;
-  if (!metadata.empty() && !is_system) out += "To get the table back, register " + metadata + "\n";
+  if (!is_system) out += "Within the retention of its trash, `firn table undrop` brings it back.\n";
+  if (!metadata.empty() && !is_system && !purge) out += "To get the table back later, register " + metadata + "\n";
   return {out};
 }
 

@@ -1,7 +1,8 @@
-// `firn table policy` and `firn table guard`.
+// `firn table policy`, `hold` and `guard`.
 #include <span>
 
 #include "commands/table.h"
+#include "firn/base/time_formats.h"
 #include "json_fields.h"
 #include "request.h"
 #include "rest_table.h"
@@ -12,7 +13,7 @@ namespace {
 using enum Option::Kind;
 
 constexpr Option kPolicyOptions[]{
-    {"TARGET", text, "", "A table, a warehouse or a catalog.", true},
+    {"TARGET", text, "", "A table, a namespace such as lake/db, a warehouse or a catalog.", true},
     {.name = "--managed",
      .kind = choice,
      .placeholder = "on|off|default",
@@ -22,6 +23,10 @@ constexpr Option kPolicyOptions[]{
     {"--target-file-size", text, "BYTES", "Size of compacted files. Default: the table's property, or 256MiB."},
     {"--min-input-files", text, "COUNT", "Compact a partition that has this many small files or delete files."},
     {"--quiet-period", text, "DURATION", "Leave a partition alone for this long after position deletes or overwrites."},
+    {"--writer-pause", text, "DURATION",
+     "Compact behind a commit, or once writers have paused this long. Default: 4m."},
+    {"--compaction-window", text, "HH:MM-HH:MM|off",
+     "Compact automatically only at these times, in UTC. Default: off."},
     {"--cluster-by", text, "COLUMNS",
      "Order rows by up to 4 columns, such as a,b. auto follows the scans. Default: off."},
     {"--convert-deletes", choice, "on|off|default", "Turn equality deletes into position deletes. Default: on."},
@@ -51,6 +56,35 @@ Report render_policy(const boost::json::object& result, const Arguments&) {
   return {format_policy(object_at(result, "policy"))};
 }
 
+constexpr Option kHoldOptions[]{
+    kTableArgument,
+    {"--for", text, "DURATION", "Time after which the hold ends by itself, at most 30d. Default: 1h."},
+    {"--name", text, "NAME", "Tells apart the holds of several jobs. The same name renews or releases a hold."},
+    {"--release", flag, "", "End the hold now."},
+};
+
+Result<boost::json::object> request_hold(const Arguments& arguments, const Environment& environment) {
+  AdminClient::Parameters parameters;
+  add_parameter(parameters, arguments, "--for");
+  const bool releases = arguments.flag("--release");
+  if (releases && !parameters.empty())
+    return client_error(Errc::invalid_argument, "--for and --release exclude each other");
+  if (parameters.empty()) parameters.emplace_back("for", releases ? "0s" : "1h");
+  add_parameter(parameters, arguments, "--name");
+  parameters.emplace_back("table", arguments.text("TABLE"));
+  return call(arguments, environment, "POST", "tables/hold", std::move(parameters));
+}
+
+Report render_hold(const boost::json::object& result, const Arguments&) {
+  const std::string table = text_at(result, "table");
+  if (flag_at(result, "held")) {
+    const auto until = static_cast<UnixMs>(number_at(result, "until_unix_ms"));
+    return {"No compaction of " + table + " commits until " + readable_utc(until) + ".\n"};
+  }
+  return {flag_at(result, "existed") ? "Released the hold on " + table + ".\n"
+                                     : table + " has no hold of that name.\n"};
+}
+
 constexpr Option kGuardOptions[]{
     kOwnTableArgument,
     {"STATE", choice, "on|off", "With off, S3 can delete and overwrite the table's live files.", true},
@@ -74,7 +108,14 @@ extern const Command kTablePolicy{
     .request = policy,
     .render = render_policy,
     .details =
-        "A table's own settings override those of its warehouse or catalog. The value default resets a setting."};
+        "A table's own settings override those of its namespaces, and these override those of its warehouse or "
+        "catalog. Name a nested namespace with a final dot: lake/outer.inner. The value default resets a setting."};
+
+extern const Command kTableHold{.name = "table hold",
+                                .summary = "Keep compaction away from a table while a job changes it.",
+                                .options = kHoldOptions,
+                                .request = request_hold,
+                                .render = render_hold};
 
 extern const Command kTableGuard{.name = "table guard",
                                  .summary = "Switch the protection of a table's live files on or off.",

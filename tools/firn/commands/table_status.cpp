@@ -94,7 +94,25 @@ std::string format_layout(const Json& files) {
 
 std::string format_advice(const Json& advice) {
   const std::string columns = text_at(advice, "cluster_by");
-  return line("Advice", text_at(advice, "text") + (columns.empty() ? "" : " Best: --cluster-by " + columns));
+  std::string out = line("Advice", text_at(advice, "text") + (columns.empty() ? "" : " Best: --cluster-by " + columns));
+  if (const boost::json::value* ratio = advice.if_contains("planned_ratio")) {
+    out += line("", fmt::format("Scans plan {:.2f} times the bytes since the last sort.", ratio->to_number<double>()));
+  }
+  for (const auto& undone : array_at(advice, "undone")) {
+    out += line("", "Clustering by " + printable(undone.as_string()) + " made scans read more, and was undone.");
+  }
+  return out;
+}
+
+std::string format_holds(const Json& files, std::uint64_t now_ms) {
+  std::string out;
+  for (const auto& value : array_at(files, "holds")) {
+    const Json& hold = value.as_object();
+    out += line("Hold",
+                fmt::format("{}, on {}, ends {}: waits for {}", text_at(hold, "cause"), text_at(hold, "covers"),
+                            format_relative(number_at(hold, "until_unix_ms"), now_ms), text_at(hold, "waits_for")));
+  }
+  return out;
 }
 
 std::string format_files(const Json& files) {
@@ -160,7 +178,8 @@ Report render_table_show(const Json& result, const Arguments&) {
     out += line("Location", text_at(result, "location"));
     out += line("Format", std::to_string(number_at(result, "format_version")));
     out += line("Snapshots", format_snapshot_count(result)) + format_space(object_at(result, "space"));
-    out += format_files(object_at(result, "files")) + line("Trash", format_trash(object_at(result, "trash")));
+    out += format_files(object_at(result, "files")) + format_holds(object_at(result, "files"), now_ms);
+    out += line("Trash", format_trash(object_at(result, "trash")));
   }
   if (const Json advice = object_at(result, "advice"); !advice.empty()) out += format_advice(advice);
   if (const Json tiering = object_at(result, "tiering"); !tiering.empty()) {

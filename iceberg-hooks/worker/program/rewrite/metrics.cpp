@@ -21,6 +21,8 @@ namespace {
 using Mode = std::optional<std::size_t>;
 
 constexpr std::size_t kDefaultLength = 16;
+/// URLs, paths and prefixed ids differ only after many characters. A sort tells keys apart by this many bytes.
+constexpr std::size_t kSortedLength = 256;
 constexpr std::size_t kDefaultColumns = 100;
 /// Also limits the mode `full`, so that a huge value does not end up in a manifest.
 constexpr std::size_t kLengthMax = 4096;
@@ -64,7 +66,7 @@ std::vector<Mode> column_modes(const Table& table) {
       return key.column == modes.size() && key.transform.name != Transform::Name::bucket &&
              key.transform.name != Transform::Name::always_null;
     });
-    if (sorted && mode.value_or(0) == 0) mode = kDefaultLength;
+    if (sorted) mode = mode.value_or(0) == 0 && configured ? kDefaultLength : std::max(mode.value_or(0), kSortedLength);
     modes.push_back(leaf.hidden ? std::nullopt : mode_of(table.properties, "column." + leaf.name, mode));
   }
   return modes;

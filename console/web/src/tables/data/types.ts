@@ -32,6 +32,21 @@ export interface JobRequest extends RunningJob {
   result?: JobRecord;
 }
 
+/** Keeps compaction from committing. */
+export interface Hold {
+  covers: string;
+  waits_for: string;
+  until_unix_ms: number;
+}
+
+/** A row of `GET tables/dropped`. */
+export interface DroppedTable {
+  table: string;
+  id: string;
+  dropped_unix_ms: number;
+  until_unix_ms: number;
+}
+
 /** The counts are missing if the manifests cannot be read. `error` or `reason` then says why. */
 export interface CompactionPlan {
   error?: string;
@@ -47,6 +62,7 @@ export interface CompactionPlan {
   overlap?: Record<string, number>;
   appended_bytes?: number;
   rewritten_bytes?: number;
+  holds?: Hold[];
   skipped?: Record<string, number>;
 }
 

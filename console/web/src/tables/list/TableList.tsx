@@ -17,6 +17,7 @@ import {
   visibleText,
 } from "../../shared";
 import { Paged } from "../Paged";
+import { DroppedTables } from "./DroppedTables";
 import { FirstTable } from "./FirstTable";
 import { OpenByName } from "./OpenByName";
 import { TableRows } from "./TableRows";
@@ -132,6 +133,7 @@ export function TableList() {
           </QueryState>
         </Panel>
       )}
+      {listing.isAdmin && <DroppedTables warehouse={scope.warehouse} />}
       {(!listing.isAdmin || listing.warnings.length > 0) && <OpenByName isAdmin={listing.isAdmin} />}
       {isEmpty && listing.isAdmin && <FirstTable warehouse={scope.warehouse} />}
     </>

@@ -15,6 +15,7 @@ import { jobName, nextRun } from "../data/jobs";
 import type { TableName } from "../data/names";
 import { useTableHistory } from "../data/queries";
 import type { JobRecord, TableStatus } from "../data/types";
+import { HoldsPanel } from "./HoldsPanel";
 import { JobResult, OUTCOMES } from "./JobResult";
 import { PolicyPanel } from "./PolicyPanel";
 import type { TabProps } from "./tab";
@@ -126,6 +127,7 @@ export function MaintenanceTab({ table, status, jobs }: Omit<TabProps, "loaded">
       <Panel title="Schedule">
         <QueryState query={status}>{(data) => <Schedule status={data} />}</QueryState>
       </Panel>
+      <HoldsPanel holds={status.data?.files?.holds ?? []} />
       {trash && <TrashPanel table={table} trash={trash} jobs={jobs} />}
       <History table={table} />
       <PolicyPanel table={table} status={status} />

@@ -53,6 +53,18 @@ const SETTINGS: Setting[] = [
     example: "15m",
   },
   {
+    name: "writer_pause",
+    label: "Writer pause",
+    help: "Compaction follows a commit, or waits until writers have paused this long.",
+    example: "4m",
+  },
+  {
+    name: "compaction_window",
+    label: "Compaction window",
+    help: "The hours of automatic compaction in UTC, or off.",
+    example: "06:00-23:30",
+  },
+  {
     name: "cluster_by",
     label: "Cluster by",
     help: "Columns that order the rows, auto to follow the scans, or off.",
@@ -117,6 +129,7 @@ const SETTINGS: Setting[] = [
 const SOURCES: Record<string, string> = {
   default: "Default",
   table: "This table",
+  namespace: "Namespace",
   warehouse: "Warehouse",
   catalog: "Catalog",
   server: "Server",

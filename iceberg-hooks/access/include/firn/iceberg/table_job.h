@@ -77,6 +77,9 @@ struct JobReport {
   std::map<std::string, std::uint64_t> skipped;
   /// When the job has more to do even if no commit follows.
   std::optional<UnixMs> due_again;
+  /// The files that were due for compaction and stayed under a hold, and the hold's description.
+  std::uint64_t held_files = 0;
+  std::string hold = {};
 };
 
 }  // namespace firn::iceberg

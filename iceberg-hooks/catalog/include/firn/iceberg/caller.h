@@ -30,6 +30,8 @@ struct Caller {
   /// Set by a maintenance job. Its commits then fail with Errc::stale_attempt once another attempt has started, and
   /// with Errc::ambiguous whenever they may have been applied.
   std::optional<metadata::EntryFence> fence;
+  /// The user and the program of a request. Empty for Firn itself.
+  std::string client = {};
 
   Task<> may(KeyUse use) const;
 };

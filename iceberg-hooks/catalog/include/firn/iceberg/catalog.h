@@ -26,6 +26,7 @@ namespace firn::iceberg {
 
 class Pins;
 class ScanLog;
+struct Sighting;
 
 /// One version of a table's or a view's metadata. Exactly one of the two is set.
 struct Document {
@@ -119,11 +120,18 @@ class Catalog {
 
   Task<> rename(const Caller& caller, metadata::TableKind kind, const metadata::TableName& source,
                 const metadata::TableName& target);
-  /// With `purge` the table's files are deleted in the background, unless its property gc.enabled is false or its
+  /// With `purge` the table's files are removed in the background, unless its property gc.enabled is false or its
   /// location also holds a Delta or Hudi table.
   Task<> drop(const Caller& caller, metadata::TableKind kind, const metadata::TableName& name, bool purge);
 
   ScanLog& scans();
+  /// Notes a client's request, so that compaction spares the statement that it may belong to. `commit` notes its own.
+  boost::asio::awaitable<void> observe(const Caller& caller, const Loaded& table, const Sighting& sighting);
+
+  /// Called before each attempt to drop a table, with the version that is dropped.
+  using DropHandler = std::function<Task<>(const metadata::Table& row, bool purges)>;
+  /// Before the first drop.
+  void set_drop_handler(DropHandler handler);
 
   /// Called when a writer's commit would take a table's metadata past kMetadataBytesMax. Returns whether the table has
   /// changed since, so that the commit is worth repeating.

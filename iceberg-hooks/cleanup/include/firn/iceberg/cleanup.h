@@ -103,6 +103,8 @@ struct TrashBucket {
 };
 /// The UUIDs, in lower case, of the tables that have anything in the trash.
 Task<std::vector<std::string>> list_trash_owners(const TrashBucket& bucket);
+/// Moves the files of a purge back. Never overwrites an object.
+Task<> restore_purged(Runtime& runtime, const TrashBucket& bucket, std::string uuid, UnixMs dropped_ms);
 /// As `empty_trash`, for a table that no longer exists.
 Task<JobReport> empty_abandoned_trash(const TrashBucket& bucket, std::string uuid,
                                       std::chrono::milliseconds older_than);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "firn/base/result.h"
+#include "firn/iceberg/hold_record.h"
 #include "firn/iceberg/table_job.h"
 #include "firn/iceberg/worker_options.h"
 
@@ -25,6 +26,11 @@ enum class CompactionMethod : std::uint8_t {
 inline constexpr std::uint32_t kDefaultMinInputFiles = 10;
 inline constexpr std::size_t kClusterColumnsMax = 4;
 
+/// In UTC. It may pass midnight.
+struct DailyWindow {
+  int start_minute = 0, minutes = 0;
+};
+
 struct CompactionOptions {
   /// Unset: the table property `write.target-file-size-bytes`, or 256 MiB.
   std::optional<std::uint64_t> target_file_bytes;
@@ -37,10 +43,14 @@ struct CompactionOptions {
   bool converts_deletes = true;
   /// An automatic run leaves a partition alone for this long after position deletes or overwrites.
   std::chrono::milliseconds quiet_period = std::chrono::minutes(15);
-  /// An automatic run waits this much longer for a writer's next commit than its recent ones suggest. Unset: it never
-  /// waits, as for a table of a remote catalog.
-  std::optional<std::chrono::milliseconds> writer_margin;
-  /// Asked after such a wait, and required with `writer_margin`. False: commit nothing more.
+  /// An automatic run commits directly behind a writer, or once writers have left the table alone for this long. Zero:
+  /// it ignores them, as for a table of a remote catalog.
+  std::chrono::milliseconds writer_pause{0};
+  /// If set, an automatic run commits only within it.
+  std::optional<DailyWindow> window;
+  /// Asked before each plan and each commit, if set.
+  std::function<Task<HoldRecord>()> read_record;
+  /// Asked after a wait for a writer, and required with `writer_pause`. False: commit nothing more.
   std::function<Task<bool>()> is_still_wanted;
   /// Asked before a sort, if set. Errc::quota_exceeded unless the bucket has room for so many more bytes.
   std::function<Task<>(std::uint64_t bytes)> check_room;

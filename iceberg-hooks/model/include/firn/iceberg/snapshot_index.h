@@ -22,6 +22,9 @@ SnapshotsById snapshots_by_id(const TableMetadata& table);
 /// The snapshot `id` and its ancestors, newest first, as far as the table has them.
 std::vector<const boost::json::object*> ancestors_of(const TableMetadata& table, std::optional<std::int64_t> id);
 
+/// The times of the last two commits to main, newest first, without Firn's compactions.
+std::vector<UnixMs> last_writes(const TableMetadata& table);
+
 SnapshotFiles files_of_snapshot(const boost::json::object& snapshot);
 
 }  // namespace firn::iceberg

@@ -30,8 +30,9 @@ struct SnapshotFiles {
 
 /// Whether a snapshot of a validated document is a compaction by Firn, which changes no row.
 bool is_own_compaction(const boost::json::object& snapshot);
-/// Whether its operation is `delete` or `overwrite`.
-bool is_delete_or_overwrite(const boost::json::object& snapshot);
+/// Whether it is a writer's delete or overwrite, which fails if a compaction replaces its files first. An upsert by
+/// equality deletes is none.
+bool changes_files(const boost::json::object& snapshot);
 
 /// A validated Iceberg table metadata document of format 1, 2 or 3. Unknown members are kept.
 ///

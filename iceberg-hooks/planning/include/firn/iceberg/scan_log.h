@@ -25,15 +25,26 @@ struct ColumnUse {
   std::uint64_t weight() const { return equality_weight + range_weight; }
 };
 
+/// The scans whose filters restricted the same columns in the same way. Stored by position: append only.
+struct ScanShape {
+  std::vector<std::uint64_t> equalities, ranges;  ///< Field ids, sorted.
+  std::uint64_t weight = 0;
+  /// Sums over the scans: of the files that each planned, and of the table's size then, as far as that is stated.
+  std::uint64_t kibibytes = 0, table_kibibytes = 0;
+
+  bool is_like(const ScanShape& other) const { return equalities == other.equalities && ranges == other.ranges; }
+};
+
 /// Counts of a table's scans, which halve in a week. They hold no value of any filter. Stored by position: append only.
 struct TableUsage {
   static constexpr std::string_view kKind = "table-usage";
   UnixMs decayed_ms = 0;
   std::uint64_t weight = 0;  ///< Of all scans.
   std::vector<ColumnUse> columns;
+  std::vector<ScanShape> shapes;  ///< Since Firn last chose an order and sorted the table.
 
   void decay(UnixMs now);
-  /// Keeps the most used columns.
+  /// Keeps the most used columns and shapes.
   void add(const TableUsage& more);
 };
 
@@ -54,7 +65,7 @@ class ScanLog {
   /// By warehouse and table id.
   using Usages = std::map<std::pair<BucketId, Uuid>, TableUsage>;
 
-  void record(BucketId warehouse, Uuid table, const Filter& filter, std::uint64_t bytes);
+  void record(BucketId warehouse, Uuid id, const TableMetadata& table, const Filter& filter, std::uint64_t bytes);
   Usages take();
 
  private:

@@ -12,11 +12,10 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
+#include "firn/iceberg/dropped_tables.h"
 #include "firn/iceberg/table_space.h"
 
 namespace firn::iceberg {
-
-struct SchedulerContext;
 
 /// The server side of `firn table`. docs/tables/maintenance.md describes the commands and their results.
 ///
@@ -51,9 +50,18 @@ class TableCommands {
     std::uint64_t held_snapshots = 0;  ///< Beyond the policy's count.
     std::string holder = {};
     std::uint64_t old_metadata_bytes = 0;  ///< If they are many, and nothing removes them.
+    /// Set if holds have kept its compaction waiting for long.
+    struct Held {
+      UnixMs since_ms = 0;
+      std::uint64_t files = 0;
+      std::string hold;
+    };
+    std::optional<Held> held = {};
   };
   /// Up to about 100 tables with each kind of trouble. Loads only those with future times.
   Task<std::vector<Trouble>> list_troubles();
+  /// By name, why the polls of other catalogs fail.
+  Task<std::map<std::string, std::string>> list_failing_catalogs();
   /// By bucket: the live, history, metadata and trash bytes of its tables, as automatic maintenance last measured them.
   Task<std::map<std::string, TableSpace>> sum_spaces();
   struct SystemTimes {
@@ -62,6 +70,8 @@ class TableCommands {
   };
   /// Finds the system tables with times in the future. With `repairs`, moves those times to the past.
   Task<SystemTimes> check_system_times(bool repairs);
+  /// The same for any table of the built-in catalog, or for all of a warehouse or namespace.
+  Task<Json> repair_times(std::string target, bool dry_run);
   Task<Json> show(std::string table);
   Task<Json> trash(std::string table);
   Task<Json> history(std::string table);
@@ -70,13 +80,18 @@ class TableCommands {
 
   /// Succeeds if the caller may delete every key below the prefix.
   using MayDelete = std::function<Task<>(std::string_view bucket, std::string_view prefix)>;
-  /// Changes the policy of a table, warehouse or catalog, and returns the effective one. The value "default" resets a
-  /// setting.
+  /// Changes the policy of a table, namespace, warehouse or catalog, and returns the effective one. The value "default"
+  /// resets a setting.
   Task<Json> policy(std::string target, Settings changes, MayDelete may_delete);
   Task<Json> set_guard(std::string table, bool on);
+  /// Takes or renews the hold of that name. A duration of zero releases it.
+  Task<Json> hold(std::string table, std::string name, std::string duration);
+
+  const DroppedTables& dropped() const { return dropped_; }
 
  private:
   SchedulerContext& context_;
+  DroppedTables dropped_{context_};
 };
 
 }  // namespace firn::iceberg

@@ -7,6 +7,7 @@
 #include "firn/base/result.h"
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/table_job.h"
+#include "firn/iceberg/value.h"
 
 namespace firn::iceberg {
 
@@ -28,6 +29,16 @@ struct StitchProbe {
 
 /// Reads the footer of a Parquet data file. A malformed file gives an obstacle, not an error.
 Task<StitchProbe> probe_for_stitch(const TableJob& job, const TableMetadata& table, const ManifestEntry& input);
+
+/// The order of a column's values, as far as the bounds within a file show it.
+enum class BoundsOrder : std::uint8_t {
+  unknown,     ///< The file or the column's bounds cannot be read.
+  too_coarse,  ///< It has one row group and no page index.
+  ordered,
+  unordered,
+};
+/// Reads the footer and the page index of a Parquet data file. `column` is a field id.
+Task<BoundsOrder> probe_order(const TableJob& job, const ManifestEntry& input, std::int32_t column, ValueType type);
 
 /// Stores at `output_path` a Parquet file with all rows of `inputs`, in order, by reference to their bytes. Keeps row
 /// lineage in format 3. Reads the output's footer back and checks it against the inputs. The result has merged

@@ -2,6 +2,7 @@
 
 #include <boost/json/object.hpp>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -45,6 +46,8 @@ class Engine {
   /// The JSON of `firn lifecycle check`: docs/lifecycle.md. Reads a bounded number of versions. From any io thread.
   /// Errc::no_such_bucket.
   Task<boost::json::object> check(std::string bucket);
+  /// By bucket, a warning if its rules can delete live files of a table. It may be up to an hour old.
+  Task<std::map<std::string, std::string>> find_endangered_tables();
 
  private:
   struct State;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,8 @@ struct TableFindings {
   std::vector<std::string> warnings;
   /// One sentence for each table of the built-in catalog that a rule covers.
   std::vector<std::string> notes;
+  /// The number of tables that expiry could break. Their warnings come first.
+  std::size_t endangered = 0;
 };
 
 /// Knows the tables in a bucket. The files of the built-in catalog's tables are moved by table jobs, not by the engine.

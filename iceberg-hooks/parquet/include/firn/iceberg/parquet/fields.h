@@ -34,6 +34,9 @@ inline constexpr std::int16_t kType = 1, kEncodings = 2, kPath = 3, kCodec = 4, 
 namespace statistics {
 inline constexpr std::int16_t kNulls = 3, kMax = 5, kMin = 6;
 }
+namespace column_index {
+inline constexpr std::int16_t kBoundaryOrder = 4;
+}
 namespace offset_index {
 inline constexpr std::int16_t kPages = 1;
 }
@@ -47,7 +50,8 @@ namespace data_page_header {
 inline constexpr std::int16_t kValues = 1, kEncoding = 2, kDefinitionEncoding = 3, kRepetitionEncoding = 4;
 }
 
-inline constexpr std::int64_t kTypeInt64 = 2;
+inline constexpr std::int64_t kTypeInt32 = 1, kTypeInt64 = 2;
+inline constexpr std::int64_t kUnordered = 0;
 inline constexpr std::int64_t kRequired = 0, kOptional = 1;
 inline constexpr std::int64_t kEncodingPlain = 0, kEncodingRle = 3, kEncodingDelta = 5;
 inline constexpr std::int64_t kUncompressed = 0;

@@ -1,11 +1,14 @@
-#include "trash_layout.h"
+#include "firn/iceberg/trash_layout.h"
 
 #include <fmt/format.h>
 
 #include "firn/base/digest.h"
 #include "firn/base/numbers.h"
 #include "firn/base/time_formats.h"
+#include "firn/base/try.h"
 #include "firn/objects/names.h"
+#include "firn/objects/store.h"
+#include "firn/objects/text_body.h"
 
 namespace firn::iceberg::cleanup {
 namespace {
@@ -37,6 +40,21 @@ TrashKey trash_key(std::string_view uuid, UnixMs time, std::string_view key) {
   const std::string folder = trash_prefix(uuid) + format_stamp(time);
   if (folder.size() + 1 + key.size() <= objects::kKeyBytesMax) return {fmt::format("{}/{}", folder, key)};
   return {fmt::format("{}{}{}", folder, kLongKeysSuffix, long_key_name(key)), true};
+}
+
+Task<> rename_into_trash(objects::Store& store, BucketId bucket, std::string key, std::string etag, TrashKey target) {
+  if (target.needs_key_file) {
+    objects::PutRequest request{.bucket = bucket, .key = target.key + std::string(kKeyFileSuffix)};
+    request.cause = maintenance_cause();
+    objects::TextBody body(key);
+    CO_TRY(co_await store.put(std::move(request), body));
+  }
+  metadata::RenameObject rename{.bucket = bucket, .source_key = key, .key = target.key};
+  rename.source_conditions.if_match = std::move(etag);
+  rename.conditions.if_none_match = "*";
+  rename.cause = maintenance_cause();
+  CO_TRY(co_await store.rename(std::move(rename)));
+  co_return Unit{};
 }
 
 }  // namespace firn::iceberg::cleanup

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "firn/base/clock.h"
+#include "firn/iceberg/own_objects.h"
 #include "firn/metadata/table_claims.h"
 
 /// The keys of the trash, below `.firn-trash/<table uuid>/`:
@@ -22,6 +23,9 @@ inline constexpr std::string_view kPendingFolder = "pending/";
 inline constexpr std::string_view kUndoFolder = "undo/";
 inline constexpr std::string_view kLongKeysSuffix = "-long/";
 inline constexpr std::string_view kKeyFileSuffix = ".key";
+/// While a dropped table has such an entry, it can be brought back, and its purge uses the trash. The entry is in the
+/// scope of the table's metadata group, under the table's key.
+inline constexpr std::string_view kUndropKind = "table-undrop";
 
 std::string trash_prefix(std::string_view uuid);
 
@@ -37,5 +41,10 @@ struct TrashKey {
 TrashKey trash_key(std::string_view uuid, UnixMs time, std::string_view key);
 /// The name of a long key in its folder.
 std::string long_key_name(std::string_view key);
+
+/// Renames that are under way at once, so that they share the log's syncs.
+inline constexpr std::size_t kConcurrentRenames = 64;
+/// Errc::precondition_failed if the object has another entity tag, or the target exists.
+Task<> rename_into_trash(objects::Store& store, BucketId bucket, std::string key, std::string etag, TrashKey target);
 
 }  // namespace firn::iceberg::cleanup

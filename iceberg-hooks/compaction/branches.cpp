@@ -1,10 +1,8 @@
-#include "writers.h"
+#include "branches.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <limits>
-#include <ranges>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -13,16 +11,6 @@
 
 namespace firn::iceberg::compaction {
 namespace {
-
-/// A first commit tells no interval.
-constexpr int kMarginsAfterFirstCommit = 6;
-constexpr std::size_t kRecentCommits = 10;
-/// A slower writer is more likely to load the table again, and would keep a job waiting for too long.
-constexpr UnixMs kRegularIntervalMaxMs = 90'000;
-constexpr int kIntervalsToWait = 3;
-
-constexpr auto kWriterKeys = std::to_array<std::string_view>(
-    {"engine-name", "app-id", "spark.app.id", "spark.sql.streaming.queryId", "flink.job-id", "trino_user"});
 
 /// Leaves room to add periods.
 UnixMs time_in(const json::object& holder, std::string_view name = "timestamp-ms") {
@@ -39,17 +27,6 @@ bool was_just_fast_forwarded(const TableMetadata& table, const SnapshotsById& by
   if (moved == time_in(head) || moved != time_in(table.json(), "last-updated-ms")) return false;
   const auto previous = by_id.find(log.size() > 1 ? log[log.size() - 2].snapshot_id() : -1);
   return previous == by_id.end() || time_in(*previous->second) <= time_in(head);
-}
-
-/// Whether the commit that led to `id` has a delete or an overwrite. Its other snapshots are not in the log.
-bool commit_deletes(const SnapshotsById& by_id, const std::unordered_set<std::int64_t>& logged, std::int64_t id) {
-  constexpr int kSnapshotsMax = 16;
-  for (int count = 0; count < kSnapshotsMax && by_id.contains(id); ++count) {
-    if (is_delete_or_overwrite(*by_id.at(id))) return true;
-    id = optional_number(*by_id.at(id), "parent-snapshot-id").value_or(-1);
-    if (logged.contains(id)) break;
-  }
-  return false;
 }
 
 std::unordered_set<std::int64_t> logged_snapshots(const TableMetadata& table) {
@@ -78,42 +55,6 @@ SnapshotsById descendants_of(const TableMetadata& table, std::int64_t root) {
 }
 
 }  // namespace
-
-std::optional<UnixMs> next_commit_expected_by(const TableMetadata& table, UnixMs margin_ms, bool only_deletes,
-                                              bool after_first) {
-  const auto by_id = snapshots_by_id(table);
-  const auto logged = logged_snapshots(table);
-  const UnixMs updated = time_in(table.json(), "last-updated-ms");  // A writer's clock may be ahead.
-  std::vector<UnixMs> times;                                        // Newest first.
-  for (const HistoryItem& entry : std::views::reverse(table.history().log)) {
-    const std::int64_t id = entry.snapshot_id();
-    const auto snapshot = by_id.find(id);
-    if (only_deletes && !commit_deletes(by_id, logged, id)) continue;
-    if (snapshot != by_id.end() && is_own_compaction(*snapshot->second)) continue;
-    times.push_back(std::min(time_in(entry.as_object()), updated));
-    if (times.size() == kRecentCommits) break;
-  }
-  if (times.size() == 1 && after_first && !only_deletes) return times.front() + kMarginsAfterFirstCommit * margin_ms;
-  if (times.size() < 2) return std::nullopt;
-  std::vector<UnixMs> intervals;
-  for (std::size_t i = 1; i < times.size(); ++i) intervals.push_back(std::max<UnixMs>(times[i - 1] - times[i], 0));
-  std::ranges::sort(intervals);
-  const UnixMs median = intervals[(intervals.size() - 1) / 2];
-  if (median > kRegularIntervalMaxMs) return std::nullopt;
-  return times.front() + kIntervalsToWait * median + margin_ms;
-}
-
-bool has_one_writer(const TableMetadata& table, UnixMs since) {
-  const json::object* first = nullptr;
-  for (const HistoryItem& each : table.history().snapshots) {
-    if (time_in(each.as_object()) < since || is_own_compaction(each.as_object())) continue;
-    const json::object& summary = child(each.as_object(), "summary");
-    if (!first) first = &summary;
-    const auto agrees = [&](std::string_view key) { return optional_text(summary, key) == optional_text(*first, key); };
-    if (!std::ranges::all_of(kWriterKeys, agrees)) return false;
-  }
-  return true;
-}
 
 std::vector<std::string> staging_branches(const TableMetadata& table) {
   const auto head = table.current_snapshot_id();

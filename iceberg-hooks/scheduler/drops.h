@@ -1,0 +1,45 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "context.h"
+#include "firn/iceberg/cleanup.h"
+#include "records.h"
+
+/// The records from which dropped tables are brought back.
+namespace firn::iceberg {
+
+/// The value of an entry of kUndropKind. It is written before the drop, so its table may still be live. Stored by
+/// position: append only.
+struct DropRecord {
+  metadata::Table row;  ///< With `purge` as the drop has it.
+  UnixMs retention_ms = 0;
+  std::uint64_t bytes = 0;  ///< The table's space, as last measured.
+};
+
+struct Drop {
+  DropRecord record;
+  UnixMs time = 0;  ///< That of its entry. It names the purge's folder in the trash.
+
+  TableKey key() const { return {record.row.bucket, record.row.id}; }
+  /// In lower case, as in the trash.
+  std::string uuid() const;
+  UnixMs end() const { return time + record.retention_ms; }
+};
+
+/// The catalog's DropHandler. Any io thread.
+Task<> record_drop(SchedulerContext& context, const metadata::Table& row, bool purges);
+/// Newest first, with those whose retention has ended. Those of all warehouses if `warehouse` is unset.
+Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<BucketId> warehouse);
+Task<> remove_drop(metadata::Client& client, const Drop& drop);
+
+/// Deletes the files of its purge, unless `keeps_files`, and then its record. Errc::slow_down while the purge runs, and
+/// unprocessable while deletion is paused.
+Task<JobReport> end_drop(SchedulerContext& context, const Drop& drop, bool keeps_files, bool manual);
+/// Errc::slow_down if the table's purge has not finished within `timeout`.
+Task<> await_purge(SchedulerContext& context, const Drop& drop, std::chrono::seconds timeout);
+TrashBucket trash_of(SchedulerContext& context, const Drop& drop);
+
+}  // namespace firn::iceberg

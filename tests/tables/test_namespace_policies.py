@@ -1,0 +1,35 @@
+"""A namespace's policy lies between those of its warehouse and its tables."""
+
+import pytest
+
+from harness.catalog import SCHEMA
+from harness.compaction import new_table, small_files
+from harness.table_admin import AdminError, TableAdmin
+from harness.table_jobs import await_checked, await_run
+
+
+def test_the_nearest_level_decides(server, warehouse, rest):
+    admin = TableAdmin(server)
+    rest.create_namespace("db", "inner")
+    rest.ok("POST", "namespaces/db%1Finner/tables", {"name": "t", "schema": SCHEMA})
+    admin.policy(warehouse, managed="on", min_input_files=3, quiet_period="1m", trash_retention="1d")
+    admin.policy(f"{warehouse}/db", managed="off", min_input_files=4, quiet_period="2m", cluster_by="id")
+    admin.policy(f"{warehouse}/db.inner.", min_input_files=5, writer_pause="1m")
+    policy = admin.policy(f"{warehouse}/db.inner.t", writer_pause="2m")["policy"]
+    expected = {"trash_retention": ("1d", "warehouse"), "quiet_period": ("2m", "namespace"),
+                "min_input_files": ("5", "namespace"), "writer_pause": ("2m", "table"),
+                "cluster_by": ("id", "namespace"), "expire": ("off", "default")}
+    assert {name: tuple(policy[name].values()) for name in expected} == expected
+    with pytest.raises(AdminError, match="There is no namespace"):
+        admin.policy(f"{warehouse}/bd", expire="off")
+    with pytest.raises(AdminError, match="Only a single table"):
+        admin.policy(f"{warehouse}/db", extra_location=f"s3://{warehouse}/raw")
+
+
+def test_jobs_follow_it(auto):
+    table = new_table(auto.server)
+    auto.admin.policy(f"{table.warehouse}/db", compaction="off")
+    table.commit(small_files(table, 10))
+    assert await_checked(auto.admin, table.full_name)["files"]["data_files"] == 10
+    auto.admin.policy(f"{table.warehouse}/db", compaction="default")
+    await_run(auto.admin, table, "compact")

@@ -1,0 +1,105 @@
+"""A dropped table comes back whole, or not at all."""
+
+import time
+
+import pytest
+
+from harness.catalog import table_path
+from harness.compaction import ids, new_table, rows, small_files
+from harness.firn import Firn
+from harness.table_admin import AdminError, TableAdmin, wait_for
+from harness.table_writer import TableWriter
+
+
+def filled(server):
+    table = new_table(server)
+    table.commit(small_files(table, 3))
+    table.delete_where(lambda row: row["id"] == 0)
+    return table
+
+
+def drop(table, purge):
+    table.rest.ok("DELETE", table_path(table.name), params={"purgeRequested": purge})
+
+
+def keys(server, table):
+    return {each["Key"] for each in server.client().list_objects_v2(Bucket=table.warehouse).get("Contents", [])}
+
+
+def dropped(server, table):
+    return Firn(server).json("table", "dropped", table.warehouse)["tables"]
+
+
+@pytest.mark.parametrize(("purge", "versioned"), [(False, False), (True, False), (True, True)])
+def test_a_table_returns_with_its_history_policy_and_guard(server, purge, versioned):
+    table, admin = filled(server), TableAdmin(server)
+    if versioned:
+        server.client().put_bucket_versioning(Bucket=table.warehouse, VersioningConfiguration={"Status": "Enabled"})
+    policy, before, stored = admin.policy(table.full_name, expire="off"), table.metadata, keys(server, table)
+    drop(table, purge)
+    table.rest.ok("DELETE", "namespaces/db")
+    if purge:
+        wait_for(lambda: all(key.startswith(".firn-trash/") for key in keys(server, table)))
+    assert [(each["table"], each["purged"]) for each in dropped(server, table)] == [(table.full_name, purge)]
+
+    assert "is back" in Firn(server).text("table", "undrop", table.full_name)
+
+    table = TableWriter(server, table.warehouse).refresh()
+    assert (table.metadata, keys(server, table), admin.policy(table.full_name)) == (before, stored, policy)
+    assert server.wire().delete(table.files()[0].path.removeprefix("s3:/")).status == 403
+    table.append(rows([30]))
+    assert ids(table) == list(range(1, 31)) and dropped(server, table) == []
+
+
+def test_an_earlier_table_of_a_name_that_is_in_use_returns_under_another(server):
+    table, admin = filled(server), TableAdmin(server)
+    for _ in range(2):
+        drop(table, purge=False)
+        time.sleep(0.01)
+        TableWriter(server, table.warehouse).create()
+    with pytest.raises(AdminError, match="is in use"):
+        admin.undrop(table.full_name)
+    admin.undrop(table.full_name, "db.old", id=dropped(server, table)[-1]["id"])
+    assert ids(TableWriter(server, table.warehouse, "old")) == list(range(1, 30))
+
+
+@pytest.mark.parametrize("damage", ["deleted", "written again"])
+def test_a_table_whose_file_has_changed_stays_dropped(server, damage):
+    table = filled(server)
+    path = table.files()[0].path
+    drop(table, purge=False)
+    time.sleep(0.01)
+    if damage == "deleted":
+        assert server.wire().delete(path.removeprefix("s3:/")).status == 204
+    else:
+        table.objects.put(path, b"other rows")
+    with pytest.raises(AdminError, match=f"{path.rpartition('/')[2]} was {damage}"):
+        TableAdmin(server).undrop(table.full_name)
+    assert table.rest.send("GET", table_path("t")).status_code == 404
+
+
+def test_forget_frees_the_files_of_a_purge_only(server):
+    for purge in (False, True):
+        table = filled(server)
+        stored = keys(server, table)
+        drop(table, purge)
+        assert Firn(server).json("table", "forget", table.full_name)["files_deleted"] == len(stored) * purge
+        assert keys(server, table) == (set() if purge else stored)
+        with pytest.raises(AdminError, match="no such dropped table"):
+            TableAdmin(server).undrop(table.full_name)
+
+
+@pytest.mark.parametrize("maintenance", ["auto", "manual"])
+def test_the_tables_own_retention_decides_also_across_a_crash(make_server, maintenance):
+    server = make_server(environment={"FIRN_TABLE_MAINTENANCE": maintenance, "FIRN_TABLE_DELAY": "0"}).start()
+    admin, tables = TableAdmin(server), {retention: filled(server) for retention in ("1d", "0s", "5s")}
+    for retention, table in tables.items():
+        admin.policy(table.warehouse, trash_retention="0s" if retention == "1d" else "1d")
+        admin.policy(table.full_name, trash_retention=retention)
+        drop(table, purge=True)
+    server.restart()
+    for retention in ("0s", "5s"):
+        wait_for(lambda table=tables[retention]: not keys(server, table))
+        assert dropped(server, tables[retention]) == []
+    admin.undrop(tables["1d"].full_name)
+    assert ids(TableWriter(server, tables["1d"].warehouse)) == list(range(1, 30))
