@@ -44,6 +44,7 @@ firn_library(metadata_client
     include/firn/metadata/due_keys.h
     include/firn/metadata/packs.h
     include/firn/metadata/system_prefix.h
+    include/firn/metadata/revisions.h
     include/firn/metadata/trash_keys.h
     include/firn/metadata/table_claims.h
     include/firn/metadata/tiers.h

@@ -13,6 +13,7 @@ from harness.catalog import table_path
 from harness.metadata_rows import count_rows
 from harness.space import disk_usage
 from harness.steady_loads import TimedStream
+from harness.table_admin import TableAdmin
 from lib import processes
 from tables.meter import cpu_seconds
 
@@ -82,6 +83,7 @@ def time_new_table(store: AgedStore) -> list[float]:
     seconds = time_commits(store, stream)
     for _ in range(NEW_TABLE_COMMITS):
         stream.step()
+    TableAdmin(store.server).policy(stream.full_name, trash_retention="0s")
     stream.rest.ok("DELETE", table_path(stream.name) + "?purgeRequested=true")
     return seconds
 

@@ -159,7 +159,7 @@ const Clock& Catalog::clock() const { return state_->clock; }
 ScanLog& Catalog::scans() { return state_->scans; }
 
 boost::asio::awaitable<void> Catalog::observe(const Caller& caller, const Loaded& table, const Sighting& sighting) {
-  return record_sighting(state_->store.metadata(), caller, table, sighting, clock().now_unix_ms());
+  return record_sighting(state_->store.metadata(), caller, table, sighting, clock());
 }
 
 void Catalog::set_drop_handler(DropHandler handler) { state_->drop_handler = std::move(handler); }

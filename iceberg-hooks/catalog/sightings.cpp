@@ -1,8 +1,10 @@
 #include "sightings.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "firn/base/log.h"
+#include "firn/base/sleep.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
@@ -10,6 +12,12 @@
 
 namespace firn::iceberg {
 namespace {
+
+constexpr std::chrono::milliseconds kYieldPoll{100};
+
+bool asks_to_yield(const HoldRecord& record, UnixMs now) {
+  return now < record.yield_until_ms && !is_future(record.yield_until_ms - kYieldMaxMs, now);
+}
 
 bool has_shape(const json::object& object, std::string_view name, Shape shape) {
   return find_member(object, name) && check_shape(object, name, {{name, shape}});
@@ -85,8 +93,9 @@ std::optional<Sighting> sighting_of_report(const json::object& report) {
 }
 
 boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
-                                             Sighting sighting, UnixMs now) {
+                                             Sighting sighting, const Clock& clock) {
   if (caller.client.empty() || !table.document->table) co_return;
+  const UnixMs now = clock.now_unix_ms();
   const TableMetadata& document = *table.document->table;
   sighting.client = caller.client;
   sighting.now = now;
@@ -96,11 +105,22 @@ boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Cal
   } else if (const std::vector<UnixMs> writes = last_writes(document); !writes.empty()) {
     sighting.commit_ms = writes.front();
   }
-  const BucketId bucket = caller.warehouse.id;
-  const auto note = [&sighting](HoldRecord& record) { return record.note(sighting), Result<>(); };
-  const Result<> noted = co_await edit_hold_record(client, metadata::group_scope(metadata::group_of(bucket)),
-                                                   metadata::table_key(bucket, table.id), note);
+  const BucketId scope = metadata::group_scope(metadata::group_of(caller.warehouse.id));
+  const std::string key = metadata::table_key(caller.warehouse.id, table.id);
+  bool yields = false;
+  const auto note = [&](HoldRecord& record) {
+    record.note(sighting);
+    yields = sighting.kind == Sighting::Kind::append && asks_to_yield(record, now);
+    return Result<>();
+  };
+  const Result<> noted = co_await edit_hold_record(client, scope, key, note);
   if (!noted) log::debug("cannot record a writer of {}: {}", document.location(), to_string(noted.error().code));
+  const auto deadline = clock.steady_now() + std::chrono::milliseconds(kYieldMaxMs);
+  while (yields && clock.steady_now() < deadline) {
+    if (!co_await try_sleep(kYieldPoll)) break;
+    const Result<HoldRecord> record = co_await read_hold_record(client, scope, key);
+    yields = record && asks_to_yield(*record, clock.now_unix_ms());
+  }
 }
 
 }  // namespace firn::iceberg

@@ -17,7 +17,8 @@ Sighting sighting_of_scan(const boost::json::object& request, const TableMetadat
 std::optional<Sighting> sighting_of_report(const boost::json::object& report);
 
 /// Completes the sighting, and adds it to the table's HoldRecord. A failure is only logged.
+/// After an append, it returns only when the record no longer asks appends to yield.
 boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
-                                             Sighting sighting, UnixMs now);
+                                             Sighting sighting, const Clock& clock);
 
 }  // namespace firn::iceberg

@@ -302,14 +302,24 @@ Task<> restore_files(const TableJob& job, const TrashBucket& bucket, JobReport& 
   co_return Unit{};
 }
 
+Task<> restore_purged_file(const TrashBucket& bucket, const TrashedFile& file) {
+  const Result<> restored = co_await restore_file(bucket, file, false);
+  if (restored.code() != Errc::precondition_failed) co_return restored;
+  CO_TRY_LET(const metadata::FoundObject other, co_await bucket.store.find(bucket.id, file.original_key));
+  if (other.object.etag == file.entry.etag) co_return Unit{};
+  co_return client_error(Errc::unprocessable,
+                         fmt::format("The file {} was written again after the drop. Delete it, and repeat the command.",
+                                     file.original_key));
+}
+
 Task<> restore_purged_files(Runtime& runtime, const TrashBucket& bucket, std::vector<TrashedFile> files) {
   for (std::size_t first = 0; first < files.size(); first += kConcurrentRenames) {
     std::vector<Task<>> restores;
     for (std::size_t i = first; i < std::min(files.size(), first + kConcurrentRenames); ++i) {
-      restores.push_back(restore_file(bucket, files[i], false));
+      restores.push_back(restore_purged_file(bucket, files[i]));
     }
     for (const Result<>& result : co_await gather(runtime, std::move(restores))) {
-      if (result.code() != Errc::precondition_failed && result.code() != Errc::no_such_key) CO_TRY(result);
+      if (result.code() != Errc::no_such_key) CO_TRY(result);
     }
   }
   co_return Unit{};

@@ -85,6 +85,7 @@ void HoldRecord::note(const Sighting& sighting) {
   if (sighting.kind == append) return note_append(client);
   if (sighting.kind == change) {
     begin_session(sighting, ClientState::idle, client);
+    yield_until_ms = 0;
     client.changed_sequence_number = sighting.sequence_number;
     client.extra_ms -= client.extra_ms / 16;
     std::erase_if(clients, [&](const TableClient& each) {
@@ -96,6 +97,9 @@ void HoldRecord::note(const Sighting& sighting) {
   // Java sends its reports in the background, so one can arrive after its statement's commit.
   if (sighting.base_sequence_number < client.changed_sequence_number) return;
   if (sighting.kind == row_scan) return note_row_scan(*this, sighting, ensure_client(*this, sighting, true));
+  if (client.state == ClientState::retrying && sighting.now - client.session_ms < kYieldMaxMs) {
+    yield_until_ms = sighting.now + kYieldMaxMs;
+  }
   begin_session(sighting, ClientState::retrying, client);
   const UnixMs needed = std::min(2 * (sighting.now - sighting.commit_ms), kStatementPeriodsMax * quiet_period_ms);
   client.extra_ms = std::max(client.extra_ms, needed);

@@ -45,7 +45,7 @@ Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<Bucke
     auto record = metadata::decode_value<DropRecord>(entry.value);
     if (!record) decoded = record.error();
     if (record && (!warehouse || record->row.bucket == warehouse))
-      drops.push_back({*std::move(record), entry.modified_ms});
+      drops.push_back({*std::move(record), entry.modified_ms, entry.revision});
     return true;
   };
   for (metadata::GroupId group; group.value < client.groups(); ++group.value) {

@@ -22,6 +22,7 @@ struct DropRecord {
 struct Drop {
   DropRecord record;
   UnixMs time = 0;  ///< That of its entry. It names the purge's folder in the trash.
+  metadata::Revision revision = metadata::kAbsent;
 
   TableKey key() const { return {record.row.bucket, record.row.id}; }
   /// In lower case, as in the trash.

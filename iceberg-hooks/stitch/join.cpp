@@ -16,7 +16,6 @@ namespace {
 
 using parquet::Chunk;
 using parquet::Region;
-using thrift::Value;
 
 /// Engines make one task of each split offset. This is the default of `read.split.target-size`.
 constexpr std::int64_t kSplitBytes = 128 << 20;
@@ -87,8 +86,8 @@ class Joiner {
     TRY_LET(OutputSchema schema, output_schema(footer, lineage_));
     if (schema_.shape.empty()) schema_ = schema;
     if (schema.shape != schema_.shape) return obstacle("the files differ in schema or writer");
-    std::erase_if(schema_.schema_copies, [&schema](const Value& pair) {
-      return std::ranges::count(schema.schema_copies, pair.bytes, &Value::bytes) == 0;
+    std::erase_if(schema_.schema_copies, [&schema](const thrift::Value& pair) {
+      return std::ranges::count(schema.schema_copies, pair.bytes, &thrift::Value::bytes) == 0;
     });
     std::int64_t first_row = 0;
     for (std::size_t i = 0; i < footer.row_groups(); ++i) {
@@ -147,11 +146,11 @@ class Joiner {
     splits.front() = std::min(splits.front(), begin);
   }
 
-  Value file_metadata() {
-    Value file = std::move(schema_.file);
+  thrift::Value file_metadata() {
+    thrift::Value file = std::move(schema_.file);
     file.set(parquet::file_meta::kRows, thrift::i64(out_.rows));
     file.set(parquet::file_meta::kRowGroups, thrift::list_of(thrift::Type::record, std::move(row_groups_)));
-    std::vector<Value> pairs = std::move(schema_.reader_settings);
+    std::vector<thrift::Value> pairs = std::move(schema_.reader_settings);
     pairs.insert(pairs.end(), schema_.schema_copies.begin(), schema_.schema_copies.end());
     if (!pairs.empty())
       file.set(parquet::file_meta::kKeyValues, thrift::list_of(thrift::Type::record, std::move(pairs)));
@@ -162,7 +161,7 @@ class Joiner {
   bool lineage_;
   OutputSchema schema_;
   Section column_indexes_, rest_;
-  std::vector<Value> row_groups_;
+  std::vector<thrift::Value> row_groups_;
   Joined out_;
 };
 

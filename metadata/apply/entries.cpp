@@ -4,6 +4,7 @@
 #include <set>
 
 #include "changes/change_log.h"
+#include "firn/metadata/revisions.h"
 #include "firn/metadata/table_queue.h"
 #include "typed/define.h"
 
@@ -12,8 +13,6 @@ namespace {
 
 using EntryAction = EntryChange::Action;
 
-/// A forced recovery may use log indexes again, under a higher shard epoch. A restore adds 2^32 to the index.
-constexpr unsigned kIndexBits = 48;
 /// Far longer than a proposer repeats a command.
 constexpr std::uint64_t kTokenLifetimeMs = 3'600'000;
 
@@ -87,9 +86,7 @@ Result<Bucket> create_bucket_with_entries(Context& context, const CreateBucketWi
 extern const CommandType kChangeEntries = command_type<apply_change_entries>(2, puts_an_entry);
 extern const CommandType kCreateBucketWithEntries = command_type<create_bucket_with_entries>(2, always_grows);
 
-Revision revision_of(const Context& context) {
-  return (Revision{context.order.shard_epoch - 1} << kIndexBits) + context.order.log_index;
-}
+Revision revision_of(const Context& context) { return revision_at(context.order); }
 
 Result<> check_limit(std::size_t size, std::size_t limit, const char* what) {
   if (size <= limit) return {};

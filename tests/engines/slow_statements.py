@@ -42,7 +42,8 @@ class SlowTable:
             del self.rows[key]
 
     def check(self):
-        assert sorted(self.query(f"select id, step from {self.name} where id < {STREAM_IDS}")) == sorted(self.rows.items())
+        found = self.query(f"select id, step from {self.name} where id < {STREAM_IDS}")
+        assert sorted(found) == sorted(self.rows.items())
         streamed = sorted(key for (key,) in self.query(f"select id from {self.name} where id >= {STREAM_IDS}"))
         assert all(later == key + 1 for key, later in itertools.pairwise(streamed))
 
@@ -50,7 +51,8 @@ class SlowTable:
 class SparkTable(SlowTable):
     def __init__(self, spark, catalog, name, format_version, mode):
         modes = "".join(f", 'write.{kind}.mode' = '{mode}'" for kind in ("merge", "update", "delete"))
-        super().__init__(spark, catalog, name, f"using iceberg tblproperties ('format-version' = '{format_version}'{modes})")
+        super().__init__(spark, catalog, name,
+                         f"using iceberg tblproperties ('format-version' = '{format_version}'{modes})")
 
     @staticmethod
     def prepare(spark):

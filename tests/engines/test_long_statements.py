@@ -25,7 +25,8 @@ def run_statements(table, rng, count, longest, attempts):
     table.insert()
     for step in range(count):
         table.insert()
-        kind, seconds = table.KINDS[(first + step) % len(table.KINDS)], rng.uniform(30, longest)
+        kind = table.KINDS[(first + step) % len(table.KINDS)]
+        seconds = rng.triangular(30, longest, 30) if step != 3 * first else longest
         errors.append([])
         while len(errors[-1]) < attempts:
             try:
@@ -60,7 +61,8 @@ def most_files(admin, names, seconds):
     while time.monotonic() < end:
         for name in names:
             files = admin.show(f"lake/db.{name}")["files"]
-            most[name] = max(most[name], files["data_files"] + files["position_delete_files"] + files["deletion_vectors"])
+            count = files["data_files"] + files["position_delete_files"] + files["deletion_vectors"]
+            most[name] = max(most[name], count)
         time.sleep(3)
     return most
 
@@ -129,7 +131,7 @@ def test_a_lone_writer_never_fails_and_a_retry_beside_a_stream_succeeds(default_
 
 def check_files_after_the_holds(admin, streamed):
     deadline = time.monotonic() + 2 * QUIET_SECONDS
-    while any(hold["cause"] != "writer" for name in streamed for hold in admin.show(f"lake/db.{name}")["files"]["holds"]):
+    while any(cause != "writer" for name in streamed for cause in admin.holds(f"lake/db.{name}")):
         assert time.monotonic() < deadline, "a hold does not end"
         time.sleep(20)
     time.sleep(45)

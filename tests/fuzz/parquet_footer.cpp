@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "bounds_order.h"
 #include "firn/base/assert.h"
 #include "memory_files.h"
-#include "bounds_order.h"
 
 using namespace firn::iceberg;
 

@@ -74,6 +74,9 @@ class HandmadeTable:
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
         return {entry["Key"] for page in pages for entry in page.get("Contents", [])}
 
+    def untrashed_keys(self):
+        return {key for key in self.keys() if not key.startswith(".firn-trash/")}
+
     def metadata_file(self):
         return self.key(self.rest.ok("GET", table_path(self.name))["metadata-location"])
 

@@ -329,8 +329,8 @@ def test_a_purge_deletes_only_the_tables_own_files(server, table):
     stored = table.keys()
     kept = {shared, orphan, outside} | {k for k in stored if k.startswith("other/")}
     table.drop(purge=True)
-    wait_until(lambda: table.keys() <= kept)
-    assert table.keys() == kept
+    wait_until(lambda: table.untrashed_keys() <= kept)
+    assert table.untrashed_keys() == kept
 
 
 def test_a_purge_right_after_a_registration_deletes_all_files(table):
@@ -339,7 +339,7 @@ def test_a_purge_right_after_a_registration_deletes_all_files(table):
     table.drop()
     register(table, "t", metadata)
     table.drop(purge=True)
-    wait_until(lambda: not table.keys())
+    wait_until(lambda: not table.untrashed_keys())
 
 
 def test_a_purge_deletes_nothing_if_gc_is_disabled(server, warehouse):
@@ -352,8 +352,8 @@ def test_a_purge_deletes_nothing_if_gc_is_disabled(server, warehouse):
         "second",
     ):  # The second purge runs in a later pass of the job than the table's clean-up.
         HandmadeTable(server, warehouse, name).create().drop(purge=True)
-        wait_until(lambda: table.keys() <= before)
-    assert table.keys() == before
+        wait_until(lambda: table.untrashed_keys() <= before)
+    assert table.untrashed_keys() == before
 
 
 def test_a_client_that_cleans_up_after_a_committed_create_leaves_the_table_readable(
@@ -457,7 +457,7 @@ def test_a_purge_continues_after_a_kill(make_server):
     table.commit(table.manifest(many_files(table, 1100)))
     table.drop(purge=True)
     table.connect(server.restart())
-    wait_until(lambda: not table.keys())
+    wait_until(lambda: not table.untrashed_keys())
 
 
 def test_any_node_enforces_and_releases_pins(make_cluster):
@@ -470,7 +470,7 @@ def test_any_node_enforces_and_releases_pins(make_cluster):
         table.expire(snapshot)
         assert not remover.delete(keys)
     table.drop(purge=True)
-    wait_until(lambda: not table.keys())
+    wait_until(lambda: not table.untrashed_keys())
 
 
 def test_an_administrator_can_switch_the_guard_off_and_on(server, table):

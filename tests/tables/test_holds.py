@@ -1,5 +1,6 @@
 """Compaction commits nothing that could fail a statement under way, and says what it waits for."""
 
+import concurrent.futures
 import datetime
 import time
 
@@ -14,7 +15,7 @@ from harness.manifest_schemas import DATA
 from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
 from harness.table_jobs import await_checked, await_run
 from harness.table_rights import READ, catalog_user, table_rights
-from harness.table_writer import Conflict
+from harness.table_writer import Conflict, TableWriter
 
 PROPERTY = "firn.compaction.hold-until"
 
@@ -109,7 +110,7 @@ def test_a_load_by_a_client_that_has_changed_rows_holds_the_table(auto):
     assert holds_after_pause(auto, table) == []
     table.rest.metadata("t")
     assert holds_after_pause(auto, table) == ["load"]
-    assert auto.run(table)["reason"].startswith("Waiting for a client that changes rows")
+    assert auto.run(table)["reason"].startswith("Waiting for a writer that has loaded")
 
 
 @pytest.mark.parametrize("attempt", ["refused", "abandoned"])
@@ -125,6 +126,23 @@ def test_a_failed_attempt_protects_its_retry(auto, attempt):
         report(table.rest, report_type="commit-report", operation="overwrite", snapshot_id=1, sequence_number=2)
     assert holds_after_pause(auto, table) == ["retry"]
     assert auto.run(table)["reason"].startswith("Waiting for the retry")
+
+
+def test_a_stream_waits_for_its_response_until_a_change_that_lost_twice_has_committed(server):
+    table = new_table(server)
+    table.commit(small_files(table, 2))
+    stale, first = table.metadata, table.files(DATA)[0]
+    stream = TableWriter(server, table.warehouse).refresh()
+    for key in (100, 101):
+        stream.append(rows([key]))
+        with pytest.raises(Conflict):
+            table.commit([], removed=[first], base=stale, attempts=1)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        append = pool.submit(stream.append, rows([102]))
+        wait_for(lambda: 102 in ids(table))
+        assert not concurrent.futures.wait([append], 0.5).done
+        table.commit([], removed=[first], attempts=1)
+        append.result(timeout=10)
 
 
 def test_a_stored_file_holds_the_table_until_it_is_committed(auto):

@@ -62,7 +62,7 @@ def test_a_table_that_is_being_purged_cannot_be_registered(server, warehouse):
     metadata = table.metadata_file()
     table.drop(purge=True)
     assert failure(register(table, metadata))[0] == 400
-    wait_until(lambda: not table.keys())
+    wait_until(lambda: not table.untrashed_keys())
 
 
 def test_a_registration_pins_the_files_and_logs_missing_ones(server, warehouse):
@@ -81,12 +81,12 @@ def test_a_registration_pins_the_files_and_logs_missing_ones(server, warehouse):
 def test_a_location_with_another_format_is_not_purged(server, warehouse, marker):
     table, _, _ = filled(server, warehouse, "t")
     table.put(f"t/{marker}", b"{}")
-    before = table.keys()
+    before = table.untrashed_keys()
     table.drop(purge=True)
     for name in ("first", "second"):  # The second purge runs in a later pass of the job than the table's clean-up.
         HandmadeTable(server, warehouse, name).create().drop(purge=True)
-        wait_until(lambda: table.keys() <= before)
-    assert table.keys() == before
+        wait_until(lambda: table.untrashed_keys() <= before)
+    assert table.untrashed_keys() == before
 
 
 def test_pins_of_an_earlier_drop_do_not_spare_files(server, warehouse):
@@ -97,7 +97,7 @@ def test_pins_of_an_earlier_drop_do_not_spare_files(server, warehouse):
         table.drop()
         assert register(table, metadata).status_code == 200
         table.drop(purge=True)
-    wait_until(lambda: not table.keys())
+    wait_until(lambda: not table.untrashed_keys())
 
 
 def test_a_manifest_list_with_too_many_key_bytes_is_rejected(server, warehouse):

@@ -187,7 +187,7 @@ def test_a_lost_response_is_not_reported_as_a_rejection(server, table, proxy):
 
 def test_a_drop_needs_force_and_keeps_what_registers_the_table_again(firn, s3, rest, catalog, warehouse, table):
     files = keys(s3, warehouse)
-    for flags, fate in (([], "would stay"), (["--purge"], "would be deleted for good")):
+    for flags, fate in (([], "would stay"), (["--purge"], "would be purged")):
         planned = firn.run("table", "drop", table.full_name, *flags)
         assert planned.returncode == 1 and fate in planned.stdout and "Add --force" in planned.stdout
     assert exists(rest)
@@ -207,6 +207,7 @@ def test_a_purge_deletes_the_files(firn, s3, rest, warehouse, table):
     result = firn.json("table", "drop", table.full_name, "--purge", "--force")
     assert (result["dropped"], result["purge"], result["location"]) == (True, True, table.metadata["location"])
     assert not exists(rest)
+    firn.text("table", "forget", table.full_name)
     wait_for(lambda: not keys(s3, warehouse))
 
 

@@ -124,6 +124,7 @@ def test_the_trash_of_a_dropped_table_is_emptied_and_that_of_a_live_one_is_kept(
         lake.admin.expire(table.full_name, older_than="0s")
     kept = lake.admin.trash(live.full_name)["files"]
     dropped.rest.ok("DELETE", table_path("t"))
+    lake.admin.call("POST", "tables/forget", table=dropped.full_name)
     assert lake.trash() > kept > 0
     lake.admin.policy(lake.name, trash_retention="0s")
     wait_for(lambda: lake.s3.list_objects_v2(Bucket=lake.name, Prefix=".firn-trash/")["KeyCount"] == kept + 1)
@@ -160,7 +161,7 @@ def test_idle_tables_cause_no_metadata_writes(lake):
 def test_dropped_tables_leave_no_rows(make_lake, mode):
     lake = make_lake(FIRN_TABLE_MAINTENANCE=mode)
     rest = Rest(lake.server, lake.name)
-    lake.admin.policy(lake.name, orphans="on")
+    lake.admin.policy(lake.name, orphans="on", trash_retention="0s")
 
     def rows():
         return lake.server.run_job("verify")["metadata"]["rows"]

@@ -248,7 +248,8 @@ def test_a_replacement_in_format_3_gets_new_row_ids(server):
     compact(server, table.full_name)
     free = table.refresh().metadata["next-row-id"]
     assert free > snapshot["first-row-id"]
-    table.update({"action": "remove-snapshot-ref", "ref-name": "main"}, {"action": "add-snapshot", "snapshot": snapshot},
+    table.update({"action": "remove-snapshot-ref", "ref-name": "main"},
+                 {"action": "add-snapshot", "snapshot": snapshot},
                  {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 7})
     assert [(row.values[1], row.row_id) for row in table.scan(table.snapshot())] == [(100, free), (101, free + 1)]
     assert table.metadata["next-row-id"] == free + 2 and "parent-snapshot-id" not in table.snapshot()

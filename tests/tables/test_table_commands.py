@@ -160,7 +160,7 @@ def test_show_gives_the_files_and_why_nothing_ran(server, admin, table):
     assert (shown["guard"], shown["trash"]["files"], shown["running"], shown["obstacle"]) == (True, 0, None, None)
     assert "table-maintenance" in shown["jobs"]["compact"]["status"]
     assert shown["jobs"]["expire"]["status"] == "Off in the policy."
-    admin.policy(table.full_name, min_input_files=3)
+    admin.policy(table.full_name, min_input_files=3, writer_pause="0s")
     assert admin.show(table.full_name)["files"]["due"]
     text = Firn(server).text("table", "show", table.full_name)
     assert "Data files    3 (3 small)" in text and "Off in the policy." in text

@@ -78,6 +78,30 @@ def test_a_table_whose_file_has_changed_stays_dropped(server, damage):
     assert table.rest.send("GET", table_path("t")).status_code == 404
 
 
+@pytest.mark.parametrize("purge", [False, True])
+def test_an_older_file_that_is_renamed_into_the_table_is_noticed(server, purge):
+    table = filled(server)
+    target, other = (file.path.removeprefix("s3:/") for file in (table.files()[0], table.data_file(rows([99]))))
+    drop(table, purge)
+    wait_for(lambda: server.wire().get(target).status == (404 if purge else 200))
+    renamed = server.wire().put(target, query=[("renameObject", None)], headers={"x-amz-rename-source": other})
+    assert renamed.status == 200
+    with pytest.raises(AdminError, match="written again"):
+        TableAdmin(server).undrop(table.full_name)
+
+
+def test_a_table_with_another_tables_file_is_left_to_a_registration(server):
+    table = filled(server)
+    table.commit([TableWriter(server, table.warehouse, "other").create().data_file(rows([30]))])
+    drop(table, purge=True)
+    location = dropped(server, table)[0]["metadata_location"]
+    with pytest.raises(AdminError, match=f"outside its location.*register {location}"):
+        TableAdmin(server).undrop(table.full_name)
+    assert dropped(server, table) == []
+    table.rest.ok("POST", "namespaces/db/register", {"name": "t", "metadata-location": location})
+    assert ids(TableWriter(server, table.warehouse)) == list(range(1, 31))
+
+
 def test_forget_frees_the_files_of_a_purge_only(server):
     for purge in (False, True):
         table = filled(server)

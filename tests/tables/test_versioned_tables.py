@@ -137,6 +137,7 @@ def test_a_purge_hides_locked_files_and_ends(server):
     table = VersionedTable(server, {"Mode": "COMPLIANCE", "Days": 1})
     table.replace(0, rows_of(1))
     keys = table.current_keys()
+    TableAdmin(server).policy(table.full_name, trash_retention="0s")
     table.rest.ok("DELETE", table_path("t") + "?purgeRequested=true")
     wait_for(lambda: not table.current_keys())
     assert table.versions() == (keys, keys)

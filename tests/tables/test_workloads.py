@@ -22,7 +22,8 @@ def events(auto):
     table, random = auto.table(options={"columns": COLUMNS}, target_file_size="64KiB"), numpy.random.default_rng(1)
     files = []
     for hour in range(HOURS):
-        values = [numpy.full(ROWS, hour), *random.integers(1 << 60, size=(2, ROWS)), random.integers(100, size=ROWS) // 99]
+        values = [numpy.full(ROWS, hour), *random.integers(1 << 60, size=(2, ROWS)),
+                  random.integers(100, size=ROWS) // 99]
         bounds = {name: [{"key": i + 1, "value": struct.pack("<q", pick(each))} for i, each in enumerate(values)]
                   for name, pick in (("lower_bounds", numpy.min), ("upper_bounds", numpy.max))}
         body = parquet_bytes(pyarrow.table(values, schema=arrow_schema(COLUMNS)), use_dictionary=False)

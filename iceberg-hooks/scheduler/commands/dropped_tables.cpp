@@ -10,6 +10,7 @@
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/metadata/revisions.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/table_locations.h"
 #include "firn/objects/store.h"
@@ -67,14 +68,24 @@ Task<ChosenDrop> choose_drop(SchedulerContext& context, const std::string& table
                          fmt::format("There is no such dropped table: {}. See `firn table dropped`.", table));
 }
 
-/// Nothing has guarded the files since the drop. A replaced one could change rows, or name files of other tables.
+/// Nothing has guarded the files since the drop, and a replaced one could change rows. Not every replacement shows, as
+/// when an older version is uncovered, so the table may name no file outside its location.
 Task<> check_unchanged(objects::Store& store, const Drop& drop, KeyUse use) {
   if (use.action != "s3:GetObject" || use.is_prefix) co_return Unit{};
+  const auto refusal = [&](std::string_view reason) {
+    return client_error(Errc::unprocessable,
+                        fmt::format("The table cannot be brought back: its file {} {}. Its remaining files are in its "
+                                    "location. To use them as they are, register {} with an engine.",
+                                    use.key, reason, drop.record.row.pointer.metadata_location));
+  };
+  if (!use.key.starts_with(drop.record.row.pointer.location.value_or(""))) co_return refusal("is outside its location");
   const auto found = co_await store.find(drop.key().bucket, use.key);
-  if (found.code() != Errc::no_such_key) CO_TRY(found);
-  if (found && found->object.modified_ms <= drop.time) co_return Unit{};
-  co_return client_error(Errc::unprocessable, fmt::format("The table cannot be brought back: its file {} was {}.",
-                                                          use.key, found ? "written again after the drop" : "deleted"));
+  if (found.code() == Errc::no_such_key) co_return refusal("was deleted");
+  CO_TRY(found);
+  // A rename keeps the time, but not the order. The files of a purge were just renamed.
+  const bool is_renamed = !drop.record.row.purge && metadata::revision_at(found->object.order) > drop.revision;
+  if (is_renamed || found->object.modified_ms > drop.time) co_return refusal("was written again after the drop");
+  co_return Unit{};
 }
 
 Task<metadata::TableId> register_dropped(SchedulerContext& context, const ChosenDrop& chosen,
@@ -88,7 +99,10 @@ Task<metadata::TableId> register_dropped(SchedulerContext& context, const Chosen
   if (other) co_return invalid("The name {} is in use. Choose another with --as.", display_name(name));
   const metadata::OverlapsTableLocation by_location{row.bucket, row.pointer.location.value_or("")};
   CO_TRY_LET(const bool is_taken, co_await context.metadata.read(by_location));
-  if (is_taken) co_return invalid("Another table now uses the location {}.", row.pointer.location.value_or(""));
+  if (is_taken) {
+    co_return invalid("Another table now uses the location {}. Drop it first, and then choose this one with --id {}.",
+                      row.pointer.location.value_or(""), to_string(row.id));
+  }
 
   const TrashBucket trash = trash_of(context, chosen.drop);
   if (row.purge) CO_TRY(co_await restore_purged(context.runtime, trash, chosen.drop.uuid(), chosen.drop.time));
@@ -97,8 +111,11 @@ Task<metadata::TableId> register_dropped(SchedulerContext& context, const Chosen
   if (created.code() != Errc::already_exists) CO_TRY(created);
   firn.authorize = std::bind_front(check_unchanged, std::ref(context.store), std::cref(chosen.drop));
   const TableRegistration registration{.name = name, .metadata_location = row.pointer.metadata_location};
-  CO_TRY_LET(const Loaded loaded, co_await context.catalog.register_table(firn, registration));
-  co_return loaded.id;
+  const Result<Loaded> loaded = co_await context.catalog.register_table(firn, registration);
+  // Its files have left the trash, so the record could no longer free them.
+  if (row.purge && loaded.code() == Errc::unprocessable) CO_TRY(co_await remove_drop(context.metadata, chosen.drop));
+  CO_TRY(loaded);
+  co_return loaded->id;
 }
 
 }  // namespace

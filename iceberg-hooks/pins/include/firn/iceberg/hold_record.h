@@ -18,6 +18,8 @@ namespace firn::iceberg {
 inline constexpr int kRenewalsMax = 4;
 /// In quiet periods: how long a statement may take once it is known to be under way.
 inline constexpr int kStatementPeriodsMax = 24;
+/// The longest delay of an append's response. DuckDB waits 30 s for one.
+inline constexpr UnixMs kYieldMaxMs = 15'000;
 
 /// A program that has written to the table, or has begun to.
 struct TableClient {
@@ -70,6 +72,8 @@ struct HoldRecord {
   std::vector<RequestedHold> requests;
   /// The table's policy, as the scheduler last saw it. The catalog reads no policy.
   UnixMs writer_pause_ms = 240'000, quiet_period_ms = 900'000;
+  /// A delete or an overwrite keeps losing to other commits. Until it commits, or this time, appends yield to it.
+  UnixMs yield_until_ms = 0;
 
   /// Changes nothing for most requests: those of readers, and of streams.
   void note(const Sighting& sighting);
