@@ -141,6 +141,7 @@ struct Catalog::State {
   ScanLog scans;
   LimitHandler limit_handler;
   DropHandler drop_handler;
+  std::atomic<bool> stopping = false;
 };
 
 Catalog::Catalog(Runtime& runtime, objects::Store& store, Pins& pins, std::size_t cache_bytes, const Clock& clock)
@@ -159,8 +160,12 @@ const Clock& Catalog::clock() const { return state_->clock; }
 ScanLog& Catalog::scans() { return state_->scans; }
 
 boost::asio::awaitable<void> Catalog::observe(const Caller& caller, const Loaded& table, const Sighting& sighting) {
-  return record_sighting(state_->store.metadata(), caller, table, sighting, clock());
+  metadata::Client& client = state_->store.metadata();
+  const bool yields = co_await record_sighting(client, caller, table, sighting, clock().now_unix_ms());
+  if (yields) co_await yield_to_change(client, caller, table, clock(), state_->stopping);
 }
+
+void Catalog::begin_stop() { state_->stopping = true; }
 
 void Catalog::set_drop_handler(DropHandler handler) { state_->drop_handler = std::move(handler); }
 

@@ -92,10 +92,9 @@ std::optional<Sighting> sighting_of_report(const json::object& report) {
                   .base_sequence_number = std::max<std::int64_t>(sequence_number_in(report) - 1, 0)};
 }
 
-boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
-                                             Sighting sighting, const Clock& clock) {
-  if (caller.client.empty() || !table.document->table) co_return;
-  const UnixMs now = clock.now_unix_ms();
+boost::asio::awaitable<bool> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
+                                             Sighting sighting, UnixMs now) {
+  if (caller.client.empty() || !table.document->table) co_return false;
   const TableMetadata& document = *table.document->table;
   sighting.client = caller.client;
   sighting.now = now;
@@ -115,11 +114,19 @@ boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Cal
   };
   const Result<> noted = co_await edit_hold_record(client, scope, key, note);
   if (!noted) log::debug("cannot record a writer of {}: {}", document.location(), to_string(noted.error().code));
+  co_return yields;
+}
+
+boost::asio::awaitable<void> yield_to_change(metadata::Client& client, const Caller& caller, const Loaded& table,
+                                             const Clock& clock, const std::atomic<bool>& stopping) {
+  log::info("an append to {} waits for a delete or an overwrite that is being retried", table.document->location());
+  const BucketId scope = metadata::group_scope(metadata::group_of(caller.warehouse.id));
+  const std::string key = metadata::table_key(caller.warehouse.id, table.id);
   const auto deadline = clock.steady_now() + std::chrono::milliseconds(kYieldMaxMs);
-  while (yields && clock.steady_now() < deadline) {
+  while (!stopping && clock.steady_now() < deadline) {
     if (!co_await try_sleep(kYieldPoll)) break;
     const Result<HoldRecord> record = co_await read_hold_record(client, scope, key);
-    yields = record && asks_to_yield(*record, clock.now_unix_ms());
+    if (!record || !asks_to_yield(*record, clock.now_unix_ms())) break;
   }
 }
 

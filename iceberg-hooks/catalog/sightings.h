@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <optional>
 
 #include "firn/iceberg/catalog.h"
@@ -17,8 +18,11 @@ Sighting sighting_of_scan(const boost::json::object& request, const TableMetadat
 std::optional<Sighting> sighting_of_report(const boost::json::object& report);
 
 /// Completes the sighting, and adds it to the table's HoldRecord. A failure is only logged.
-/// After an append, it returns only when the record no longer asks appends to yield.
-boost::asio::awaitable<void> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
-                                             Sighting sighting, const Clock& clock);
+/// Returns whether it is an append that should yield.
+boost::asio::awaitable<bool> record_sighting(metadata::Client& client, const Caller& caller, const Loaded& table,
+                                             Sighting sighting, UnixMs now);
+/// Waits while the table's record asks appends to yield, for at most kYieldMaxMs.
+boost::asio::awaitable<void> yield_to_change(metadata::Client& client, const Caller& caller, const Loaded& table,
+                                             const Clock& clock, const std::atomic<bool>& stopping);
 
 }  // namespace firn::iceberg

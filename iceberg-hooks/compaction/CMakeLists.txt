@@ -60,8 +60,6 @@ firn_library(iceberg_compaction
     table_schemas.h
     unsorted_files.cpp
     unsorted_files.h
-    vector_pack.cpp
-    vector_pack.h
     view.cpp
     view.h
   HEADERS

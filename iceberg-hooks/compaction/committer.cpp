@@ -187,15 +187,12 @@ Task<> Committer::rebase(const View& view) {
   };
   CO_TRY(co_await run_charged(context_.job, validate));
   std::vector<Output> outputs = std::exchange(batch_.outputs, {});
-  VectorPack vectors(context_, view.table(), written_);
   for (std::size_t i = 0; i < outputs.size(); ++i) {
-    if (!positions[i] || !needs_delete_files(outputs[i], *positions[i])) continue;
-    CO_TRY_LET(const bool carried, co_await carry_deletes(outputs[i], *positions[i], view, vectors));
-    if (!carried) positions[i].reset();
-  }
-  CO_TRY(co_await vectors.flush());
-  for (std::size_t i = 0; i < outputs.size(); ++i) {
-    if (positions[i]) {
+    bool keep = positions[i].has_value();
+    if (keep && needs_delete_files(outputs[i], *positions[i])) {
+      CO_TRY_LET(keep, co_await carry_deletes(outputs[i], *positions[i], view));
+    }
+    if (keep) {
       batch_.outputs.push_back(std::move(outputs[i]));
     } else {
       ++context_.report.counts["outputs_discarded"];
@@ -204,7 +201,7 @@ Task<> Committer::rebase(const View& view) {
   co_return Unit{};
 }
 
-Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const View& view, VectorPack& vectors) {
+Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const View& view) {
   if (std::ranges::any_of(deletes, [](const LiveFile* file) { return file->obstacle != Obstacle::none; })) {
     co_return false;
   }
@@ -222,17 +219,16 @@ Task<bool> Committer::carry_deletes(Output& output, const Files& deletes, const 
   for (Piece& piece : output.pieces) {
     task.data_path = piece.file ? piece.file->path : std::string();
     if (output.method == Method::conversion) task.data_path = task.inputs.front().file.path;
+    // A file for each vector: when DuckDB 1.5 replaces one, it drops all that share its path.
     task.output_path = new_deletes_path(view.table());
     CO_TRY_LET(task.rows, co_await piece.rows.load());
-    const bool is_vector = task.format_version >= 3;
-    auto carried = co_await (is_vector ? vectors.carry(task, piece) : context_.worker.carry(task));
+    auto carried = co_await context_.worker.carry(task);
     if (carried.code() == Errc::unprocessable) {
       note_failed_carry(output, carried.error().message);
       co_return false;
     }
     if (!carried) co_return carried.error();
     if (carried->restores_rows) co_return false;
-    if (is_vector) continue;
     if (carried->file) written_.insert(task.output_path);
     piece.carried = std::move(carried->file);
   }

@@ -11,7 +11,6 @@
 #include "commit_timing.h"
 #include "manifest_editor.h"
 #include "snapshot_change.h"
-#include "vector_pack.h"
 
 namespace firn::iceberg::compaction {
 
@@ -46,7 +45,7 @@ class Committer {
   Task<> rebase(const View& view);
   bool is_valid(const Output& output, const View& view) const;
   /// False if the position deletes on the inputs cannot be moved to the output.
-  Task<bool> carry_deletes(Output& output, const Files& deletes, const View& view, VectorPack& vectors);
+  Task<bool> carry_deletes(Output& output, const Files& deletes, const View& view);
   void note_failed_carry(const Output& output, const std::string& message);
   SnapshotChange describe_change(const View& view);
   /// False if the catalog reported a conflict or an unknown outcome.

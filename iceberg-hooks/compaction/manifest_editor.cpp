@@ -74,10 +74,7 @@ std::vector<ManifestEditor::Part> ManifestEditor::divide(const View& view, const
   }
   for (Part& part : parts) {
     std::string description;
-    for (const AddedFile* added : part.added) {
-      // Deletion vectors share a path, also across parts.
-      description += fmt::format("{} {} ", added->file.path, added->file.content_offset.value_or(0));
-    }
+    for (const AddedFile* added : part.added) description += added->file.path;
     for (const auto& source : part.sources) {
       description += source->key;
       for (const LiveFile& file : source->files) description += change.removed.contains(file.id) ? '-' : '=';

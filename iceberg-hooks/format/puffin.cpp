@@ -75,7 +75,11 @@ std::optional<PuffinBlob> parse_blob(const json::object& entry) {
   return blob;
 }
 
-json::object describe_blob(const PuffinBlob& blob) {
+}  // namespace
+
+std::string write_puffin(PuffinBlob& blob, std::string_view content, std::string_view created_by) {
+  blob.offset = std::ssize(kFileMagic);
+  blob.length = std::ssize(content);
   json::object entry{{"type", blob.type},
                      {"fields", json::array(blob.fields.begin(), blob.fields.end())},
                      {"snapshot-id", blob.snapshot_id},
@@ -85,29 +89,13 @@ json::object describe_blob(const PuffinBlob& blob) {
   if (!blob.compression_codec.empty()) entry["compression-codec"] = blob.compression_codec;
   json::object& properties = entry["properties"].emplace_object();
   for (const auto& [name, value] : blob.properties) properties[name] = value;
-  return entry;
-}
-
-}  // namespace
-
-std::string write_puffin(PuffinBlob& blob, std::string_view content, std::string_view created_by) {
-  blob.length = std::ssize(content);
-  return write_puffin(std::span(&blob, 1), content, created_by);
-}
-
-std::string write_puffin(std::span<PuffinBlob> blobs, std::string_view contents, std::string_view created_by) {
   json::object footer;
-  json::array& entries = footer["blobs"].emplace_array();
-  std::int64_t offset = std::ssize(kFileMagic);
-  for (PuffinBlob& blob : blobs) {
-    blob.offset = std::exchange(offset, offset + blob.length);
-    entries.push_back(describe_blob(blob));
-  }
+  footer["blobs"].emplace_array().emplace_back(std::move(entry));
   footer["properties"].emplace_object()["created-by"] = created_by;
   const std::string payload = json::serialize(footer);
 
   std::string file(kFileMagic);
-  file.append(contents).append(kFileMagic).append(payload);
+  file.append(content).append(kFileMagic).append(payload);
   append_u32<order::little>(file, payload.size());
   append_u32<order::little>(file, 0);
   file += kFileMagic;

@@ -158,27 +158,10 @@ def test_a_delete_that_must_stay_is_not_converted_again_and_again(server):
     assert not table.files(POSITION_DELETES) and convert(server, table)["outcome"] == "unchanged"
 
 
-def test_one_puffin_file_holds_the_vectors_of_a_conversion(server):
-    table, admin = new_table(server, 3), TableAdmin(server)
-    table.commit(small_files(table, 30))
-    table.commit([table.equality_delete_file([{"id": each} for each in range(0, 300, 10)])])
-    admin.compact(table.full_name, method="deletes")
-    vectors = [file.path for file in table.files() if file.is_vector]
-    listed = server.client().list_objects_v2(Bucket=table.warehouse)["Contents"]
-    assert (len(vectors), len(set(vectors)), sum(each["Key"].endswith(".puffin") for each in listed)) == (30, 1, 1)
-    table.delete_where(lambda row: row["id"] == 1)  # Replaces one of them.
-    admin.expire(table.full_name, older_than="0s")
-    assert server.wire().delete(vectors[0].removeprefix("s3:/")).status == 403
-    assert ids(table) == [each for each in range(2, 300) if each % 10]
-
-
-def test_vectors_in_one_puffin_file_reach_the_manifests_of_two_partition_specs(server):
+def test_each_vector_has_a_file_of_its_own(server):
+    """When DuckDB 1.5 replaces a vector, it drops all that share its path, and their rows return."""
     table = new_table(server, 3)
-    table.append([{"id": 1, "region": "eu"}, {"id": 2, "region": "eu"}])
-    deletes = table.equality_delete_file([{"id": 1}, {"id": 3}])
-    table.partition_by("region")
-    table.append([{"id": 3, "region": "eu"}, {"id": 4, "region": "eu"}])
-    table.commit([deletes])
+    table.commit(small_files(table, 3))
+    table.commit([table.equality_delete_file([{"id": each} for each in (0, 10, 20)])])
     TableAdmin(server).compact(table.full_name, method="deletes")
-    assert sorted(file.spec_id for file in table.files() if file.is_vector) == [0, 1]
-    assert ids(table) == [2, 4]
+    assert len({file.path for file in table.files() if file.is_vector}) == 3

@@ -128,7 +128,9 @@ def test_a_failed_attempt_protects_its_retry(auto, attempt):
     assert auto.run(table)["reason"].startswith("Waiting for the retry")
 
 
-def test_a_stream_waits_for_its_response_until_a_change_that_lost_twice_has_committed(server):
+@pytest.mark.parametrize("end", ["commit", "shutdown"])
+def test_a_stream_waits_for_its_response_after_a_change_has_lost_twice(make_server, end):
+    server = make_server().start()
     table = new_table(server)
     table.commit(small_files(table, 2))
     stale, first = table.metadata, table.files(DATA)[0]
@@ -141,7 +143,10 @@ def test_a_stream_waits_for_its_response_until_a_change_that_lost_twice_has_comm
         append = pool.submit(stream.append, rows([102]))
         wait_for(lambda: 102 in ids(table))
         assert not concurrent.futures.wait([append], 0.5).done
-        table.commit([], removed=[first], attempts=1)
+        if end == "commit":
+            table.commit([], removed=[first], attempts=1)
+        else:
+            assert server.stop() == 0
         append.result(timeout=10)
 
 

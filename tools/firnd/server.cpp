@@ -429,6 +429,7 @@ void Process::stop() {
   if (defers_stop_ && !node_.state().restarting()) node_.await_turn(stop_wait_);
   defers_stop_ = false;
   if (scheduler_) scheduler_->begin_stop();
+  if (catalog_) catalog_->begin_stop();
   if (node_open_) node_.leave();
   node_.state().begin_close();
   if (backups_) boost::asio::post(runtime_.io(0), [this] { backups_->stop(); });

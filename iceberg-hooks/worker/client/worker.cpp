@@ -30,11 +30,6 @@ struct Exchange {
     for (const TaskInput& input : inputs) files.allow(input.file);
   }
 
-  std::optional<std::int64_t> stored_bytes() const {
-    if (scratch) return scratch->size_bytes();
-    return output.closed() ? std::optional(output.size_bytes()) : std::nullopt;
-  }
-
   Kind kind;
   TaskFiles files;
   TaskOutput output;
@@ -113,7 +108,8 @@ struct Worker::State {
       if (!payload) return payload.error();
       auto decoded = protocol::decode<Outcome>(*payload);
       if (!decoded) return protocol_violation(decoded.error().message);
-      TRY(check_result(task, *decoded, exchange.stored_bytes()));
+      const TaskOutput& output = exchange.output;
+      TRY(check_result(task, *decoded, output.closed() ? std::optional(output.size_bytes()) : std::nullopt));
       return decoded;
     };
     Result<Outcome> outcome = co_await run_charged(job, decode);
@@ -143,21 +139,12 @@ Task<Rewritten> Worker::rewrite(const RewriteTask& task) {
   co_return co_await state_->run<Rewritten>(exchange, task);
 }
 
-Task<metadata::Encryption> encryption_for(const TableJob& job, const CarryTask& task) {
-  return encryption_for(job, task.also_deleted.encoded.empty() ? task.deletes : task.inputs);
-}
-
-Task<Carried> Worker::carry(const CarryTask& task, ScratchFile* output) {
-  Exchange exchange(state_->job, Kind::carry, output ? "" : task.output_path);
+Task<Carried> Worker::carry(const CarryTask& task) {
+  Exchange exchange(state_->job, Kind::carry, task.output_path);
   exchange.allow(task.deletes);
   exchange.allow(task.applied);
-  exchange.scratch = output;
-  if (output) {
-    exchange.files.allow(*output);
-  } else {
-    CO_TRY_LET(metadata::Encryption encryption, co_await encryption_for(state_->job, task));
-    exchange.output.encrypt_with(std::move(encryption));
-  }
+  const std::vector<TaskInput>& sources = task.also_deleted.encoded.empty() ? task.deletes : task.inputs;
+  CO_TRY(co_await inherit_encryption(state_->job, sources, exchange.output));
   co_return co_await state_->run<Carried>(exchange, task);
 }
 

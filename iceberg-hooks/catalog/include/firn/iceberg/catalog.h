@@ -127,6 +127,8 @@ class Catalog {
   ScanLog& scans();
   /// Notes a client's request, so that compaction spares the statement that it may belong to. `commit` notes its own.
   boost::asio::awaitable<void> observe(const Caller& caller, const Loaded& table, const Sighting& sighting);
+  /// Sends the responses that wait for another writer. Any thread.
+  void begin_stop();
 
   /// Called before each attempt to drop a table, with the version that is dropped.
   using DropHandler = std::function<Task<>(const metadata::Table& row, bool purges)>;

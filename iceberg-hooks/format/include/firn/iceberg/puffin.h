@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,8 +31,6 @@ struct PuffinBlob {
 
 /// Returns a file with one blob, and sets the offset and length of `blob`.
 std::string write_puffin(PuffinBlob& blob, std::string_view content, std::string_view created_by);
-/// The same for several blobs. `contents` has their bytes in order, and each blob its length. Sets the offsets.
-std::string write_puffin(std::span<PuffinBlob> blobs, std::string_view contents, std::string_view created_by);
 /// The blobs of a whole file. Each lies between the file's header and its footer. Errc::not_implemented if the footer
 /// is compressed.
 Result<std::vector<PuffinBlob>> read_puffin_footer(std::string_view file);

@@ -13,7 +13,6 @@ namespace firn::iceberg {
 
 /// The encryption of a new file that will hold values of `sources`.
 Task<metadata::Encryption> encryption_for(const TableJob& job, const std::vector<TaskInput>& sources);
-Task<metadata::Encryption> encryption_for(const TableJob& job, const CarryTask& task);
 
 /// Runs tasks in firn-table-worker processes. A task that finds no idle process starts one. Serves the processes'
 /// reads from the job's bucket, stores their outputs durably, and charges their CPU time to the job.
@@ -29,8 +28,7 @@ class Worker {
   ~Worker();
 
   Task<Rewritten> rewrite(const RewriteTask& task);
-  /// With `output`, the task's output path is that file's. The caller discards it, also after an error.
-  Task<Carried> carry(const CarryTask& task, ScratchFile* output = nullptr);
+  Task<Carried> carry(const CarryTask& task);
   Task<References> references(const ReferencesTask& task);
   Task<Quantiles> sample(const SampleTask& task);
   /// The task's output path is that of `runs`. The caller discards the file, also after an error.
