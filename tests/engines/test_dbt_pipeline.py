@@ -190,6 +190,7 @@ def test_dbt_and_sqlmesh_build_on_tables_that_firn_compacts(shop, tmp_path):
 
     for table in ("analytics.orders", "analytics.order_log", "analytics.order_history", physical("amounts")):
         shop.compact(table)
+    shop.admin.policy("lake/raw.customers", writer_pause="0s")
     [automatic] = wait_for(lambda: shop.admin.history("lake/raw.customers")["history"], 300)
     assert (automatic["job"], automatic["manual"], automatic["outcome"]) == ("compact", False, "changed"), automatic
     shop.check_dbt_tables()

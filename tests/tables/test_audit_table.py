@@ -319,3 +319,17 @@ def test_after_a_backup_older_than_the_trash_the_table_is_replaced_and_its_other
     firn.json("verify")
     s3.put_object(Bucket="lake", Key="after")
     await_key(store, AUDIT, "after")
+
+
+def test_a_table_that_never_pauses_is_compacted_behind_its_commits(make_server):
+    store = make_server(flags=FLAGS, environment={"FIRN_TABLE_MAINTENANCE": "auto"}).start()
+    s3 = store.client()
+    s3.create_bucket(Bucket="raw")
+    s3.put_object(Bucket="raw", Key="first")
+    await_key(store, AUDIT, "first")
+
+    def is_compacted():
+        s3.put_object(Bucket="raw", Key="next")
+        return any(snapshot.summary.operation.value == "replace" for snapshot in load(store, AUDIT).snapshots())
+
+    eventually(is_compacted)
