@@ -99,6 +99,7 @@ def run(folder: pathlib.Path, scale: float, alone: bool) -> Iterator[tuple[str, 
         began = time.monotonic()
         upsert(folder, catalog, rows, upserts)
         seconds = time.monotonic() - began
+        server.admin.policy(table.full_name, writer_pause="0s")  # The last deletes would wait for the stream's return.
         while equality_deletes(table, table.refresh().snapshot()):
             assert time.monotonic() < began + seconds + DRAIN_SECONDS_MAX, "equality deletes are left"
             time.sleep(1)
