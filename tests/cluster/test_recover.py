@@ -26,6 +26,8 @@ def await_plan(cluster, node, text, *words):
     def look():
         shown[:] = [recover(node, *words)]
         assert text in shown[0].stdout, shown[0]
+        # The id changes when another node begins to respond.
+        assert shown[0].stdout.count("does not respond") <= sum(not each.is_running() for each in cluster.nodes)
         return True
 
     cluster.wait_until(look, 60)
