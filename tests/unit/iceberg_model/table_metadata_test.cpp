@@ -307,7 +307,7 @@ TEST(JsonWriting, ReusesTheTextOfSnapshotsOnlyIfNoneHasChanged) {
   EXPECT_TRUE(base.extends_snapshots());
   EXPECT_TRUE(commit(base, set_ref("tag", 2, "tag")).extends_snapshots());
   const TableMetadata next = commit(base, append(3));
-  EXPECT_FALSE(next.extends_snapshots()) << "the compaction moves before a snapshot of its time";
+  EXPECT_TRUE(next.extends_snapshots()) << "the compaction keeps its time";
   EXPECT_FALSE(commit(next, R"({"action":"remove-snapshots","snapshot-ids":[2]})").extends_snapshots());
 }
 
