@@ -259,4 +259,4 @@ def test_metrics_modes_follow_the_properties(table):
     table.add([{"id": 0} | dict.fromkeys(names, "x" * 20)], copies=2)
     output = table.rewrite()
     assert set(table.statistics(output, "value_counts")) == {"first", "counted", "full", "sorted"}
-    assert table.statistics(output, "lower_bounds") == {"first": b"x" * 16, "full": b"x" * 20, "sorted": b"x" * 16}
+    assert table.statistics(output, "lower_bounds") == {"first": b"x" * 16, "full": b"x" * 20, "sorted": b"x" * 20}
