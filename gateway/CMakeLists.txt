@@ -190,6 +190,14 @@ firn_library(gateway
     s3/xml_writer.h
     s3/stored_parts.cpp
     s3/stored_parts.h
+    s3/decision_log.cpp
+    s3/decision_log.h
+    s3/fallbacks.cpp
+    s3/fallbacks.h
+    s3/further_rights.cpp
+    s3/further_rights.h
+    s3/request_buckets.cpp
+    s3/request_buckets.h
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/audit.h

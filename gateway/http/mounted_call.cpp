@@ -181,7 +181,7 @@ Result<Authenticated> authenticate_by_header(const CredentialSource& credentials
 Task<metadata::Bucket> find_authorized_bucket(objects::Store& store, const ServiceRequest& request,
                                               const ServiceRoute& route) {
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): MountedCall::respond sets it.
-  const auto* const decided = static_cast<const RequestAccess*>(request.access)->loaded_bucket(route.bucket);
+  const auto* const decided = static_cast<const RequestAccess*>(request.access)->buckets().loaded(route.bucket);
   if (decided == nullptr) co_return Errc::no_such_bucket;
   if (!decided->found) co_return decided->found.error();
   CO_TRY_LET(metadata::Bucket bucket, co_await store.find_bucket(route.bucket));
@@ -271,7 +271,7 @@ Task<> MountedCall::sign_in_with_web_token(std::string token) {
   RequestAccess& access = *parts_.request.access;
   std::string account(identity::kDefaultAccount);
   if (route_ && !route_->bucket.empty()) {
-    const RequestAccess::KnownBucket* const bucket = co_await access.load_bucket(route_->bucket);
+    const KnownBucket* const bucket = co_await access.buckets().load(route_->bucket);
     if (bucket->failure) co_return *bucket->failure;
     if (bucket->access != nullptr) account = bucket->access->owner_account();
   }
@@ -339,7 +339,7 @@ Task<Reply> MountedCall::respond() {
     if (!route.handler_authorizes || (route.names_prefix && (!length || *length > kSmallBodyBytes))) {
       CO_TRY(co_await request_.access->check(route.action, resource));
     } else if (!route.bucket.empty()) {
-      co_await parts_.request.access->load_bucket(route.bucket);  // For ServiceRequest::authorize.
+      co_await parts_.request.access->buckets().load(route.bucket);  // For ServiceRequest::authorize.
     }
     ServerContext& context = parts_.context;
     DocumentMemory& memory = request_.identity.anonymous() ? context.unverified_documents : context.documents;

@@ -63,7 +63,7 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
       console_(console),
       feed_(request_feed()),
       connection_(std::move(transport), context.clock),
-      access_(request_, context.root),
+      access_(request_, context.root, decisions_),
       peer_(connection_.transport().peer()),
       peer_is_proxy_(context.proxies.contains(address_of(peer_))) {
   sessions_.waiting.push_back(*this);
@@ -159,7 +159,7 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
   Result<> begun = head == HeadOutcome::complete ? begin_request() : Result<>(*head_failure_);
   if (trace::is_on()) {
     span_ = trace::Span::root({}, trace::Kind::server, trace::parse_traceparent(request_.header("traceparent")));
-    access_.set_trace(span_.context());
+    decisions_.set_trace(span_.context());
   }
   return trace::within(span_, respond(head, std::move(begun)));
 }
@@ -275,8 +275,8 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
     const Operation& unverified = routed();
     if (unverified.scope != Scope::service) {
       // This lookup is also the barrier after which the directory has every acknowledged revocation.
-      auto bucket = co_await request_.store->find_bucket(request_.bucket, &access_.read_token());
-      access_.note_bucket(request_.bucket, std::move(bucket));
+      auto bucket = co_await request_.store->find_bucket(request_.bucket, &access_.buckets().read_token());
+      access_.buckets().note(request_.bucket, std::move(bucket));
     }
     auto operation = admit(unverified);
     if (access_.credentials().missed()) {

@@ -116,6 +116,7 @@ class Session : public SessionHook {
   std::optional<Error> head_failure_;
   std::optional<BodyReader> body_;
   Request request_;
+  DecisionLog decisions_;
   RequestAccess access_;
   EarlyAnswer early_;
   trace::Span span_;

@@ -69,7 +69,7 @@ objects::CopySource checked_source(const Request& request, BucketId bucket, cons
   const auto check = [&request, bucket, source, conditions = copy_source_conditions(request),
                       &copied](const metadata::Object& object) -> Result<> {
     // The name may have gone to another owner's bucket since the decision.
-    const auto* const decided = request.access->loaded_bucket(source.bucket);
+    const auto* const decided = request.access->buckets().loaded(source.bucket);
     if (decided == nullptr || !decided->found || decided->found->id != bucket) return Errc::no_such_bucket;
     TRY(authorize_source(request, source.bucket, source.key, object));
     TRY(authorize_copied_tags(request, source, object));

@@ -149,7 +149,7 @@ Task<Reply> get_object(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   for (int attempt = 1;; ++attempt) {
     // A retry must see the write that took the bytes away.
-    const metadata::ReadToken token = attempt == 1 ? request.access->read_token() : metadata::ReadToken();
+    const metadata::ReadToken token = attempt == 1 ? request.access->buckets().read_token() : metadata::ReadToken();
     CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, true, token));
     CO_TRY(admit(request, found.object, customer_key));
     Answer answer = answer_for(request, found.object, version);
@@ -172,7 +172,7 @@ Task<Reply> head_object(Request& request) {
   CO_TRY_LET(const AskedVersion version, check_read_request(request));
   CO_TRY_LET(const std::string customer_key, customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  const metadata::ReadToken token = request.access->read_token();
+  const metadata::ReadToken token = request.access->buckets().read_token();
   CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, false, token));
   CO_TRY(admit(request, found.object, customer_key));
   Answer answer = answer_for(request, found.object, version);

@@ -66,7 +66,7 @@ Task<Listing> find_page(Request& request, const ListParameters& parameters, std:
                             .delimiter = parameters.delimiter,
                             .start_after = std::move(start_after),
                             .max_keys = parameters.max_keys,
-                            .token = request.access->read_token()};
+                            .token = request.access->buckets().read_token()};
   const bool shows_folder = narrow_prefix(request, query.prefix) && query.delimiter == "/";
   if (shows_folder && query.start_after >= query.prefix) co_return listing;
   CO_TRY_LET(listing.page, co_await request.store->list(std::move(query)));
@@ -250,7 +250,7 @@ Task<Reply> list_object_versions(Request& request) {
   const bool shows_folder = narrow_prefix(request, query.prefix) && query.delimiter == "/";
   metadata::VersionPage page;
   if (parameters.max_keys > 0 && (!shows_folder || query.key_marker < query.prefix)) {
-    CO_TRY_LET(page, co_await request.store->metadata().read(query, request.access->read_token()));
+    CO_TRY_LET(page, co_await request.store->metadata().read(query, request.access->buckets().read_token()));
   }
   if (shows_folder) collapse_to_folder(page, parameters.prefix);
   CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));

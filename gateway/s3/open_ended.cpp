@@ -20,7 +20,7 @@ Task<> authorize_again(Request& request, const CredentialPtr& first, std::string
   request.received_ms = system_clock_source().now_unix_ms();
   access.reset(security);
   access.arrival() = arrival;
-  const RequestAccess::KnownBucket* const known = co_await access.load_bucket(request.bucket);
+  const KnownBucket* const known = co_await access.buckets().load(request.bucket);
   request.found_bucket = &known->found;
   if (first) {
     CO_TRY_LET(const CredentialPtr signer, co_await find_signer(request));

@@ -17,6 +17,50 @@ enum class Body : std::uint8_t {
   stream,    ///< Object bytes.
 };
 
+/// The rights that the request's head can ask for, beyond the operation's action: s3/further_rights.h.
+enum class Further : std::uint8_t {
+  none,
+  contents,      ///< To read the object.
+  new_object,    ///< To set the tags, the ACL and the lock in its headers.
+  new_bucket,    ///< To set the lock, the ACL and the ownership in its headers.
+  notification,  ///< To list the bucket, as a principal of the default account.
+  replication,   ///< To read every object, and to add a replication target.
+};
+
+/// The rights to another object that the request names.
+enum class SourceRights : std::uint8_t { none, read, read_and_delete };
+
+/// The part of a request that remains if no policy allows its action: s3/fallbacks.h.
+enum class Fallback : std::uint8_t {
+  none,
+  usable_buckets,  ///< The list has only the buckets that the caller may use.
+  folder,          ///< A listing of "raw" becomes one of "raw/".
+  marker,          ///< An empty object "raw/" is created if it is missing.
+  missing_key,     ///< NoSuchKey, for a caller who may list the key.
+  versions,        ///< The document may name only versions, which have their own action.
+};
+
+/// Who can use an Allow.
+enum class Callers : std::uint8_t {
+  all,
+  owner,      ///< The account that owns the bucket.
+  initiator,  ///< If an ACL allows it, the account that began the upload.
+};
+
+enum class BucketUse : std::uint8_t { uses, creates, deletes };
+
+/// Everything but its action that sets an operation's authorisation apart.
+struct AccessRules {
+  Further further = Further::none;
+  SourceRights source = SourceRights::none;
+  Fallback fallback = Fallback::none;
+  Callers callers = Callers::all;
+  BucketUse bucket = BucketUse::uses;
+  bool has_keys_in_body = false;   ///< The handler checks each key.
+  bool has_document_keys = false;  ///< Its document gives condition keys for an existing object.
+  bool is_local = false;           ///< It changes only one site's state, so a replica accepts it.
+};
+
 /// One S3 operation: what the router, the authoriser, the body reader, the access log and the metrics need to know.
 struct Operation {
   std::string_view name;  ///< As S3 spells it: also the metric label.
@@ -29,8 +73,13 @@ struct Operation {
   Body body;
   Task<Reply> (*handle)(Request&);
   Result<> (*validate)(const Request&) = nullptr;  ///< Optional checks of the head: see run_operation.
+  AccessRules rules = {};
   bool unauthenticated = false;  ///< Needs no signature and no authorisation: CORS preflight and errors only.
 };
+
+inline bool is_read(const Operation& operation) {
+  return operation.method == Verb::get || operation.method == Verb::head;
+}
 
 inline Scope scope_of(const Request& request) {
   if (request.bucket.empty()) return Scope::service;

@@ -108,6 +108,7 @@ struct Request {
   // Set by run_operation, and valid while the handler runs.
   const Operation* operation = nullptr;
   const Result<metadata::Bucket>* found_bucket = nullptr;  ///< Null for CreateBucket and operations on the service.
+  mutable std::shared_ptr<const void> quota_share = {};  ///< Reserved in the bucket's quota until the handler returns.
   /// Set by a handler that has checked the request, reads no more of its body, and may work longer than a client waits
   /// for a first byte. After some seconds the session then answers 200 with white space. The content of the handler's
   /// Reply, or of its failure, follows; its headers can't, so none may depend on the result.

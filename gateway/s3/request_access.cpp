@@ -19,9 +19,6 @@ namespace {
 using identity::Decision;
 using Reason = identity::Decision::Reason;
 
-/// Keeps an audit line below the 1 MB that Kafka accepts by default, even if every byte needs escaping.
-constexpr std::size_t kChecksBytesMax = 128 * 1024;
-
 struct ObjectAction {
   std::string_view action;
   bool follows_owner;  ///< With ACLs on, the object's owner controls it, and not the bucket's.
@@ -64,10 +61,6 @@ bool reads_whole_bucket(const Need& need) {
   return row != kObjectActions.end() && row->follows_owner;
 }
 
-/// The operations on an existing object whose handlers call `authorize_document`.
-constexpr auto kDocumentOperations =
-    std::to_array<std::string_view>({"PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold"});
-
 bool is_administration(std::string_view action) { return action.starts_with("firn:") || action.starts_with("admin:"); }
 
 /// The account in "arn:aws:iam::123456789012:role/r". Empty if the ARN names none, as that of a built-in policy.
@@ -106,40 +99,11 @@ identity::Target target_of(const Need& need, const identity::Principal* principa
   return target;
 }
 
-std::string_view reason_name(Reason reason) {
-  switch (reason) {
-    case Reason::owner:
-      return "owner";
-    case Reason::statement:
-      return "statement";
-    case Reason::acl:
-      return "acl";
-    case Reason::explicit_deny:
-      return "explicit_deny";
-    case Reason::outside_limit:
-      return "outside_limit";
-    default:
-      return "no_allow";
-  }
-}
-
 /// The action that reads the same bytes without a version id, if the version is the current one. Otherwise empty.
 std::string_view action_on_current(const Need& need) {
   if (object_action(need) == nullptr) return {};
   if (need.action == "s3:GetObjectVersion") return "s3:GetObject";
   return need.action == "s3:GetObjectVersionAttributes" ? "s3:GetObjectAttributes" : "";
-}
-
-bool is_loaded(const RequestAccess::KnownBucket& bucket) { return !bucket.found || bucket.settings || bucket.failure; }
-
-void set_settings(RequestAccess::KnownBucket& bucket, objects::BucketSettingsPtr settings) {
-  bucket.settings = std::move(settings);
-  auto parsed = bucket_access(*bucket.settings, bucket.name);
-  if (parsed) {
-    bucket.access = *parsed;
-  } else {
-    bucket.failure = std::move(parsed).error();
-  }
 }
 
 }  // namespace
@@ -161,78 +125,14 @@ void RequestAccess::reset(const Security& security) {
   security_ = security;
   credentials_.begin(security.directory, request_.received_ms);
   arrival_ = {};
-  read_token_ = {};
-  has_first_bucket_ = false;
-  first_bucket_.settings.reset();
-  other_buckets_.clear();
   rechecks_.clear();
   late_keys_.reset();
-  checks_ = std::vector<AuditCheck>();
-  checks_bytes_ = checks_omitted_ = 0;
-  targets_.clear();
   budget_ = {};
   table_.reset();
-  quota_.reset();
+  buckets_.clear();
+  log_.reset(security.audit != nullptr);
   last_ = {};
   deferred_ = decided_ = denied_explicitly_ = limited_to_folder_ = false;
-}
-
-RequestAccess::KnownBucket& RequestAccess::note_bucket(std::string_view name, Result<metadata::Bucket> found) {
-  KnownBucket& bucket = std::exchange(has_first_bucket_, true) ? other_buckets_[std::string(name)] : first_bucket_;
-  bucket.name.assign(name);
-  bucket.access = nullptr;
-  bucket.failure.reset();
-  if (found || found.code() == Errc::no_such_bucket || found.code() == Errc::replica_not_ready) {
-    credentials_.note_barrier(Unit{});
-  } else {
-    bucket.failure = found.error();
-    credentials_.note_barrier(found.error());
-  }
-  bucket.found = std::move(found);
-  return bucket;
-}
-
-RequestAccess::KnownBucket* RequestAccess::find_noted(std::string_view name) {
-  if (has_first_bucket_ && first_bucket_.name == name) return &first_bucket_;
-  const auto other = other_buckets_.find(name);
-  return other == other_buckets_.end() ? nullptr : &other->second;
-}
-
-const RequestAccess::KnownBucket* RequestAccess::loaded_bucket(std::string_view name) const {
-  const KnownBucket* bucket = &first_bucket_;
-  if (!has_first_bucket_ || first_bucket_.name != name) {
-    const auto other = other_buckets_.find(name);
-    if (other == other_buckets_.end()) return nullptr;
-    bucket = &other->second;
-  }
-  return is_loaded(*bucket) ? bucket : nullptr;
-}
-
-const RequestAccess::KnownBucket* RequestAccess::known_bucket(std::string_view name) {
-  KnownBucket* const bucket = find_noted(name);
-  if (bucket == nullptr || is_loaded(*bucket)) return bucket;
-  objects::BucketSettingsPtr cached = request_.store->settings().cached(bucket->found->id, read_token_);
-  if (!cached) return nullptr;
-  set_settings(*bucket, std::move(cached));
-  return bucket;
-}
-
-boost::asio::awaitable<const RequestAccess::KnownBucket*> RequestAccess::load_bucket(std::string_view name) {
-  KnownBucket* bucket = find_noted(name);
-  if (bucket == nullptr) {
-    Result<metadata::Bucket> found = co_await request_.store->find_bucket(name);
-    bucket = &note_bucket(name, std::move(found));
-  }
-  if (is_loaded(*bucket)) co_return bucket;
-  auto settings = co_await request_.store->settings().read(bucket->found->id, read_token_);
-  if (settings) {
-    set_settings(*bucket, *std::move(settings));
-  } else if (settings.code() == Errc::no_such_bucket) {
-    bucket->found = settings.error();
-  } else {
-    bucket->failure = settings.error();
-  }
-  co_return bucket;
 }
 
 bool RequestAccess::is_server_root() const {
@@ -301,7 +201,7 @@ bool RequestAccess::table_is_unknown() const {
 }
 
 Task<> RequestAccess::load_table(const identity::TableScope& scope) {
-  const KnownBucket* const bucket = co_await load_bucket(scope.bucket);
+  const KnownBucket* const bucket = co_await buckets_.load(scope.bucket);
   if (bucket->failure) co_return *bucket->failure;
   if (!bucket->found && bucket->found.code() != Errc::no_such_bucket) co_return bucket->found.error();
   table_ = identity::Target::Table::dropped;
@@ -314,7 +214,7 @@ Task<> RequestAccess::load_table(const identity::TableScope& scope) {
 
 Result<RequestAccess::Evaluation> RequestAccess::evaluate(const Need& need) const {
   if (const std::string_view name = bucket_of(need); !name.empty()) {
-    const KnownBucket* const bucket = loaded_bucket(name);
+    const KnownBucket* const bucket = buckets_.loaded(name);
     if (bucket == nullptr) return Errc::access_denied;
     // The root can remove a policy that cannot be read.
     const bool repairs = bucket->failure && bucket->found && is_server_root() && need.action == "s3:DeleteBucketPolicy";
@@ -336,13 +236,6 @@ Result<> RequestAccess::check_policies(std::string_view action, const Resource& 
   return Unit{};
 }
 
-void RequestAccess::note_target(std::string_view name, std::string_view value) {
-  constexpr std::size_t kTargetBytesMax = 1024;
-  if (security_.audit == nullptr || value.empty()) return;
-  if (std::ranges::count(targets_, name, &TextPairs::value_type::first) > 0) return;
-  targets_.emplace_back(name, value.substr(0, kTargetBytesMax));
-}
-
 Result<> RequestAccess::require_by_policies(const Need& need) {
   TRY_LET(const Decision decision, decide_without_reading(need));
   return conclude(need, decision);
@@ -353,13 +246,12 @@ bool RequestAccess::needs_late_keys(const Need& need) const {
   if (!result) return false;
   if (result->missed_late_key) return true;
   // Without the object, a statement can fail on its tags before it reads a key of the document.
-  return result->depends_on_object && request_.operation != nullptr &&
-         std::ranges::count(kDocumentOperations, request_.operation->name) > 0;
+  return result->depends_on_object && request_.operation != nullptr && request_.operation->rules.has_document_keys;
 }
 
 std::optional<Result<>> RequestAccess::decide_now(const Need& need) {
   if (asks_external(need) || table_is_unknown()) return std::nullopt;
-  trace::Span span = trace_ ? begin_span(need) : trace::Span();
+  trace::Span span = log_.is_traced() ? log_.begin_span(need) : trace::Span();
   const auto result = evaluate(need);
   if (!result || result->depends_on_object || result->missed_late_key) {
     span.discard();
@@ -370,20 +262,12 @@ std::optional<Result<>> RequestAccess::decide_now(const Need& need) {
   return decided;
 }
 
-trace::Span RequestAccess::begin_span(const Need& need) {
-  constexpr unsigned kTracedDecisionsMax = 8;  // DeleteObjects decides each of its keys.
-  if (++traced_decisions_ > kTracedDecisionsMax) return {};
-  trace::Span span(trace_, "authorize");
-  span.set("firn.action", need.action);
-  return span;
-}
-
 Task<> RequestAccess::check(std::string_view action, Resource resource) { return require({action, resource}); }
 
-Task<> RequestAccess::require(Need need) { return trace_ ? decide_traced(need) : decide(need); }
+Task<> RequestAccess::require(Need need) { return log_.is_traced() ? decide_traced(need) : decide(need); }
 
 Task<> RequestAccess::decide_traced(Need need) {
-  trace::Span span = begin_span(need);
+  trace::Span span = log_.begin_span(need);
   Result<> decided = co_await trace::within(span, decide(need));
   span.note(decided);
   co_return decided;
@@ -391,7 +275,7 @@ Task<> RequestAccess::decide_traced(Need need) {
 
 Task<> RequestAccess::decide(Need need) {
   const KnownBucket* bucket = nullptr;
-  if (const std::string_view name = bucket_of(need); !name.empty()) bucket = co_await load_bucket(name);
+  if (const std::string_view name = bucket_of(need); !name.empty()) bucket = co_await buckets_.load(name);
   if (const auto& caller = request_.identity.principal; caller && caller->session.table && table_is_unknown()) {
     if (bucket != nullptr) CO_TRY(co_await load_table(*caller->session.table));
   }
@@ -422,7 +306,7 @@ Task<> RequestAccess::ask_external(const Need& need) {
                                       .bucket = std::string(need.resource.bucket),
                                       .name = std::string(need.resource.name)};
   append_arn(question.resource, need);
-  const KnownBucket* const bucket = loaded_bucket(bucket_of(need));
+  const KnownBucket* const bucket = buckets_.loaded(bucket_of(need));
   const std::string_view account = bucket && bucket->access ? bucket->access->owner_account() : std::string_view();
   question.context = ConditionKeys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account).all();
   const Result<> confirmed = co_await security_.external->confirm(std::move(question));
@@ -430,7 +314,7 @@ Task<> RequestAccess::ask_external(const Need& need) {
   const bool denied = confirmed.code() == Errc::access_denied;
   decided_ = denied_explicitly_ = true;
   last_ = {.reason = Reason::explicit_deny};
-  note(need, {.reason = denied ? "external_deny" : "external_unavailable"});
+  log_.note_check(need, {.reason = denied ? "external_deny" : "external_unavailable"});
   co_return denied ? confirmed.error() : error(Errc::authorizer_unavailable, confirmed.error().detail);
 }
 
@@ -452,27 +336,10 @@ Result<> RequestAccess::recheck(std::string_view bucket, std::string_view key, c
 Result<> RequestAccess::conclude(const Need& need, const Decision& decision) {
   decided_ = true;
   last_ = {.reason = decision.reason, .dialect = decision.dialect};
-  if (security_.audit != nullptr) {
-    note(need, {.allowed = decision.allowed,
-                .reason = reason_name(decision.reason),
-                .policy = std::string(decision.policy),
-                .sid = std::string(decision.sid)});
-  }
+  log_.note(need, decision);
   if (decision.allowed) return Unit{};
   denied_explicitly_ = decision.reason == Reason::explicit_deny;
   return denial_of(request_.identity.principal.get(), need, decision);
-}
-
-void RequestAccess::note(const Need& need, AuditCheck check) {
-  if (security_.audit == nullptr) return;
-  if (checks_bytes_ > kChecksBytesMax) {
-    ++checks_omitted_;
-    return;
-  }
-  check.action = need.action;
-  append_arn(check.resource, need);
-  checks_bytes_ += check.action.size() + check.resource.size() + check.policy.size() + check.sid.size();
-  checks_.push_back(std::move(check));
 }
 
 }  // namespace firn::gateway

@@ -1,22 +1,17 @@
 #pragma once
 
-#include <cstddef>
-#include <functional>
-#include <map>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "auth/request_credentials.h"
-#include "firn/base/trace.h"
-#include "firn/gateway/audit.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/gateway/server.h"
 #include "firn/identity/decision.h"
-#include "firn/objects/quota_ledger.h"
 #include "s3/condition_keys.h"
+#include "s3/decision_log.h"
+#include "s3/request_buckets.h"
 
 namespace firn::gateway {
 
@@ -29,43 +24,21 @@ namespace firn::gateway {
 /// Threads: the request's coroutine; `check_policies` also on another thread while the coroutine waits for it.
 class RequestAccess final : public Access {
  public:
-  /// A bucket as this request saw it.
-  struct KnownBucket {
-    std::string name;
-    Result<metadata::Bucket> found = Errc::no_such_bucket;
-    objects::BucketSettingsPtr settings = {};
-    const BucketAccess* access = nullptr;  ///< Null if the bucket does not exist.
-    std::optional<Error> failure = {};     ///< The bucket or its settings cannot be read, so nothing is allowed on it.
-  };
-
-  /// Both must outlive this.
-  RequestAccess(const Request& request, const RootCredentialSource& root) : request_(request), credentials_(root) {}
+  /// All must outlive this.
+  RequestAccess(const Request& request, const RootCredentialSource& root, DecisionLog& log)
+      : request_(request), log_(log), credentials_(root), buckets_(request, credentials_) {}
 
   /// Before each request, and after it to release its memory.
   void reset(const Security& security);
-  /// The request's first decisions become children of this span.
-  void set_trace(trace::Context context) {
-    trace_ = std::move(context);
-    traced_decisions_ = 0;
-  }
   const Security& security() const { return security_; }
   RequestCredentials& credentials() { return credentials_; }
   Arrival& arrival() { return arrival_; }
-
-  /// The token from the read barrier of the request's bucket lookup.
-  metadata::ReadToken& read_token() { return read_token_; }
-  /// Records the result of `find_bucket`, which is also the directory's barrier.
-  KnownBucket& note_bucket(std::string_view name, Result<metadata::Bucket> found);
-  /// Null unless the bucket has been noted and its settings are loaded or cached.
-  const KnownBucket* known_bucket(std::string_view name);
-  /// Looks the bucket and its settings up, once for each request.
-  boost::asio::awaitable<const KnownBucket*> load_bucket(std::string_view name);
-  /// The same as `known_bucket`, without loading cached settings.
-  const KnownBucket* loaded_bucket(std::string_view name) const;
+  RequestBuckets& buckets() { return buckets_; }
+  const RequestBuckets& buckets() const { return buckets_; }
 
   Task<> check(std::string_view action, Resource resource) override;
   Result<> check_policies(std::string_view action, const Resource& resource) const override;
-  void note_target(std::string_view name, std::string_view value) override;
+  void note_target(std::string_view name, std::string_view value) override { log_.note_target(name, value); }
 
   /// The decision, if it needs no read and no external authoriser. Otherwise the caller awaits `require`.
   std::optional<Result<>> decide_now(const Need& need);
@@ -96,12 +69,6 @@ class RequestAccess final : public Access {
   bool was_denied_explicitly() const { return denied_explicitly_; }
   /// The reason and the dialect of the latest decision.
   const identity::Decision& last_decision() const { return last_; }
-  /// The request's share of a bucket's quota.
-  std::optional<objects::QuotaLedger::Reservation>& quota() { return quota_; }
-  /// Empty unless there is an audit sink.
-  const TextPairs& targets() const { return targets_; }
-  std::span<const AuditCheck> checks() const { return checks_; }
-  std::size_t checks_omitted() const { return checks_omitted_; }
 
  private:
   struct Evaluation {
@@ -121,39 +88,27 @@ class RequestAccess final : public Access {
   Task<> load_table(const identity::TableScope& scope);
   bool asks_external(const Need& need) const;
   std::string_view bucket_of(const Need& need) const;
-  KnownBucket* find_noted(std::string_view name);
   Result<Evaluation> evaluate(const Need& need) const;
   Evaluation evaluate_on(const Need& need, const BucketAccess* bucket) const;
   Evaluation evaluate_policies(const Need& need, const BucketAccess* bucket) const;
   Task<> decide(Need need);
   Task<> decide_traced(Need need);
-  trace::Span begin_span(const Need& need);
   Result<identity::Decision> decide_without_reading(const Need& need) const;
   Task<> ask_external(const Need& need);
   Result<> conclude(const Need& need, const identity::Decision& decision);
-  void note(const Need& need, AuditCheck check);
 
   const Request& request_;
+  DecisionLog& log_;
   RequestCredentials credentials_;
+  RequestBuckets buckets_;
   Security security_;
   Arrival arrival_;
-  trace::Context trace_;
-  unsigned traced_decisions_ = 0;
-  metadata::ReadToken read_token_;
-  KnownBucket first_bucket_;  // Most requests name one bucket, which then needs no allocation.
-  bool has_first_bucket_ = false;
-  std::map<std::string, KnownBucket, std::less<>> other_buckets_;
   std::vector<Recheck> rechecks_;
   std::optional<TextPairs> late_keys_;
   mutable policy::Budget budget_;
   std::optional<identity::Target::Table> table_;
-  std::optional<objects::QuotaLedger::Reservation> quota_;
   bool limited_to_folder_ = false;
   identity::Decision last_;
-  TextPairs targets_;
-  std::vector<AuditCheck> checks_;
-  std::size_t checks_bytes_ = 0;
-  std::size_t checks_omitted_ = 0;
   bool deferred_ = false;
   bool decided_ = false;
   bool denied_explicitly_ = false;

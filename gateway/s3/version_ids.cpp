@@ -95,7 +95,7 @@ Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion
 
 void add_object_version(Reply& reply, const Request& request, const metadata::VersionId& version,
                         const AskedVersion& asked) {
-  const RequestAccess::KnownBucket* const bucket = request.access->loaded_bucket(request.bucket);
+  const KnownBucket* const bucket = request.access->buckets().loaded(request.bucket);
   const bool is_versioned = bucket != nullptr && bucket->settings && bucket->settings->is_versioned;
   add_version_id(reply, version, is_versioned ? AskedVersion(version) : asked);
 }

@@ -103,7 +103,7 @@ Task<> check_quota(const Request& request, std::uint64_t further_bytes, objects:
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   const auto ledger = request.store->settings().quota_ledger(bucket);
   CO_TRY_LET(auto reservation, co_await ledger->reserve(*request.store, settings->quota_bytes(), further_bytes, write));
-  request.access->quota().emplace(std::move(reservation));
+  request.quota_share = std::make_shared<objects::QuotaLedger::Reservation>(std::move(reservation));
   co_return Unit{};
 }
 

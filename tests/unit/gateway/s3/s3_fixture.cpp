@@ -141,9 +141,10 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   request.store = &store;
   request.documents = &documents;
   const RootCredentialSource root("root", "secret");
-  RequestAccess access(request, root);
+  DecisionLog decisions;
+  RequestAccess access(request, root, decisions);
   access.reset({.external = &authorizer});
-  access.read_token().add(metadata::GroupId{});  // As the session's barrier does.
+  access.buckets().read_token().add(metadata::GroupId{});  // As the session's barrier does.
   request.access = &access;
   request.lifecycle = &lifecycle;
 

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "auth/request_credentials.h"
+#include "firn/gateway/bucket_access.h"
+#include "s3/request.h"
+
+namespace firn::gateway {
+
+/// A bucket as one request saw it.
+struct KnownBucket {
+  std::string name;
+  Result<metadata::Bucket> found = Errc::no_such_bucket;
+  objects::BucketSettingsPtr settings = {};
+  const BucketAccess* access = nullptr;  ///< Null if the bucket does not exist.
+  std::optional<Error> failure = {};     ///< The bucket or its settings cannot be read, so nothing is allowed on it.
+};
+
+/// The buckets that one request names, so that all its decisions use the same settings.
+class RequestBuckets {
+ public:
+  /// Both must outlive this.
+  RequestBuckets(const Request& request, RequestCredentials& credentials)
+      : request_(request), credentials_(credentials) {}
+
+  void clear();
+  /// The token from the read barrier of the request's bucket lookup.
+  metadata::ReadToken& read_token() { return read_token_; }
+  /// Records the result of `find_bucket`, which is also the directory's barrier.
+  KnownBucket& note(std::string_view name, Result<metadata::Bucket> found);
+  /// Null unless the bucket has been noted and its settings are loaded or cached.
+  const KnownBucket* known(std::string_view name);
+  /// Looks the bucket and its settings up, once for each request.
+  boost::asio::awaitable<const KnownBucket*> load(std::string_view name);
+  /// The same as `known`, without loading cached settings.
+  const KnownBucket* loaded(std::string_view name) const;
+
+ private:
+  KnownBucket* find_noted(std::string_view name);
+
+  const Request& request_;
+  RequestCredentials& credentials_;
+  metadata::ReadToken read_token_;
+  KnownBucket first_bucket_;  // Most requests name one bucket, which then needs no allocation.
+  bool has_first_bucket_ = false;
+  std::map<std::string, KnownBucket, std::less<>> other_buckets_;
+};
+
+}  // namespace firn::gateway
