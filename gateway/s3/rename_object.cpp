@@ -1,3 +1,4 @@
+#include "firn/metadata/table_claims.h"
 #include "firn/objects/store.h"
 #include "s3/access/new_object.h"
 #include "s3/authorization.h"
@@ -105,6 +106,10 @@ Task<Reply> rename_object(Request& request) {
   CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
   if (rename.source_key == rename.key) {
     co_return client_error(Errc::invalid_request, "An object cannot be renamed to its own name.");
+  }
+  // A rename keeps the object's time, so a restore could not tell it from the table's own file.
+  if (rename.key.starts_with(metadata::kTrashRoot)) {
+    co_return client_error(Errc::invalid_request, "An object cannot be renamed into the trash of tables.");
   }
   CO_TRY_LET(rename.conditions, write_tags(request));
   SourceName from{request.bucket, rename.source_key};

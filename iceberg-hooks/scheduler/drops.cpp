@@ -17,6 +17,11 @@ Task<> check_not_stopping(const SchedulerContext& context) {
   co_return context.stopping ? Result<>(Errc::cancelled) : Result<>();
 }
 
+Drop drop_of(const DropRecord& record, const metadata::Entry& entry) {
+  if (record.first_revision == metadata::kAbsent) return {record, entry.modified_ms, entry.revision};
+  return {record, record.first_time, record.first_revision, entry.revision};
+}
+
 }  // namespace
 
 std::string Drop::uuid() const { return lower_case(record.row.pointer.uuid); }
@@ -44,8 +49,7 @@ Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<Bucke
   const std::function<bool(const metadata::Entry&)> note = [&](const metadata::Entry& entry) {
     auto record = metadata::decode_value<DropRecord>(entry.value);
     if (!record) decoded = record.error();
-    if (record && (!warehouse || record->row.bucket == warehouse))
-      drops.push_back({*std::move(record), entry.modified_ms, entry.revision});
+    if (record && (!warehouse || record->row.bucket == warehouse)) drops.push_back(drop_of(*record, entry));
     return true;
   };
   for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
@@ -56,6 +60,17 @@ Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<Bucke
   CO_TRY(decoded);
   std::ranges::sort(drops, std::greater(), &Drop::time);
   co_return drops;
+}
+
+Task<> begin_restore(metadata::Client& client, Drop& drop) {
+  if (drop.restore) co_return Unit{};
+  drop.record.first_time = drop.time;
+  drop.record.first_revision = drop.revision;
+  metadata::ChangeEntries command{.scope = drop.key().scope()};
+  command.changes.push_back(put_entry(cleanup::kUndropKind, drop.key().text(), metadata::encode_value(drop.record)));
+  command.changes.back().expected = drop.revision;
+  CO_TRY_LET(drop.restore, co_await metadata::change_entries(client, std::move(command)));
+  co_return Unit{};
 }
 
 Task<> remove_drop(metadata::Client& client, const Drop& drop) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,12 +18,16 @@ struct DropRecord {
   metadata::Table row;  ///< With `purge` as the drop has it.
   UnixMs retention_ms = 0;
   std::uint64_t bytes = 0;  ///< The table's space, as last measured.
+  /// The time and the revision of the entry before `begin_restore` wrote it again.
+  UnixMs first_time = 0;
+  metadata::Revision first_revision = metadata::kAbsent;
 };
 
 struct Drop {
   DropRecord record;
   UnixMs time = 0;  ///< That of its entry. It names the purge's folder in the trash.
   metadata::Revision revision = metadata::kAbsent;
+  std::optional<metadata::Revision> restore = {};  ///< Since when its purged files move back.
 
   TableKey key() const { return {record.row.bucket, record.row.id}; }
   /// In lower case, as in the trash.
@@ -34,6 +39,8 @@ struct Drop {
 Task<> record_drop(SchedulerContext& context, const metadata::Table& row, bool purges);
 /// Newest first, with those whose retention has ended. Those of all warehouses if `warehouse` is unset.
 Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<BucketId> warehouse);
+/// Sets `restore`, unless an earlier attempt has. Only after its purge.
+Task<> begin_restore(metadata::Client& client, Drop& drop);
 Task<> remove_drop(metadata::Client& client, const Drop& drop);
 
 /// Deletes the files of its purge, unless `keeps_files`, and then its record. Errc::slow_down while the purge runs, and

@@ -90,6 +90,19 @@ def test_an_older_file_that_is_renamed_into_the_table_is_noticed(server, purge):
         TableAdmin(server).undrop(table.full_name)
 
 
+def test_no_older_file_can_take_the_place_of_one_in_the_trash(server):
+    table, wire = filled(server), server.wire()
+    target, other = (file.path.removeprefix("s3:/") for file in (table.files()[0], table.data_file(rows([99]))))
+    drop(table, purge=True)
+    wait_for(lambda: wire.get(target).status == 404)
+    [trashed] = (f"/{table.warehouse}/{key}" for key in keys(server, table) if key.endswith(target.split("/")[-1]))
+    rename = {"query": [("renameObject", None)], "headers": {"x-amz-rename-source": other}}
+    assert wire.put(trashed, **rename).status == 400
+    assert (wire.delete(trashed).status, wire.put(target, **rename).status) == (204, 200)
+    with pytest.raises(AdminError, match="written again"):
+        TableAdmin(server).undrop(table.full_name)
+
+
 def test_a_table_with_another_tables_file_is_left_to_a_registration(server):
     table = filled(server)
     table.commit([TableWriter(server, table.warehouse, "other").create().data_file(rows([30]))])

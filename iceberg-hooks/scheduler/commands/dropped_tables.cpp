@@ -82,13 +82,14 @@ Task<> check_unchanged(objects::Store& store, const Drop& drop, KeyUse use) {
   const auto found = co_await store.find(drop.key().bucket, use.key);
   if (found.code() == Errc::no_such_key) co_return refusal("was deleted");
   CO_TRY(found);
-  // A rename keeps the time, but not the order. The files of a purge were just renamed.
-  const bool is_renamed = !drop.record.row.purge && metadata::revision_at(found->object.order) > drop.revision;
+  // A rename keeps the time, but not the order. Those since the restore began are its own.
+  const metadata::Revision revision = metadata::revision_at(found->object.order);
+  const bool is_renamed = revision > drop.revision && (!drop.restore || revision < *drop.restore);
   if (is_renamed || found->object.modified_ms > drop.time) co_return refusal("was written again after the drop");
   co_return Unit{};
 }
 
-Task<metadata::TableId> register_dropped(SchedulerContext& context, const ChosenDrop& chosen,
+Task<metadata::TableId> register_dropped(SchedulerContext& context, ChosenDrop chosen,
                                          const metadata::TableName& name) {
   const metadata::Table& row = chosen.drop.record.row;
   for (const metadata::Table& live : chosen.namesakes) {  // An earlier attempt may have come this far.
@@ -105,7 +106,10 @@ Task<metadata::TableId> register_dropped(SchedulerContext& context, const Chosen
   }
 
   const TrashBucket trash = trash_of(context, chosen.drop);
-  if (row.purge) CO_TRY(co_await restore_purged(context.runtime, trash, chosen.drop.uuid(), chosen.drop.time));
+  if (row.purge) {
+    CO_TRY(co_await begin_restore(context.metadata, chosen.drop));
+    CO_TRY(co_await restore_purged(context.runtime, trash, chosen.drop.uuid(), chosen.drop.time));
+  }
   Caller firn{.warehouse = chosen.warehouse};
   const Result<> created = co_await create_namespace(context.metadata, firn, name.levels, Properties());
   if (created.code() != Errc::already_exists) CO_TRY(created);
@@ -142,19 +146,24 @@ Task<json::object> DroppedTables::list(std::string warehouse) const {
   co_return json::object{{"tables", std::move(rows)}, {"now_unix_ms", context_.now()}};
 }
 
+Result<metadata::TableName> DroppedTables::restored_name(const std::string& table, std::string new_name) {
+  const std::string scope = table.substr(0, table.find('/') + 1);
+  if (new_name.starts_with(scope)) new_name.erase(0, scope.size());
+  const auto target = parse_qualified_name(new_name.empty() ? table : scope + new_name);
+  if (!target || new_name.find('/') != std::string::npos) return invalid("The new name must be NAMESPACE.TABLE.");
+  TRY(check_name(target->name));
+  return target->name;
+}
+
 Task<json::object> DroppedTables::undrop(std::string table, std::string id, std::string new_name) const {
   CO_TRY_LET(const ChosenDrop chosen, co_await choose_drop(context_, table, id));
   const metadata::Table& row = chosen.drop.record.row;
-  const std::string scope = chosen.warehouse.name + '/';
-  if (new_name.starts_with(scope)) new_name.erase(0, scope.size());
-  const auto target = parse_qualified_name(new_name.empty() ? table : scope + new_name);
-  if (!target || new_name.find('/') != std::string::npos) co_return invalid("The new name must be NAMESPACE.TABLE.");
-  CO_TRY(check_name(target->name));
-  CO_TRY_LET(const metadata::TableId live, co_await register_dropped(context_, chosen, target->name));
+  CO_TRY_LET(const metadata::TableName target, restored_name(table, new_name));
+  CO_TRY_LET(const metadata::TableId live, co_await register_dropped(context_, chosen, target));
   const metadata::ConfigureTable settings{row.bucket, live, row.guard_off, row.policy};
   CO_TRY(co_await context_.metadata.execute(settings));
   CO_TRY(co_await remove_drop(context_.metadata, chosen.drop));
-  const std::string name = qualified_name(chosen.warehouse.name, target->name);
+  const std::string name = qualified_name(chosen.warehouse.name, target);
   log::info("the dropped table {} is back as {}", table, name);
   co_return json::object{{"table", name}, {"metadata_location", row.pointer.metadata_location}};
 }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "firn/base/result.h"
+#include "firn/metadata/catalog.h"
 
 namespace firn::iceberg {
 
@@ -23,6 +24,7 @@ class DroppedTables {
   Task<Json> list(std::string warehouse) const;
   /// `new_name` is NAMESPACE.TABLE, or empty for the name that it had.
   Task<Json> undrop(std::string table, std::string id, std::string new_name) const;
+  static Result<metadata::TableName> restored_name(const std::string& table, std::string new_name);
   /// Deletes the files that its purge has moved to the trash. It then cannot be brought back.
   Task<Json> forget(std::string table, std::string id) const;
 
