@@ -99,6 +99,16 @@ firn_library(admin
     health/peer_reports.h
     health/services.cpp
     health/sites.cpp
+    grants/grant.cpp
+    grants/grant.h
+    grants/holdings.cpp
+    grants/holdings.h
+    route_rights.cpp
+    route_rights.h
+    routes/table_access.cpp
+    space/usage_groups.cpp
+    space/usage_groups.h
+    space/usage_metrics.cpp
   HEADERS
     include/firn/admin/admin_api.h
     include/firn/admin/cluster_probe.h
@@ -111,6 +121,7 @@ firn_library(admin
     include/firn/admin/status_metrics.h
     include/firn/admin/status_watch.h
     include/firn/admin/traffic_history.h
+    include/firn/admin/usage_metrics.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
        iceberg_scheduler iceberg_system events federation identity import kms ldap lifecycle minio_admin policy push replication tier_mover tier_store
        backup backup_store

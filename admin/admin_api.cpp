@@ -19,7 +19,8 @@ Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, const Mounted
     co_return client_error(Errc::not_implemented,
                            "Unknown admin request: " + message.method + " " + message.path + ".");
   }
-  const RouteRequest request{std::move(message), std::move(match->path)};
+  const RouteRequest request{std::move(message), std::move(match->path), match->route->action};
+  CO_TRY(co_await check_resource(request, match->route->resource));
   const RouteContext context{node, jobs, request, mounted};
   CO_TRY_LET(const auto content, co_await match->route->handler(context));
   co_return gateway::AdminReply{match->route->status, boost::json::serialize(content) + "\n"};

@@ -4,9 +4,10 @@
 #include <bit>
 
 namespace firn::server {
-namespace {
 
-void add(metadata::BucketUsage& sum, const metadata::BucketUsage& used) {
+void add_bucket(StoredTotals& totals, const metadata::BucketUsage& used) {
+  ++totals.buckets;
+  metadata::BucketUsage& sum = totals.used;
   sum.objects += used.objects;
   sum.bytes += used.bytes;
   sum.uploads += used.uploads;
@@ -16,8 +17,6 @@ void add(metadata::BucketUsage& sum, const metadata::BucketUsage& used) {
   sum.tiered_versions += used.tiered_versions;
   sum.tiered_bytes += used.tiered_bytes;
 }
-
-}  // namespace
 
 std::vector<ClusterSummary::Set> summarize_sets(const volume::ClusterMap& map,
                                                 const std::optional<std::set<DriveIndex>>& healing) {
@@ -72,8 +71,7 @@ Task<ClusterSummary::Usage> count_usage(metadata::Client& metadata) {
       const auto used = co_await metadata.usage(bucket.id);
       if (used.code() == Errc::no_such_bucket) continue;  // Deleted since the listing.
       if (!used) co_return used.error();
-      ++usage.totals.buckets;
-      add(usage.totals.used, *used);
+      add_bucket(usage.totals, *used);
       if (usage.listed_buckets.size() < ClusterSummary::kListedBucketsMax) {
         usage.listed_buckets.emplace_back(bucket.name, *used);
       }

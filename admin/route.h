@@ -26,6 +26,7 @@ std::optional<PathValues> match_path(std::string_view pattern, std::string_view 
 struct RouteRequest {
   gateway::AdminRequest http;
   PathValues path;
+  std::string_view action = {};  ///< That of its route.
 };
 
 /// Errc::invalid_argument unless `text` is a decimal number. The message calls it `name`.

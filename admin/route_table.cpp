@@ -1,10 +1,12 @@
 #include "route_table.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
+#include "firn/policy/scoped_actions.h"
 #include "identity_request.h"
 #include "status/status.h"
 
@@ -16,7 +18,7 @@ JsonTask get_status(Node&, health::Monitor&, backup::Service&, const replication
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask poll_requests(const RouteRequest&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
-JsonTask get_usage(const RouteRequest&, metadata::Client&, iceberg::TableCommands&);
+JsonTask get_usage(const RouteRequest&, objects::Store&, iceberg::TableCommands&, identity::Directory&);
 JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
 JsonTask get_job_run(const RouteRequest&, OnDemandJobs&);
 JsonTask start_scrub(const RouteRequest&, OnDemandJobs&, const NodeServices&, objects::Repair&);
@@ -91,8 +93,11 @@ JsonTask rotate_kms_keys(const RouteRequest&, kms::Keys*);
 IdentityRead list_accounts, show_account, list_providers, show_provider, list_entities, show_entity;
 IdentityRead list_policies, show_policy, list_keys, show_key;
 IdentityEdit add_account, add_provider, remove_provider, add_entity, change_entity, end_sessions, remove_entity;
-IdentityEdit add_policy, remove_policy, add_key, change_key, remove_key, revoke_access;
+IdentityEdit add_policy, remove_policy, add_key, change_key, remove_key;
 JsonTask grant_access(const RouteRequest&, identity::Directory&, objects::Store&);
+JsonTask revoke_access(const RouteRequest&, identity::Directory&, objects::Store&);
+JsonTask review_table_access(const RouteRequest&, identity::Directory&, objects::Store&);
+JsonTask list_grants(const RouteRequest&, identity::Directory&);
 Task<> add_drive(const RouteRequest&, DriveChanges&);
 Task<> replace_drive(const RouteRequest&, DriveChanges&);
 Task<> drain_drive(const RouteRequest&, Controller*);
@@ -153,6 +158,7 @@ JsonTask edits(const RouteContext& context) {
   return edit_identities(context.request, *context.mounted.directory, handler);
 }
 
+using On = RouteResource;
 constexpr unsigned kAccepted = 202;
 
 constexpr Route kRoutes[]{
@@ -160,16 +166,17 @@ constexpr Route kRoutes[]{
     {"GET", "traffic", "firn:GetTraffic", respond<get_traffic>},
     {"GET", "trace", "firn:TraceRequests", respond<poll_requests>},
     {"GET", "diagnostics", "firn:GetDiagnostics", respond<get_diagnostics>},
-    {"GET", "usage", "firn:GetUsage", respond<get_usage>},
+    {"GET", "usage", "firn:GetUsage", respond<get_usage>, On::handler},
     {"GET", "jobs", "firn:ListJobs", respond<list_background_jobs>},
     {"GET", "jobs/{name}", "firn:GetJob", respond<get_job_run>},
-    {"POST", "jobs/scrub", "firn:Scrub", respond<start_scrub>, kAccepted},
-    {"POST", "jobs/verify", "firn:Verify", respond<start_verify>, kAccepted},
-    {"POST", "jobs/fsck", "firn:Fsck", respond<start_fsck>, kAccepted},
-    {"POST", "jobs/backup", "firn:BackupMetadata", respond<start_backup>, kAccepted},
+    {"POST", "jobs/scrub", "firn:Scrub", respond<start_scrub>, On::server, kAccepted},
+    {"POST", "jobs/verify", "firn:Verify", respond<start_verify>, On::server, kAccepted},
+    {"POST", "jobs/fsck", "firn:Fsck", respond<start_fsck>, On::server, kAccepted},
+    {"POST", "jobs/backup", "firn:BackupMetadata", respond<start_backup>, On::server, kAccepted},
     {"GET", "backups", "firn:ListBackups", respond<list_backups>},
-    {"POST", "backups", "firn:ExportBackup", respond<export_backup>, kAccepted},
-    {"POST", "backups/downloads", "firn:PrepareBackupDownload", respond<prepare_backup_download>, kAccepted},
+    {"POST", "backups", "firn:ExportBackup", respond<export_backup>, On::server, kAccepted},
+    {"POST", "backups/downloads", "firn:PrepareBackupDownload", respond<prepare_backup_download>, On::server,
+     kAccepted},
     {"GET", "backups/downloads/{name}", "firn:DownloadBackup", respond<download_backup>},
     {"POST", "drives", "firn:AddDrive", then_status<add_drive>},
     {"POST", "drives/{name}/take", "firn:ReplaceDrive", then_status<replace_drive>},  // 400 for an invalid number.
@@ -187,34 +194,34 @@ constexpr Route kRoutes[]{
     {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
     {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},
     {"DELETE", "catalogs/{name}", "firn:RemoveCatalog", respond<remove_catalog>},
-    {"GET", "tables", "firn:ListTables", respond<list_tables>},
-    {"GET", "tables/show", "firn:GetTable", respond<show_table>},
-    {"GET", "tables/history", "firn:GetTableHistory", respond<get_table_history>},
-    {"GET", "tables/trash", "firn:GetTableTrash", respond<get_table_trash>},
-    {"GET", "tables/contents", "firn:GetTableContents", respond<get_table_contents>},
-    {"GET", "tables/policy", "firn:GetTablePolicy", respond<get_table_policy>},
-    {"POST", "tables/policy", "firn:SetTablePolicy", respond<set_table_policy>},
-    {"GET", "tables/requests/{name}", "firn:GetTableRequest", respond<get_table_request>},
-    {"POST", "tables/compact", "firn:CompactTable", respond<request_table_job>, kAccepted},
-    {"POST", "tables/expire", "firn:ExpireTableSnapshots", respond<request_table_job>, kAccepted},
-    {"POST", "tables/orphans", "firn:RemoveTableOrphans", respond<request_table_job>, kAccepted},
-    {"POST", "tables/tier", "firn:TierTable", respond<request_table_job>, kAccepted},
-    {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, kAccepted},
-    {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, kAccepted},
-    {"POST", "tables/undo-expiry", "firn:UndoTableExpiry", respond<request_table_job>, kAccepted},
-    {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>},
-    {"POST", "tables/hold", "firn:HoldTable", respond<hold_table>},
-    {"POST", "tables/repair-times", "firn:RepairTableTimes", respond<repair_table_times>},
-    {"GET", "tables/dropped", "firn:ListDroppedTables", respond<list_dropped_tables>},
-    {"POST", "tables/undrop", "firn:UndropTable", respond<undrop_table>},
-    {"POST", "tables/forget", "firn:ForgetTable", respond<forget_table>},
+    {"GET", "tables", "firn:ListTables", respond<list_tables>, On::handler},
+    {"GET", "tables/show", "firn:GetTable", respond<show_table>, On::table},
+    {"GET", "tables/history", "firn:GetTableHistory", respond<get_table_history>, On::table},
+    {"GET", "tables/trash", "firn:GetTableTrash", respond<get_table_trash>, On::table},
+    {"GET", "tables/contents", "firn:GetTableContents", respond<get_table_contents>, On::table},
+    {"GET", "tables/policy", "firn:GetTablePolicy", respond<get_table_policy>, On::target},
+    {"POST", "tables/policy", "firn:SetTablePolicy", respond<set_table_policy>, On::target},
+    {"GET", "tables/requests/{name}", "firn:GetTableRequest", respond<get_table_request>, On::handler},
+    {"POST", "tables/compact", "firn:CompactTable", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/expire", "firn:ExpireTableSnapshots", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/orphans", "firn:RemoveTableOrphans", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/tier", "firn:TierTable", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/undo-expiry", "firn:UndoTableExpiry", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/guard", "firn:SetTableGuard", respond<set_table_guard>, On::table},
+    {"POST", "tables/hold", "firn:HoldTable", respond<hold_table>, On::table},
+    {"POST", "tables/repair-times", "firn:RepairTableTimes", respond<repair_table_times>, On::target},
+    {"GET", "tables/dropped", "firn:ListDroppedTables", respond<list_dropped_tables>, On::handler},
+    {"POST", "tables/undrop", "firn:UndropTable", respond<undrop_table>, On::table},
+    {"POST", "tables/forget", "firn:ForgetTable", respond<forget_table>, On::table},
     {"GET", "tiers", "firn:ListTiers", respond<list_tiers>},
     {"PUT", "tiers/{name}", "firn:AddTier", respond<add_tier>},
     {"DELETE", "tiers/{name}", "firn:RemoveTier", respond<remove_tier>},
     {"POST", "tiers/{name}/check", "firn:CheckTier", respond<check_tier>},
-    {"POST", "tiers/{name}/recovery", "firn:RecoverTier", respond<start_tier_recovery>, kAccepted},
+    {"POST", "tiers/{name}/recovery", "firn:RecoverTier", respond<start_tier_recovery>, On::server, kAccepted},
     {"GET", "tiers/{name}/recovery", "firn:GetTierRecovery", respond<get_tier_recovery>},
-    {"GET", "lifecycle/{name}", "firn:CheckLifecycle", respond<check_lifecycle>},
+    {"GET", "lifecycle/{name}", "firn:CheckLifecycle", respond<check_lifecycle>, On::bucket},
     {"GET", "deletion", "firn:GetDeletionPause", respond<get_deletion>},
     {"POST", "deletion/resume", "firn:ResumeDeletion", respond<resume_deletion>},
     {"GET", "event-targets", "firn:ListEventTargets", respond<list_event_targets>},
@@ -265,8 +272,10 @@ constexpr Route kRoutes[]{
     {"GET", "policies/{name}", "firn:GetPolicy", reads<show_policy>},
     {"PUT", "policies/{name}", "firn:AddPolicy", edits<add_policy>},
     {"DELETE", "policies/{name}", "firn:RemovePolicy", edits<remove_policy>},
-    {"POST", "grants", "firn:GrantAccess", respond<grant_access>},
-    {"POST", "grants/revoke", "firn:RevokeAccess", edits<revoke_access>},
+    {"POST", "grants", "firn:GrantAccess", respond<grant_access>, On::handler},
+    {"POST", "grants/revoke", "firn:RevokeAccess", respond<revoke_access>, On::handler},
+    {"GET", "grants", "firn:ReviewAccess", respond<list_grants>, On::handler},
+    {"GET", "tables/access", "firn:ReviewAccess", respond<review_table_access>, On::table},
     {"POST", "policy/explain", "firn:ExplainPolicy", respond<explain_policy>},
     {"GET", "keys", "firn:ListKeys", reads<list_keys>},
     {"GET", "keys/{name}", "firn:GetKey", reads<show_key>},
@@ -281,13 +290,18 @@ constexpr Route kRoutes[]{
     {"PUT", "ldap/user", "firn:AddUser", respond<add_ldap_user>},
     {"PUT", "ldap/group", "firn:AddGroup", respond<add_ldap_group>},
     {"POST", "iam/import", "firn:ImportIam", respond<import_identities>},
-    {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>},
-    {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>},
-    {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>},
+    {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>, On::bucket},
+    {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>, On::bucket},
+    {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>, On::bucket},
     {"GET", "kms", "firn:GetKmsStatus", respond<get_kms_status>},
     {"POST", "kms/rotate", "firn:RotateKmsKeys", respond<rotate_kms_keys>},
     {"POST", "kms/dismiss", "firn:DismissKmsKeys", respond<dismiss_kms_keys>},
 };
+
+// The gateway lets such an action pass if any resource allows it.
+static_assert(std::ranges::all_of(kRoutes, [](const Route& route) {
+  return (policy::find_scoped_action(route.action) != nullptr) == (route.resource != On::server);
+}));
 
 }  // namespace
 

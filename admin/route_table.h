@@ -7,6 +7,7 @@
 
 #include "firn/admin/mounted_services.h"
 #include "route.h"
+#include "route_rights.h"
 
 namespace firn::server {
 
@@ -27,6 +28,7 @@ struct Route {
   std::string_view path;    ///< Below /firn/admin/v1/. See `match_path`.
   std::string_view action;  ///< The gateway authorises it before the handler runs.
   Task<boost::json::object> (*handler)(const RouteContext&);
+  RouteResource resource = RouteResource::server;
   unsigned status = 200;  ///< On success.
 };
 

@@ -198,6 +198,7 @@ firn_library(gateway
     s3/further_rights.h
     s3/request_buckets.cpp
     s3/request_buckets.h
+    s3/table_files.cpp
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/audit.h
@@ -216,6 +217,7 @@ firn_library(gateway
     include/firn/gateway/server.h
     include/firn/gateway/service.h
     include/firn/gateway/system_tables.h
+    include/firn/gateway/table_files.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client minio_features policy push_rules
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB
   PUBLIC_LINKS Boost::json  # Public so that the tests match the precompiled headers.

@@ -10,8 +10,11 @@
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/gateway/explain.h"
+#include "firn/gateway/table_files.h"
+#include "firn/iceberg/qualified_name.h"
 #include "firn/identity/decision.h"
 #include "firn/objects/store.h"
+#include "firn/policy/scoped_actions.h"
 #include "identity_request.h"
 
 namespace firn::server {
@@ -107,7 +110,8 @@ Result<PrincipalPtr> principal_of(const IdentityRequest& request, const identity
 /// The name of the resource within the bucket, as the gateway and the catalog pass it.
 Result<std::string> resource_name(const IdentityRequest& request) {
   const std::string table = request.text("table"), name_space = request.text("namespace");
-  const bool in_catalog = boost::istarts_with(request.text("action"), "s3tables:");
+  const bool in_catalog = boost::istarts_with(request.text("action"), "s3tables:") ||
+                          policy::find_scoped_action(request.text("action")) != nullptr;
   if (in_catalog ? request.has("key") : request.has("table") || request.has("namespace")) {
     return iceberg::invalid("Actions of s3tables: take a namespace or a table, and those of s3: take a key.");
   }
@@ -123,6 +127,7 @@ Result<std::string> resource_name(const IdentityRequest& request) {
 
 /// The stored state that a decision depends on. A bucket or object that does not exist is left out.
 struct Stored {
+  std::optional<BucketId> bucket;
   objects::BucketSettingsPtr settings;
   const gateway::BucketAccess* access = nullptr;
   std::optional<metadata::Object> object;
@@ -134,6 +139,7 @@ Task<Stored> read_stored(objects::Store& store, std::string bucket_name, std::st
   const auto bucket = co_await store.metadata().find_bucket(bucket_name);
   if (bucket.code() == Errc::no_such_bucket) co_return stored;
   if (!bucket) co_return bucket.error();
+  stored.bucket = bucket->id;
   CO_TRY_LET(stored.settings, co_await store.settings().read(bucket->id));
   CO_TRY_LET(stored.access, gateway::bucket_access(*stored.settings, bucket_name));
   if (key.empty()) co_return stored;
@@ -143,11 +149,28 @@ Task<Stored> read_stored(objects::Store& store, std::string bucket_name, std::st
   co_return stored;
 }
 
-JsonResult explain(const IdentityRequest& request, const identity::Snapshot& snapshot, const Stored& stored) {
+/// A sentence if the caller can reach the key with the credentials of a table.
+Task<std::string> explain_table_right(metadata::Client& client, BucketId bucket, const gateway::Decider& decide,
+                                      std::string_view action, const gateway::Resource& file) {
+  if (!action.starts_with("s3:") || file.name.empty()) co_return std::string();
+  const std::string_view right = action.starts_with("s3:Get") ? policy::kReadTableData : policy::kWriteTableData;
+  CO_TRY_LET(const auto tables, co_await gateway::find_tables_of_key(client, bucket, std::string(file.name), false));
+  for (const metadata::Table& table : tables) {
+    const std::string name = gateway::resource_name(table.name);
+    if (!file.name.starts_with(table.pointer.location.value_or("/")) || !decide(right, {file.bucket, name}).allowed)
+      continue;
+    co_return fmt::format(" But the caller has {} on the table {}, whose credentials may reach this key.", right,
+                          iceberg::qualified_name(file.bucket, table.name));
+  }
+  co_return std::string();
+}
+
+Task<json::object> explain(const IdentityRequest& request, const identity::Snapshot& snapshot, const Stored& stored,
+                           metadata::Client& client) {
   constexpr std::string_view kReasons[]{"owner", "statement", "acl", "explicit_deny", "no_allow", "outside_limit"};
-  TRY_LET(const PrincipalPtr principal, principal_of(request, snapshot));
-  TRY_LET(const std::string name, resource_name(request));
-  TRY_LET(GivenContext context, GivenContext::of(request));
+  CO_TRY_LET(const PrincipalPtr principal, principal_of(request, snapshot));
+  CO_TRY_LET(const std::string name, resource_name(request));
+  CO_TRY_LET(GivenContext context, GivenContext::of(request));
   const std::string action = request.text("action");
   std::string arn;
   identity::append_resource_arn(arn, action, request.text("bucket"), name);
@@ -157,22 +180,33 @@ JsonResult explain(const IdentityRequest& request, const identity::Snapshot& sna
     resource.object = &*stored.object;
     context.add_tags(*stored.object);
   }
-  const auto decision = gateway::explain_decision(principal.get(), action, resource, stored.access, context);
+  const gateway::Decider decide = [&](std::string_view asked, const gateway::Resource& on) {
+    return gateway::explain_decision(principal.get(), asked, on, stored.access, context);
+  };
+  using Reason = identity::Decision::Reason;
+  identity::Decision decision = decide(action, resource);
+  std::string by_table;
+  if (stored.bucket && decision.allowed) {
+    CO_TRY_LET(const auto denial, co_await gateway::find_table_deny(client, *stored.bucket, decide, action, resource));
+    decision = denial.value_or(decision);
+    if (denial) by_table = " A Deny on a table binds its files.";
+  } else if (stored.bucket && decision.reason != Reason::explicit_deny) {
+    CO_TRY_LET(by_table, co_await explain_table_right(client, *stored.bucket, decide, action, resource));
+  }
   json::object result{{"allowed", decision.allowed},
                       {"reason", kReasons[static_cast<std::size_t>(decision.reason)]},
-                      {"explanation", describe(decision)},
+                      {"explanation", describe(decision) + by_table},
                       {"principal", principal == nullptr ? "anonymous" : principal->arn},
                       {"action", action},
                       {"resource", arn},
                       {"policy", decision.policy},
                       {"missing_keys", to_array(context.missing())}};
-  using Reason = identity::Decision::Reason;
   if (decision.reason == Reason::statement || decision.reason == Reason::explicit_deny) {
     result["statement"] = decision.statement + 1;
     result["sid"] = decision.sid;
     result["dialect"] = decision.dialect == policy::Dialect::minio ? "minio" : "aws";
   }
-  return result;
+  co_return result;
 }
 
 }  // namespace
@@ -182,7 +216,7 @@ Task<json::object> explain_policy(const RouteRequest& route, identity::Directory
   CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
   CO_TRY(check_body(request));
   CO_TRY_LET(const Stored stored, co_await read_stored(store, request.text("bucket"), request.text("key")));
-  co_return explain(request, *snapshot, stored);
+  co_return co_await explain(request, *snapshot, stored, store.metadata());
 }
 
 }  // namespace firn::server

@@ -1,22 +1,23 @@
-// Writes and removes the inline policy that gives access to tables or to a prefix. Each target has its own policy.
+// `firn grant`, `firn revoke` and `firn grants`.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <cctype>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "firn/base/digest.h"
-#include "firn/base/percent_encoding.h"
+#include "firn/base/sleep.h"
 #include "firn/base/try.h"
+#include "firn/gateway/bucket_access.h"
+#include "firn/gateway/journal.h"
 #include "firn/gateway/system_tables.h"
-#include "firn/objects/names.h"
+#include "firn/gateway/table_files.h"
 #include "firn/objects/store.h"
+#include "grants/holdings.h"
 #include "identity_request.h"
+#include "route_rights.h"
 
 namespace firn::server {
 namespace {
@@ -28,251 +29,256 @@ using identity::Entity;
 using identity::EntityKind;
 using identity::Transaction;
 
-enum class GrantLevel : std::uint8_t { read, write, admin };
+constexpr std::array kGranteeKinds{EntityKind::user, EntityKind::group, EntityKind::role};
 
-struct GrantTarget {
-  std::string bucket;
-  std::vector<std::string> levels = {};
-  std::string table = {};
-  std::optional<std::string> prefix = {};  ///< Of plain objects. Empty, or with a final slash.
+/// An authorised request to add or remove a grant.
+struct GrantChange {
+  Grant grant;
+  bool is_by_team = false;  ///< The caller's right covers the target, but not the server.
+  std::optional<metadata::Bucket> bucket = {};
+  std::vector<metadata::Table> tables = {};  ///< Those in the target, or with a location in its prefix.
 };
 
-/// A backslash makes the next character literal. A final ".*" makes all levels a namespace.
-Result<> read_table_path(std::string_view path, GrantTarget& target) {
-  const std::size_t star = path.ends_with(".*") && !path.ends_with("\\.*") ? path.size() - 2 : std::string_view::npos;
-  path = path.substr(0, star);
-  target.levels.emplace_back();
-  for (std::size_t i = 0; i < path.size(); ++i) {
-    if (path[i] == '*') return iceberg::invalid("A grant takes no wildcard, except in NAMESPACE.* at the end.");
-    if (path[i] == '.') {
-      target.levels.emplace_back();
-      continue;
-    }
-    if (path[i] == '\\' && i + 1 < path.size()) ++i;
-    target.levels.back() += path[i];
-  }
-  if (std::ranges::any_of(target.levels, &std::string::empty)) return iceberg::invalid("A name must not be empty.");
-  if (star != std::string_view::npos || target.levels.size() == 1) return Unit{};
-  target.table = std::move(target.levels.back());
-  target.levels.pop_back();
-  return Unit{};
-}
-
 Result<GrantTarget> grant_target(const IdentityRequest& request) {
-  std::string text = request.text("target");
-  const bool is_url = text.starts_with("s3://");
-  if (is_url) text.erase(0, text.find('/') + 2);
-  const std::size_t slash = std::min(text.find('/'), text.size());
-  GrantTarget target{.bucket = text.substr(0, slash)};
-  if (!objects::check_bucket_name(target.bucket)) return iceberg::invalid("\"{}\" is no bucket name.", target.bucket);
-  const std::string path = text.substr(std::min(slash + 1, text.size()));
-  if (request.has("prefix") && !path.empty()) return iceberg::invalid("A prefix goes with a bucket alone.");
-  if (request.has("prefix") || is_url) {
-    std::string prefix = path + request.text("prefix");
-    prefix.erase(0, prefix.find_first_not_of('/'));
-    target.prefix = prefix.empty() || prefix.ends_with('/') ? prefix : prefix + '/';
-  } else if (path.find('/') != std::string::npos) {
-    return iceberg::invalid("Dots join a namespace and a table. For plain objects, give a bucket and a prefix.");
-  } else if (!path.empty()) {
-    TRY(read_table_path(path, target));
-  }
-  return target;
-}
-
-json::object allow_statement(const std::vector<std::string>& actions, const std::vector<std::string>& resources) {
-  return {{"Effect", "Allow"}, {"Action", to_array(actions)}, {"Resource", to_array(resources)}};
-}
-
-/// Keeps wildcards and variables from having a meaning.
-std::string policy_literal(std::string_view text) {
-  std::string literal;
-  for (const char c : text) literal += c == '*' || c == '?' || c == '$' ? fmt::format("${{{}}}", c) : std::string(1, c);
-  return literal;
-}
-
-json::array object_statements(const std::string& bucket, const std::string& prefix, GrantLevel level) {
-  const std::string arn = "arn:aws:s3:::" + bucket, keys = policy_literal(prefix) + '*';
-  std::vector<std::string> actions{"s3:GetObject", "s3:GetObjectAttributes", "s3:GetObjectTagging"};
-  std::vector<std::string> listings{"s3:ListBucket"};
-  if (level != GrantLevel::read) {
-    actions.insert(actions.end(), {"s3:PutObject", "s3:PutObjectTagging", "s3:DeleteObject", "s3:AbortMultipartUpload",
-                                   "s3:ListMultipartUploadParts"});
-    listings.emplace_back("s3:ListBucketMultipartUploads");
-  }
-  if (level == GrantLevel::admin) {
-    actions = {"s3:*"};
-    listings.emplace_back("s3:ListBucketVersions");
-  }
-  json::object listing = allow_statement(level == GrantLevel::admin && prefix.empty() ? actions : listings, {arn});
-  if (!prefix.empty()) listing["Condition"].emplace_object()["StringLike"].emplace_object()["s3:prefix"] = keys;
-  json::object probe = allow_statement({"s3:ListBucket"}, {arn});
-  probe["Condition"].emplace_object()["StringEquals"].emplace_object()["firn:operation"] = "HeadBucket";
-  json::array statements{allow_statement({"s3:GetBucketLocation"}, {arn}), std::move(probe), std::move(listing),
-                         allow_statement(actions, {arn + '/' + keys})};
-  if (prefix.empty()) return statements;
-  // Hadoop, Arrow and mc probe a folder without its final slash.
-  std::erase(listings, "s3:ListBucketMultipartUploads");
-  json::object folder = allow_statement(listings, {arn});
-  folder["Condition"].emplace_object()["StringLike"].emplace_object()["firn:folder"] = policy_literal(prefix);
-  statements.push_back(std::move(folder));
-  // Arrow creates the markers of all parent folders before it writes.
-  std::vector<std::string> parents;
-  for (std::size_t end = prefix.find('/') + 1; end < prefix.size(); end = prefix.find('/', end) + 1) {
-    parents.push_back(arn + '/' + policy_literal(prefix.substr(0, end)));
-  }
-  if (level == GrantLevel::read || parents.empty()) return statements;
-  json::object markers = allow_statement({"s3:PutObject"}, parents);
-  markers["Condition"].emplace_object()["StringLike"].emplace_object()["firn:folder"] = "*";
-  statements.push_back(std::move(markers));
-  return statements;
-}
-
-/// Engines list the namespaces on the way to a table, so those stay visible.
-json::array table_statements(const GrantTarget& target, GrantLevel level) {
-  const std::string warehouse = "arn:aws:s3tables:::bucket/" + target.bucket;
-  std::vector<std::string> visible{warehouse}, actions{"s3tables:Get*", "s3tables:List*"};
-  std::string path;
-  for (const std::string& name : target.levels) {
-    path += (path.empty() ? "" : ".") + percent_encoded(name, "-_");
-    visible.push_back(fmt::format("{}/namespace/{}", warehouse, path));
-  }
-  if (level == GrantLevel::write) {
-    actions.insert(actions.end(), {"s3tables:CreateNamespace", "s3tables:CreateTable", "s3tables:PutTableData",
-                                   "s3tables:UpdateTableMetadataLocation"});
-  }
-  if (level == GrantLevel::admin) actions = {"s3tables:*"};
-  const std::string tables = warehouse + "/table/" + path;
-  json::array statements;
-  statements.push_back(
-      allow_statement({"s3tables:GetTableBucket", "s3tables:GetNamespace", "s3tables:ListNamespaces"}, visible));
-  if (!target.table.empty()) {
-    std::vector<std::string> on_namespace{"s3tables:ListTables"};
-    // Writers create the namespace "if not exists", and expect 409 if it does.
-    if (level != GrantLevel::read) on_namespace.emplace_back("s3tables:CreateNamespace");
-    statements.push_back(allow_statement(on_namespace, {visible.back()}));
-    statements.push_back(allow_statement(actions, {tables + '/' + percent_encoded(target.table, "-_")}));
-  } else if (path.empty()) {
-    statements.push_back(allow_statement(actions, {warehouse + "/*"}));
-  } else {
-    statements.push_back(
-        allow_statement(actions, {visible.back(), visible.back() + ".*", tables + "/*", tables + ".*"}));
-  }
-  return statements;
-}
-
-std::string describe_grant(const GrantTarget& target) {
-  if (target.prefix) return fmt::format("the objects in s3://{}/{}", target.bucket, *target.prefix);
-  if (target.levels.empty()) return "all tables of the warehouse " + target.bucket;
-  const std::string place = fmt::format("the namespace {} of {}", fmt::join(target.levels, "."), target.bucket);
-  return target.table.empty() ? "the tables in " + place : fmt::format("the table {} in {}", target.table, place);
-}
-
-/// In the characters that IAM allows. The digest tells targets with similar names apart.
-std::string grant_policy_name(const GrantTarget& target) {
-  constexpr std::size_t kShownBytesMax = 80, kDigits = 12;
-  const std::string whole = fmt::format("{}\n{}\n{}\n{}", target.bucket, fmt::join(target.levels, "\x1f"), target.table,
-                                        target.prefix ? '/' + *target.prefix : std::string());
-  std::string shown;
-  for (const char c : whole.substr(0, kShownBytesMax) + '-') {
-    const bool is_plain = std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
-    if (is_plain || !shown.ends_with('-')) shown += is_plain ? c : '-';
-  }
-  return "grant-" + shown + to_hex(sha256(as_bytes(whole))).substr(0, kDigits);
-}
-
-Result<Entity> grantee(const IdentityRequest& request, const identity::View& view) {
   TRY(request.expect({{"level", Shape::string, kOptional},
                       {"target", Shape::string},
                       {"prefix", Shape::string, kOptional},
                       {"user", Shape::string, kOptional},
                       {"group", Shape::string, kOptional},
                       {"role", Shape::string, kOptional}}));
-  std::vector kinds{EntityKind::user, EntityKind::group, EntityKind::role};
+  return parse_grant_target(request.text("target"),
+                            request.has("prefix") ? std::optional(request.text("prefix")) : std::nullopt);
+}
+
+Result<Entity> grantee(const IdentityRequest& request, const identity::View& view) {
+  std::vector kinds(kGranteeKinds.begin(), kGranteeKinds.end());
   std::erase_if(kinds, [&request](EntityKind kind) { return !request.has(name_of(kind)); });
   if (kinds.size() != 1) return iceberg::invalid("Name one of user, group and role.");
   return require_entity(view, kinds.front(), request.account, request.text(name_of(kinds.front())));
 }
 
 json::object grant_json(const Entity& entity, const GrantTarget& target) {
-  return {{"kind", name_of(entity.kind)},
-          {"bucket", target.bucket},
-          {"name", entity.name},
-          {"scope", describe_grant(target)},
-          {"policy", grant_policy_name(target)}};
+  return {
+      {"kind", name_of(entity.kind)},        {"bucket", target.bucket},         {"name", entity.name},
+      {"target", grant_target_text(target)}, {"scope", describe_grant(target)}, {"policy", grant_policy_name(target)}};
 }
 
-bool remove_grant(Entity& entity, const GrantTarget& target) {
-  const std::string name = grant_policy_name(target);
-  return std::erase_if(entity.inline_policies, [&name](const auto& each) { return each.first == name; }) != 0;
-}
-
-/// Nobody writes a system table, so `write` gives no more than `read`.
-json::object system_table_statement(const GrantTarget& target, GrantLevel level) {
-  std::vector actions{std::string(gateway::kReadSystemTable)};
-  if (level == GrantLevel::admin) actions.emplace_back(gateway::kDropSystemTable);
-  return allow_statement(
-      actions, {fmt::format("arn:aws:s3tables:::bucket/{}/table/{}/{}", target.bucket,
-                            percent_encoded(target.levels.front(), "-_"), percent_encoded(target.table, "-_"))});
-}
-
-Task<bool> names_system_table(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
-  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
-  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
-  CO_TRY(grantee(request, *snapshot));
-  CO_TRY_LET(const GrantTarget target, grant_target(request));
+Task<bool> names_system_table(objects::Store& store, const GrantTarget& target) {
   if (target.table.empty() || target.levels.size() != 1) co_return false;
-  const std::string name = percent_encoded(target.levels.front(), "-_") + '/' + percent_encoded(target.table, "-_");
-  co_return co_await gateway::is_system_table(store, target.bucket, name);
+  // A journal's name is reserved only when the first journal starts.
+  if (target.bucket == gateway::kJournalWarehouse && target.table == gateway::kJournalTable) co_return true;
+  const std::string name = gateway::resource_name(target.tables().name);
+  co_return co_await gateway::is_system_table(store, target.bucket, name.substr(name.find('/') + 1));
 }
 
-template <bool kIsSystemTable>
-JsonResult add_grant(const IdentityRequest& request, Transaction& transaction) {
-  constexpr std::string_view kLevels[]{"read", "write", "admin"};
-  TRY_LET(Entity entity, grantee(request, transaction));
-  TRY_LET(const GrantTarget target, grant_target(request));
-  const auto* const found = std::ranges::find(kLevels, request.text("level"));
-  if (found == std::end(kLevels)) return iceberg::invalid("The level must be read, write or admin.");
-  const auto level = static_cast<GrantLevel>(found - std::begin(kLevels));
-  json::object policy;
-  policy["Version"] = "2012-10-17";
-  policy["Statement"] =
-      target.prefix ? object_statements(target.bucket, *target.prefix, level) : table_statements(target, level);
-  if (kIsSystemTable) policy["Statement"].as_array().push_back(system_table_statement(target, level));
+Task<GrantChange> admit_grant_change(const IdentityRequest& request, objects::Store& store) {
+  const RouteRequest& route = request.route;
+  GrantChange change{.is_by_team = !is_platform_wide(route)};
+  CO_TRY_LET(change.grant.target, grant_target(request));
+  const GrantTarget& target = change.grant.target;
+  if (!target.prefix) CO_TRY(co_await check_whole(*route.http.access, route.action, target.tables()));
+  CO_TRY_LET(change.grant.is_system_table, co_await names_system_table(store, target));
+  const bool needs_platform = target.prefix || change.grant.is_system_table ||
+                              request.account != identity::kDefaultAccount ||
+                              !identity::has_resource_mark(&request.caller());
+  if (needs_platform && change.is_by_team) {
+    const gateway::Resource server;
+    CO_TRY(co_await route.http.access->check(route.action, server));
+  }
+  const auto bucket = co_await store.find_bucket(target.bucket);
+  // A platform's administrator can revoke while the bucket's metadata group is down.
+  if (!bucket && (bucket.code() == Errc::no_such_bucket || !change.is_by_team)) co_return change;
+  CO_TRY_LET(change.bucket, bucket);
+  const auto is_covered = [&target](const metadata::Table& table) {
+    if (!target.prefix) return iceberg::is_within(table.name, target.tables().name);
+    return table.pointer.location && table.pointer.location->starts_with(*target.prefix);
+  };
+  const auto tables = co_await gateway::find_tables(store.metadata(), bucket->id, is_covered);
+  if (change.is_by_team) CO_TRY(tables);
+  change.tables = tables.value_or({});
+  co_return change;
+}
 
-  json::object granted = grant_json(entity, target);
-  granted["level"] = *found;
-  granted["replaced"] = remove_grant(entity, target);
-  granted["document"] = json::serialize(policy);
-  entity.inline_policies.emplace_back(grant_policy_name(target), json::serialize(policy));
-  TRY(transaction.put(std::move(entity)));
+/// The rules for identities' administrators keep derived credentials from gaining rights. A team's grant has no right
+/// that its caller lacks, so it needs only the rules here.
+Task<> commit_grant_change(const IdentityRequest& request, const GrantChange& change, identity::Directory& directory,
+                           std::function<Result<>(Entity&)> apply) {
+  const identity::Edit edit = [&](Transaction& transaction) -> Result<> {
+    TRY_LET(Entity entity, grantee(request, transaction));
+    const std::string name = grant_policy_name(change.grant.target);
+    const auto is_edited = [&name](const auto& each) { return each.first == name && !read_grant(name, each.second); };
+    if (change.is_by_team && std::ranges::any_of(entity.inline_policies, is_edited)) {
+      return client_error(Errc::access_denied, fmt::format("The inline policy {} was changed by hand.", name));
+    }
+    TRY(apply(entity));
+    TRY(transaction.put(std::move(entity)));
+    return Unit{};
+  };
+  if (change.is_by_team) co_return co_await directory.change(edit);
+  co_return co_await identity::change_as(directory, request.route.http.identity.principal, edit);
+}
+
+/// Returns the document that it removed.
+std::optional<std::string> remove_grant(Entity& entity, const GrantTarget& target) {
+  const auto found =
+      std::ranges::find(entity.inline_policies, grant_policy_name(target), &identity::NameValues::value_type::first);
+  if (found == entity.inline_policies.end()) return std::nullopt;
+  std::string document = std::move(found->second);
+  entity.inline_policies.erase(found);
+  return document;
+}
+
+json::object add_grant(Entity& entity, Grant grant) {
+  const std::string name = grant_policy_name(grant.target);
+  const std::optional<std::string> removed = remove_grant(entity, grant.target);
+  json::object granted = grant_json(entity, grant.target);
+  json::array& warnings = granted["warnings"].emplace_array();
+  // The Helm chart and scripts repeat their grants at every upgrade, which must not widen them.
+  const std::optional<Grant> before = removed ? read_grant(name, *removed) : std::nullopt;
+  if (grant.administers && before && before->level == GrantLevel::admin && !before->administers) {
+    grant.administers = false;
+    warnings.emplace_back(
+        "This grant is from an earlier release, and does not cover maintenance and sharing. To add them, revoke it and "
+        "grant it again.");
+  }
+  const std::string document = json::serialize(grant_document(grant));
+  entity.inline_policies.emplace_back(name, document);
+  granted["level"] = kGrantLevels.at(static_cast<std::size_t>(grant.level));
+  granted["replaced"] = removed.has_value();
+  granted["document"] = document;
   return granted;
+}
+
+/// Why the grant gives nothing now. Empty if it does, or if that is unknown.
+boost::asio::awaitable<std::string> find_grant_obstacle(objects::Store& store, const GrantChange& change,
+                                                        std::string account) {
+  const GrantTarget& target = change.grant.target;
+  const auto missing = [](std::string_view kind, const std::string& name) {
+    return fmt::format("The {} {} does not exist. The grant applies once it does.", kind, name);
+  };
+  if (!change.bucket) co_return missing("bucket", target.bucket);
+  if (const auto labels = co_await gateway::read_labels(store, change.bucket->id);
+      labels && labels->account != account) {
+    co_return fmt::format("The bucket {} belongs to another account. Its bucket policy must also allow the access.",
+                          target.bucket);
+  }
+  if (target.levels.empty() || !change.tables.empty()) co_return "";
+  if (!target.table.empty()) {
+    const metadata::GetTable view{.bucket = change.bucket->id, .name = target.tables().name};
+    co_return (co_await store.metadata().read(view)) ? "" : missing("table", grant_target_text(target));
+  }
+  const metadata::GetNamespace query{change.bucket->id, target.levels};
+  const auto found = co_await store.metadata().read(query);
+  co_return found.code() == Errc::no_such_namespace ? missing("namespace", grant_target_text(target)) : "";
+}
+
+/// Whether some table or object is in both. A whole warehouse also selects the grants for its objects.
+bool selects_grant(const GrantTarget& asked, const GrantTarget& granted) {
+  if (asked.bucket != granted.bucket) return false;
+  if (asked.prefix && granted.prefix)
+    return asked.prefix->starts_with(*granted.prefix) || granted.prefix->starts_with(*asked.prefix);
+  if (asked.prefix || granted.prefix) return !asked.prefix && asked.levels.empty();
+  const metadata::TableName first = asked.tables().name, second = granted.tables().name;
+  return iceberg::is_within(first, second) || iceberg::is_within(second, first);
+}
+
+/// All of the account, or the one that a parameter names. A user comes with its groups.
+Result<std::vector<const Entity*>> reviewed_entities(const IdentityRequest& request, const identity::View& view) {
+  std::vector<const Entity*> entities;
+  for (const EntityKind kind : kGranteeKinds) {
+    const std::string name = request.route.http.parameter(name_of(kind));
+    if (name.empty()) continue;
+    TRY_LET(const Entity named, require_entity(view, kind, request.account, name));
+    entities.push_back(view.entity_by_id(named.id));
+    for (const std::string& id : named.groups) entities.push_back(view.entity_by_id(id));
+  }
+  std::erase(entities, nullptr);
+  if (!entities.empty()) return entities;
+  for (const EntityKind kind : kGranteeKinds)
+    std::ranges::copy(view.entities(kind, request.account), std::back_inserter(entities));
+  return entities;
 }
 
 }  // namespace
 
 Task<json::object> grant_access(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
-  CO_TRY_LET(const bool is_system, co_await names_system_table(route, directory, store));
-  IdentityEdit* const edit = is_system ? add_grant<true> : add_grant<false>;
-  CO_TRY_LET(json::object granted, co_await edit_identities(route, directory, edit));
-  const std::string bucket(granted.at("bucket").as_string());
-  const auto found = co_await store.find_bucket(bucket);
-  json::array& warnings = granted["warnings"].emplace_array();
-  if (found.code() == Errc::no_such_bucket) {
-    warnings.emplace_back(fmt::format("The bucket {} does not exist. The grant applies once it does.", bucket));
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
+  CO_TRY_LET(GrantChange change, co_await admit_grant_change(request, store));
+  Grant& grant = change.grant;
+  const auto* const level = std::ranges::find(kGrantLevels, request.text("level"));
+  if (level == kGrantLevels.end()) co_return iceberg::invalid("The level must be read, write or admin.");
+  grant.level = static_cast<GrantLevel>(level - kGrantLevels.begin());
+  grant.administers = grant.level == GrantLevel::admin && !grant.target.prefix && !grant.is_system_table;
+  if (change.is_by_team) {
+    const Result<> holds = co_await check_holds(*route.http.access, grant, change.tables);
+    if (holds.code() == Errc::access_denied) {
+      co_return client_error(Errc::access_denied,
+                             "You can grant only the rights that you hold. " + holds.error().message);
+    }
+    CO_TRY(holds);
   }
+  json::object granted;
+  const auto add = [&](Entity& entity) -> Result<> {
+    if (change.is_by_team && entity.id == request.caller().id) {
+      return client_error(Errc::access_denied, "You cannot grant to yourself: the grant would outlast your own right.");
+    }
+    granted = add_grant(entity, grant);
+    return Unit{};
+  };
+  CO_TRY(co_await commit_grant_change(request, change, directory, add));
+  const std::string obstacle = co_await find_grant_obstacle(store, change, request.account);
+  if (!obstacle.empty()) granted["warnings"].as_array().emplace_back(obstacle);
   co_return granted;
 }
 
-JsonResult revoke_access(const IdentityRequest& request, Transaction& transaction) {
-  TRY_LET(Entity entity, grantee(request, transaction));
-  TRY_LET(const GrantTarget target, grant_target(request));
-  if (!remove_grant(entity, target)) {
+Task<json::object> revoke_access(const RouteRequest& route, identity::Directory& directory, objects::Store& store) {
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
+  CO_TRY_LET(const GrantChange change, co_await admit_grant_change(request, store));
+  const GrantTarget& target = change.grant.target;
+  json::object revoked;
+  const auto remove = [&](Entity& entity) -> Result<> {
+    revoked = grant_json(entity, target);
+    if (remove_grant(entity, target)) return Unit{};
     return client_error(Errc::no_such_entity, fmt::format("The {} {} has no grant for exactly {}.",
                                                           name_of(entity.kind), entity.name, describe_grant(target)));
+  };
+  CO_TRY(co_await commit_grant_change(request, change, directory, remove));
+  if (!target.prefix || change.tables.empty()) co_return revoked;
+  const std::string more = change.tables.size() > 1 ? fmt::format(" and {} more", change.tables.size() - 1) : "";
+  revoked["warnings"].emplace_array().emplace_back(
+      fmt::format("This folder holds the table {}{}. Rights to a table still reach its files: see `firn table access`.",
+                  iceberg::qualified_name(target.bucket, change.tables.front().name), more));
+  co_return revoked;
+}
+
+Task<json::object> list_grants(const RouteRequest& route, identity::Directory& directory) {
+  CO_TRY_LET(const identity::SnapshotPtr snapshot, co_await directory.current());
+  CO_TRY_LET(const IdentityRequest request, identity_request(route, *snapshot));
+  std::optional<GrantTarget> asked;
+  if (const std::string text = route.http.parameter("target"); !text.empty()) {
+    CO_TRY_LET(const GrantTarget target, parse_grant_target(text, std::nullopt));
+    CO_TRY(co_await check_part_of(route, target.bucket));
+    asked = target;
   }
-  json::object revoked = grant_json(entity, target);
-  TRY(transaction.put(std::move(entity)));
-  return revoked;
+  CO_TRY_LET(const std::vector<const Entity*> entities, reviewed_entities(request, *snapshot));
+  RowRights rights(route);
+  json::array rows;
+  for (const Entity* entity : entities) {
+    for (const auto& [name, document] : entity->inline_policies) {
+      const std::optional<Grant> grant = read_grant(name, document);
+      if (!grant || (asked && !selects_grant(*asked, grant->target))) continue;
+      CO_TRY_LET(const bool is_shown, co_await rights.allows(grant->target.tables()));
+      if (!is_shown) continue;
+      json::object& row = rows.emplace_back(grant_json(*entity, grant->target)).get_object();
+      row["level"] = kGrantLevels.at(static_cast<std::size_t>(grant->level));
+      row["administers"] = grant->administers;
+      row["enabled"] = entity->enabled;
+    }
+    if (!entity->inline_policies.empty()) CO_TRY(co_await try_sleep(std::chrono::seconds(0)));
+  }
+  co_return json::object{{"grants", std::move(rows)}};
 }
 
 }  // namespace firn::server

@@ -4,9 +4,14 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/try.h"
+#include "firn/gateway/table_files.h"
+#include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/identity/decision.h"
+#include "firn/policy/scoped_actions.h"
 #include "route.h"
+#include "route_rights.h"
 
 namespace firn::server {
 namespace {
@@ -27,10 +32,55 @@ Task<> may_delete_below(gateway::Access* access, std::string_view bucket, std::s
   co_return co_await access->check("s3:DeleteObject", resource);
 }
 
+/// Keeps the tables that the caller administers. With `names_others`, also the names of those that it may load.
+JsonTask visible_tables(const RouteRequest& request, JsonTask listing, bool names_others) {
+  CO_TRY(co_await check_part_of(request, request.http.parameter("warehouse")));
+  CO_TRY_LET(boost::json::object page, co_await std::move(listing));
+  RowRights rights(request);
+  boost::json::array visible;
+  for (boost::json::value& each : page["tables"].as_array()) {
+    boost::json::object& row = each.as_object();
+    CO_TRY_LET(const auto name, iceberg::parse_target(iceberg::text(row, "table")));
+    CO_TRY_LET(bool is_shown, co_await rights.allows(name));
+    if (!is_shown && names_others && iceberg::flag(row, "built_in")) {
+      CO_TRY_LET(is_shown, co_await rights.allows(name, policy::kLoadTable));
+      row = boost::json::object{{"table", row["table"]}, {"built_in", true}, {"guard", row["guard"]}};
+    }
+    if (is_shown) visible.push_back(std::move(each));
+  }
+  if (visible.empty() && request.http.parameter("warehouse").empty() && !is_platform_wide(request)) {
+    page.erase("error");
+    page.erase("skipped");
+  }
+  page["tables"] = std::move(visible);
+  co_return page;
+}
+
+/// As a rename, another name must not give the caller a right to the table.
+Task<> check_restored_name(const RouteRequest& request) {
+  const std::string table = request.http.parameter("table");
+  CO_TRY_LET(iceberg::QualifiedName target, iceberg::parse_qualified_name(table));
+  const std::string former = gateway::resource_name(target.name);
+  CO_TRY_LET(target.name, iceberg::DroppedTables::restored_name(table, request.http.parameter("as")));
+  const std::string name = gateway::resource_name(target.name);
+  if (name == former) co_return Unit{};
+  CO_TRY(co_await check_whole(*request.http.access, request.action, target));
+  const gateway::Resource moved{.bucket = target.scope, .name = name, .renamed_from = former};
+  for (const std::string_view action : policy::kTableRights) {
+    const Result<> is_same = co_await request.http.access->check(action, moved);
+    if (is_same.code() == Errc::access_denied) {
+      co_return client_error(Errc::access_denied, fmt::format("The new name would give you {}.", action));
+    }
+    CO_TRY(is_same);
+  }
+  co_return Unit{};
+}
+
 }  // namespace
 
 JsonTask list_tables(const RouteRequest& request, TableCommands& tables) {
-  return tables.list(request.http.parameter("warehouse"), request.http.parameter("after"));
+  return visible_tables(request, tables.list(request.http.parameter("warehouse"), request.http.parameter("after")),
+                        true);
 }
 
 JsonTask show_table(const RouteRequest& request, TableCommands& tables) {
@@ -66,7 +116,10 @@ JsonTask request_table_job(const RouteRequest& request, TableCommands& tables) {
 }
 
 JsonTask get_table_request(const RouteRequest& request, TableCommands& tables) {
-  return tables.find_request(request.path.name);
+  CO_TRY_LET(boost::json::object state, co_await tables.find_request(request.path.name));
+  CO_TRY_LET(const auto table, iceberg::parse_target(iceberg::text(state, "table")));
+  CO_TRY(co_await check_whole(*request.http.access, request.action, table));
+  co_return state;
 }
 
 JsonTask set_table_guard(const RouteRequest& request, TableCommands& tables) {
@@ -85,12 +138,13 @@ JsonTask repair_table_times(const RouteRequest& request, TableCommands& tables) 
 }
 
 JsonTask list_dropped_tables(const RouteRequest& request, TableCommands& tables) {
-  return tables.dropped().list(request.http.parameter("warehouse"));
+  return visible_tables(request, tables.dropped().list(request.http.parameter("warehouse")), false);
 }
 
 JsonTask undrop_table(const RouteRequest& request, TableCommands& tables) {
-  return tables.dropped().undrop(request.http.parameter("table"), request.http.parameter("id"),
-                                 request.http.parameter("as"));
+  CO_TRY(co_await check_restored_name(request));
+  co_return co_await tables.dropped().undrop(request.http.parameter("table"), request.http.parameter("id"),
+                                             request.http.parameter("as"));
 }
 
 JsonTask forget_table(const RouteRequest& request, TableCommands& tables) {

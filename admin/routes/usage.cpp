@@ -2,15 +2,17 @@
 #include <boost/json/object.hpp>
 
 #include "firn/iceberg/table_commands.h"
-#include "firn/metadata/client.h"
-#include "route.h"
+#include "firn/identity/directory.h"
+#include "firn/objects/store.h"
+#include "route_rights.h"
 #include "space/bucket_space.h"
+#include "space/usage_groups.h"
 
 namespace firn::server {
 namespace {
 
-boost::json::object usage_json(const std::string& bucket, const metadata::BucketUsage& used) {
-  return {{"bucket", bucket},
+boost::json::object usage_json(std::string_view field, const std::string& name, const metadata::BucketUsage& used) {
+  return {{field, name},
           {"objects", used.objects},
           {"bytes", used.bytes},
           {"uploads", used.uploads},
@@ -21,12 +23,42 @@ boost::json::object usage_json(const std::string& bucket, const metadata::Bucket
           {"tiered_bytes", used.tiered_bytes}};
 }
 
+Task<std::vector<LabelledUsage>> visible_usage(const RouteRequest& request, objects::Store& store) {
+  const std::string bucket = request.http.parameter("bucket");
+  const gateway::Resource named{.bucket = bucket};
+  if (!bucket.empty()) CO_TRY(co_await request.http.access->check(request.action, named));
+  CO_TRY_LET(const std::vector<LabelledUsage> all, co_await read_labelled_usage(store, bucket));
+  if (!bucket.empty() && all.empty()) co_return Errc::no_such_bucket;
+  RowRights rights(request);
+  std::vector<LabelledUsage> visible;
+  for (const LabelledUsage& each : all) {
+    CO_TRY_LET(const bool is_shown, co_await rights.allows({.scope = each.bucket.name}));
+    if (is_shown) visible.push_back(each);
+  }
+  co_return visible;
+}
+
+Task<boost::json::array> usage_groups_json(const std::vector<LabelledUsage>& buckets, std::string_view by,
+                                           identity::Directory& directory) {
+  constexpr std::string_view kTag = "tag:";
+  const std::string_view tag = by.starts_with(kTag) ? by.substr(kTag.size()) : "";
+  if (tag.empty() && by != "account") co_return client_error(Errc::invalid_argument, "by must be account or tag:KEY.");
+  CO_TRY_LET(const identity::SnapshotPtr identities, co_await directory.current());
+  boost::json::array rows;
+  for (const auto& [value, totals] : group_usage(buckets, tag)) {
+    const identity::Account* const account = tag.empty() ? identities->account(value) : nullptr;
+    boost::json::object row = usage_json("name", account != nullptr ? account->name : value, totals.used);
+    row["buckets"] = totals.buckets;
+    rows.push_back(std::move(row));
+  }
+  co_return rows;
+}
+
 }  // namespace
 
-Task<boost::json::object> get_usage(const RouteRequest& request, metadata::Client& metadata,
-                                    iceberg::TableCommands& tables) {
-  constexpr std::size_t kPage = 1'000;
-  const std::string bucket = request.http.parameter("bucket");
+Task<boost::json::object> get_usage(const RouteRequest& request, objects::Store& store, iceberg::TableCommands& tables,
+                                    identity::Directory& directory) {
+  CO_TRY_LET(const std::vector<LabelledUsage> buckets, co_await visible_usage(request, store));
   // The split reads the rows of all tables and incomplete uploads.
   const bool splits = request.http.parameter("space") == "true";
   std::map<std::string, iceberg::TableSpace> sums;
@@ -35,26 +67,21 @@ Task<boost::json::object> get_usage(const RouteRequest& request, metadata::Clien
   }
   boost::json::array rows;
   std::uint64_t objects = 0, bytes = 0;
-  std::string after;
-  bool more = true;
-  while (more) {
-    CO_TRY_LET(auto page, co_await metadata.list_buckets(after, bucket, kPage));
-    more = page.size() == kPage;
-    for (const auto& each : page) {
-      after = each.name;
-      if (!bucket.empty() && each.name != bucket) continue;
-      CO_TRY_LET(const auto used, co_await metadata.usage(each.id));
-      objects += used.objects;
-      bytes += used.bytes;
-      rows.push_back(usage_json(each.name, used));
-      if (!splits) continue;
-      CO_TRY_LET(const BucketSpace space, co_await split_bucket(metadata, each, used, sums));
-      boost::json::object& parts = rows.back().as_object()["space"].emplace_object();
-      for (std::size_t i = 0; i < space.size(); ++i) parts[kSpaceParts[i].field] = space[i];
-    }
+  for (const LabelledUsage& each : buckets) {
+    objects += each.used.objects;
+    bytes += each.used.bytes;
+    boost::json::object& row = rows.emplace_back(usage_json("bucket", each.bucket.name, each.used)).get_object();
+    row["account"] = each.labels.account;
+    if (!splits) continue;
+    CO_TRY_LET(const BucketSpace space, co_await split_bucket(store.metadata(), each.bucket, each.used, sums));
+    boost::json::object& parts = row["space"].emplace_object();
+    for (std::size_t i = 0; i < space.size(); ++i) parts[kSpaceParts[i].field] = space[i];
   }
-  if (!bucket.empty() && rows.empty()) co_return Errc::no_such_bucket;
-  co_return boost::json::object{{"buckets", std::move(rows)}, {"objects", objects}, {"bytes", bytes}};
+  boost::json::object usage{{"buckets", std::move(rows)}, {"objects", objects}, {"bytes", bytes}};
+  if (const std::string by = request.http.parameter("by"); !by.empty()) {
+    CO_TRY_LET(usage["groups"], co_await usage_groups_json(buckets, by, directory));
+  }
+  co_return usage;
 }
 
 }  // namespace firn::server

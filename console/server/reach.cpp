@@ -46,6 +46,7 @@ boost::json::array usable_pages(const gateway::Access& access, std::string_view 
     if (!is_listed && access.check_policies(action, {})) pages.emplace_back(page);
   }
   if (access.check_policies("iam:ListAccessKeys", {.arn = caller_arn})) pages.emplace_back("my-keys");
+  if (access.check_policies("firn:ReviewAccess", {.any_key = true})) pages.emplace_back("table-access");
   return pages;
 }
 

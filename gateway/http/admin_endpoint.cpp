@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "firn/policy/scoped_actions.h"
+
 namespace firn::gateway {
 namespace {
 
@@ -31,10 +33,12 @@ Mount AdminService::mount() {
 
 Result<ServiceRoute> AdminService::route(const ServiceRequest& request) const {
   const std::string path = request.raw_path.substr(1);
+  const std::string_view action = handler_.action(request.method, path);
   return ServiceRoute{.operation = "Admin",
-                      .action = handler_.action(request.method, path),
+                      .action = action,
                       .name = path,
-                      .body_bytes_max = kAdminBodyBytesMax};
+                      .body_bytes_max = kAdminBodyBytesMax,
+                      .names_prefix = policy::find_scoped_action(action) != nullptr};
 }
 
 Task<ServiceResponse> AdminService::handle(const ServiceRequest& request, const ServiceRoute& route) {

@@ -194,6 +194,7 @@ ConsoleSession ConsoleCall::adopt(CookieSession session) {
   // Policies that demand Signature V4 in a header, or a recent one, hold as they do for the key itself.
   access.arrival().signature = Arrival::Signed::in_header;
   access.arrival().signed_ms = request_.received_ms;
+  access.arrival().is_console = true;
   return {credential->principal, session.expires_ms, std::move(session.csrf_token)};
 }
 

@@ -21,6 +21,7 @@ struct Arrival {
   bool secure = false;           ///< By TLS, to this server or to a trusted proxy.
   std::string_view tls_version;  ///< "1.3". Empty without TLS, and behind a proxy.
   const Fields* head = nullptr;  ///< The headers as sent. PostObject replaces those of the request with its fields.
+  bool is_console = false;
 };
 
 /// One action on one resource.

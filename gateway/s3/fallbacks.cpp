@@ -94,6 +94,9 @@ Task<> fall_back(const Request& request, Need need, Error denial) {
     co_return on_versions.code() == Errc::access_denied ? denial : on_versions;
   }
   if (request.access->was_denied_explicitly()) co_return denial;
+  if (fallback == Fallback::usable_buckets && identity::has_resource_mark(request.identity.principal.get())) {
+    co_return Unit{};
+  }
   if (fallback == Fallback::folder) co_return co_await narrow_to_folder(request, std::move(denial));
   if (fallback == Fallback::marker) co_return co_await narrow_to_marker(request, std::move(denial));
   if (fallback == Fallback::missing_key) co_return co_await reveal_if_missing(request, std::move(denial));

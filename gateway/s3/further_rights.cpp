@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firn/base/try.h"
+#include "s3/access/new_object.h"
 #include "s3/copy_source.h"
 #include "s3/lock_headers.h"
 #include "s3/operation.h"
@@ -47,6 +48,10 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
     }
     if (sets_acl(request)) add("s3:PutBucketAcl");
     if (request.has_header("x-amz-object-ownership")) add("s3:PutBucketOwnershipControls");
+  } else if (further == Further::quota) {
+    // Whoever may create any bucket gains nothing by creating this one again without its quota.
+    const auto has = [&](std::string_view action) { return request.access->check_policies(action, {}).has_value(); };
+    if (has_quota(request) && !has("s3:CreateBucket") && !has("admin:SetBucketQuota")) add("firn:ClearQuota");
   } else if (further == Further::notification) {
     add("s3:ListBucket");  // Events disclose keys.
   } else if (further == Further::replication) {

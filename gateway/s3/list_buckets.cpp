@@ -1,4 +1,5 @@
 #include "firn/base/time_formats.h"
+#include "firn/identity/decision.h"
 #include "firn/objects/store.h"
 #include "s3/access/access_settings.h"
 #include "s3/authorization.h"
@@ -42,7 +43,8 @@ Result<BucketQuery> parse_bucket_query(const Request& request) {
   return query;
 }
 
-/// MinIO shows a caller without s3:ListAllMyBuckets the buckets that its own policies let it list or locate.
+/// MinIO shows a caller without s3:ListAllMyBuckets the buckets that its own policies let it list or locate. A team's
+/// administrator also sees its warehouses.
 Task<bool> may_use(const Request& request, std::string_view bucket) {
   static const TextPairs kTopLevel{{"s3:prefix", ""}, {"s3:delimiter", "/"}};
   const std::string arn = bucket_arn(bucket);
@@ -54,7 +56,11 @@ Task<bool> may_use(const Request& request, std::string_view bucket) {
     if (allowed) co_return true;
     if (allowed.code() != Errc::access_denied) co_return allowed.error();
   }
-  co_return false;
+  if (!identity::has_resource_mark(request.identity.principal.get())) co_return false;
+  const Resource warehouse{.bucket = bucket};
+  const Result<> allowed = co_await check_access(request, "s3tables:GetTableBucket", warehouse);
+  if (!allowed && allowed.code() != Errc::access_denied) co_return allowed.error();
+  co_return allowed.has_value();
 }
 
 /// The server's root sees all buckets, and other callers those of their account.

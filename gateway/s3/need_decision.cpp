@@ -83,6 +83,7 @@ Decision decide_in_trash(const identity::Principal* principal, const Need& need,
 Decision decide_in_catalog(const identity::Principal* principal, const Need& need, policy::Question question,
                            const identity::Target& target) {
   const Resource& resource = need.resource;
+  if (resource.only_table_deny) return identity::decide_table_denies(principal, question, target);
   std::string other;
   identity::append_resource_arn(other, need.action, resource.bucket, resource.renamed_from);
   if (!resource.renamed_from.empty()) {
@@ -94,15 +95,36 @@ Decision decide_in_catalog(const identity::Principal* principal, const Need& nee
   return identity::decide(principal, question, target);
 }
 
+Decision decide_on_resource(const identity::Principal* principal, const policy::ScopedAction& action,
+                            const Resource& resource, policy::Question question, const identity::Target& target) {
+  if (resource.bucket.empty()) {
+    question.resource = action.on == policy::ScopedAction::On::bucket ? "arn:aws:s3:::" : "arn:aws:s3tables:::bucket/";
+  }
+  // A team's policy has no say in the bucket of another account.
+  const Decision own = identity::decide_scoped(principal, question, target.account == identity::kDefaultAccount);
+  if (!own.allowed || !identity::has_table_denies(principal, target.policy)) return own;
+  question.other_names = {};
+  for (const std::string_view name : action.denied_by) {
+    if (name.empty()) continue;
+    question.action = name;
+    if (const Decision other = identity::decide_table_denies(principal, question, target); !other.allowed) return other;
+  }
+  return own;
+}
+
 Decision decide_administration(const identity::Principal* principal, const Need& need, policy::Question question,
                                const identity::Target& target) {
   const std::span<const policy::OtherName> names =
       names_of_right(need.resource.part.empty() ? need.action : need.resource.part);
   question.other_names = need.resource.part.empty() && !names.empty() ? names.subspan(1) : names;
-  const Decision own = identity::decide(principal, question, target);
+  const policy::ScopedAction* const scoped = scoped_action_of(need);
+  const Decision own = scoped != nullptr ? decide_on_resource(principal, *scoped, need.resource, question, target)
+                                         : identity::decide(principal, question, target);
   const auto* const row = std::ranges::find(kMinioActions, need.action, &MinioAction::firn);
   if (own.reason == Reason::explicit_deny || row == kMinioActions.end()) return own;
   question.action = row->minio;
+  if (scoped != nullptr) question.resource = "*";
+  question.any_below = false;
   const Decision alias = identity::decide(principal, question, target);
   return alias.allowed || alias.reason == Reason::explicit_deny ? alias : own;
 }
@@ -123,12 +145,20 @@ std::string cause_of_denial(std::string_view action, const Decision& decision) {
     if (decision.sid.empty()) return "because only Firn writes system tables";
     return fmt::format("because it belongs to a system table, and no policy allows {} on that table", decision.sid);
   }
+  if (decision.policy == identity::kSharedLocationRule) {
+    return "because the table's location is shared (firn.shared-location), and there the caller needs its own S3 right";
+  }
   if (decision.reason == Reason::explicit_deny) return "with an explicit deny in a policy";
   if (decision.reason != Reason::outside_limit) return fmt::format("because no policy allows the {} action", action);
   return "because it is outside a session policy, a permissions boundary or the scope of vended credentials";
 }
 
 }  // namespace
+
+const policy::ScopedAction* scoped_action_of(const Need& need) {
+  const Resource& resource = need.resource;
+  return resource.bucket.empty() && !resource.any_key ? nullptr : policy::find_scoped_action(need.action);
+}
 
 bool is_about_every_key(const Resource& resource) {
   return resource.context != nullptr &&
@@ -154,7 +184,8 @@ Decision decide_need(const identity::Principal* principal, const Need& need, con
                                   .context = context,
                                   .caller = {.federated = federated_by(need.resource)},
                                   .any_below = need.resource.any_key,
-                                  .any_request = need.resource.only_deny,
+                                  .all_below = need.resource.all_below,
+                                  .any_request = need.resource.only_deny || need.resource.any_request,
                                   .minio_action = need.minio_action,
                                   .budget = &budget};
   const Decision decision = decide_by_service(principal, need, question, target);
@@ -166,6 +197,7 @@ Error denial_of(const identity::Principal* principal, const Need& need, const De
   if (principal == nullptr) return error(Errc::access_denied);
   std::string arn;
   append_arn(arn, need);
+  if (need.resource.all_below) arn += '*';
   const std::string_view action = need.resource.part.empty() ? need.action : need.resource.part;
   return client_error(Errc::access_denied,
                       fmt::format("User: {} is not authorized to perform: {} on resource: \"{}\" {}", principal->arn,

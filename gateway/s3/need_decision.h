@@ -5,6 +5,7 @@
 
 #include "firn/base/result.h"
 #include "firn/identity/decision.h"
+#include "firn/policy/scoped_actions.h"
 #include "s3/condition_keys.h"
 
 // Turns a Need into questions to the policies. All functions are pure.
@@ -13,6 +14,9 @@ namespace firn::gateway {
 /// `principal` is null for an anonymous caller.
 identity::Decision decide_need(const identity::Principal* principal, const Need& need, const identity::Target& target,
                                const policy::Context& context, policy::Budget& budget);
+
+/// Null unless the need is for a "firn:" action on a bucket, on tables, or on any of them.
+const policy::ScopedAction* scoped_action_of(const Need& need);
 
 /// Whether the resource's name is a prefix, and the question covers all keys below it.
 bool is_about_every_key(const Resource& resource);

@@ -23,6 +23,7 @@ enum class Further : std::uint8_t {
   contents,      ///< To read the object.
   new_object,    ///< To set the tags, the ACL and the lock in its headers.
   new_bucket,    ///< To set the lock, the ACL and the ownership in its headers.
+  quota,         ///< To clear the quota that would end with the bucket.
   notification,  ///< To list the bucket, as a principal of the default account.
   replication,   ///< To read every object, and to add a replication target.
 };

@@ -41,7 +41,7 @@ constexpr auto kOperations = std::to_array<Operation>({
      {.further = Further::new_bucket, .bucket = BucketUse::creates}},
     {"HeadBucket", kHead, kBucket, "", "", "s3:ListBucket", Body::none, head_bucket},
     {"DeleteBucket", kDelete, kBucket, "", "", "s3:DeleteBucket", Body::none, delete_bucket,
-     nullptr, {.bucket = BucketUse::deletes}},
+     nullptr, {.further = Further::quota, .bucket = BucketUse::deletes}},
     {"GetBucketLocation", kGet, kBucket, "location", "", "s3:GetBucketLocation", Body::none, get_bucket_location},
     {"GetBucketVersioning", kGet, kBucket, "versioning", "", "s3:GetBucketVersioning", Body::none,
      get_bucket_versioning},

@@ -11,7 +11,6 @@
 #include "s3/need_decision.h"
 #include "s3/operation.h"
 #include "s3/system_tables/protection.h"
-#include "s3/vended_table.h"
 
 namespace firn::gateway {
 namespace {
@@ -76,7 +75,8 @@ std::string_view account_in(std::string_view arn) {
 
 identity::Target target_of(const Need& need, const identity::Principal* principal, const BucketAccess* bucket) {
   const Resource& resource = need.resource;
-  if (is_administration(need.action)) return {.account = identity::kDefaultAccount};
+  if (is_administration(need.action) && (bucket == nullptr || scoped_action_of(need) == nullptr))
+    return {.account = identity::kDefaultAccount};
   if (bucket == nullptr) {
     return {.account = account_in(resource.arn), .policy = resource.trust, .is_role = resource.trust != nullptr};
   }
@@ -143,14 +143,15 @@ bool RequestAccess::is_server_root() const {
 
 /// DeleteObjects asks about each of its keys instead.
 bool RequestAccess::asks_external(const Need& need) const {
-  return security_.external != nullptr && !need.resource.any_key && !is_server_root();
+  return security_.external != nullptr && (!need.resource.any_key || need.resource.bucket.empty()) && !is_server_root();
 }
 
 /// The bucket whose settings take part in the decision. A bucket that is yet to be created has none.
 std::string_view RequestAccess::bucket_of(const Need& need) const {
   const bool creates_bucket =
       request_.operation != nullptr && request_.found_bucket == nullptr && need.resource.bucket == request_.bucket;
-  if (request_.store == nullptr || creates_bucket || is_administration(need.action)) return {};
+  if (request_.store == nullptr || creates_bucket) return {};
+  if (is_administration(need.action) && (scoped_action_of(need) == nullptr || is_server_root())) return {};
   return need.resource.bucket;
 }
 
@@ -168,7 +169,8 @@ RequestAccess::Evaluation RequestAccess::evaluate_policies(const Need& need, con
   if (table_is_unknown()) {
     target.table = identity::Target::Table::replaced;
   } else if (table_) {
-    target.table = *table_;
+    target.table = table_->state;
+    target.table_arn = table_->arn;
   }
   const bool is_root = is_server_root();
   if (is_root && target.policy == nullptr) return {{.allowed = true, .reason = Reason::owner}};
@@ -204,12 +206,42 @@ Task<> RequestAccess::load_table(const identity::TableScope& scope) {
   const KnownBucket* const bucket = co_await buckets_.load(scope.bucket);
   if (bucket->failure) co_return *bucket->failure;
   if (!bucket->found && bucket->found.code() != Errc::no_such_bucket) co_return bucket->found.error();
-  table_ = identity::Target::Table::dropped;
+  table_ = VendedTable{identity::Target::Table::dropped};
   if (!bucket->found) co_return Unit{};
   const auto found = co_await find_scope_table(request_.store->metadata(), bucket->found->id, scope);
-  table_ = found.value_or(identity::Target::Table::replaced);
+  table_ = found.value_or(VendedTable());
   if (!found) co_return found.error();
   co_return Unit{};
+}
+
+/// The console shows a table's rows to whoever could get credentials for them.
+bool RequestAccess::may_read_by_table(const Need& need) const {
+  const identity::Principal* const principal = request_.identity.principal.get();
+  if (principal == nullptr || need.resource.context != nullptr) return false;
+  if (!(principal->session.table ? principal->session.table->is_shared : arrival_.is_console)) return false;
+  return need.action.starts_with("s3:GetObject") && object_action(need) != nullptr;
+}
+
+Task<TextPairs> RequestAccess::find_table_keys(const Need& need, BucketId bucket) {
+  CO_TRY_LET(const auto table,
+             co_await find_committing_table(request_.store->metadata(), bucket, std::string(need.resource.name)));
+  if (!table) co_return TextPairs();
+  const std::string name = resource_name(*table);
+  const Need on_table{policy::kReadTableData, {.bucket = need.resource.bucket, .name = name}};
+  if (arrival_.is_console && asks_external(on_table)) CO_TRY(co_await ask_external(on_table));
+  co_return TextPairs{{std::string(identity::kTableOfKey), table_arn(need.resource.bucket, *table)}};
+}
+
+Decider RequestAccess::table_deny_decider(const Need& need) const {
+  const identity::Principal* const principal = request_.identity.principal.get();
+  const KnownBucket* const bucket = buckets_.loaded(need.resource.bucket);
+  // Vended credentials are decided on their table anyway.
+  if (bucket == nullptr || bucket->access == nullptr || (principal != nullptr && principal->session.table)) return {};
+  if (!identity::has_table_denies(principal, bucket->access->policy())) return {};
+  const Decider decider = [this, bucket](std::string_view action, const Resource& resource) {
+    return evaluate_policies({action, resource}, bucket->access).decision;
+  };
+  return may_meet_table_deny(decider, need.action, need.resource) ? decider : Decider();
 }
 
 Result<RequestAccess::Evaluation> RequestAccess::evaluate(const Need& need) const {
@@ -250,7 +282,8 @@ bool RequestAccess::needs_late_keys(const Need& need) const {
 }
 
 std::optional<Result<>> RequestAccess::decide_now(const Need& need) {
-  if (asks_external(need) || table_is_unknown()) return std::nullopt;
+  if (asks_external(need) || table_is_unknown() || may_read_by_table(need) || table_deny_decider(need))
+    return std::nullopt;
   trace::Span span = log_.is_traced() ? log_.begin_span(need) : trace::Span();
   const auto result = evaluate(need);
   if (!result || result->depends_on_object || result->missed_late_key) {
@@ -280,12 +313,19 @@ Task<> RequestAccess::decide(Need need) {
     if (bucket != nullptr) CO_TRY(co_await load_table(*caller->session.table));
   }
   CO_TRY_LET(Evaluation result, evaluate(need));
+  const bool has_bucket = bucket != nullptr && bucket->found;
+  TextPairs table_keys;
+  if (has_bucket && !result.decision.allowed && may_read_by_table(need)) {
+    CO_TRY_LET(table_keys, co_await find_table_keys(need, bucket->found->id));
+    need.resource.context = &table_keys;
+    CO_TRY_LET(result, evaluate(need));
+  }
   Result<metadata::FoundObject> found;
   if (result.depends_on_object && need.resource.object == nullptr) {
     const Resource& on = need.resource;
     if (request_.operation != nullptr) {
-      rechecks_.push_back(
-          {std::string(need.action), std::string(on.bucket), std::string(on.name), need.version, need.minio_action});
+      rechecks_.push_back({std::string(need.action), std::string(on.bucket), std::string(on.name), need.version,
+                           need.minio_action, table_keys});
     }
     found = co_await request_.store->find_version(bucket->found->id, on.name, need.version, false);
     if (found) {
@@ -294,6 +334,11 @@ Task<> RequestAccess::decide(Need need) {
     } else if (found.code() != Errc::no_such_key && found.code() != Errc::no_such_version) {
       co_return found.error();
     }
+  }
+  if (const Decider decider = table_deny_decider(need); decider && has_bucket && result.decision.allowed) {
+    CO_TRY_LET(const auto denial, co_await find_table_deny(request_.store->metadata(), bucket->found->id, decider,
+                                                           need.action, need.resource));
+    result.decision = denial.value_or(result.decision);
   }
   if (result.decision.allowed && asks_external(need)) CO_TRY(co_await ask_external(need));
   co_return conclude(need, result.decision);
@@ -325,8 +370,11 @@ bool RequestAccess::depends_on_object(std::string_view bucket, std::string_view 
 Result<> RequestAccess::recheck(std::string_view bucket, std::string_view key, const metadata::Object& object) {
   for (const Recheck& each : rechecks_) {
     if (each.bucket != bucket || each.key != key) continue;
-    const Need need{
-        each.action, {.bucket = bucket, .name = key, .object = &object}, each.version, false, each.minio_action};
+    const Need need{each.action,
+                    {.bucket = bucket, .name = key, .object = &object, .context = &each.context},
+                    each.version,
+                    false,
+                    each.minio_action};
     TRY_LET(const Evaluation result, evaluate(need));
     if (!result.decision.allowed) return conclude(need, result.decision);
   }

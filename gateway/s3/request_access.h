@@ -8,10 +8,12 @@
 #include "auth/request_credentials.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/gateway/server.h"
+#include "firn/gateway/table_files.h"
 #include "firn/identity/decision.h"
 #include "s3/condition_keys.h"
 #include "s3/decision_log.h"
 #include "s3/request_buckets.h"
+#include "s3/vended_table.h"
 
 namespace firn::gateway {
 
@@ -80,12 +82,19 @@ class RequestAccess final : public Access {
     std::string action, bucket, key;
     std::optional<metadata::VersionId> version;
     std::string_view minio_action;
+    TextPairs context;
   };
 
   bool is_server_root() const;
   /// The caller has vended credentials, and their table is not looked up yet. It is denied until then.
   bool table_is_unknown() const;
   Task<> load_table(const identity::TableScope& scope);
+  /// The right to read a table may allow this read, if the key is one of the table's committed files.
+  bool may_read_by_table(const Need& need) const;
+  /// The condition keys that say so. Empty for another key.
+  Task<TextPairs> find_table_keys(const Need& need, BucketId bucket);
+  /// Null unless a Deny on a table could bind the need.
+  Decider table_deny_decider(const Need& need) const;
   bool asks_external(const Need& need) const;
   std::string_view bucket_of(const Need& need) const;
   Result<Evaluation> evaluate(const Need& need) const;
@@ -106,7 +115,7 @@ class RequestAccess final : public Access {
   std::vector<Recheck> rechecks_;
   std::optional<TextPairs> late_keys_;
   mutable policy::Budget budget_;
-  std::optional<identity::Target::Table> table_;
+  std::optional<VendedTable> table_;
   bool limited_to_folder_ = false;
   identity::Decision last_;
   bool deferred_ = false;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "firn/base/result.h"
 #include "firn/identity/decision.h"
 #include "firn/identity/principal.h"
@@ -7,8 +9,12 @@
 
 namespace firn::gateway {
 
+struct VendedTable {
+  identity::Target::Table state = identity::Target::Table::replaced;
+  std::string arn = {};  ///< Its present name, if it is live.
+};
+
 /// Returns the current state of the table for which credentials were vended.
-Task<identity::Target::Table> find_scope_table(metadata::Client& client, BucketId bucket,
-                                               const identity::TableScope& scope);
+Task<VendedTable> find_scope_table(metadata::Client& client, BucketId bucket, const identity::TableScope& scope);
 
 }  // namespace firn::gateway

@@ -195,7 +195,7 @@ Task<Loaded> Catalog::create(const Caller& caller, const TableCreation& creation
   co_return Loaded{.document = std::move(plan.after)};
 }
 
-Task<> Catalog::check_staged(const Caller& caller, const TableName& name, std::string uuid, std::string location) {
+Task<bool> Catalog::check_staged(const Caller& caller, const TableName& name, std::string uuid, std::string location) {
   LocationRights::Claim claim{.name = name, .uuid = std::move(uuid)};
   CO_TRY_LET(claim.prefix, key_prefix(caller.warehouse.name, location));
   LocationRights rights(state_->store, caller);
@@ -278,6 +278,8 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
     }
     if (kind == TableKind::table) {
       CO_TRY(co_await metadata::remember_name(state_->store.metadata(), caller.warehouse.id, name));
+      CO_TRY(co_await metadata::remember_location(state_->store.metadata(), row.bucket,
+                                                  row.pointer.location.value_or("")));
       if (state_->drop_handler) CO_TRY(co_await state_->drop_handler(row, command.purge));
     }
     const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));

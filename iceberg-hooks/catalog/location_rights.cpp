@@ -7,6 +7,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/iceberg/namespaces.h"
+#include "firn/metadata/former_names.h"
 #include "firn/metadata/table_locations.h"
 #include "firn/objects/store.h"
 #include "locations.h"
@@ -40,6 +41,9 @@ bool is_uuid(std::string_view text) {
   return (text.size() == 32 || text.size() == 36) && text.find_first_not_of("0123456789abcdef-") == text.npos;
 }
 
+/// Whether it makes no difference to this result of `check_chosen` if the location is new.
+bool is_final(const Result<bool>& chosen) { return chosen ? !*chosen : chosen.code() != Errc::access_denied; }
+
 }  // namespace
 
 Task<> check_controls(const Caller& caller, const std::string& prefix) {
@@ -55,46 +59,64 @@ Task<> check_controls(const Caller& caller, const std::string& prefix) {
   co_return Unit{};
 }
 
-Task<> LocationRights::check_new(const Claim& claim) {
-  const Result<> controls = co_await check_controls(caller_, claim.prefix);
-  if (controls.code() != Errc::access_denied) co_return controls;
-  CO_TRY_LET(const bool usable, co_await is_new(claim));
-  co_return usable ? Result<>() : controls;
+Task<bool> check_chosen(const Caller& caller, const std::string& prefix) {
+  CO_TRY(co_await check_controls(caller, prefix));
+  const KeyUse policy{.action = "s3:PutBucketPolicy"};
+  const Result<> owns = co_await caller.may(policy);
+  if (owns.code() != Errc::access_denied) CO_TRY(owns);
+  co_return !owns;
 }
 
-Task<> LocationRights::reserve(const Claim& claim) {
-  const Result<> controls = co_await check_controls(caller_, claim.prefix);
-  if (controls.code() != Errc::access_denied) co_return controls;
+Task<bool> may_give_away(const Caller& caller, const std::string& prefix) {
+  const Result<bool> is_shared = co_await check_chosen(caller, prefix);
+  if (is_shared.code() != Errc::access_denied) CO_TRY(is_shared);
+  co_return !is_shared.value_or(true);
+}
+
+Task<bool> LocationRights::check_new(const Claim& claim) {
+  const Result<bool> chosen = co_await check_chosen(caller_, claim.prefix);
+  if (is_final(chosen)) co_return chosen;
   CO_TRY_LET(const bool usable, co_await is_new(claim));
-  if (!usable) co_return controls;
+  co_return usable ? false : chosen;
+}
+
+Task<bool> LocationRights::reserve(const Claim& claim) {
+  const Result<bool> chosen = co_await check_chosen(caller_, claim.prefix);
+  if (is_final(chosen)) co_return chosen;
+  CO_TRY_LET(const bool usable, co_await is_new(claim));
+  if (!usable) co_return chosen;
   CO_TRY_LET(const bool reserved, co_await store_once(reservation_key(claim), reservation_of(claim)));
-  co_return reserved ? Result<>() : controls;
+  co_return reserved ? false : chosen;
 }
 
-Task<> LocationRights::check_reserved(const Claim& claim) {
-  const Result<> controls = co_await check_controls(caller_, claim.prefix);
-  if (controls.code() != Errc::access_denied) co_return controls;
+Task<bool> LocationRights::check_reserved(const Claim& claim) {
   CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
-  if (!reserved) co_return controls;
-  CO_TRY_LET(const auto key, co_await open_redemption(claim));
-  CO_TRY_LET(const bool free, co_await is_free(claim.prefix));
-  co_return key&& free ? Result<>() : controls;
+  if (reserved) {
+    CO_TRY_LET(const auto key, co_await open_redemption(claim));
+    CO_TRY_LET(const bool free, co_await is_free(claim.prefix));
+    if (key && free) co_return false;
+  }
+  CO_TRY(co_await check_controls(caller_, claim.prefix));
+  co_return true;
 }
 
-Task<> LocationRights::redeem(const Claim& claim) {
-  const Result<> controls = co_await check_controls(caller_, claim.prefix);
-  if (controls.code() != Errc::access_denied) co_return controls;
+Task<bool> LocationRights::redeem(const Claim& claim) {
+  const Result<bool> chosen = co_await check_chosen(caller_, claim.prefix);
+  if (is_final(chosen)) co_return chosen;
+  CO_TRY_LET(const bool redeemed, co_await try_to_redeem(claim));
+  co_return redeemed ? false : chosen;
+}
+
+Task<bool> LocationRights::try_to_redeem(const Claim& claim) {
   CO_TRY_LET(const bool reserved, co_await is_reserved(claim));
-  if (!reserved) co_return controls;
-  if (std::ranges::count(redeemed_, claim.prefix) > 0) co_return Unit{};
+  if (!reserved) co_return false;
+  if (std::ranges::count(redeemed_, claim.prefix) > 0) co_return true;
   CO_TRY_LET(const auto key, co_await open_redemption(claim));
-  if (!key) co_return controls;
+  if (!key) co_return false;
   if (request_.empty()) request_ = "1 " + new_uuid();
   const Result<bool> first = co_await store_once(*key, request_);
-  if (first && !*first) co_return controls;
-  redeemed_.push_back(claim.prefix);  // After an error the redemption may have been stored.
-  if (!first) co_return first.error();
-  co_return Unit{};
+  if (first.value_or(true)) redeemed_.push_back(claim.prefix);  // After an error the redemption may have been stored.
+  co_return first;
 }
 
 Task<> LocationRights::release() {
@@ -147,7 +169,10 @@ Task<bool> LocationRights::is_new(const Claim& claim) {
 Task<bool> LocationRights::is_reserved(const Claim& claim) {
   const metadata::GetOutcome query{caller_.warehouse.id, reservation_key(claim)};
   CO_TRY_LET(const auto reservation, co_await store_.metadata().read(query));
-  co_return reservation == reservation_of(claim);
+  if (reservation != reservation_of(claim)) co_return false;
+  CO_TRY_LET(const bool was_taken,
+             co_await metadata::was_table_location(store_.metadata(), caller_.warehouse.id, claim.prefix));
+  co_return !was_taken;
 }
 
 Task<bool> LocationRights::is_free(const std::string& prefix) {

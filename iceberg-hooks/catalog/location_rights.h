@@ -24,18 +24,22 @@ class LocationRights {
 
   LocationRights(objects::Store& store, const Caller& caller) : store_(store), caller_(caller) {}
 
+  // These return whether the location is shared: it is not new, and the caller cannot give it away for good.
+
   /// For a creation in one step.
-  Task<> check_new(const Claim& claim);
+  Task<bool> check_new(const Claim& claim);
   /// For a staged creation. Reserves a new prefix for a day, because it will no longer be empty at the commit.
-  Task<> reserve(const Claim& claim);
-  /// For credentials of a staged table.
-  Task<> check_reserved(const Claim& claim);
+  Task<bool> reserve(const Claim& claim);
+  /// For credentials of a staged table. These depend on S3 rights in any location that is not reserved.
+  Task<bool> check_reserved(const Claim& claim);
   /// For the commit that completes a staged creation. No other request can use the reservation until `release`.
-  Task<> redeem(const Claim& claim);
+  Task<bool> redeem(const Claim& claim);
+
   /// Returns the reservations that this request has redeemed. Only for a request that certainly changed nothing.
   Task<> release();
 
  private:
+  Task<bool> try_to_redeem(const Claim& claim);
   Task<bool> is_new(const Claim& claim);
   Task<bool> is_reserved(const Claim& claim);
   Task<std::optional<std::string>> open_redemption(const Claim& claim);
@@ -50,5 +54,10 @@ class LocationRights {
 
 /// Succeeds if the caller may list, read, write and delete every key below `prefix` through S3.
 Task<> check_controls(const Caller& caller, const std::string& prefix);
+
+/// The same, and returns whether a table there has a shared location.
+Task<bool> check_chosen(const Caller& caller, const std::string& prefix);
+/// Whether the caller controls the prefix, and could also give others lasting rights to it, by the bucket's policy.
+Task<bool> may_give_away(const Caller& caller, const std::string& prefix);
 
 }  // namespace firn::iceberg

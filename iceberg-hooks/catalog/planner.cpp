@@ -1,6 +1,7 @@
 #include "planner.h"
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 #include "firn/base/log.h"
 #include "firn/base/try.h"
@@ -8,6 +9,7 @@
 #include "firn/iceberg/namespaces.h"
 #include "firn/iceberg/other_formats.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/shared_location.h"
 #include "firn/jobs/records.h"
 #include "firn/jobs/trusted_time.h"
 #include "firn/objects/store.h"
@@ -54,11 +56,13 @@ Task<Plan> Planner::plan(const TableCreation& creation) {
   Plan plan{.kind = creation.kind, .name = creation.name};
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, creation.request_bytes, build));
   CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
+  bool is_shared = false;
   if (creation.staged) {
-    CO_TRY(co_await locations_.reserve(claim));
+    CO_TRY_LET(is_shared, co_await locations_.reserve(claim));
   } else if (plan.after->location() != values.location) {
-    CO_TRY(co_await locations_.check_new(claim));
+    CO_TRY_LET(is_shared, co_await locations_.check_new(claim));
   }
+  CO_TRY(co_await mark_location(plan, is_shared));
   co_return plan;
 }
 
@@ -72,7 +76,7 @@ Task<Plan> Planner::plan(const TableRegistration& registration) {
   if (plan.row && (!registration.overwrite || plan.row->kind != plan.kind)) {
     co_return name_taken(plan.kind, plan.row->kind, plan.name);
   }
-  CO_TRY(co_await read_registered(plan));
+  CO_TRY_LET(const bool is_shared, co_await read_registered(plan));
   if (!plan.after->table) co_return plan;
   const KeyUse warehouse{.action = "s3:GetObject", .is_prefix = true};
   Result<> reads_all = Errc::access_denied;
@@ -83,6 +87,7 @@ Task<Plan> Planner::plan(const TableRegistration& registration) {
     CO_TRY(reads_all);
     CO_TRY_LET(plan.guard_off, co_await has_other_format(*plan.after));
   }
+  if (is_shared) CO_TRY(co_await mark_location(plan, true));
   if (!plan.after->uuid().empty()) co_return plan;
 
   // Early format 1 has no UUID, and clients assert one in every commit.
@@ -148,9 +153,12 @@ Task<Plan> Planner::plan_staged(const TableCommit& commit) {
   const auto build = [&] { return shared(documents_, TableMetadata::create_from_updates(*commit.updates, values)); };
   Plan plan{.name = commit.name};
   CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, commit.request_bytes, build));
-  if (plan.after->location() == values.location) co_return plan;
   CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
-  CO_TRY(co_await locations_.redeem(claim));
+  bool is_shared = false;
+  if (plan.after->location() != values.location) {
+    CO_TRY_LET(is_shared, co_await locations_.redeem(claim));
+  }
+  CO_TRY(co_await mark_location(plan, is_shared));
   co_return plan;
 }
 
@@ -159,14 +167,38 @@ Result<LocationRights::Claim> Planner::claim_of(const Plan& plan) const {
   return LocationRights::Claim{plan.name, std::move(prefix), std::string(plan.after->uuid())};
 }
 
-Task<> Planner::check_move(const Plan& plan) {
+Task<> Planner::mark_location(Plan& plan, bool is_shared) {
+  if (!plan.after->table || has_shared_location(*plan.after->table) == is_shared) co_return Unit{};
+  const auto mark = [&] {
+    json::object document = plan.after->table.value().complete_json();
+    json::object properties = child(document, "properties");
+    properties.erase(kSharedLocationProperty);
+    if (is_shared) properties[kSharedLocationProperty] = "true";
+    document["properties"] = std::move(properties);
+    return shared(documents_, TableMetadata::parse(json::serialize(document)));
+  };
+  CO_TRY_LET(plan.after, co_await offload<SharedDocument>(runtime_, plan.after->text.size(), mark));
+  plan.file.reset();
+  co_return Unit{};
+}
+
+Task<> Planner::check_move(Plan& plan) {
   CO_TRY_LET(const LocationRights::Claim claim, claim_of(plan));
   CO_TRY_LET(const std::string previous, key_prefix(caller_.warehouse.name, plan.before->location()));
-  if (claim.prefix == previous) co_return Unit{};
+  if (claim.prefix == previous) {
+    const auto &before = plan.before->table, &after = plan.after->table;
+    if (!before || !after || !has_shared_location(*before) || has_shared_location(*after)) co_return Unit{};
+    CO_TRY_LET(const bool may_unmark, co_await may_give_away(caller_, previous));
+    if (may_unmark) co_return Unit{};
+    co_return client_error(Errc::access_denied,
+                           fmt::format("Removing {} needs s3:PutBucketPolicy, and all S3 rights to the location",
+                                       kSharedLocationProperty));
+  }
   // Compaction copies the table's rows into the new location.
   const KeyUse rows{.action = "s3:GetObject", .key = previous, .is_prefix = true, .table = &plan.name};
   if (plan.after->table) CO_TRY(co_await caller_.may(rows));
-  co_return co_await locations_.check_new(claim);
+  CO_TRY_LET(const bool is_shared, co_await locations_.check_new(claim));
+  co_return co_await mark_location(plan, is_shared);
 }
 
 Task<> Planner::check_clock(const Plan& plan) {
@@ -193,7 +225,7 @@ Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& com
   return shared(documents_, table.apply(*commit.updates, own_file, now(), caller_.fence.has_value()));
 }
 
-Task<> Planner::read_registered(Plan& plan) {
+Task<bool> Planner::read_registered(Plan& plan) {
   const auto key = key_in(caller_.warehouse.name, plan.file_location);
   if (!key || key->empty()) {
     co_return invalid("The metadata file {} is outside the warehouse s3://{}/", plan.file_location,
@@ -208,7 +240,7 @@ Task<> Planner::read_registered(Plan& plan) {
   plan.file = metadata::PinnedFile{std::string(*key), found->object.order};
   CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key));
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
-  co_return co_await check_controls(caller_, prefix);
+  co_return co_await check_chosen(caller_, prefix);
 }
 
 Task<bool> Planner::has_other_format(const Document& document) {

@@ -42,9 +42,12 @@ class Planner {
   Result<SharedDocument> updated(const Plan& plan, const TableCommit& commit) const;
   /// Sets `after` if the commit conflicts only with Firn's compactions, and can be repeated behind them.
   Task<> rebase(Plan& plan, const TableCommit& commit);
-  Task<> read_registered(Plan& plan);
+  /// Returns whether its location is shared.
+  Task<bool> read_registered(Plan& plan);
   Result<LocationRights::Claim> claim_of(const Plan& plan) const;
-  Task<> check_move(const Plan& plan);
+  Task<> check_move(Plan& plan);
+  /// Sets or removes kSharedLocationProperty.
+  Task<> mark_location(Plan& plan, bool is_shared);
   /// Refuses a rollback or a fast-forward, which only the clock can date, if the clock was set back.
   Task<> check_clock(const Plan& plan);
 

@@ -12,6 +12,7 @@
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/s3_path.h"
+#include "firn/iceberg/shared_location.h"
 #include "firn/metadata/system_prefix.h"
 #include "firn/objects/store.h"
 #include "firn/objects/text_body.h"
@@ -151,9 +152,10 @@ Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
     co_return co_await pins_.check_registration(caller_.warehouse, *plan.after->table);
   const std::string location = *change.pointer.location;
   Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr, .after = &*plan.after->table};
+  const bool lends_location = caller_.fence || !has_shared_location(*commit.after);
   if (caller_.authorize) {
     commit.may_read = [&](std::string_view key) {
-      const metadata::TableName* table = key.starts_with(location) ? &plan.name : nullptr;
+      const metadata::TableName* table = lends_location && key.starts_with(location) ? &plan.name : nullptr;
       return caller_.authorize({.action = "s3:GetObject", .key = key, .table = table});
     };
   }

@@ -5,6 +5,7 @@
 
 #include "expiry_records.h"
 #include "firn/iceberg/cleanup.h"
+#include "firn/iceberg/shared_location.h"
 #include "firn/iceberg/trash_layout.h"
 #include "firn/iceberg/wording.h"
 #include "firn/objects/store.h"
@@ -39,6 +40,10 @@ class OrphanRemoval {
     if (!options_.exclusive_location && (!job_.table.id() || scope_.prefix.empty())) {
       obstacle_ = fmt::format("{}. If the location holds only this table, use --exclusive-location.",
                               job_.table.id() ? "The location is a whole bucket" : "The table is in another catalog");
+    }
+    if (job_.table.id() && has_shared_location(*version.metadata)) {
+      obstacle_ = fmt::format("The location may hold other users' files: the table has the property {}.",
+                              kSharedLocationProperty);
     }
     CO_TRY(check_threshold());
     CO_TRY_LET(const auto foreign, co_await find_foreign_file(job_, scope_));

@@ -30,6 +30,7 @@ firn_library(iceberg_model
     include/firn/iceberg/metadata_file.h
     include/firn/iceberg/primitive_columns.h
     include/firn/iceberg/restore_points.h
+    include/firn/iceberg/shared_location.h
     include/firn/iceberg/snapshot_history.h
     include/firn/iceberg/snapshot_index.h
     include/firn/iceberg/table_metadata.h

@@ -55,6 +55,7 @@ firn_library(iceberg_scheduler
     workload.h
   HEADERS
     include/firn/iceberg/dropped_tables.h
+    include/firn/iceberg/qualified_name.h
     include/firn/iceberg/scheduler.h
     include/firn/iceberg/table_commands.h
   DEPS base config gateway iceberg_access iceberg_catalog iceberg_cleanup iceberg_compaction iceberg_filter iceberg_pins

@@ -83,4 +83,9 @@ std::string qualified_name(std::string_view scope, const metadata::TableName& na
   return out;
 }
 
+bool is_within(const metadata::TableName& name, const metadata::TableName& target) {
+  if (!target.name.empty()) return name == target;
+  return std::ranges::mismatch(target.levels, name.levels).in1 == target.levels.end();
+}
+
 }  // namespace firn::iceberg

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "firn/base/result.h"
+#include "firn/iceberg/qualified_name.h"
 #include "firn/metadata/catalog.h"
 
 namespace firn::iceberg {
@@ -25,17 +25,5 @@ struct TableKey {
 
 /// The start of the keys of all tables of a remote catalog.
 std::string catalog_key(std::string_view catalog_id);
-
-struct QualifiedName {
-  std::string scope;  ///< A warehouse or a catalog.
-  metadata::TableName name;
-};
-
-/// Splits SCOPE/NAMESPACE.TABLE. A backslash makes the next character literal. Errc::invalid_argument.
-Result<QualifiedName> parse_qualified_name(std::string_view text);
-/// Also accepts SCOPE, SCOPE/NAMESPACE and SCOPE/OUTER.INNER. with a final dot. These have no table's name.
-Result<QualifiedName> parse_target(std::string_view text);
-/// The inverse of `parse_qualified_name`.
-std::string qualified_name(std::string_view scope, const metadata::TableName& name);
 
 }  // namespace firn::iceberg

@@ -7,20 +7,21 @@
 #include <vector>
 
 #include "firn/base/ascii.h"
+#include "firn/policy/scoped_actions.h"
 #include "principals.h"
 
 namespace firn::identity {
 namespace {
 
 using policy::Effect;
+using policy::kReadTableData;
+using policy::kWriteTableData;
 using policy::Question;
 using Reason = Decision::Reason;
 
 constexpr std::string_view kS3Arn = "arn:aws:s3:::";
 constexpr std::string_view kTablesArn = "arn:aws:s3tables:::bucket/";
 
-constexpr std::string_view kReadTable = "s3tables:GetTableData";
-constexpr std::string_view kWriteTable = "s3tables:PutTableData";
 // The S3 actions of vended credentials. Earlier versions are left out, as they may predate the table.
 constexpr auto kTableReads = std::to_array<std::string_view>({"s3:GetObject", "s3:GetObjectAttributes"});
 constexpr auto kTableWrites = std::to_array<std::string_view>(
@@ -144,11 +145,13 @@ struct Finding {
   }
 };
 
-Finding evaluate(std::span<const NamedPolicy> policies, const Question& question) {
+/// `ask` returns the verdict of one policy.
+template <class Ask>
+Finding evaluate_each(std::span<const NamedPolicy> policies, const Ask& ask) {
   Finding found;
   for (const NamedPolicy& named : policies) {
     if (named.policy == nullptr) continue;
-    const policy::Verdict verdict = named.policy->evaluate(question);
+    const policy::Verdict verdict = ask(*named.policy);
     if (verdict.effect == Effect::deny) return {verdict, named.policy.get(), named.name};
     if (verdict.effect == Effect::allow && !found.allows()) found = {verdict, named.policy.get(), named.name};
   }
@@ -187,8 +190,9 @@ Decision combine(const Principal& principal, const Finding& identity, const Find
   return target.acl_grants_account || target.acl_grants_public ? Decision{true, Reason::acl} : Decision{};
 }
 
-Decision decide_signed(const Principal& principal, const Question& question, const Target& target) {
-  const Finding identity = evaluate(principal.policies, question);
+template <class Ask>
+Decision decide_signed(const Principal& principal, const Question& question, const Target& target, const Ask& ask) {
+  const Finding identity = evaluate_each(principal.policies, ask);
   if (identity.denies()) return identity.decision();
   const bool owns = principal.subject == Subject::server_root ||
                     (is_root(principal) && (target.account.empty() || target.account == principal.account));
@@ -196,7 +200,7 @@ Decision decide_signed(const Principal& principal, const Question& question, con
   if (resource.denies()) return resource.decision();
   const std::vector<NamedPolicy>* exceeded = nullptr;
   for (const std::vector<NamedPolicy>& limit : principal.limits) {
-    const Finding found = evaluate(limit, question);
+    const Finding found = evaluate_each(limit, ask);
     if (found.denies()) return found.decision();
     if (!found.allows() && exceeded == nullptr) exceeded = &limit;
   }
@@ -211,19 +215,25 @@ Decision decide_signed(const Principal& principal, const Question& question, con
   return {false, Reason::outside_limit, exceeded->empty() ? std::string_view() : exceeded->front().name};
 }
 
-Decision decide_by_policies(const Principal* principal, const Question& asked, const Target& target) {
-  const FullContext context(principal, asked, target);
+Question asked_by(const Principal* principal, const Question& asked, const FullContext& context) {
   Question question = asked.with(context);
   if (principal != nullptr) {
     question.caller = {principal->account, principal->arn, principal->role_arn, principal->canonical_id,
                        principal->federated};
   }
+  return question;
+}
+
+Decision decide_by_policies(const Principal* principal, const Question& asked, const Target& target) {
+  const FullContext context(principal, asked, target);
+  const Question question = asked_by(principal, asked, context);
+  const auto ask = [&question](const policy::Policy& each) { return each.evaluate(question); };
   if (has_service(asked.action, "firn:") || has_service(asked.action, "admin:")) {
     // The owner of a bucket has no say in the administration of the server.
     if (principal == nullptr || principal->account != kDefaultAccount) return {};
-    return decide_signed(*principal, question, Target{});
+    return decide_signed(*principal, question, Target{}, ask);
   }
-  return principal == nullptr ? decide_anonymous(question, target) : decide_signed(*principal, question, target);
+  return principal == nullptr ? decide_anonymous(question, target) : decide_signed(*principal, question, target, ask);
 }
 
 std::optional<std::string> value_of(const Question& question, std::string_view key) {
@@ -235,8 +245,8 @@ std::optional<std::string> value_of(const Question& question, std::string_view k
 
 /// The table action that stands for an S3 action on a table's file. Empty if there is none.
 std::string_view table_action(std::string_view action) {
-  if (is_among(action, kTableReads)) return kReadTable;
-  return is_among(action, kTableWrites) ? kWriteTable : std::string_view();
+  if (is_among(action, kTableReads)) return kReadTableData;
+  return is_among(action, kTableWrites) ? kWriteTableData : std::string_view();
 }
 
 /// The same for any S3 request. Empty if it lies outside the scope.
@@ -245,23 +255,24 @@ std::string_view table_action(const TableScope& scope, const Question& question)
   if (!path.starts_with(kS3Arn) || !path.substr(kS3Arn.size()).starts_with(scope.bucket)) return {};
   path.remove_prefix(kS3Arn.size() + scope.bucket.size());
   if (path.empty()) {
-    if (equal_ignoring_case(question.action, "s3:GetBucketLocation")) return kReadTable;
+    if (equal_ignoring_case(question.action, "s3:GetBucketLocation")) return kReadTableData;
     if (!equal_ignoring_case(question.action, "s3:ListBucket")) return {};
-    if (value_of(question, kOperationKey) == "HeadBucket") return kReadTable;
+    if (value_of(question, kOperationKey) == "HeadBucket") return kReadTableData;
     std::vector<std::string> prefixes;
     question.context.find("s3:prefix", prefixes);
     if (prefixes.empty()) prefixes.emplace_back();
     // The listing of the location without its slash leaves out the neighbours.
-    return prefixes.size() == 1 && (prefixes.front() + '/').starts_with(scope.prefix) ? kReadTable : std::string_view();
+    return prefixes.size() == 1 && (prefixes.front() + '/').starts_with(scope.prefix) ? kReadTableData
+                                                                                      : std::string_view();
   }
   if (!path.starts_with('/')) return {};
   path.remove_prefix(1);
   if (!path.starts_with(scope.prefix) && !(question.any_below && scope.prefix.starts_with(path))) return {};
   std::string_view action = table_action(question.action);
   if (question.action == kReadTags || question.action == kWriteTags) {
-    if (is_among(value_of(question, kOperationKey).value_or(""), kWritingOperations)) action = kWriteTable;
+    if (is_among(value_of(question, kOperationKey).value_or(""), kWritingOperations)) action = kWriteTableData;
   }
-  return action == kWriteTable && !scope.write ? std::string_view() : action;
+  return action == kWriteTableData && !scope.write ? std::string_view() : action;
 }
 
 /// Asks about a table in the circumstances of `asked`. ACLs grant no rights to tables.
@@ -295,7 +306,14 @@ Decision decide_vended(const Principal& principal, const TableScope& scope, cons
   }
   const Decision as_object = decide_by_policies(&principal, question, target);
   if (as_object.reason == Reason::explicit_deny) return as_object;
-  return decide_on_table(principal, question, action, scope.table_arn, target);
+  const std::string_view arn = target.table_arn.empty() ? scope.table_arn : target.table_arn;
+  if (scope.is_shared && !as_object.allowed) {
+    const bool is_probe =
+        question.action == "s3:GetBucketLocation" || value_of(question, kOperationKey) == "HeadBucket";
+    const bool reads_own_file = action == kReadTableData && value_of(question, kTableOfKey) == arn;
+    if (!is_probe && !reads_own_file) return {false, Reason::outside_limit, kSharedLocationRule};
+  }
+  return decide_on_table(principal, question, action, arn, target);
 }
 
 Decision decide_resource(const Principal* principal, const Question& question, const Target& target) {
@@ -331,6 +349,52 @@ Decision decide(const Principal* principal, const Question& question, const Targ
     asked.resource = objects;
   }
   return decide_resource(principal, asked, target);
+}
+
+Decision decide_scoped(const Principal* principal, const Question& question, bool may_delegate) {
+  if (principal == nullptr || principal->account != kDefaultAccount || principal->session.table) return {};
+  const Target server;
+  Question whole = question;
+  whole.resource = "*";
+  whole.any_below = whole.all_below = false;
+  const FullContext keys(principal, question, server), server_keys(principal, whole, server);
+  const Question on_resource = asked_by(principal, question, keys), on_server = asked_by(principal, whole, server_keys);
+  const auto ask = [&](const policy::Policy& each) {
+    const policy::Verdict narrow = each.evaluate(on_resource);
+    if (narrow.effect == Effect::deny || (may_delegate && each.has_resource_mark())) return narrow;
+    const policy::Verdict wide = each.evaluate(on_server);
+    return wide.effect == Effect::allow && narrow.effect == Effect::none ? narrow : wide;
+  };
+  return decide_signed(*principal, on_resource, server, ask);
+}
+
+bool has_resource_mark(const Principal* principal) {
+  const auto is_marked = [](const NamedPolicy& named) { return named.policy && named.policy->has_resource_mark(); };
+  return principal != nullptr && std::ranges::any_of(principal->policies, is_marked);
+}
+
+Decision decide_table_denies(const Principal* principal, const Question& question, const Target& target) {
+  const FullContext context(principal, question, target);
+  const Question asked = asked_by(principal, question, context);
+  const auto ask = [&asked](const policy::Policy& each) { return each.evaluate_table_denies(asked); };
+  Finding found;
+  if (target.policy != nullptr) found = {ask(*target.policy), target.policy, "bucket policy"};
+  if (principal != nullptr) {
+    if (!found.denies()) found = evaluate_each(principal->policies, ask);
+    for (const std::vector<NamedPolicy>& limit : principal->limits) {
+      if (!found.denies()) found = evaluate_each(limit, ask);
+    }
+  }
+  return found.denies() ? found.decision() : Decision{true, Reason::owner};
+}
+
+bool has_table_denies(const Principal* principal, const policy::Policy* bucket_policy) {
+  const auto has_any = [](const std::vector<NamedPolicy>& list) {
+    return std::ranges::any_of(list,
+                               [](const auto& named) { return named.policy && named.policy->has_table_denies(); });
+  };
+  if (bucket_policy != nullptr && bucket_policy->has_table_denies()) return true;
+  return principal != nullptr && (has_any(principal->policies) || std::ranges::any_of(principal->limits, has_any));
 }
 
 Decision decide_move(const Principal& principal, const Question& question, std::string_view former_arn,
@@ -371,7 +435,10 @@ std::string describe(const Decision& decision) {
 }
 
 void append_resource_arn(std::string& out, std::string_view action, std::string_view bucket, std::string_view name) {
-  const bool s3 = has_service(action, "s3:"), tables = !s3 && has_service(action, "s3tables:");
+  const policy::ScopedAction* const scoped = bucket.empty() ? nullptr : policy::find_scoped_action(action);
+  const bool s3 = has_service(action, "s3:");
+  const bool tables =
+      scoped != nullptr ? scoped->on == policy::ScopedAction::On::tables : has_service(action, "s3tables:");
   if (s3 || tables || !bucket.empty()) out.append(tables ? kTablesArn : kS3Arn);
   out.append(bucket.empty() ? "*" : bucket);
   if ((s3 || tables) && !bucket.empty() && !name.empty()) out.append("/").append(name);

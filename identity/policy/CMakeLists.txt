@@ -17,6 +17,7 @@ firn_library(policy
   HEADERS
     include/firn/policy/minio_actions.h
     include/firn/policy/policy.h
+    include/firn/policy/scoped_actions.h
   DEPS base
   LINKS Boost::json
   PCH_FROM services)

@@ -15,6 +15,11 @@ class CompiledPolicy : public Policy {
   CompiledPolicy(Statements statements, Kind kind);
 
   Verdict evaluate(const Question& question) const override { return evaluate_by(question, Naming::any); }
+  Verdict evaluate_table_denies(const Question& question) const final {
+    return evaluate_by(question, Naming::table_deny);
+  }
+  bool has_table_denies() const final { return !table_denies_.empty(); }
+  bool has_resource_mark() const final { return has_resource_mark_; }
   Dialect dialect() const final { return dialect_; }
   std::string_view sid(std::uint32_t statement) const final;
   bool is_public() const final;
@@ -32,6 +37,7 @@ class CompiledPolicy : public Policy {
   enum class Naming : std::uint8_t {
     any,
     deliberate,  ///< NotAction names nothing, and an Allow must name the action without a wildcard.
+    table_deny,
   };
   Verdict evaluate_by(const Question& question, Naming naming) const;
   Kind kind() const { return kind_; }
@@ -43,7 +49,9 @@ class CompiledPolicy : public Policy {
 
   Kind kind_;
   Dialect dialect_;
+  bool has_resource_mark_;
   bool has_keys_ = false;
+  std::vector<std::uint16_t> table_denies_;  // In ascending order.
   std::vector<Filter> filters_;
   std::vector<Statement> statements_;
 };

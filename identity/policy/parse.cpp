@@ -411,7 +411,7 @@ Result<Statements> parse_statements(std::string_view text, Kind kind, std::strin
     statements.push_back(*std::move(statement));
   }
   if (statements.empty()) return grammar.syntax("Could not parse the policy: Statement is empty!");
-  return Statements{grammar.dialect, std::move(statements)};
+  return Statements{grammar.dialect, std::move(statements), id != nullptr && id->get_string() == kResourcePolicyId};
 }
 
 }  // namespace firn::policy

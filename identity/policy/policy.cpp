@@ -26,6 +26,7 @@ constexpr auto kObjectKeys = std::to_array<std::string_view>({"s3:existingobject
 
 /// The condition keys that differ between the tables of a warehouse.
 constexpr std::string_view kTableKeys = "s3tables:";
+constexpr std::string_view kTableArns = "arn:aws:s3tables:";
 /// The condition keys that describe the target of an IAM request. The other APIs do not supply them.
 constexpr auto kIamKeys =
     std::to_array<std::string_view>({"iam:", "aws:resourcetag/", "aws:requesttag/", "aws:tagkeys"});
@@ -112,7 +113,7 @@ bool is_on_request(const Condition& condition) {
 bool meets_conditions(const Statement& statement, const Question& question, Extent extent, const Lookup& lookup) {
   return std::ranges::all_of(statement.conditions, [&](const Condition& condition) {
     if (extent != Extent::exact) {
-      const bool of_tables = question.action.starts_with(kTableKeys) && condition.uses_key(kTableKeys);
+      const bool of_tables = question.resource.starts_with(kTableArns) && condition.uses_key(kTableKeys);
       if (of_tables || uses_any(condition, kObjectKeys)) return extent == Extent::some_below;
     }
     if (question.any_request && is_on_request(condition)) return statement.effect == Effect::allow;
@@ -135,6 +136,14 @@ bool statement_uses(const Statement& statement, std::string_view prefix) {
   const auto uses_prefix = [&](const auto& part) { return part.uses_key(prefix); };
   return std::ranges::any_of(statement.conditions, uses_prefix) ||
          std::ranges::any_of(statement.resources, uses_prefix);
+}
+
+bool names_tables(const Statement& statement) {
+  const auto any_starts_with = [](const std::vector<Pattern>& patterns, std::string_view start) {
+    return std::ranges::any_of(patterns, [&](const Pattern& each) { return each.literal_prefix().starts_with(start); });
+  };
+  return (!statement.not_action && any_starts_with(statement.actions, kTableKeys)) ||
+         any_starts_with(statement.resources, kTableArns) || statement_uses(statement, kTableKeys);
 }
 
 enum class Named : std::uint8_t { no, by_account, directly };
@@ -165,7 +174,10 @@ Named caller_in(const Statement& statement, const Caller& caller, Kind kind) {
 }  // namespace
 
 CompiledPolicy::CompiledPolicy(Statements statements, Kind kind)
-    : kind_(kind), dialect_(statements.dialect), statements_(std::move(statements.list)) {
+    : kind_(kind),
+      dialect_(statements.dialect),
+      has_resource_mark_(statements.has_resource_mark),
+      statements_(std::move(statements.list)) {
   // Denies come first, so that the first statement that applies decides.
   for (const Effect effect : {Effect::deny, Effect::allow}) {
     for (std::size_t i = 0; i < statements_.size(); ++i) {
@@ -178,6 +190,7 @@ CompiledPolicy::CompiledPolicy(Statements statements, Kind kind)
 void CompiledPolicy::add_filters(std::uint16_t index) {
   const Statement& statement = statements_[index];
   has_keys_ = has_keys_ || statement_uses(statement, "");
+  if (statement.effect == Effect::deny && names_tables(statement)) table_denies_.push_back(index);
   std::uint32_t actions = kOtherAction;
   for (std::size_t i = 0; i < kFrequentActions.size(); ++i) {
     if (lists_action(statement, lower_case(kFrequentActions[i]), nullptr) != statement.not_action) actions |= 1U << i;
@@ -219,6 +232,7 @@ Verdict CompiledPolicy::match(const Question& question, Naming naming, const Loo
   const Statement* tried = nullptr;
   for (const Filter& filter : filters_) {
     if ((filter.actions & action) == 0 || !(is_prefix || passes(filter, question.resource))) continue;
+    if (naming == Naming::table_deny && !std::ranges::binary_search(table_denies_, filter.statement)) continue;
     const Statement& statement = statements_[filter.statement];
     if (std::exchange(tried, &statement) == &statement || !has_action(statement)) continue;
     const Named named = caller_in(statement, question.caller, kind_);

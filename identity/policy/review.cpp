@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/ascii.h"
+#include "firn/policy/scoped_actions.h"
 #include "s3_actions.h"
 #include "statement.h"
 
@@ -89,6 +90,16 @@ unsigned levels_of_action(const Pattern& action, std::string_view service) {
   return levels;
 }
 
+/// The further kinds for a Deny, and for an Allow in a policy with kResourcePolicyId.
+unsigned scoped_levels(const Pattern& action) {
+  unsigned levels = 0;
+  for (const ScopedAction& scoped : kScopedActions) {
+    if (!matches(action.symbols(), lower_case(scoped.name))) continue;
+    levels |= scoped.on == ScopedAction::On::bucket ? kBucket : kWarehouse | kNamespace | kTable;
+  }
+  return levels;
+}
+
 unsigned levels_of_resource(const Pattern& resource) {
   const std::string text = text_of(resource), prefix = resource.literal_prefix();
   if (text == "*") return kAllLevels;
@@ -105,7 +116,8 @@ unsigned levels_of_resource(const Pattern& resource) {
 
 class Reviewer {
  public:
-  explicit Reviewer(const Statements& statements) : dialect_(statements.dialect) {
+  explicit Reviewer(const Statements& statements)
+      : dialect_(statements.dialect), has_resource_mark_(statements.has_resource_mark) {
     for (const Statement& statement : statements.list) {
       check_actions(statement, check_resources(statement));
       for (const Condition& condition : statement.conditions) check_key(condition.key());
@@ -145,8 +157,13 @@ class Reviewer {
       is_void = is_void && misses && service == "s3";
       if (levels == 0) {
         warn(fmt::format("Firn has no action {}.", name));
+      } else if (misses && (scoped_levels(action) & resources) != 0) {
+        if (statement.effect == Effect::deny || statement.not_action || has_resource_mark_) continue;
+        warn(fmt::format(R"({} applies to none of its resources, unless the policy has "Id": "{}".)", name,
+                         kResourcePolicyId));
       } else if (misses && !statement.not_action) {
-        warn(fmt::format("{} applies to none of its resources. It needs {}.", name, needed_resource(levels)));
+        warn(fmt::format("{} applies to none of its resources. It needs {}.", name,
+                         needed_resource(levels | scoped_levels(action))));
       }
     }
     if (is_void && !review_.void_statement) review_.void_statement = index_;
@@ -168,6 +185,7 @@ class Reviewer {
   }
 
   Dialect dialect_;
+  bool has_resource_mark_;
   std::size_t index_ = 0;
   Review review_;
 };

@@ -34,6 +34,7 @@ struct Statement {
 struct Statements {
   Dialect dialect = Dialect::aws;
   std::vector<Statement> list;
+  bool has_resource_mark = false;
 };
 
 /// Validates a document. Errc::malformed_policy.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/metadata/table_locations.h"
 #include "packs/pack_rows.h"
 #include "query/catalog.h"
 #include "query/query.h"
@@ -106,8 +107,13 @@ Result<GetTableFiles::Response> get_table_files(const Reader& state, const GetTa
   return files;
 }
 
+Result<std::optional<Table>> get_table_at_key(const Reader& state, const GetTableAtKey& asked) {
+  return find_owner(state, asked.bucket, asked.key);
+}
+
 }  // namespace
 
+extern const QueryType kGetTableAtKey = query_type<get_table_at_key>(4, Snapshot::yes);
 extern const QueryType kGetTableClaims = query_type<get_table_claims>(1, Snapshot::yes);
 extern const QueryType kGetTableFiles = query_type<get_table_files>(2, Snapshot::yes);
 

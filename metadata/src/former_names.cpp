@@ -20,7 +20,24 @@ std::string former_name_key(const TableName& name, std::string_view uuid) {
   return std::string(kFormerNameKeyPrefix) + to_hex(sha256(as_bytes(text)));
 }
 
+std::string former_location_key(std::string_view location) {
+  return fmt::format("{}location\n{}", kFormerNameKeyPrefix, to_hex(sha256(as_bytes(location))));
+}
+
 }  // namespace
+
+Task<> remember_location(Client& client, BucketId bucket, std::string location) {
+  CommitTables record{.bucket = bucket};
+  record.idempotency = {former_location_key(location), "1"};
+  CO_TRY(co_await client.execute(std::move(record)));
+  co_return Unit{};
+}
+
+Task<bool> was_table_location(Client& client, BucketId bucket, std::string location) {
+  const GetOutcome query{bucket, former_location_key(location)};
+  CO_TRY_LET(const auto outcome, co_await client.read(query));
+  co_return outcome.has_value();
+}
 
 Task<> remember_name(Client& client, BucketId bucket, TableName name) {
   const GetTable query{.bucket = bucket, .name = std::move(name)};

@@ -12,7 +12,7 @@ extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace
     kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles, kQueueTables;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
     kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
-    kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles;
+    kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles, kGetTableAtKey;
 
 namespace {
 
@@ -48,6 +48,7 @@ constexpr std::array kOwnQueries{
     &kListEntriesTogether,
     &kGetTableClaims,
     &kGetTableFiles,
+    &kGetTableAtKey,
 };
 
 const std::array<RequestTable, 9>& all_tables() {

@@ -37,9 +37,15 @@ struct Option {
   std::uint64_t max = UINT64_MAX;
   std::string_view former_name;  ///< A released spelling that keeps working.
   std::string_view implied;      ///< For a choice: the value if the option is given without one.
+  bool is_limit = false;  ///< Without it the command gives more, so an empty value, as from "$UNSET", is an error.
 
   constexpr bool positional() const { return !name.starts_with('-'); }
 };
+
+constexpr Option limiting(Option option) {
+  option.is_limit = true;
+  return option;
+}
 
 /// The option for the CA of another system, which each command used to name differently.
 constexpr Option remote_ca_option(std::string_view former_name, std::string_view help) {

@@ -92,7 +92,10 @@ class Parser {
     Node& node = nodes_[name];
     node.app = &app;
     for (const Option& option : options) {
-      add_option(app, option, node.arguments.declare(option.name))->required(option.required);
+      CLI::Option* const added =
+          add_option(app, option, node.arguments.declare(option.name))->required(option.required);
+      if (option.is_limit)
+        added->check([](const std::string& value) { return value.empty() ? "must not be empty" : ""; });
     }
   }
 

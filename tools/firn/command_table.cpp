@@ -11,7 +11,7 @@ extern const Command kInit, kPrepare, kRecover;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
-    kTableUndoExpiry, kTableDropped, kTableUndrop, kTableForget, kTableHold, kTableRepairTimes;
+    kTableUndoExpiry, kTableDropped, kTableUndrop, kTableForget, kTableHold, kTableRepairTimes, kTableAccess;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck, kDeletionResume;
@@ -90,6 +90,7 @@ constexpr std::array kCommands{
     &kTableTier,
     &kTablePolicy,
     &kTableHold,
+    &kTableAccess,
     &kTableGuard,
     &kTableRepairTimes,
     &kTier,
@@ -172,7 +173,8 @@ std::vector<CommandTopic> command_topics() {
       {"Health", {"status", "usage", "jobs", "trace", "support-bundle"}},
       {"Buckets", {"bucket", "quota", "lifecycle", "tier", "event-target", "kms"}},
       {"Tables", {"table", "catalog"}},
-      {"Users and access", {"user", "grant", "revoke", "key", "group", "role", "policy", "account", "oidc", "ldap"}},
+      {"Users and access",
+       {"user", "grant", "revoke", "grants", "key", "group", "role", "policy", "account", "oidc", "ldap"}},
       {"Replication and migration", {"site", "replication-target", "import", "iam"}},
       {"Drives and nodes",
        {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "init", "prepare",

@@ -18,6 +18,7 @@
 #include "firn/admin/minio_metrics.h"
 #include "firn/admin/startup_api.h"
 #include "firn/admin/status_watch.h"
+#include "firn/admin/usage_metrics.h"
 #include "firn/backup/service.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
@@ -187,7 +188,7 @@ class Process final : public Server {
   void start_packing(std::chrono::seconds age);
   void start_backups(backup::Settings settings);
   void mount_catalog();
-  void mount_minio_metrics();
+  void mount_metrics();
   void start_serving(std::chrono::seconds stop_wait);
   void say_started();
   void await_stop(boost::asio::awaitable<void> work, std::chrono::seconds grace);
@@ -219,6 +220,7 @@ class Process final : public Server {
   std::optional<iceberg::SystemTables> system_tables_;
   std::optional<TraceService> traces_;
   std::optional<MinioMetricsService> minio_metrics_v2_, minio_metrics_v3_;
+  std::optional<UsageMetricsService> usage_metrics_;
   std::optional<ConsoleService> console_;
   std::unique_ptr<gateway::Server> gateway_;
   bool node_open_ = false;
@@ -254,7 +256,7 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   start_packing(services.pack_after);
   start_backups(std::move(settings.backups));
   mount_catalog();
-  mount_minio_metrics();
+  mount_metrics();
   MountedServices mounted{*remotes_,
                           scheduler_->commands(),
                           buckets_->tiers(),
@@ -391,7 +393,7 @@ void Process::mount_catalog() {
   });
 }
 
-void Process::mount_minio_metrics() {
+void Process::mount_metrics() {
   MinioMetricsService::Options options{.server = fmt::format("{}:{}", config_.listen_host, gateway_->port()),
                                        .metrics_public = config_.metrics_public,
                                        .metrics_token = config_.metrics_token,
@@ -402,6 +404,7 @@ void Process::mount_minio_metrics() {
   }
   gateway_->mount(minio_metrics_v2_.emplace(runtime_, watch_, MinioMetricsService::Version::v2, options).mount());
   gateway_->mount(minio_metrics_v3_.emplace(runtime_, watch_, MinioMetricsService::Version::v3, options).mount());
+  gateway_->mount(usage_metrics_.emplace(node_.store(), config_.metrics_token).mount());
 }
 
 void Process::say_started() {

@@ -13,6 +13,7 @@
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
 #include "s3/bucket_settings.h"
+#include "s3/bucket_tags.h"
 
 namespace firn::gateway {
 namespace {
@@ -130,6 +131,14 @@ Task<std::string> read_owner(objects::Store& store, BucketId bucket) {
   CO_TRY_LET(const auto settings, co_await store.settings().read(bucket));
   CO_TRY_LET(StoredOwner owner, decode_setting<StoredOwner>(*settings, kOwnerSetting));
   co_return std::move(owner.account);
+}
+
+Task<BucketLabels> read_labels(objects::Store& store, BucketId bucket) {
+  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket));
+  CO_TRY_LET(StoredOwner owner, decode_setting<StoredOwner>(*settings, kOwnerSetting));
+  const std::string* const stored = settings->find(kTagsSetting);
+  CO_TRY_LET(metadata::NameValues tags, stored != nullptr ? decode_bucket_tags(*stored) : metadata::NameValues());
+  co_return BucketLabels{std::move(owner.account), std::move(tags)};
 }
 
 Task<> check_room(objects::Store& store, const metadata::Bucket& bucket, std::uint64_t bytes) {

@@ -84,6 +84,11 @@ std::optional<identity::Decision> protect_system_tables(const identity::Principa
                                                         const BucketAccess& bucket, const policy::Context& context,
                                                         policy::Budget& budget) {
   std::optional<SystemUse> use;
+  if (scoped_action_of(need) != nullptr && use_in_catalog(need, system_names_of(bucket))) {
+    // A system table does not belong to the team whose warehouse holds it.
+    const identity::Decision on_server = decide_need(principal, {need.action, {}}, {}, context, budget);
+    return on_server.allowed ? std::nullopt : std::optional(on_server);
+  }
   if (need.action.starts_with("s3tables:")) use = use_in_catalog(need, system_names_of(bucket));
   if (need.action.starts_with("s3:")) use = use_of_key(need);
   if (!use) return std::nullopt;

@@ -58,9 +58,7 @@ json::object Call::s3_properties() const {
 }
 
 std::string Call::table_arn(const metadata::TableName& table) const {
-  std::string arn;
-  identity::append_resource_arn(arn, "s3tables:", caller.warehouse.name, resource_name(table));
-  return arn;
+  return gateway::table_arn(caller.warehouse.name, table);
 }
 
 Response json_response(const json::object& body) {
@@ -98,12 +96,5 @@ Result<metadata::TableName> identifier_in(const json::object& holder, std::strin
 }
 
 std::string encode_name(std::string_view name) { return percent_encoded(name, "-_"); }
-
-std::string resource_name(const metadata::TableName& name) {
-  std::string resource;
-  for (const std::string& level : name.levels) resource += (resource.empty() ? "" : ".") + encode_name(level);
-  if (resource.empty()) return resource;
-  return name.name.empty() ? "namespace/" + resource : "table/" + resource + '/' + encode_name(name.name);
-}
 
 }  // namespace firn::iceberg

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "firn/gateway/service.h"
+#include "firn/gateway/table_files.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/json_shape.h"
 
@@ -52,8 +53,6 @@ Result<metadata::TableName> identifier_in(const json::object& holder, std::strin
 
 /// Percent-encodes all but letters, digits, '-' and '_'.
 std::string encode_name(std::string_view name);
-/// The name that the authoriser sees: "namespace/LEVEL.LEVEL", "table/LEVEL.LEVEL/NAME" or nothing. Each level
-/// and name is encoded.
-std::string resource_name(const metadata::TableName& name);
+using gateway::resource_name;
 
 }  // namespace firn::iceberg

@@ -7,6 +7,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/gateway/client_auth.h"
+#include "firn/iceberg/shared_location.h"
 #include "firn/identity/directory.h"
 #include "location_rights.h"
 #include "locations.h"
@@ -37,11 +38,13 @@ std::string table_endpoint(const Call& call, const Loaded& loaded, std::string_v
 struct Addressed {
   std::string location, uuid;
   std::optional<metadata::TableId> id = {};  ///< A staged table has none.
+  bool is_shared = false;
 };
 
 Addressed addressed(const Loaded& loaded) {
   Addressed table{std::string(loaded.document->location()), std::string(loaded.document->uuid())};
   if (!loaded.metadata_location.empty()) table.id = loaded.id;
+  table.is_shared = loaded.document->table && has_shared_location(*loaded.document->table);
   return table;
 }
 
@@ -54,8 +57,8 @@ Task<Addressed> addressed_table(Call& call) {
   if (!loaded && (loaded.code() != Errc::no_such_table || !uuid)) co_return loaded.error();
   if (!location) co_return invalid("The parameter staged needs the parameter location");
   CO_TRY(co_await call.authorize("s3tables:CreateTable", call.name));
-  CO_TRY(co_await call.catalog.check_staged(call.caller, call.name, *uuid, *location));
   Addressed staged{*location, *uuid};
+  CO_TRY_LET(staged.is_shared, co_await call.catalog.check_staged(call.caller, call.name, *uuid, *location));
   co_return staged;
 }
 
@@ -68,6 +71,7 @@ Task<Credentials> vend(Call& call, const Addressed& table) {
   identity::TableScope scope{.bucket = call.caller.warehouse.name, .table_arn = call.table_arn(call.name)};
   CO_TRY_LET(scope.prefix, key_prefix(scope.bucket, table.location));
   scope.id = table.id;
+  scope.is_shared = table.is_shared;
   if (!table.id) scope.uuid = table.uuid;
   scope.path = call.name.levels;
   scope.path.push_back(call.name.name);
@@ -163,7 +167,10 @@ Task<json::object> storage_access(Call& call, const Loaded& loaded, Delegation d
   members["config"] = json::object();
   if (delegation == Delegation::signing) members["config"] = signing_config(table_endpoint(call, loaded, "sign"));
   if (delegation != Delegation::credentials) co_return members;
-  const Addressed table = addressed(loaded);
+  Addressed table = addressed(loaded);
+  if (!table.id) {
+    CO_TRY_LET(table.is_shared, co_await call.catalog.check_staged(call.caller, call.name, table.uuid, table.location));
+  }
   CO_TRY_LET(const Credentials credentials, co_await vend(call, table));
   if (!credentials) co_return members;
   json::object config = credentials_config(call, *credentials);

@@ -1,20 +1,15 @@
-#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "firn/base/try.h"
 #include "firn/iceberg/hold_record.h"
+#include "firn/policy/scoped_actions.h"
 #include "offload.h"
 #include "rest/gap_markers.h"
 #include "rest/handlers.h"
 
 namespace firn::iceberg::rest {
 namespace {
-
-/// A rename must not give its caller any of these.
-constexpr auto kTableActions = std::to_array<std::string_view>(
-    {"s3tables:GetTableData", "s3tables:PutTableData", "s3tables:GetTableMetadataLocation",
-     "s3tables:UpdateTableMetadataLocation", "s3tables:DeleteTable"});
 
 bool wants_gap_markers(const Call& call) {
   const std::string* agent = call.request.header("user-agent");
@@ -101,7 +96,12 @@ Task<Response> register_table(Call& call) {
   TableRegistration registration{call.kind, call.name, std::string(text(call.body, "metadata-location")),
                                  flag(call.body, "overwrite")};
   if (registration.overwrite) CO_TRY(co_await call.authorize("s3tables:UpdateTableMetadataLocation", call.name));
-  CO_TRY_LET(registration.by_administrator, co_await call.is_allowed("firn:SetTableGuard", call.name));
+  // By the bucket's ARN, because the right to one table's guard is not enough to skip the check of its files.
+  const std::string bucket = "arn:aws:s3:::" + call.caller.warehouse.name;
+  const gateway::Resource whole{.arn = bucket};
+  const Result<> administers = co_await call.request.access->check("firn:SetTableGuard", whole);
+  if (administers.code() != Errc::access_denied) CO_TRY(administers);
+  registration.by_administrator = administers.has_value();
   CO_TRY_LET(const Loaded registered, co_await call.catalog.register_table(call.caller, registration));
   co_return co_await table_response(call, registered, delegation_of(call));
 }
@@ -176,7 +176,7 @@ Task<> admit_rename(Call& call) {
   CO_TRY(co_await call.authorize("s3tables:CreateTable", target));
   const std::string former = resource_name(source), name = resource_name(target);
   const gateway::Resource moved{.bucket = call.caller.warehouse.name, .name = name, .renamed_from = former};
-  for (const std::string_view action : kTableActions) {
+  for (const std::string_view action : policy::kTableRights) {
     bool gained = !call.request.authorize(action, moved);
     // Only these checks ask the external authoriser.
     CO_TRY_LET(const bool held, co_await call.is_allowed(action, source));

@@ -35,6 +35,12 @@ json::object due_deletions(TableSchedule& schedule, UnixMs now_ms) {
 
 void add_schedule(json::object& row, TableSchedule schedule, UnixMs now_ms) {
   if (json::object due = due_deletions(schedule, now_ms); !due.empty()) row["deletions_due"] = std::move(due);
+  if (const TableSpace& space = schedule.space.space; !schedule.space.bucket.empty()) {
+    row["space"] = json::object{{"live_bytes", space.live_bytes},
+                                {"history_bytes", space.history_bytes},
+                                {"metadata_bytes", space.metadata_bytes},
+                                {"trash_bytes", space.trash_bytes}};
+  }
   const JobRecord* last = nullptr;
   for (const JobSchedule& job : schedule.jobs) {
     if (job.last && (last == nullptr || job.last->finished_ms > last->finished_ms)) last = &*job.last;

@@ -47,11 +47,6 @@ void note_times(const metadata::Table& row, const Result<bool>& misdated, TableC
   times.errors.push_back("Cannot check or repair the times of table " + name + ": " + reason_of(misdated.error()));
 }
 
-bool is_within(const metadata::TableName& name, const metadata::TableName& target) {
-  if (!target.name.empty()) return name == target;
-  return std::ranges::mismatch(target.levels, name.levels).in1 == target.levels.end();
-}
-
 }  // namespace
 
 Task<json::object> TableCommands::repair_times(std::string target, bool dry_run) {

@@ -90,6 +90,7 @@ Task<json::object> TableCommands::find_request(std::string id) {
     const bool started = running && running->request == id;
     if (started) state = std::move(running->description);
     state["request"] = id;
+    state["table"] = request->name;
     state["state"] = started ? "running" : "queued";
     co_return state;
   }
@@ -97,7 +98,7 @@ Task<json::object> TableCommands::find_request(std::string id) {
   if (!stored) co_return unknown;
   json::object result{{"table", stored->name}};
   for (const auto& member : to_json(stored->record)) result[member.key()] = member.value();
-  co_return json::object{{"request", id}, {"state", "done"}, {"result", std::move(result)}};
+  co_return json::object{{"request", id}, {"table", stored->name}, {"state", "done"}, {"result", std::move(result)}};
 }
 
 Task<std::optional<RunningJob>> find_running_job(SchedulerContext& context, BucketId scope, std::string claim_key) {

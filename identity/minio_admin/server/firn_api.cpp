@@ -23,7 +23,8 @@ Task<json::value> ask_firn(const Call& call, const Backend& backend, std::string
                                 .parameters = {},
                                 .body = body.empty() ? std::string() : json::serialize(body),
                                 .identity = call.http.identity,
-                                .access = call.http.access};
+                                .access = call.http.access,
+                                .is_unfiltered = true};
   CO_TRY_LET(const gateway::AdminReply reply, co_await backend.admin.handle(std::move(request)));
   json::parse_options options;
   options.allow_invalid_utf8 = true;  // Paths of drives, and errors of other stores.

@@ -20,7 +20,8 @@ using enum Option::Kind;
 
 constexpr Option kId{"ID", text, "", "The access key.", true};
 constexpr Option kPolicyFile{"--policy-file", existing_file, "FILE", "Limit the key to what this policy allows."};
-constexpr Option kExpiresIn{"--expires-in", text, "DURATION", "The time until the key expires, or 'never'."};
+constexpr Option kExpiresIn =
+    limiting({"--expires-in", text, "DURATION", "The time until the key expires, or 'never'."});
 constexpr Option kDescription{"--description", text, "TEXT", "A note about the key's purpose."};
 
 constexpr Option kIdOptions[]{kId};

@@ -33,7 +33,7 @@ constexpr Option kAttachOptions[]{{"POLICY", texts, "", "The policies.", true},
                                   kAccountOption};
 constexpr Option kExplainOptions[]{
     {"ACTION", text, "", "An action such as s3:GetObject or s3tables:GetTableData.", true},
-    {"RESOURCE", text, "", "BUCKET[/KEY], or WAREHOUSE[/NAMESPACE[.TABLE]] for s3tables: actions, or the ARN of one."},
+    {"RESOURCE", text, "", "BUCKET[/KEY], or WAREHOUSE[/NAMESPACE[.TABLE]] for actions on tables, or the ARN of one."},
     {"--table", text, "NAME", "A table in the namespace that RESOURCE names."},
     {"--user", text, "NAME", "The caller is this user."},
     {"--role", text, "NAME", "The caller is a session of this role."},
@@ -41,6 +41,10 @@ constexpr Option kExplainOptions[]{
     {"--anonymous", flag, "", "The request is not signed."},
     {"--context", texts, "KEY=VALUE", "Condition keys, such as aws:SourceIp=10.0.0.7. A key may repeat."},
     kAccountOption};
+
+bool names_catalog(std::string_view action) {
+  return starts_with_ignoring_case(action, "s3tables:") || starts_with_ignoring_case(action, "firn:");
+}
 
 Result<std::string> policy_path(const Arguments& arguments) { return path_of_name("policies", arguments.text("NAME")); }
 
@@ -134,7 +138,8 @@ Result<ExplainedResource> parse_explained_resource(const std::string& action, st
   ExplainedResource named{.bucket = std::string(resource.substr(0, slash)), .table = table};
   if (slash != std::string::npos) named.path = resource.substr(slash + 1);
   const std::string name = lower_case(action);
-  const bool needs_table = name.starts_with("s3tables:") && name.find("table", name.find(':')) != std::string::npos &&
+  const bool needs_table = names_catalog(action) &&
+                           (name.find("table", name.find(':')) != std::string::npos || name.ends_with("access")) &&
                            name != "s3tables:listtables" && name.find("tablebucket") == std::string::npos;
   if (const std::size_t dot = named.path.rfind('.'); needs_table && table.empty() && dot != std::string::npos) {
     named.table = named.path.substr(dot + 1);
@@ -153,7 +158,7 @@ Result<object> request_explain(const Arguments& arguments, const Environment& en
   };
   TRY_LET(const ExplainedResource named, parse_explained_resource(action, resource, arguments.text("--table")));
   set("bucket", named.bucket);
-  set(lower_case(action).starts_with("s3tables:") ? "namespace" : "key", named.path);
+  set(names_catalog(action) ? "namespace" : "key", named.path);
   set("table", named.table);
   set("user", arguments.text("--user"));
   set("role", arguments.text("--role"));

@@ -1,5 +1,8 @@
+#include <array>
+
 #include "command.h"
 #include "commands/table.h"
+#include "firn/base/try.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -7,11 +10,37 @@
 namespace firn::cli {
 namespace {
 
-constexpr Option kUsageOptions[]{{"BUCKET", Option::Kind::text, "", "Show only this bucket."}};
+constexpr Option kUsageOptions[]{
+    {"BUCKET", Option::Kind::text, "", "Show only this bucket. WAREHOUSE/NAMESPACE shows the space of its tables."},
+    {"--by", Option::Kind::text, "account|tag:KEY", "Sum the buckets by their account, or by the value of a tag."}};
+
+Result<boost::json::object> request_namespace_usage(const Arguments& arguments, const Environment& environment) {
+  if (!arguments.text("--by").empty()) return usage("--by sums buckets, and not a namespace");
+  const std::string& target = arguments.text("BUCKET");
+  const std::string start = target.ends_with('/') || target.ends_with('.') ? target : target + '.';
+  boost::json::array tables;
+  for (std::string after;;) {
+    TRY_LET(const boost::json::object page,
+            call(arguments, environment, "GET", "tables",
+                 {{"warehouse", target.substr(0, target.find('/'))}, {"after", after}}));
+    for (const boost::json::value& row : array_at(page, "tables")) {
+      const std::string name(row.at("table").as_string());
+      if ((name + '.').starts_with(start))
+        tables.push_back({{"table", name}, {"space", object_at(row.as_object(), "space")}});
+    }
+    after = text_at(page, "next");
+    if (after.empty()) break;
+  }
+  if (tables.empty())
+    return client_error(Errc::no_such_table, "There is no table that you may see in " + printable(target) + ".");
+  return boost::json::object{{"tables", std::move(tables)}};
+}
 
 Result<boost::json::object> request_usage(const Arguments& arguments, const Environment& environment) {
+  if (arguments.text("BUCKET").find('/') != std::string::npos) return request_namespace_usage(arguments, environment);
   AdminClient::Parameters parameters;
-  parameters.emplace_back("space", "true");
+  add_parameter(parameters, arguments, "--by");
+  if (parameters.empty()) parameters.emplace_back("space", "true");
   if (const auto& bucket = arguments.text("BUCKET"); !bucket.empty()) parameters.emplace_back("bucket", bucket);
   return call(arguments, environment, "GET", "usage", std::move(parameters));
 }
@@ -49,7 +78,37 @@ std::string space_table(const boost::json::array& buckets) {
   return any ? "\n" + table.text() : std::string();
 }
 
+std::string namespace_table(const boost::json::array& tables) {
+  Table table({"TABLE", "LIVE DATA", "HISTORY", "METADATA FILES", "TRASH"}, {1, 2, 3, 4});
+  std::array<std::uint64_t, 4> sums{};
+  for (const auto& row : tables) {
+    const auto space = object_at(row.as_object(), "space");
+    std::vector<std::string> cells{text_at(row.as_object(), "table")};
+    for (std::size_t i = 0; i < sums.size(); ++i) {
+      sums[i] += number_at(space, kSpaceLabels[i].first);
+      cells.push_back(space.empty() ? "?" : format_bytes(number_at(space, kSpaceLabels[i].first)));
+    }
+    table.add(std::move(cells));
+  }
+  table.add({"total", format_bytes(sums[0]), format_bytes(sums[1]), format_bytes(sums[2]), format_bytes(sums[3])});
+  return table.text() + "\nAs automatic maintenance last measured them. `firn table show` measures one table now.\n";
+}
+
+std::string groups_table(const boost::json::array& groups) {
+  Table table({"NAME", "BUCKETS", "OBJECTS", "SIZE", "NONCURRENT SIZE", "TIERED SIZE"}, {1, 2, 3, 4, 5});
+  for (const auto& group : groups) {
+    const auto& row = group.as_object();
+    const std::string name = text_at(row, "name");
+    table.add({name.empty() ? "(no tag)" : name, std::to_string(number_at(row, "buckets")),
+               std::to_string(number_at(row, "objects")), format_bytes(number_at(row, "bytes")),
+               format_bytes(number_at(row, "noncurrent_bytes")), format_bytes(number_at(row, "tiered_bytes"))});
+  }
+  return table.text();
+}
+
 Report render_usage(const boost::json::object& usage, const Arguments&) {
+  if (usage.contains("tables")) return {namespace_table(array_at(usage, "tables"))};
+  if (usage.contains("groups")) return {groups_table(array_at(usage, "groups"))};
   Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
   const auto buckets = array_at(usage, "buckets");
   const auto add = [&table](const std::string& name, const boost::json::object& row, const std::string& uploads) {

@@ -60,6 +60,7 @@ using FileSystemNumbers = std::map<DriveIndex, std::size_t>;
 std::optional<Capacity> capacity_of(const volume::ClusterMap& map, const DriveSpaces& spaces,
                                     const FileSystemNumbers& file_systems, erasure::Shape shape);
 
+void add_bucket(StoredTotals& totals, const metadata::BucketUsage& used);
 /// Reads the usage of every bucket, one after the other.
 Task<ClusterSummary::Usage> count_usage(metadata::Client& metadata);
 

@@ -13,7 +13,7 @@ const subjects = [
 const levels = [
   { value: "read", label: "Read" },
   { value: "write", label: "Write: also create and change" },
-  { value: "admin", label: "Admin: also drop, rename and delete versions" },
+  { value: "admin", label: "Admin: also drop, maintain and share tables, or delete versions" },
   { value: "none", label: "None: revoke an earlier grant" },
 ];
 

@@ -21,7 +21,8 @@ struct AdminRequest {
   std::vector<std::pair<std::string, std::string>> parameters;  ///< Decoded, in the order sent.
   std::string body = {};
   Identity identity = {};
-  Access* access = nullptr;  ///< For the further resources that a route touches.
+  Access* access = nullptr;    ///< For the further resources that a route touches.
+  bool is_unfiltered = false;  ///< Another API has authorised the caller to see all rows.
 
   /// The first of that name, or `fallback`.
   std::string parameter(std::string_view name, std::string_view fallback = {}) const {
@@ -42,7 +43,8 @@ class AdminHandler {
  public:
   virtual ~AdminHandler() = default;
   /// The action that is checked for a route, with `path` as the resource. Must have static storage. Called
-  /// before authentication, for unknown routes too.
+  /// before authentication, for unknown routes too. For a policy::ScopedAction the gateway only checks that some
+  /// resource allows it.
   virtual std::string_view action([[maybe_unused]] std::string_view method,
                                   [[maybe_unused]] std::string_view path) const {
     return "firn:Admin";

@@ -39,6 +39,13 @@ class BucketAccess {
 /// Parses the settings once. The result lasts as long as they do. Errc::corrupt, so that the request fails closed.
 Result<const BucketAccess*> bucket_access(const objects::BucketSettings& settings, std::string_view bucket);
 
+/// The names under which a bucket's usage is summed.
+struct BucketLabels {
+  std::string account;
+  metadata::NameValues tags;
+};
+Task<BucketLabels> read_labels(objects::Store& store, BucketId bucket);
+
 /// The limit on the bytes of all versions of a bucket. 0: none.
 Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket);
 Task<> write_quota(objects::Store& store, BucketId bucket, std::uint64_t bytes);

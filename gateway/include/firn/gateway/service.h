@@ -88,7 +88,8 @@ struct ServiceRoute {
   /// The action or its resource is in the body, so the handler calls `access->check`. The gateway replaces the
   /// response with an error if the handler succeeds without that.
   bool handler_authorizes = false;
-  /// With that: `name` is a prefix, below which some resource must allow the action before a large body is read.
+  /// `name` is a prefix, below which some resource must allow the action. With `handler_authorizes`, that is only
+  /// checked before a large body is read.
   bool names_prefix = false;
   bool parses_json = false;  ///< The parsed body counts against the budget for documents too.
 };

@@ -20,4 +20,8 @@ inline constexpr std::string_view kFormerNameKeyPrefix = "named\n";
 Task<> remember_name(Client& client, BucketId bucket, TableName name);
 Task<std::optional<TableId>> find_former_holder(Client& client, BucketId bucket, TableName name, std::string uuid);
 
+/// Call it before a drop. For a day, no staged table can then treat the location as new.
+Task<> remember_location(Client& client, BucketId bucket, std::string location);
+Task<bool> was_table_location(Client& client, BucketId bucket, std::string location);
+
 }  // namespace firn::metadata

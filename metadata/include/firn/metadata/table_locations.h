@@ -1,8 +1,9 @@
 #pragma once
 
+#include <optional>
 #include <string>
 
-#include "firn/base/ids.h"
+#include "firn/metadata/catalog.h"
 
 namespace firn::metadata {
 
@@ -12,6 +13,13 @@ struct OverlapsTableLocation {
   using Response = bool;
   BucketId bucket;
   std::string location;
+};
+
+/// Query: the live table or view whose location holds the key. Needs feature level 4.
+struct GetTableAtKey {
+  using Response = std::optional<Table>;
+  BucketId bucket;
+  std::string key;
 };
 
 }  // namespace firn::metadata

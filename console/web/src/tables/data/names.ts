@@ -33,6 +33,12 @@ export function qualifiedName(table: TableName): string {
   return `${table.warehouse}/${joinLevels([...table.namespace, table.name])}`;
 }
 
+/** The table, its namespace and its warehouse, as `firn grant` takes them. */
+export function grantTargets({ warehouse, namespace, name }: TableName): [string, string, string] {
+  const path = (levels: string[]) => `${warehouse}/${joinLevels(levels).replaceAll("*", "\\*")}`;
+  return [path([...namespace, name]), `${path(namespace)}.*`, warehouse];
+}
+
 export function tableHref(table: TableName, tab?: string): string {
   return href("/tables", { table: qualifiedName(table), tab });
 }

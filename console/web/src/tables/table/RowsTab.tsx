@@ -43,7 +43,7 @@ function Rows({ loaded }: { loaded: LoadedTable }) {
     </EmptyState>
   );
   return (
-    <QueryState query={useFirstRows(loaded)} right="s3:GetObject">
+    <QueryState query={useFirstRows(loaded)} right="s3tables:GetTableData">
       {(result) => (
         <>
           <LeftOut result={result} />

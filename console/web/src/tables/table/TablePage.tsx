@@ -13,6 +13,7 @@ import {
   QueryState,
   StatusBadge,
   UserText,
+  useSession,
 } from "../../shared";
 import { healthOf } from "../data/jobs";
 import { joinLevels, qualifiedName, tableHref, type TableName } from "../data/names";
@@ -20,6 +21,7 @@ import { STATUS_RIGHT, useTableHistory, useTableMetadata, useTableStatus } from 
 import { useJobRequests } from "../data/requests";
 import type { LoadedTable, TableStatus } from "../data/types";
 import { useFilesDenied } from "../rows/queries";
+import { AccessTab } from "./AccessTab";
 import { ConnectTab } from "./ConnectTab";
 import { JobButton, JobProgress } from "./JobProgress";
 import { MaintenanceTab } from "./MaintenanceTab";
@@ -39,6 +41,7 @@ const TABS = new Map<string, { label: string; Tab: ComponentType<TabProps>; manu
   ["snapshots", { label: "Snapshots", Tab: SnapshotsTab, manual: "tables/cleanup.md" }],
   ["maintenance", { label: "Maintenance", Tab: MaintenanceTab, manual: "tables/maintenance.md" }],
   ["properties", { label: "Properties", Tab: PropertiesTab }],
+  ["access", { label: "Access", Tab: AccessTab, manual: "teams.md" }],
   ["connect", { label: "Connect", Tab: ConnectTab, manual: "tables/engines.md" }],
 ]);
 
@@ -74,7 +77,9 @@ function Content({ tab, isOffered, loaded, ...props }: ContentProps) {
 function useOfferedTabs(table: TableName, status: TabProps["status"], loaded: ContentProps["loaded"]): string[] {
   const history = useTableHistory(table, isDenied(status.error));
   const filesDenied = useFilesDenied(qualifiedName(table), loaded.data);
+  const mayReview = useSession().pages.includes("table-access");
   return [...TABS.keys()].filter((tab) => {
+    if (tab === "access") return mayReview && !!status.data?.built_in;
     if (tab === "maintenance") return !isDenied(status.error) || history.isSuccess;
     return !isDenied(loaded.error) && !(tab === "rows" && filesDenied);
   });

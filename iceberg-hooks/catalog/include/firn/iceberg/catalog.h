@@ -111,7 +111,9 @@ class Catalog {
   /// Errc::already_exists, no_such_namespace, location_conflict.
   Task<Loaded> create(const Caller& caller, const TableCreation& creation);
   /// Errc::access_denied unless the caller could complete a staged creation of this table at this location.
-  Task<> check_staged(const Caller& caller, const metadata::TableName& name, std::string uuid, std::string location);
+  /// Returns whether that rests on the caller's S3 rights.
+  Task<bool> check_staged(const Caller& caller, const metadata::TableName& name, std::string uuid,
+                          std::string location);
   /// The metadata file and the table's location must be in the warehouse.
   Task<Loaded> register_table(const Caller& caller, const TableRegistration& registration);
   /// Commits to all tables or to none, and returns them in order. Errc::commit_conflict means that nothing changed.

@@ -22,6 +22,8 @@ struct TableScope {
   std::optional<Uuid> id = {};
   std::string uuid = {};
   std::vector<std::string> path = {};  ///< The levels of the namespace, and the name.
+  /// The location is not the table's own. Only reads of its committed files need no S3 right.
+  bool is_shared = false;
 };
 
 /// The numbers are on disk.

@@ -27,6 +27,9 @@ inline constexpr std::size_t kDocumentBytesMax = 20 << 10;
 enum class Dialect : std::uint8_t { aws, minio };
 /// The element Id of a document in MinIO's dialect. The mark travels with the document through every release and site.
 inline constexpr std::string_view kMinioPolicyId = "firn:minio";
+/// The element Id of a document that may allow "firn:" actions on single buckets and tables. Such an Allow gave nothing
+/// in release 0.3.0, and so gives nothing without the mark.
+inline constexpr std::string_view kResourcePolicyId = "firn:resources";
 
 /// Limits the matching for one request. A step takes one or two nanoseconds. Threads: one at a time.
 class Budget {
@@ -110,6 +113,11 @@ class Policy {
   virtual ~Policy() = default;
 
   virtual Verdict evaluate(const Question& question) const = 0;
+  /// Asks only the Deny statements that name an action, a resource or a condition key of "s3tables". A Deny of
+  /// everything outside a bucket is not meant to hide the tables' files in that bucket.
+  virtual Verdict evaluate_table_denies(const Question& question) const = 0;
+  virtual bool has_table_denies() const = 0;
+  virtual bool has_resource_mark() const = 0;
   virtual Dialect dialect() const = 0;
   virtual std::string_view sid(std::uint32_t statement) const = 0;
   /// By the rules of S3's public access block.
