@@ -260,8 +260,7 @@ CURLcode Transfer::on_tls_context(CURL*, void* context, void* data) {
 
 /// libcurl 7.88 would parse the bundle for each connection, on the io thread, if it also had to search the directory.
 CURLcode Transfer::trust_system(CURL*, void* context, void*) {
-  const bool installed =
-      trust_system_authorities(static_cast<SSL_CTX*>(context), curl_version_info(CURLVERSION_NOW)->capath);
+  const bool installed = trust_system_authorities(static_cast<SSL_CTX*>(context));
   return installed ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
 }
 

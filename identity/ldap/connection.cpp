@@ -157,8 +157,7 @@ Result<> Connection::secure(const Options& options) {
   LDAP* const handle = handle_.get();
   const int demand = options.verifies_certificate ? LDAP_OPT_X_TLS_HARD : LDAP_OPT_X_TLS_NEVER;
   const char* const ca_file = options.ca_file.empty() ? system_ca_bundle() : options.ca_file.c_str();
-  const bool names_ca = !options.ca_file.empty() || !options.ca_directory.empty();
-  const std::string ca_directory = names_ca ? options.ca_directory : system_ca_directory();
+  const std::string& ca_directory = options.ca_directory;
   // With GnuTLS, libldap ignores the minimum version.
   const LibraryText package = text_option(handle, LDAP_OPT_X_TLS_PACKAGE);
   const bool is_gnutls = package != nullptr && std::string_view(package.get()) == "GnuTLS";

@@ -97,6 +97,7 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   if (!config) return config;
   config->literal_settings = kept;
   TRY_LET(services.console, understand_console(settings->values, config->warnings));
+  services.ca_directory = settings->ca_directory;
   services.has_console_path = has_console_path(settings->values);
   TRY_LET(const std::uint64_t pack_after, number_of(settings->values, Key::pack_after));
   if (pack_after > kPackAfterSecondsMax) return bad_value(settings->values, Key::pack_after, "write at most 3650d");

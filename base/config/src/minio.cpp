@@ -110,10 +110,7 @@ Result<> find_certificates(Settings& settings, const std::string& config_dir, co
   std::error_code ignored;
   // A home directory that this user cannot search is no reason to fail.
   if (!named && !fs::exists(directory, ignored)) return {};
-  if (!given(values, Key::ldap_ca) && !entries_of(directory / "CAs").empty()) {
-    given(settings.values, Key::ldap_ca) =
-        Value{.source = Source::minio, .words = {(directory / "CAs").string()}, .origin = origin};
-  }
+  settings.ca_directory = directory / "CAs";
   if (is_present(directory / "public.crt") || is_present(directory / "private.key")) {
     return use_certificates(settings, directory, origin);
   }

@@ -12,8 +12,8 @@ namespace firn::config {
 /// Lays a command line's values over `values`. As on MinIO, MINIO_VOLUMES overrides the directories after `server`.
 void lay_arguments_over(Values& values, const Values& arguments, Warnings& warnings);
 
-/// Fills in tls_cert, tls_key, peer_tls_ca and ldap_ca from certs_dir. `firnd server` defaults to `config_dir`/certs,
-/// and `config_dir` to ~/.minio.
+/// Fills in tls_cert, tls_key, peer_tls_ca and `ca_directory` from certs_dir. `firnd server` defaults to
+/// `config_dir`/certs, and `config_dir` to ~/.minio.
 Result<> find_certificates(Settings& settings, const std::string& config_dir, const Environment& environment);
 
 /// Sets `config.parity` and `config.initial_erasure`. Needs the drives and the cluster in `config`.

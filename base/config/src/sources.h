@@ -38,6 +38,7 @@ struct Settings {
   /// Requests for protection that Firn does not provide.
   Warnings unsupported;
   bool server = false;  ///< Started as `firnd server`.
+  std::string ca_directory = {};
 };
 
 /// Reads all sources, and normalises each value once. `yaml` holds the bytes of the --config file.

@@ -53,7 +53,7 @@ Settings settings_of(const Target& target) {
   if (target.tls) settings.emplace_back("ssl.endpoint.identification.algorithm", "https");
   if (!target.ca_pem.empty()) {
     settings.emplace_back("ssl.ca.pem", target.ca_pem);
-  } else if (const char* const bundle = openssl_fallback_ca_bundle()) {
+  } else if (const char* const bundle = target.tls ? system_ca_bundle() : nullptr) {
     settings.emplace_back("ssl.ca.location", bundle);
   }
   if (!target.sasl.empty()) {

@@ -34,6 +34,7 @@ struct Services {
   std::string audit_table;
   std::chrono::seconds audit_retention{0};  ///< Zero: rows stay.
   Tracing tracing;
+  std::string ca_directory;  ///< Further CAs for outgoing TLS, or empty.
 };
 
 /// As `load` in config.h.
