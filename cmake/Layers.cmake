@@ -92,7 +92,7 @@ set(ALLOW_iceberg_system     ${TABLE_JOBS} gateway iceberg_catalog iceberg_sched
 
 # The programs without their `main`.
 set(ALLOW_server             ${ALLOW_admin} admin audit changelog console iam_api iceberg_catalog iceberg_pins
-                             iceberg_tiering tracing)  # tools/firnd
+                             iceberg_tasks iceberg_tiering tracing)  # tools/firnd
 set(ALLOW_cli                backup_store config gateway iceberg_model node objects outbound) # tools/firn
 
 # `all` does not build this, `./dev test` does: every module links from its declared DEPS alone.

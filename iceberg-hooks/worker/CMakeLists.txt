@@ -1,14 +1,16 @@
-# The tasks and messages that firnd and the worker share.
+# The tasks, messages and sandbox that firnd and the worker share.
 firn_library(iceberg_tasks
   SOURCES
     protocol/frame.cpp
     protocol/payload.cpp
     protocol/row_encoding.cpp
     protocol/row_map.cpp
+    protocol/sandbox.cpp
   HEADERS
     protocol/include/firn/iceberg/row_encoding.h
     protocol/include/firn/iceberg/row_map.h
     protocol/include/firn/iceberg/worker_protocol.h
+    protocol/include/firn/iceberg/worker_sandbox.h
     protocol/include/firn/iceberg/worker_tasks.h
   INCLUDE_DIR protocol/include
   DEPS base iceberg_format

@@ -3,6 +3,7 @@
 The runtime is runc, because Debian's crun does not support a machine with both cgroup versions.
 """
 
+import errno
 import json
 import os
 import pathlib
@@ -18,7 +19,8 @@ import pytest
 from dist import workload
 from harness.certificates import Authority
 from harness.package import run
-from harness.server import ACCESS_KEY, SECRET_KEY, find_binary
+from harness.server import ACCESS_KEY, REPOSITORY, SECRET_KEY, find_binary
+from harness.worker_probe import ATTEMPTS, errors_in, probing_worker
 
 CREDENTIAL = {"FIRN_ROOT_USER": ACCESS_KEY, "FIRN_ROOT_PASSWORD": SECRET_KEY}
 # A server that listens on 127.0.0.1 alone does not respond here.
@@ -129,6 +131,18 @@ def test_it_serves_compacts_and_keeps_its_data_without_privileges(podman):
     podman.start()
     podman.await_health()
     podman.run_workload("check")
+
+
+@pytest.mark.parametrize("profile", [[], [f"--security-opt=seccomp={REPOSITORY}/deploy/seccomp/firn.json"]],
+                         ids=["default", "firn"])
+def test_the_table_worker_reaches_no_file_socket_or_program(podman, tmp_path, profile):
+    tmp_path.chmod(0o777)
+    worker = probing_worker(tmp_path, "/usr/lib/firn/firn-table-worker", 9000)
+    podman.start(f"--volume={tmp_path}:{tmp_path}", f"--env=FIRN_TABLE_WORKER={worker}", *profile)
+    podman.await_health()
+    podman.run_workload("write")
+    podman.attempt("exec", "firn", "firn", "table", "compact", "lake/db.numbers")
+    assert errors_in(podman.attempt("logs", "firn").stderr) == dict.fromkeys(ATTEMPTS, errno.EPERM)
 
 
 def test_the_default_image_stays_root_if_started_as_root(podman):

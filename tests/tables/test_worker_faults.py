@@ -180,7 +180,7 @@ def idle_worker(make_server, tmp_path):
     request = TableAdmin(server).start("compact", table.full_name)
     wait_for(gate.starts)
     (pid,) = workers(server)
-    assert pathlib.Path(f"/proc/{pid}/environ").read_bytes() == b""
+    assert pathlib.Path(f"/proc/{pid}/environ").read_bytes() == b"JE_ARROW_MALLOC_CONF=background_thread:false\0"
     server.process.send_signal(signal.SIGSTOP)
     wait_for(lambda: status_of(server.process.pid)[0] == "T")
     gate.open()
@@ -190,7 +190,8 @@ def idle_worker(make_server, tmp_path):
 
 def is_confined(pid):
     limits = pathlib.Path(f"/proc/{pid}/limits").read_text().splitlines()
-    return any(line.startswith("Max data size") and "unlimited" not in line for line in limits)
+    is_limited = any(line.startswith("Max data size") and "unlimited" not in line for line in limits)
+    return is_limited and status_of(pid)[0] == "S"
 
 
 def test_a_worker_is_confined_and_its_death_costs_one_task(idle_worker):

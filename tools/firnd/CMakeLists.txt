@@ -30,4 +30,4 @@ set_source_files_properties(banner.cpp console_service.cpp trace_service.cpp
 
 firn_tool(firnd
   SOURCES main.cpp ${PROJECT_SOURCE_DIR}/tools/cpu_check.cpp
-  DEPS base config server)
+  DEPS base config iceberg_tasks server tls)

@@ -23,9 +23,11 @@
 #include "firn/config/help_text.h"
 #include "firn/config/services.h"
 #include "firn/config/settings.h"
+#include "firn/iceberg/worker_sandbox.h"
 #include "firn/node/numbers/assignment.h"
 #include "firn/node/resources/resource_plan.h"
 #include "firn/node/run_state.h"
+#include "firn/tls/ca_bundle.h"
 #include "server.h"
 
 namespace {
@@ -163,6 +165,8 @@ int serve(firn::config::Config config, const firn::config::Services& services) {
   firn::log::set_level(config.log_level);
   warn_of_unknown_variables();
   for (const auto& warning : std::exchange(config.warnings, {})) firn::log::warn("{}", warning);
+  if (const auto warning = firn::iceberg::sandbox_warning(); !warning.empty()) firn::log::warn("{}", warning);
+  firn::trust_directory(services.ca_directory);
   raise_descriptor_limit();
   Signals signals(block_answered_signals());
   auto server = start(std::move(config), services, signals);

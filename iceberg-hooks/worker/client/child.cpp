@@ -62,7 +62,8 @@ int become_worker(char* const* arguments, const Child& ends) {
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
-  const std::array<char*, 1> environment{nullptr};
+  // Arrow's jemalloc would start a thread before `main`, and Landlock binds only the thread that asks for it.
+  const std::array<char*, 2> environment{const_cast<char*>("JE_ARROW_MALLOC_CONF=background_thread:false"), nullptr};
   execve(arguments[0], arguments, environment.data());
   return errno;
 }

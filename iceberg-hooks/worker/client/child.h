@@ -18,7 +18,7 @@ struct Child {
   int errors = -1;  ///< The process's standard error. Does not block.
 };
 
-/// Blocks. The process gets no environment and no descriptor of the server. Errc::internal with a reason for operators.
+/// Blocks. The process gets no variable and no descriptor of the server. Errc::internal with a reason for operators.
 Result<Child> spawn_worker(const WorkerOptions& options);
 
 struct Exit {

@@ -1,6 +1,7 @@
 // firn-table-worker: decodes users' Parquet pages and bitmaps for firnd, so that a crash costs one task.
 #include <arrow/config.h>
 #include <arrow/io/interfaces.h>
+#include <arrow/util/cpu_info.h>
 #include <arrow/util/thread_pool.h>
 #include <fmt/format.h>
 #include <parquet/exception.h>
@@ -19,6 +20,7 @@
 #include "channel.h"
 #include "deletes/carry.h"
 #include "deletes/references.h"
+#include "firn/iceberg/worker_sandbox.h"
 #include "rewrite.h"
 #include "server_host.h"
 
@@ -30,7 +32,7 @@ using protocol::Kind;
 constexpr int kNiceness = 10;
 
 /// Makes the process yield CPU and memory to the server. Only the memory limit is essential.
-arrow::Status confine([[maybe_unused]] std::uint64_t memory_bytes) {
+arrow::Status limit_resources([[maybe_unused]] std::uint64_t memory_bytes) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);  // If firnd is already gone, the socket is closed.
   setpriority(PRIO_PROCESS, 0, std::max(kNiceness, getpriority(PRIO_PROCESS, 0)));
   std::ofstream("/proc/self/oom_score_adj") << 1000;
@@ -48,8 +50,16 @@ arrow::Status confine([[maybe_unused]] std::uint64_t memory_bytes) {
 arrow::Status start_arrow() {
   // mimalloc reserves address space ahead, which counts against RLIMIT_DATA.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 1);
+  arrow::internal::CpuInfo::GetInstance();  // It may read /proc and /sys.
   ARROW_RETURN_NOT_OK(arrow::SetCpuThreadPoolCapacity(1));
   return arrow::io::SetIOThreadPoolCapacity(1);
+}
+
+arrow::Status confine(std::uint64_t memory_bytes) {
+  ARROW_RETURN_NOT_OK(limit_resources(memory_bytes));
+  ARROW_RETURN_NOT_OK(start_arrow());
+  const Result<> entered = enter_sandbox();
+  return entered ? arrow::Status::OK() : arrow::Status::IOError(entered.error().message);
 }
 
 template <class Request, class Outcome>
@@ -79,7 +89,6 @@ arrow::Result<std::string> run_next_task() {
 
 /// Returns the first error. The server starts a new process after it.
 arrow::Status serve() try {
-  ARROW_RETURN_NOT_OK(start_arrow());
   while (true) {
     ARROW_ASSIGN_OR_RAISE(const std::string result, run_next_task());
     ARROW_RETURN_NOT_OK(send_message(Kind::result, result));
@@ -129,5 +138,6 @@ int main(int count, char** arguments) {
     fmt::print(stderr, "firnd starts this program for table maintenance. It has one other use: --version\n");
     return 2;
   }
-  return firn::iceberg::worker::run_worker(memory_bytes);
+  // The exit handlers of sanitizer and profile builds need files, which the sandbox denies.
+  std::_Exit(firn::iceberg::worker::run_worker(memory_bytes));
 }
