@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <functional>
 #include <iterator>
@@ -18,6 +19,8 @@ constexpr std::size_t kQueuedSpansMax = 20'000;
 /// About 500 KB of JSON. Collectors take 4 MiB or more.
 constexpr std::size_t kBatchSpansMax = 1'000;
 constexpr std::chrono::milliseconds kExportInterval{500}, kExportTimeout{10'000};
+/// As OTLP/HTTP lists them.
+constexpr std::array kRetryableStatuses{429U, 502U, 503U, 504U};
 
 }  // namespace
 
@@ -28,7 +31,8 @@ Exporter::Exporter(Runtime& runtime, Options options)
                                              .ca_pem = options_.ca_pem,
                                              .connections_max = 2,
                                              .stall_timeout = kExportTimeout,
-                                             .timeout = kExportTimeout}),
+                                             .timeout = kExportTimeout,
+                                             .obeys_retry_after = true}),
       exported_(metrics().counter("firn_trace_spans_exported_total", "Spans that the collector accepted")),
       dropped_(metrics().counter("firn_trace_spans_dropped_total", "Spans that were not delivered")) {}
 
@@ -59,18 +63,30 @@ std::vector<trace::Record> Exporter::take_batch() {
   return batch;
 }
 
+void Exporter::requeue(std::vector<trace::Record> batch) {
+  const std::lock_guard lock(mutex_);
+  if (queue_.size() + batch.size() > kQueuedSpansMax) return dropped_.add(batch.size());
+  queue_.insert(queue_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
+}
+
 Task<> Exporter::flush() {
   for (std::size_t taken = 0; taken < kQueuedSpansMax; taken += kBatchSpansMax) {
-    const std::vector<trace::Record> batch = take_batch();
+    std::vector<trace::Record> batch = take_batch();
     if (batch.empty()) break;
-    const Result<> sent = co_await send(batch);
-    (sent ? exported_ : dropped_).add(batch.size());
-    if (!sent || batch.size() < kBatchSpansMax) co_return sent;
+    const Result<std::size_t> rejected = co_await send(batch);
+    if (rejected.code() == Errc::slow_down) {
+      requeue(std::move(batch));
+      co_return rejected.error();
+    }
+    dropped_.add(rejected ? *rejected : batch.size());
+    if (!rejected) co_return rejected.error();
+    exported_.add(batch.size() - *rejected);
+    if (batch.size() < kBatchSpansMax) break;
   }
   co_return Unit{};
 }
 
-Task<> Exporter::send(const std::vector<trace::Record>& spans) {
+Task<std::size_t> Exporter::send(const std::vector<trace::Record>& spans) {
   const std::string& path = options_.url.path;
   outbound::Request request{.method = "POST", .path = path == "/" ? "/v1/traces" : path, .idempotent = true};
   request.headers.emplace_back("Content-Type", "application/json");
@@ -81,8 +97,9 @@ Task<> Exporter::send(const std::vector<trace::Record>& spans) {
   CO_TRY_LET(request.body, co_await run_blocking(runtime_, encode));
   const Result<outbound::Response> response = co_await client_.send(request);
   if (!response) co_return error(response.error().code, response.error().message);
-  if (response->status / 100 == 2) co_return Unit{};
-  co_return error(Errc::io_error, fmt::format("{} returned status {}", options_.url.origin.text(), response->status));
+  if (response->status / 100 == 2) co_return std::min<std::size_t>(rejected_spans(response->body), spans.size());
+  const Errc code = std::ranges::count(kRetryableStatuses, response->status) != 0 ? Errc::slow_down : Errc::io_error;
+  co_return error(code, fmt::format("{} returned status {}", options_.url.origin.text(), response->status));
 }
 
 }  // namespace firn::tracing

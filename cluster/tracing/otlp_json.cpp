@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <string_view>
 #include <utility>
 #include <variant>
 
+#include "firn/base/numbers.h"
 #include "firn/base/printable_ascii.h"
 
 namespace firn::tracing {
@@ -62,6 +64,18 @@ std::string encode_spans(const Resource& resource, std::span<const trace::Record
   json::object request;
   request["resourceSpans"].emplace_array().push_back(std::move(process));
   return json::serialize(request);
+}
+
+std::uint64_t rejected_spans(std::string_view response) {
+  constexpr std::size_t kResponseBytesMax = 64 << 10;
+  if (response.size() > kResponseBytesMax) return 0;
+  boost::system::error_code failure;
+  const json::value root = json::parse(response, failure);
+  const json::value* const count = root.find_pointer("/partialSuccess/rejectedSpans", failure);
+  if (count == nullptr) return 0;
+  // Protobuf's JSON has a 64-bit integer as text or as a number.
+  if (count->is_string()) return parse_number(std::string_view(count->get_string())).value_or(0);
+  return count->to_number<std::uint64_t>(failure);
 }
 
 }  // namespace firn::tracing

@@ -35,8 +35,9 @@ class SpanReceiver(http.server.ThreadingHTTPServer):
             body = self.rfile.read(int(self.headers["Content-Length"]))
             self.server.keep(self.path, self.headers["Authorization"], body)
             self.send_response(self.server.status)
-            self.send_header("Content-Length", "0")
+            self.send_header("Content-Length", str(len(self.server.response)))
             self.end_headers()
+            self.wfile.write(self.server.response)
 
         def log_message(self, *_: Any) -> None:
             pass
@@ -44,6 +45,7 @@ class SpanReceiver(http.server.ThreadingHTTPServer):
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), self.Handler)
         self.url, self.status = f"http://127.0.0.1:{self.server_port}", 200
+        self.response = b""
         self.spans: list[Span] = []
         self.posts: list[tuple[str, str, bytes]] = []
         threading.Thread(target=self.serve_forever, daemon=True).start()

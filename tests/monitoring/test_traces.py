@@ -98,6 +98,30 @@ def test_a_failing_collector_costs_only_spans(traced, receiver):
     health.healthy(server)
 
 
+@pytest.mark.parametrize("count", [b"1", b'"1"', b'"99999"'])
+def test_rejected_spans_count_as_dropped(traced, receiver, count):
+    receiver.response = b'{"partialSuccess": {"rejectedSpans": %s}}' % count
+    server = traced()
+    server.client().put_object(Bucket="raw", Key="k")
+    receiver.trace_with("PutObject", None)
+
+    def counts_agree():
+        counted = [server.metrics()[f"firn_trace_spans_{name}_total"] for name in ("dropped", "exported")]
+        rejected = len(receiver.posts if b"1" in count else receiver.spans)
+        return counted == [rejected, len(receiver.spans) - rejected]
+
+    eventually(counts_agree)
+
+
+def test_spans_wait_for_a_busy_collector(traced, receiver):
+    receiver.status = 429
+    server = traced()
+    eventually(lambda: len(receiver.posts) > 3)  # The HTTP client itself tries three times.
+    receiver.status = 200
+    eventually(lambda: server.metrics()["firn_trace_spans_exported_total"] > 0)
+    assert server.metrics()["firn_trace_spans_dropped_total"] == 0
+
+
 def test_the_transfers_of_a_tier_are_spans_of_their_job_and_of_their_request(traced, receiver, make_tier):  # noqa: F811
     server = traced()
     make_tier().add(server)

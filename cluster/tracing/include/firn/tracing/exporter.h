@@ -44,7 +44,9 @@ class Exporter final : public trace::Sink {
  private:
   Task<jobs::Outcome> step();
   std::vector<trace::Record> take_batch();
-  Task<> send(const std::vector<trace::Record>& spans);
+  void requeue(std::vector<trace::Record> batch);
+  /// Returns how many the collector rejected. Errc::slow_down if it asks for a retry.
+  Task<std::size_t> send(const std::vector<trace::Record>& spans);
 
   Runtime& runtime_;
   const Options options_;
