@@ -188,6 +188,7 @@ firn_library(gateway
     s3/xml_reader.h
     s3/xml_writer.cpp
     s3/xml_writer.h
+    s3/yielding.h
     s3/stored_parts.cpp
     s3/stored_parts.h
     s3/decision_log.cpp

@@ -7,6 +7,7 @@
 #include "firn/objects/names.h"
 #include "s3/checksum_headers.h"
 #include "s3/error_elements.h"
+#include "s3/yielding.h"
 
 namespace firn::gateway {
 
@@ -18,9 +19,7 @@ Result<> check_md5(const std::string& expected, const std::string& calculated) {
 }
 
 /// Compares a document with what its headers and trailers promise.
-Result<> check_document(const objects::Integrity& integrity, objects::BodySource& source, const std::string& document) {
-  objects::BodyHasher hasher(integrity.stated);
-  hasher.update(as_bytes(document));
+Result<> check_document(const objects::Integrity& integrity, objects::BodySource& source, objects::BodyHasher& hasher) {
   if (auto same = check_md5(integrity.md5, hasher.finish_md5()); !same) return same;
   auto trailing = source.trailing_checksum();
   if (!trailing) return std::move(trailing).error();
@@ -68,7 +67,10 @@ Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::s
 Task<Document> read_plain_document(Request& request, std::size_t bytes_max) {
   CO_TRY_LET(const std::string expected_md5, stated_md5(request));
   CO_TRY_LET(Document document, co_await read_whole_body(*request.body, *request.documents, bytes_max));
-  if (!expected_md5.empty()) CO_TRY(check_md5(expected_md5, md5(as_bytes(document.text))));
+  if (expected_md5.empty()) co_return document;
+  Hasher hasher(HashAlgorithm::md5);
+  co_await hash_yielding(hasher, document.text);
+  CO_TRY(check_md5(expected_md5, hasher.finish()));
   co_return document;
 }
 
@@ -80,7 +82,9 @@ Task<Document> read_document(Request& request, std::size_t bytes_max, bool diges
   }
   CO_TRY_LET(Document document, co_await read_whole_body(*request.body, *request.documents, bytes_max));
   HttpBodySource source(*request.body, document.text.size(), integrity.stated);
-  CO_TRY(check_document(integrity, source, document.text));
+  objects::BodyHasher hasher(integrity.stated);
+  co_await hash_yielding(hasher, document.text);
+  CO_TRY(check_document(integrity, source, hasher));
   co_return document;
 }
 

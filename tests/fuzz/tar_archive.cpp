@@ -18,10 +18,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto* const block = reinterpret_cast<const unsigned char*>(archive.data() + at);
     archive.replace(at + 148, 6, fmt::format("{:06o}", std::accumulate(block, block + 512, 0U)));
   }
-  const auto members = firn::gateway::read_tar(archive);
-  if (!members) return 0;
+  firn::gateway::TarReader reader(archive);
+  firn::Result<bool> more = true;
+  while (more && *more) more = reader.advance(1000);
+  if (!more) return 0;
   std::size_t bytes = 0;
-  for (const firn::gateway::TarMember& member : *members) bytes += 512 + member.content.size();
+  for (const firn::gateway::TarMember& member : reader.take_members()) {
+    FIRN_ASSERT(member.name.size() <= firn::gateway::kTarNameBytesMax + 1);
+    bytes += 512 + member.content.size();
+  }
   FIRN_ASSERT(bytes <= size);
   return 0;
 }

@@ -100,6 +100,17 @@ def test_each_file_of_a_batch_needs_its_right_and_the_batch_obeys_the_quota(serv
     assert user.put(f"/{bucket}/batch.tar", body=expanding, headers=BATCH).code == "QuotaExceeded"
 
 
+def test_a_batch_that_ignores_errors_skips_a_guarded_file(server, s3, bucket):
+    Rest(server, bucket).create_namespace("db")
+    TableWriter(server, bucket, "t").create(2)
+    before, others = contents(s3, bucket), {f"other/{number}": b"xx" for number in range(40)}
+    body = archive(*((key, b"xx") for key in before), *others.items())
+    assert server.wire().put(f"/{bucket}/batch.tar", body=body, headers=BATCH).status == 403
+    lenient = BATCH | {"x-amz-meta-minio-snowball-ignore-errors": "true"}
+    assert server.wire().put(f"/{bucket}/batch.tar", body=body, headers=lenient).status == 200
+    assert contents(s3, bucket) == before | others
+
+
 @pytest.mark.parametrize("versioned", [False, True])
 @pytest.mark.parametrize(("key", "left"), [("d", ["d!", "d2/x"]), ("d/", ["d", "d!", "d2/x"])])
 def test_a_forced_deletion_removes_all_versions_of_a_key_and_its_folder(server, s3, bucket, versioned, key, left):

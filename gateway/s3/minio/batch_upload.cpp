@@ -2,10 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/post.hpp>
 #include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <filesystem>
 #include <memory>
 #include <set>
 #include <string>
@@ -29,6 +26,7 @@
 #include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
+#include "s3/yielding.h"
 
 namespace firn::gateway {
 namespace {
@@ -37,10 +35,13 @@ namespace {
 /// For a compressed one, this limits both forms together.
 constexpr std::size_t kArchiveBytesMax = 32 << 20;
 constexpr std::size_t kInflateStepBytes = 256 << 10;
+/// A block costs time even if it is empty. gzip makes about 1,000 for the largest archive, and a flush adds two.
+constexpr std::size_t kDeflateBlocksMax = 100'000;
 /// Writes that are under way at once share the log's syncs.
 constexpr std::size_t kConcurrentPuts = 16;
 constexpr std::size_t kRecordBytesMax = 8 << 10;
 
+constexpr std::string_view kIgnoreErrorsHeader = "x-amz-meta-minio-snowball-ignore-errors";
 constexpr std::string_view kGzipMagic = "\x1f\x8b";
 /// zstd, LZ4, S2 or Snappy, and bzip2.
 constexpr auto kOtherMagics =
@@ -55,33 +56,59 @@ Task<> gunzip(Document& archive) {
   if (inflateInit2(&stream, MAX_WBITS + 16) != Z_OK) co_return Errc::slow_down;
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> owned(&stream, inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(archive.text.data());
-  stream.avail_in = static_cast<uInt>(archive.text.size());
+  const Bytef* const end = stream.next_in + archive.text.size();
+  std::size_t blocks = 0;
   std::string plain;
-  for (int status = Z_OK; status != Z_STREAM_END || stream.avail_in > 0;) {
+  for (int status = Z_OK; status != Z_STREAM_END || stream.next_in != end;) {
     if (status == Z_STREAM_END) inflateReset(&stream);  // A gzip file may have several members.
     if (stream.avail_out == 0) {
       if (archive.text.size() + plain.size() >= kArchiveBytesMax) co_return archive_too_large();
       if (!archive.memory.grow(kInflateStepBytes)) co_return Errc::slow_down;
-      co_await boost::asio::post(co_await boost::asio::this_coro::executor, boost::asio::use_awaitable);
       plain.resize(plain.size() + kInflateStepBytes);
       stream.next_out = reinterpret_cast<Bytef*>(plain.data() + plain.size() - kInflateStepBytes);
       stream.avail_out = kInflateStepBytes;
     }
-    status = inflate(&stream, Z_NO_FLUSH);
+    co_await yield_thread();
+    stream.avail_in = static_cast<uInt>(std::min(static_cast<std::size_t>(end - stream.next_in), kInflateStepBytes));
+    status = inflate(&stream, Z_BLOCK);
+    // zlib reports no progress if a block ends in bits that it had already read.
+    if (status == Z_BUF_ERROR && stream.avail_in > 0) status = Z_OK;
     if (status != Z_OK && status != Z_STREAM_END)
       co_return client_error(Errc::invalid_request, "The gzip data is damaged.");
+    if (++blocks > kDeflateBlocksMax)
+      co_return client_error(Errc::invalid_request, "The gzip data has too many blocks.");
   }
   plain.resize(plain.size() - stream.avail_out);
   archive.text = std::move(plain);
   co_return Unit{};
 }
 
-/// Empty for the archive's own root. A name cannot lead out of the prefix.
-std::string key_of(const TarMember& member, std::string_view prefix) {
-  const auto cleaned = [](std::string_view name) {
-    return std::string(trimmed(std::filesystem::path("/" + std::string(name)).lexically_normal().native(), "/"));
-  };
-  const std::string name = cleaned(member.name), folder = cleaned(prefix);
+Task<std::vector<TarMember>> read_tar(std::string_view archive) {
+  for (TarReader reader(archive);;) {
+    CO_TRY_LET(const bool more, reader.advance(kYieldAfterBytes));
+    if (!more) co_return reader.take_members();
+    co_await yield_thread();
+  }
+}
+
+/// Without ".", ".." and empty segments. std::filesystem would allocate for each segment.
+std::string normal_path(std::string_view path) {
+  std::string normal;
+  while (!path.empty()) {
+    const std::string_view segment = path.substr(0, path.find('/'));
+    path.remove_prefix(std::min(path.size(), segment.size() + 1));
+    if (segment == "..") {
+      if (!normal.empty()) normal.erase(normal.rfind('/'));
+    } else if (!segment.empty() && segment != ".") {
+      (normal += '/') += segment;
+    }
+  }
+  return normal.erase(0, 1);
+}
+
+/// Empty for the archive's own root. A name cannot lead out of the folder.
+std::string key_of(const TarMember& member, const std::string& folder) {
+  const std::string name = normal_path(member.name);
   if (name.empty()) return {};
   return folder + (folder.empty() ? "" : "/") + name + (member.is_directory ? "/" : "");
 }
@@ -144,6 +171,7 @@ class AsMember {
 
 Task<objects::PutRequest> admit_member(Request& request, std::string key, const TarMember& member,
                                        const Fields& shared) {
+  if (member.name.size() > kTarNameBytesMax) co_return Errc::key_too_long;
   CO_TRY(objects::check_key(key));
   CO_TRY_LET(const Fields headers, headers_of(member, shared));
   const AsMember as_member(request, std::move(key), headers);
@@ -161,7 +189,7 @@ Task<> store_member(objects::Store& store, objects::PutRequest put, std::string_
 /// Stores a few objects at a time, and those of one key in their order.
 class MemberWriter {
  public:
-  explicit MemberWriter(objects::Store& store) : store_(store) {}
+  MemberWriter(objects::Store& store, bool skips_rejected) : store_(store), skips_rejected_(skips_rejected) {}
 
   Task<> add(objects::PutRequest put, std::string_view content) {
     if (keys_.size() == kConcurrentPuts || keys_.contains(put.key)) CO_TRY(co_await flush());
@@ -176,12 +204,16 @@ class MemberWriter {
     const auto here = [&executor](std::size_t) { return executor; };
     std::vector<Task<>> puts = std::exchange(puts_, {});
     const std::vector<Result<>> results = co_await gather_on(here, std::move(puts));
-    for (const Result<>& result : results) CO_TRY(result);
+    for (const Result<>& result : results) {
+      // Only the write itself finds out that a table guards the key.
+      if (!skips_rejected_ || result.code() != Errc::object_pinned) CO_TRY(result);
+    }
     co_return Unit{};
   }
 
  private:
   objects::Store& store_;
+  const bool skips_rejected_;
   std::set<std::string> keys_;
   std::vector<Task<>> puts_;
 };
@@ -189,13 +221,14 @@ class MemberWriter {
 /// Without a writer it only checks the members.
 Task<> visit_members(Request& request, const std::vector<TarMember>& members, MemberWriter* writer) {
   CO_TRY_LET(const bool skips_directories, read_boolean_header(request, "x-amz-meta-minio-snowball-ignore-dirs"));
-  CO_TRY_LET(const bool skips_rejected, read_boolean_header(request, "x-amz-meta-minio-snowball-ignore-errors"));
-  const std::string_view prefix = request.header("x-amz-meta-minio-snowball-prefix");
+  CO_TRY_LET(const bool skips_rejected, read_boolean_header(request, kIgnoreErrorsHeader));
+  const std::string folder = normal_path(request.header("x-amz-meta-minio-snowball-prefix"));
   const Fields shared = shared_headers(*request.headers);
   for (const TarMember& member : members) {
-    std::string key = key_of(member, prefix);
-    if (key.empty() || (member.is_directory && skips_directories)) continue;
-    co_await boost::asio::post(co_await boost::asio::this_coro::executor, boost::asio::use_awaitable);
+    co_await yield_thread();
+    std::string key = key_of(member, folder);
+    const bool is_root = key.empty() && member.name.size() <= kTarNameBytesMax;
+    if (is_root || (member.is_directory && skips_directories)) continue;
     Result<objects::PutRequest> put = co_await admit_member(request, std::move(key), member, shared);
     if (!put && (!skips_rejected || s3_error(put.error().code).status >= 500)) co_return put.error();
     if (put && writer != nullptr) CO_TRY(co_await writer->add(*std::move(put), member.content));
@@ -213,9 +246,11 @@ Task<Reply> put_batch(Request& request) {
   CO_TRY(bucket_id(request));
   CO_TRY_LET(Document archive, co_await read_document(request, kArchiveBytesMax));
   Reply reply;
-  reply.add("ETag", gateway::quoted(to_hex(md5(as_bytes(archive.text)))));
+  Hasher hasher(HashAlgorithm::md5);
+  co_await hash_yielding(hasher, archive.text);
+  reply.add("ETag", gateway::quoted(to_hex(hasher.finish())));
   if (archive.text.starts_with(kGzipMagic)) CO_TRY(co_await gunzip(archive));
-  const auto members = read_tar(archive.text);
+  const auto members = co_await read_tar(archive.text);
   const auto is_its_magic = [&](std::string_view magic) { return archive.text.starts_with(magic); };
   if (!members && std::ranges::any_of(kOtherMagics, is_its_magic)) {
     co_return client_error(Errc::not_implemented, "A batch upload is uncompressed, or compressed by gzip.");
@@ -225,7 +260,8 @@ Task<Reply> put_batch(Request& request) {
   std::uint64_t bytes = 0;
   for (const TarMember& member : *members) bytes += member.content.size();
   CO_TRY(co_await check_quota(request, bytes));
-  MemberWriter writer(*request.store);
+  CO_TRY_LET(const bool skips_rejected, read_boolean_header(request, kIgnoreErrorsHeader));
+  MemberWriter writer(*request.store, skips_rejected);
   CO_TRY(co_await visit_members(request, *members, &writer));
   co_return reply;
 }

@@ -13,6 +13,10 @@ namespace {
 
 constexpr std::size_t kBlockBytes = 512;
 constexpr std::size_t kRecordsMax = 64;
+/// For a pax header or a GNU long name, as in Go's archive/tar.
+constexpr std::size_t kExtensionBytesMax = 1 << 20;
+/// A pax size is parsed again for each header up to its file.
+constexpr std::size_t kSizeDigitsMax = 20;
 
 struct TarField {
   std::size_t offset, bytes;
@@ -52,7 +56,8 @@ Result<> read_pax_records(std::string_view text, TarMember& member) {
     if (member.records.size() == kRecordsMax) return invalid_tar("a file has too many pax records");
     const auto [name, value] = member.records.emplace_back(text.substr(space + 1, equals - space - 1),
                                                            text.substr(equals + 1, length - equals - 2));
-    if (name == "path") member.name = value;
+    if (name == "path") member.name = value.substr(0, kTarNameBytesMax + 1);
+    if (name == "size" && value.size() > kSizeDigitsMax) return invalid_tar("a pax size is too long");
     text.remove_prefix(length);
   }
   return Unit{};
@@ -77,34 +82,42 @@ std::optional<std::uint64_t> size_of(std::string_view block, const TarMember& me
 
 }  // namespace
 
-Result<std::vector<TarMember>> read_tar(std::string_view archive) {
-  std::vector<TarMember> members;
-  TarMember next;
+Result<bool> TarReader::advance(std::size_t bytes) {
+  const std::size_t left = rest_.size() - std::min(bytes, rest_.size());
+  while (rest_.size() > left) TRY(read_entry());
   // minio-go omits the two empty blocks at the end.
-  while (archive.find_first_not_of('\0') != std::string_view::npos) {
-    const std::string_view block = archive.substr(0, kBlockBytes);
-    if (block.size() < kBlockBytes || !has_valid_checksum(block)) return invalid_tar("a header is damaged");
-    archive.remove_prefix(kBlockBytes);
-    const char type = block[kTypeOffset];
-    const bool has_content = type < '1' || type > '6';
-    const auto size = has_content ? size_of(block, next) : 0;
-    if (!size || *size > archive.size()) return invalid_tar("a file is incomplete");
-    const std::string_view content = archive.substr(0, *size);
-    archive.remove_prefix(std::min(archive.size(), (*size + kBlockBytes - 1) / kBlockBytes * kBlockBytes));
-    if (type == 'x') TRY(read_pax_records(content, next));
-    if (type == 'L') next.name = content.substr(0, content.find('\0'));
-    if (type == 'x' || type == 'L' || type == 'K' || type == 'g') continue;
-    TarMember member = std::exchange(next, {});
-    if (is_sparse(member, type)) return client_error(Errc::not_implemented, "Sparse files are not implemented.");
-    if (!has_content && type != '5') continue;
-    if (members.size() == kTarMembersMax) return invalid_tar("it has more than 10,000 files");
-    if (member.name.empty()) member.name = name_in(block);
-    member.is_directory = type == '5';
-    member.content = content;
-    members.push_back(std::move(member));
+  if (rest_.empty() && (!next_.name.empty() || !next_.records.empty())) return invalid_tar("a file is incomplete");
+  return !rest_.empty();
+}
+
+Result<> TarReader::read_entry() {
+  const std::string_view block = rest_.substr(0, kBlockBytes);
+  rest_.remove_prefix(block.size());
+  if (block.find_first_not_of('\0') == std::string_view::npos) {
+    has_ended_ = true;
+    return Unit{};
   }
-  if (!next.name.empty() || !next.records.empty()) return invalid_tar("a file is incomplete");
-  return members;
+  if (has_ended_ || block.size() < kBlockBytes || !has_valid_checksum(block)) return invalid_tar("a header is damaged");
+  const char type = block[kTypeOffset];
+  const bool has_content = type < '1' || type > '6';
+  const auto size = has_content ? size_of(block, next_) : 0;
+  if (!size || *size > rest_.size()) return invalid_tar("a file is incomplete");
+  const std::string_view content = rest_.substr(0, *size);
+  rest_.remove_prefix(std::min(rest_.size(), (*size + kBlockBytes - 1) / kBlockBytes * kBlockBytes));
+  if (type == 'x' || type == 'L' || type == 'K' || type == 'g') {
+    if (content.size() > kExtensionBytesMax) return invalid_tar("an extended header has more than 1 MiB");
+    if (type == 'L') next_.name = TarField{0, kTarNameBytesMax + 1}.of(content);
+    return type == 'x' ? read_pax_records(content, next_) : Unit{};
+  }
+  TarMember member = std::exchange(next_, {});
+  if (is_sparse(member, type)) return client_error(Errc::not_implemented, "Sparse files are not implemented.");
+  if (!has_content && type != '5') return Unit{};
+  if (members_.size() == kTarMembersMax) return invalid_tar("it has more than 10,000 files");
+  if (member.name.empty()) member.name = name_in(block);
+  member.is_directory = type == '5';
+  member.content = content;
+  members_.push_back(std::move(member));
+  return Unit{};
 }
 
 }  // namespace firn::gateway

@@ -1,5 +1,6 @@
 #include "firn/iceberg/manifest.h"
 
+#include <algorithm>
 #include <boost/json/parse.hpp>
 
 #include "manifest/partition.h"
@@ -155,9 +156,16 @@ Result<ManifestLayout> ManifestReader::layout() const {
   if (!partition || !partition->definition) {
     return client_error(Errc::corrupt, "invalid manifest: its partition type cannot be copied");
   }
+  // A parsed value takes about 50 bytes, however short its text. A column has about six.
+  constexpr std::ptrdiff_t kSchemaValuesMax = 1'000'000;
+  const auto text = property("schema").value_or("");
+  const auto starts_value = [](char each) { return each == ',' || each == '[' || each == '{'; };
+  if (std::ranges::count_if(text, starts_value) > kSchemaValuesMax) {
+    return client_error(Errc::entity_too_large, "invalid manifest: its table schema is too large");
+  }
   // Java writes no header property with the id, so it is taken from the schema itself.
   boost::system::error_code failure;
-  const boost::json::value table_schema = boost::json::parse(property("schema").value_or(""), failure);
+  const boost::json::value table_schema = boost::json::parse(text, failure);
   const auto* id = table_schema.is_object() ? table_schema.get_object().if_contains("schema-id") : nullptr;
   return ManifestLayout{
       .partition = *partition->definition,

@@ -171,6 +171,15 @@ TEST(Manifest, KeepsDeletionVectorsAndUnknownFields) {
   EXPECT_THAT(reader.layout()->unknown_file_fields, ElementsAre(definition));
 }
 
+TEST(Manifest, CountsTheValuesOfItsTableSchemaBeforeItParsesThem) {
+  ManifestOptions options{.schema = "["};
+  for (int i = 0; i < 1'000'000; ++i) options.schema += "0,";
+  options.schema += "0]";
+  ManifestReader reader({}, Projection::all);
+  ASSERT_TRUE(read_all<ManifestEntry>(reader, write_manifest(options, {older(EntryStatus::existing, 2, 1)})->bytes));
+  EXPECT_EQ(reader.layout().code(), Errc::entity_too_large);
+}
+
 TEST(Manifest, SummarisesNanAndSignedZeros) {
   ManifestOptions options;
   options.layout.partition = R"({"name":"partition","field-id":102,"type":{"type":"record","name":"r102","fields":[
