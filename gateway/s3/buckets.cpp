@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "firn/base/try.h"
+#include "firn/gateway/journal.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
@@ -179,6 +180,9 @@ Task<Reply> create_bucket(Request& request) {
     co_return unsupported_header("If-None-Match");
   CO_TRY_LET(Configuration configuration, co_await read_configuration(request));
   CO_TRY(co_await authorize_configuration(request, configuration));
+  if (request.bucket == kJournalWarehouse && access.owner != identity::kDefaultAccount) {
+    co_return client_error(Errc::bucket_already_exists, "This bucket name is reserved for journals.");
+  }
   CO_TRY(add_object_lock(request, configuration));
   const auto created = co_await create_with_access(request, configuration, access);
   bool again = false;

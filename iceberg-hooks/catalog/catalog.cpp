@@ -12,6 +12,7 @@
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
+#include "firn/iceberg/purge_cause.h"
 #include "firn/iceberg/scan_log.h"
 #include "firn/metadata/former_names.h"
 #include "firn/metadata/table_queue.h"
@@ -281,6 +282,7 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
       CO_TRY(co_await metadata::remember_location(state_->store.metadata(), row.bucket,
                                                   row.pointer.location.value_or("")));
       if (state_->drop_handler) CO_TRY(co_await state_->drop_handler(row, command.purge));
+      if (command.purge) CO_TRY(co_await store_purge_cause(state_->store.metadata(), row, caller.cause));
     }
     const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
     if (revision) co_return Unit{};

@@ -235,7 +235,7 @@ Task<> Publisher::remove_expired(const Plan& plan) {
 }
 
 /// Only the commits of table jobs have a fence.
-metadata::Cause Publisher::cause() const { return caller_.fence ? maintenance_cause() : metadata::Cause{}; }
+metadata::Cause Publisher::cause() const { return caller_.fence ? maintenance_cause() : caller_.cause; }
 
 /// A failure leaves orphans and nothing worse, so callers go on.
 Task<> Publisher::discard_written() {

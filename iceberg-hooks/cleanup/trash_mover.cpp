@@ -41,7 +41,9 @@ Task<std::uint64_t> move_to_trash(const TableJob& job, std::string key, TrashKey
   CO_TRY_LET(const metadata::FoundObject found, co_await job.store.find(job.bucket.id, key));
   if (found.object.modified_ms > modified_max) co_return Errc::precondition_failed;
   if (only_count) co_return found.object.size_bytes;
-  CO_TRY(co_await rename_into_trash(job.store, job.bucket.id, std::move(key), found.object.etag, std::move(target)));
+  metadata::DeleteObject deletion{
+      .key = std::move(key), .conditions = {.if_match = found.object.etag}, .cause = maintenance_cause()};
+  CO_TRY(co_await rename_into_trash(job.store, job.bucket.id, std::move(deletion), std::move(target)));
   co_return found.object.size_bytes;
 }
 

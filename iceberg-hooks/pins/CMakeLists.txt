@@ -14,6 +14,7 @@ firn_library(iceberg_pins
     pins.cpp
     purge.cpp
     purge.h
+    purge_cause.cpp
     reachable_set.cpp
     read_object.cpp
     release.cpp
@@ -34,6 +35,7 @@ firn_library(iceberg_pins
     include/firn/iceberg/own_objects.h
     include/firn/iceberg/pin_owners.h
     include/firn/iceberg/pins.h
+    include/firn/iceberg/purge_cause.h
     include/firn/iceberg/reachable_set.h
     include/firn/iceberg/read_object.h
     include/firn/iceberg/s3_path.h

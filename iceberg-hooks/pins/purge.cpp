@@ -7,8 +7,8 @@
 #include "file_walk.h"
 #include "firn/base/ascii.h"
 #include "firn/base/gather.h"
-#include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
+#include "firn/iceberg/purge_cause.h"
 #include "firn/iceberg/trash_layout.h"
 #include "firn/metadata/table_queue.h"
 #include "release.h"
@@ -72,8 +72,7 @@ Task<Deletes> move_purged(PinContext& context, const Table& dropped, Deletes fil
     std::vector<Task<>> moves;
     for (std::size_t i = first; i < std::min(files.size(), first + cleanup::kConcurrentRenames); ++i) {
       const auto target = cleanup::trash_key(lower_case(dropped.pointer.uuid), record->modified_ms, files[i].key);
-      moves.push_back(cleanup::rename_into_trash(context.store, dropped.bucket, files[i].key,
-                                                 files[i].conditions.if_match, target));
+      moves.push_back(cleanup::rename_into_trash(context.store, dropped.bucket, files[i], target));
     }
     const auto results = co_await gather(context.runtime, std::move(moves));
     for (std::size_t i = 0; i < results.size(); ++i) {
@@ -102,14 +101,14 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
   // The delete itself spares files that a guarded table pins. This also spares those of tables without a guard.
   const metadata::GetPins query{dropped.bucket, keys};
   CO_TRY_LET(const std::vector<bool> shared, co_await find_pinned(context.metadata(), query, dropped.id));
+  CO_TRY_LET(const metadata::Cause cause, co_await read_purge_cause(context.metadata(), dropped));
   Deletes deletes;
   for (std::size_t i = 0; i < keys.size(); ++i) {
     if (shared[i]) continue;
     const auto found = co_await context.store.find(dropped.bucket, keys[i]);
     if (!found && found.code() != Errc::no_such_key) co_return found.error();
     if (!found || found->object.modified_ms > dropped.modified_ms) continue;
-    deletes.push_back(
-        {.key = std::move(keys[i]), .conditions = {.if_match = found->object.etag}, .cause = maintenance_cause()});
+    deletes.push_back({.key = std::move(keys[i]), .conditions = {.if_match = found->object.etag}, .cause = cause});
   }
   CO_TRY_LET(deletes, co_await move_purged(context, dropped, std::move(deletes)));
   if (!deletes.empty()) CO_TRY(co_await context.metadata().delete_objects(dropped.bucket, std::move(deletes)));

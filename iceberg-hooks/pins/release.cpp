@@ -8,6 +8,7 @@
 
 #include "file_walk.h"
 #include "firn/base/log.h"
+#include "firn/iceberg/purge_cause.h"
 #include "firn/iceberg/reachable_set.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "firn/objects/names.h"
@@ -204,6 +205,7 @@ Task<> release_all(PinContext& context, const Table& table) {
     more = page.truncated;
     if (more) query.start_after = page.rows.back();
     if (purges) CO_TRY(co_await purge_files(context, table, page.rows));
+    if (purges && !more) CO_TRY(co_await remove_purge_cause(context.metadata(), table));
     const metadata::ReleaseFiles command{
         .bucket = table.bucket, .id = table.id, .version = table.version, .keys = page.rows, .forget = !more};
     CO_TRY(co_await context.metadata().execute(command));

@@ -42,17 +42,17 @@ TrashKey trash_key(std::string_view uuid, UnixMs time, std::string_view key) {
   return {fmt::format("{}{}{}", folder, kLongKeysSuffix, long_key_name(key)), true};
 }
 
-Task<> rename_into_trash(objects::Store& store, BucketId bucket, std::string key, std::string etag, TrashKey target) {
+Task<> rename_into_trash(objects::Store& store, BucketId bucket, metadata::DeleteObject file, TrashKey target) {
   if (target.needs_key_file) {
     objects::PutRequest request{.bucket = bucket, .key = target.key + std::string(kKeyFileSuffix)};
-    request.cause = maintenance_cause();
-    objects::TextBody body(key);
+    request.cause = file.cause;
+    objects::TextBody body(file.key);
     CO_TRY(co_await store.put(std::move(request), body));
   }
-  metadata::RenameObject rename{.bucket = bucket, .source_key = key, .key = target.key};
-  rename.source_conditions.if_match = std::move(etag);
+  metadata::RenameObject rename{.bucket = bucket, .source_key = file.key, .key = target.key};
+  rename.source_conditions.if_match = std::move(file.conditions.if_match);
   rename.conditions.if_none_match = "*";
-  rename.cause = maintenance_cause();
+  rename.cause = std::move(file.cause);
   CO_TRY(co_await store.rename(std::move(rename)));
   co_return Unit{};
 }

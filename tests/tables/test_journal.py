@@ -8,7 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from harness import health
-from harness.catalog import SCHEMA, Rest
+from harness.catalog import SCHEMA, Rest, set_property, table_path
 from harness.events import eventually
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_account, make_user
@@ -183,7 +183,7 @@ def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make
     user = make_user(store, allow("s3:*")).s3
     change = {"Bucket": "raw", "JournalTableConfiguration": expiring(7)}
     assert error_code(user.update_bucket_metadata_journal_table_configuration, **change) == "AccessDenied"
-    user.delete_bucket_metadata_configuration(Bucket="raw")
+    s3.delete_bucket_metadata_configuration(Bucket="raw")
     assert error_code(user.create_bucket_metadata_configuration, Bucket="raw",
                       MetadataConfiguration={"JournalTableConfiguration": expiring(7)}) == "AccessDenied"
     s3.create_bucket_metadata_configuration(Bucket="raw",
@@ -201,3 +201,39 @@ def test_a_users_table_is_never_taken_for_a_journal(make_server):
     rest.ok("POST", "namespaces/b_later/tables", {"name": "journal", "schema": SCHEMA})
     with pytest.raises(ClientError, match=r"aws-s3/b_later\.journal"):
         s3.create_bucket_metadata_configuration(Bucket="raw", MetadataConfiguration=KEEP_ALL)
+
+
+@pytest.mark.parametrize("trash", ["1d", "0s"])
+def test_a_commit_and_a_purge_name_their_requests(store, trash):
+    journal = add_journal(store.client(), "lake")
+    writer, dropper = (make_user(store, allow(["s3:*", "s3tables:*"])) for _ in range(2))
+    rest = Rest(store, "lake", writer)
+    rest.create_namespace("db")
+    rest.create_table("t")
+    Firn(store).json("table", "policy", "lake/db.t", "--trash-retention", trash)
+    rest.ok("POST", table_path("t"), set_property("a"))
+    dropped = Rest(store, "lake", dropper).send("DELETE", table_path("t") + "?purgeRequested=true")
+    rows = in_order(await_rows(store, journal, lambda row: row["key"].startswith("db/"), 4))
+    assert [(row["record_type"], row["requester"]) for row in rows] == (
+        [("CREATE", writer.access_key)] * 2 + [("DELETE", dropper.access_key)] * 2)
+    assert all(row["request_id"] and row["source_ip_address"] == "127.0.0.1" for row in rows)
+    assert rows[-1]["request_id"] == dropped.headers["x-amz-request-id"]
+
+
+def test_s3_rights_neither_end_a_journal_nor_set_the_defaults_of_its_files(store):
+    s3 = store.client()
+    add_journal(s3, "raw")
+    s3.put_bucket_versioning(Bucket="aws-s3", VersioningConfiguration={"Status": "Enabled"})
+    user, admin = (make_user(store, allow(["s3:*", *more])).s3 for more in ([], ["firn:DropSystemTable"]))
+    lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Years": 99}}}
+    for operation, arguments in {
+            "delete_bucket_metadata_configuration": {"Bucket": "raw"}, "delete_bucket_encryption": {"Bucket": "aws-s3"},
+            "put_object_lock_configuration": {"Bucket": "aws-s3", "ObjectLockConfiguration": lock}}.items():
+        assert error_code(getattr(user, operation), **arguments) == "AccessDenied", operation
+        getattr(admin, operation)(**arguments)
+    user.delete_bucket_encryption(Bucket="raw")
+
+
+def test_another_account_cannot_take_the_name_of_the_warehouse(store):
+    assert error_code(make_account(store).s3.create_bucket, Bucket="aws-s3") == "BucketAlreadyExists"
+    add_journal(store.client(), "raw")

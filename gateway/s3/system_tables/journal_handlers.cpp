@@ -43,7 +43,7 @@ Result<> check_journal_creator(const Request& request) {
   return client_error(Errc::invalid_request, "The bucket of the journals cannot have a journal.");
 }
 
-/// A retention deletes rows, also those of an earlier configuration.
+/// A retention deletes rows, also those of an earlier configuration. The end of a journal hides later changes.
 Task<> check_may_remove_rows(const Request& request) {
   const std::string arn = fmt::format("arn:aws:s3tables:::bucket/{}/table/{}/{}", kJournalWarehouse,
                                       journal_namespace(request.bucket), kJournalTable);
@@ -108,6 +108,7 @@ Task<Reply> delete_metadata_configuration(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(Journal journal, co_await read_journal(request.store->metadata(), bucket));
   if (journal.is_configured()) {
+    CO_TRY(co_await check_may_remove_rows(request));
     journal.configuration.last_sequence = journal.consumer ? journal.consumer->head.sequence : 0;
     CO_TRY(co_await store_journal(request.store->metadata(), bucket, journal));
   }

@@ -22,6 +22,10 @@ struct SystemUse {
   std::string_view table;  ///< "NAMESPACE/TABLE". Empty: all of the bucket.
 };
 
+/// The new files of system tables inherit these defaults of their bucket.
+constexpr auto kInheritedSettings =
+    std::to_array<std::string_view>({"s3:PutBucketObjectLockConfiguration", "s3:PutEncryptionConfiguration"});
+
 const SystemTableNames& system_names_of(const BucketAccess& bucket) {
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): it is the only implementation.
   return static_cast<const AccessSettings&>(bucket).system_tables();
@@ -91,6 +95,7 @@ std::optional<identity::Decision> protect_system_tables(const identity::Principa
   }
   if (need.action.starts_with("s3tables:")) use = use_in_catalog(need, system_names_of(bucket));
   if (need.action.starts_with("s3:")) use = use_of_key(need);
+  if (std::ranges::count(kInheritedSettings, need.action) != 0) use = SystemUse{kDropSystemTable, {}};
   if (!use) return std::nullopt;
   const bool may_be_allowed = principal != nullptr && !use->right.empty();
   if (may_be_allowed && has_system_right(*principal, *use, need.resource.bucket, context, budget)) return std::nullopt;

@@ -276,6 +276,9 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   // Exactly the routes that change the catalog have a `replay`.
   if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));
   call.caller.client = rest::client_name(request);
+  call.caller.cause = {.principal = request.identity.access_key,
+                       .source_address = std::string(request.source_address),
+                       .request_id = request.request_id};
   call.caller.authorize = [&call](KeyUse use) { return call.authorize_key(use); };
   if (row.path.find("view") != std::string_view::npos) call.kind = metadata::TableKind::view;
   CO_TRY_LET(call.name, rest::name_in(row, request));

@@ -32,6 +32,8 @@ struct Caller {
   std::optional<metadata::EntryFence> fence;
   /// The user and the program of a request. Empty for Firn itself.
   std::string client = {};
+  /// The request, for the journal and events.
+  metadata::Cause cause = {};
 
   Task<> may(KeyUse use) const;
 };

@@ -44,7 +44,8 @@ std::string long_key_name(std::string_view key);
 
 /// Renames that are under way at once, so that they share the log's syncs.
 inline constexpr std::size_t kConcurrentRenames = 64;
+/// Takes the key, If-Match and cause of the deletion that it replaces.
 /// Errc::precondition_failed if the object has another entity tag, or the target exists.
-Task<> rename_into_trash(objects::Store& store, BucketId bucket, std::string key, std::string etag, TrashKey target);
+Task<> rename_into_trash(objects::Store& store, BucketId bucket, metadata::DeleteObject file, TrashKey target);
 
 }  // namespace firn::iceberg::cleanup
