@@ -87,6 +87,7 @@ firn_library(admin
     health/findings.h
     health/growth.cpp
     health/growth.h
+    health/ldap.cpp
     health/monitor.cpp
     health/monitor.h
     health/storage.cpp

@@ -82,7 +82,8 @@ JsonTask cancel_import(const RouteRequest&, importing::Importer&);
 JsonTask remove_account(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask explain_policy(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&, ldap::Server*);
-JsonTask check_ldap_user(const RouteRequest&, ldap::Server*);
+JsonTask check_ldap_user(const RouteRequest&, identity::Directory&, ldap::Server*);
+JsonTask confirm_ldap_removals(const RouteRequest&, Node&, ldap::Server*);
 JsonTask add_ldap_user(const RouteRequest&, identity::Directory&, ldap::Server*);
 JsonTask add_ldap_group(const RouteRequest&, identity::Directory&, ldap::Server*);
 JsonTask get_quota(const RouteRequest&, objects::Store&);
@@ -289,6 +290,7 @@ constexpr Route kRoutes[]{
     {"GET", "ldap/user", "firn:GetUser", respond<check_ldap_user>},
     {"PUT", "ldap/user", "firn:AddUser", respond<add_ldap_user>},
     {"PUT", "ldap/group", "firn:AddGroup", respond<add_ldap_group>},
+    {"POST", "ldap/removals", "firn:RemoveUser", respond<confirm_ldap_removals>},
     {"POST", "iam/import", "firn:ImportIam", respond<import_identities>},
     {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>, On::bucket},
     {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>, On::bucket},

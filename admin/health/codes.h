@@ -71,6 +71,12 @@ inline constexpr CodeRow kCodes[]{
     {"lifecycle_breaks_table", kWarning, "Narrow or remove the rule. 'firn lifecycle check {0}' lists the tables."},
     {"system_table_stalled", kWarning, "Remove the cause. Rows wait for the table as long as there is room for them."},
     {"journal_incomplete", kWarning, "The server log has the cause. The changes cannot be recovered."},
+    {"ldap_user_unchecked", kWarning, "Remove the cause that 'firn jobs' shows for ldap-sync, or disable the user."},
+    {"ldap_removals_paused", kWarning,
+     "Correct the LDAP settings. If the users have left, run 'firn ldap confirm-removals'."},
+    {"ldap_state_unreadable", kWarning, "Let the search account read userAccountControl and accountExpires."},
+    {"ldap_group_absent", kWarning, "Restore the group below the group base, or run 'firn group remove' for it."},
+    {"ldap_group_incomplete", kWarning, "Review its policies, then run 'firn ldap add-group DN --primary-members'."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
     {"check_failed", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
 };

@@ -39,6 +39,7 @@ json::object entity_summary(const View& view, const Entity& entity) {
                    {"created_unix_ms", entity.created_ms}};
   if (entity.kind == EntityKind::user) row["groups"] = to_array(group_names(view, entity));
   if (is_ldap(entity)) row["ldap"] = entity.ldap && entity.ldap->is_absent ? "absent" : "present";
+  if (entity.ldap && !entity.ldap->moved_to.empty()) row["ldap_dn"] = entity.ldap->moved_to;
   return row;
 }
 

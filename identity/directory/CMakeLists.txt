@@ -8,6 +8,7 @@ firn_library(identity
     edits.cpp
     journal.cpp
     journal.h
+    ldap_lookup.cpp
     principals.cpp
     principals.h
     record_view.h

@@ -166,7 +166,7 @@ Result<Entity> Editor::put(Entity entity) {
     entity.created_ms = now_;
   } else if (old == nullptr || old->kind != entity.kind || old->account != entity.account) {
     return missing_record(noun_of(entity.kind), entity.name);
-  } else if (is_ldap(*old) && old->name != entity.name) {
+  } else if (is_ldap(*old) && old->name != entity.name && old->ldap == entity.ldap) {
     return invalid_edit("An LDAP user or group cannot be renamed.");
   } else {
     entity.created_ms = old->created_ms;
@@ -264,6 +264,7 @@ Result<AccessKey> Editor::put(AccessKey key) {
   if (has_other_owner || (old == nullptr && key.id == root_access_key_)) return exists("access key", key.id);
   if (key.secret.empty()) key.secret = old != nullptr ? old->secret : random_text(kSecretLetters, kSecretLength);
   key.created_ms = old != nullptr ? old->created_ms : now_;
+  key.is_suspended = key.is_suspended && !key.active && old != nullptr && old->active;
   TRY(validate(key));
   TRY(expect_account(key.account));
   if (!key.user.empty()) {

@@ -110,6 +110,8 @@ std::string_view name_of(EntityKind kind) {
 
 Result<Entity> require_entity(const View& view, EntityKind kind, std::string_view account, std::string_view name) {
   if (const Entity* entity = view.entity(kind, account, name)) return *entity;
+  const Entity* const of_ldap = account == kDefaultAccount ? find_ldap_entity(view, kind, name) : nullptr;
+  if (of_ldap != nullptr) return *of_ldap;
   return missing(name_of(kind), name);
 }
 

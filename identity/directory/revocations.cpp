@@ -56,6 +56,7 @@ Settings settings_of(const Record& record) {
     for (const auto& [name, value] : entity->tags) settings["tag/" + name] = "=" + value;
   } else if (const auto* key = std::get_if<AccessKey>(&record.value)) {
     settings = {{"active", key->active ? "1" : ""}, {"secret", key->secret}, {"policy", key->policy}};
+    if (key->is_suspended) settings["active"] = "suspended";
     if (key->expires_ms != 0) settings["expiry"] = std::to_string(key->expires_ms);
   } else if (const auto* managed = std::get_if<ManagedPolicy>(&record.value)) {
     settings["document"] = default_document(*managed);
@@ -174,7 +175,8 @@ void copy_setting(Entity& own, const Entity& theirs, const std::string& name) {
 }
 
 void copy_setting(AccessKey& own, const AccessKey& theirs, const std::string& name) {
-  if (name == "active") own.active = theirs.active;
+  // The end of a suspension at another site enables nothing here.
+  if (name == "active") own.active = theirs.active && !own.is_suspended;
   if (name == "secret") own.secret = theirs.secret;
   if (name == "policy") own.policy = theirs.policy;
   if (name == "expiry") own.expires_ms = theirs.expires_ms;

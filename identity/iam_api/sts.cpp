@@ -367,10 +367,11 @@ Task<Session> sign_in_with_password(ldap::Server* server, identity::Directory& d
   Check check{"sts:AssumeRoleWithLDAPIdentity", "*"};
   check.context.emplace_back("aws:federatedprovider", "ldap");
   CO_TRY(co_await ask(access, nullptr, check));
-  // The name is noted only after the sign-in, because people mistype passwords into its field.
+  // The name is noted only if the directory has it, because people mistype passwords into its field.
   const std::string login = password.login;
-  CO_TRY_LET(Session session, co_await ldap::sign_in(*server, directory, std::move(password)));
-  access.note_target("subject", login);
+  bool is_known = false;
+  Result<Session> session = co_await ldap::sign_in(*server, directory, std::move(password), is_known);
+  if (is_known) access.note_target("subject", login);
   co_return session;
 }
 

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "firn/base/try.h"
+#include "firn/ldap/names.h"
 #include "firn/outbound/address_rule.h"
 #include "firn/tls/ca_bundle.h"
 
@@ -47,19 +48,14 @@ Result<int> connect_to(const addrinfo& address, Interrupter& interrupter) {
   return unavailable(fmt::format("cannot connect to {}: {}", host.data(), std::generic_category().message(cause)));
 }
 
-Result<int> connect_to(const outbound::Origin& server, Interrupter& interrupter) {
+Result<Addresses> resolve(const outbound::Origin& server) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* first = nullptr;
   if (const int code = getaddrinfo(server.host.c_str(), std::to_string(server.port).c_str(), &hints, &first)) {
     return unavailable(fmt::format("cannot resolve {}: {}", server.host, gai_strerror(code)));
   }
-  const Addresses addresses(first, freeaddrinfo);
-  Result<int> connected = unavailable(server.host + " has no address");
-  for (const addrinfo* address = first; address != nullptr && !connected; address = address->ai_next) {
-    connected = connect_to(*address, interrupter);
-  }
-  return connected;
+  return Addresses(first, freeaddrinfo);
 }
 
 LibraryText text_option(LDAP* handle, int option) {
@@ -74,7 +70,8 @@ Entry read_entry(LDAP* handle, LDAPMessage* message, const std::vector<std::stri
   for (const std::string& attribute : attributes) {
     const std::unique_ptr<berval*, decltype(&ldap_value_free_len)> found(
         ldap_get_values_len(handle, message, attribute.c_str()), ldap_value_free_len);
-    std::vector<std::string>& values = entry.values.emplace_back();
+    std::vector<std::string>& values = entry.values[attribute];
+    values.clear();
     for (berval** value = found.get(); value != nullptr && *value != nullptr; ++value) {
       values.emplace_back((*value)->bv_val, (*value)->bv_len);
     }
@@ -107,6 +104,17 @@ Error unavailable(std::string cause) {
                "The LDAP server is unavailable, or Firn's settings for it are wrong. The server's log has the cause."};
 }
 
+const std::vector<std::string>& Entry::all(std::string_view attribute) const {
+  static const std::vector<std::string> kNone;
+  const auto found = values.find(attribute);
+  return found == values.end() ? kNone : found->second;
+}
+
+std::string_view Entry::first(std::string_view attribute) const {
+  const std::vector<std::string>& found = all(attribute);
+  return found.empty() ? std::string_view() : found.front();
+}
+
 Interrupter::~Interrupter() {
   if (socket_ >= 0) close(socket_);
 }
@@ -124,10 +132,34 @@ void Interrupter::interrupt() {
   if (socket_ >= 0) shutdown(socket_, SHUT_RDWR);
 }
 
+bool Interrupter::is_interrupted() {
+  const MutexLock lock(mutex_);
+  return is_interrupted_;
+}
+
 Connection::Connection(LDAP* handle) : handle_(handle, [](LDAP* open) { ldap_unbind_ext(open, nullptr, nullptr); }) {}
 
-Result<Connection> Connection::open(const outbound::Origin& server, const Options& options, Interrupter& interrupter) {
-  TRY_LET(const int socket, connect_to(server, interrupter));
+Result<Connection> Connection::open(const outbound::Origin& server, const Options& options, Interrupter& interrupter,
+                                    std::atomic<std::size_t>& first_address) {
+  TRY_LET(const Addresses resolved, resolve(server));
+  std::vector<const addrinfo*> addresses;
+  for (const addrinfo* each = resolved.get(); each != nullptr; each = each->ai_next) addresses.push_back(each);
+  std::string causes;
+  const std::size_t first = first_address;
+  for (std::size_t i = first; i < first + addresses.size() && !interrupter.is_interrupted(); ++i) {
+    Result<Connection> opened = open_at(*addresses[i % addresses.size()], server, options, interrupter);
+    if (opened) return opened;
+    causes += (causes.empty() ? "" : "; ") + opened.error().detail;
+    first_address = i + 1;
+    // More attempts with a wrong password could lock the search account.
+    if (opened.code() == Errc::access_denied) break;
+  }
+  return unavailable(causes.empty() ? "no address of " + server.host + " was tried" : causes);
+}
+
+Result<Connection> Connection::open_at(const addrinfo& address, const outbound::Origin& server, const Options& options,
+                                       Interrupter& interrupter) {
+  TRY_LET(const int socket, connect_to(address, interrupter));
   const bool is_ipv6 = server.host.find(':') != std::string::npos;
   const std::string url = "ldap://" + (is_ipv6 ? '[' + server.host + ']' : server.host);  // For the certificate.
   LDAP* handle = nullptr;
@@ -150,6 +182,7 @@ Result<Connection> Connection::open(const outbound::Origin& server, const Option
     ber_sockbuf_ctrl(buffer, LBER_SB_OPT_SET_MAX_INCOMING, &bytes_max);
   }
   if (options.transport != Options::Transport::plain) TRY(connection.secure(options));
+  if (!options.bind_password.empty()) TRY(connection.bind(options.bind_dn, options.bind_password));
   return connection;
 }
 
@@ -212,13 +245,14 @@ Result<std::vector<Entry>> Connection::search(const Search& search) {
   std::vector<char*> attributes(wanted.size() + 1, nullptr);
   std::ranges::transform(wanted, attributes.begin(), [](std::string& name) { return name.data(); });
   LDAPMessage* chain = nullptr;
-  const int code = ldap_search_ext_s(handle, search.base.c_str(),
+  const int code = ldap_search_ext_s(handle, strict_dn(search.base).c_str(),
                                      search.is_subtree ? LDAP_SCOPE_SUBTREE : LDAP_SCOPE_BASE, search.filter.c_str(),
                                      attributes.data(), 0, nullptr, nullptr, nullptr, search.entries_max, &chain);
   const std::unique_ptr<LDAPMessage, decltype(&ldap_msgfree)> messages(chain, ldap_msgfree);
   if (code != LDAP_SUCCESS) {
     Error failed = failure("the search in " + search.base, code);
-    if (code == LDAP_NO_SUCH_OBJECT || code == LDAP_INVALID_DN_SYNTAX)
+    is_broken_ |= LDAP_API_ERROR(code);
+    if (code == LDAP_NO_SUCH_OBJECT || code == LDAP_REFERRAL || code == LDAP_INVALID_DN_SYNTAX)
       return error(Errc::no_such_entity, failed.detail);
     return code == LDAP_SIZELIMIT_EXCEEDED ? error(Errc::limit_exceeded, failed.detail) : failed;
   }

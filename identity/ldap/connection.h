@@ -1,5 +1,7 @@
 #pragma once
 
+#include <atomic>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -9,6 +11,7 @@
 #include "firn/ldap/options.h"
 #include "firn/outbound/url.h"
 
+struct addrinfo;
 struct ldap;
 
 namespace firn::ldap {
@@ -25,6 +28,7 @@ class Interrupter {
   /// Keeps a duplicate of the descriptor. False if `interrupt` was called already.
   bool watch(int socket);
   void interrupt();
+  bool is_interrupted();
 
  private:
   Mutex mutex_;
@@ -33,8 +37,12 @@ class Interrupter {
 };
 
 struct Entry {
-  std::string dn;                                ///< As the server spells it.
-  std::vector<std::vector<std::string>> values;  ///< For each of `Search::attributes`.
+  std::string dn;                                                       ///< As the server spells it.
+  std::map<std::string, std::vector<std::string>, std::less<>> values;  ///< By the names in `Search::attributes`.
+
+  const std::vector<std::string>& all(std::string_view attribute) const;
+  /// Empty if it has no value.
+  std::string_view first(std::string_view attribute) const;
 };
 
 struct Search {
@@ -51,19 +59,27 @@ struct Search {
 /// Threads: one, which blocks.
 class Connection {
  public:
-  static Result<Connection> open(const outbound::Origin& server, const Options& options, Interrupter& interrupter);
+  /// Tries the server's addresses until one accepts the search account. It begins at `first_address`, and moves that
+  /// past each address that fails, so that one that hangs does not also fail the next call.
+  static Result<Connection> open(const outbound::Origin& server, const Options& options, Interrupter& interrupter,
+                                 std::atomic<std::size_t>& first_address);
 
   /// Errc::access_denied if the server rejects the password or the account, or if the password is empty.
   Result<> bind(const std::string& dn, const std::string& password);
   /// Errc::no_such_entity if the base does not exist or is hidden; limit_exceeded in place of a partial result.
   Result<std::vector<Entry>> search(const Search& search);
+  /// Whether a search has failed without a response.
+  bool is_broken() const { return is_broken_; }
 
  private:
   explicit Connection(::ldap* handle);
+  static Result<Connection> open_at(const addrinfo& address, const outbound::Origin& server, const Options& options,
+                                    Interrupter& interrupter);
   Result<> secure(const Options& options);
   Error failure(const std::string& step, int code) const;
 
   std::unique_ptr<::ldap, void (*)(::ldap*)> handle_;
+  bool is_broken_ = false;
 };
 
 /// Errc::identity_provider_unavailable. Clients do not see `cause`.

@@ -73,6 +73,35 @@ std::string first_value(std::string_view dn) {
   return parsed == nullptr || *parsed == nullptr ? std::string() : std::string(view_of((**parsed)->la_value));
 }
 
+std::string domain_of(std::string_view dn) {
+  const std::string normal = lower_case(normal_dn(dn).value_or(""));
+  for (std::size_t at = normal.find(",dc="); at != std::string::npos; at = normal.find(",dc=", at + 1)) {
+    if (normal[at - 1] != '\\') return normal.substr(at + 1);
+  }
+  return {};
+}
+
+std::string strict_dn(std::string_view dn) {
+  std::string strict;
+  bool is_value = false, is_escaped = false;
+  for (const char byte : dn) {
+    if (byte == '=' && is_value && !is_escaped) {
+      strict += "\\3D";
+      continue;
+    }
+    if (!is_escaped && (byte == '=' || byte == ',' || byte == '+')) is_value = byte == '=';
+    is_escaped = !is_escaped && byte == '\\';
+    strict += byte;
+  }
+  return strict;
+}
+
+std::string binary_filter_value(std::string_view bytes) {
+  std::string value;
+  for (const char byte : bytes) append_hex(value, byte);
+  return value;
+}
+
 std::string filter_value(std::string_view text) {
   std::string value;
   for (const char byte : text) {

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <span>
+#include <map>
 #include <utility>
 
+#include "account_state.h"
 #include "firn/base/ascii.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
@@ -17,7 +18,6 @@ namespace {
 constexpr auto kIdAttributes = std::to_array<std::string_view>({"entryUUID", "objectGUID"});
 constexpr std::size_t kIdBytesMax = 64;
 constexpr int kNamesakesMax = 100;
-constexpr int kGroupsOfUserMax = 1000;
 /// Their names must fit into the user's record.
 constexpr std::size_t kGroupBytesMax = 80 << 10;
 
@@ -28,6 +28,27 @@ Error not_in_ldap(const std::string& name) {
 Error unusable(const std::string& dn, const std::string& why) {
   return client_error(Errc::limit_exceeded, "Firn cannot use the LDAP entry " + dn + ": " + why + ".");
 }
+
+std::string id_of(const Entry& entry) {
+  for (const std::string_view attribute : kIdAttributes) {
+    if (!entry.first(attribute).empty()) return to_hex(entry.first(attribute).substr(0, kIdBytesMax));
+  }
+  return {};
+}
+
+/// An objectGUID is 16 bytes, and an entryUUID is text.
+std::string id_assertion(const std::string& id) {
+  constexpr std::size_t kGuidBytes = 16;
+  std::string bytes;
+  from_hex(id, bytes);
+  return (bytes.size() == kGuidBytes ? "(objectGUID=" : "(entryUUID=") + binary_filter_value(bytes) + ')';
+}
+
+Search id_search(std::string base) {
+  return {.base = std::move(base), .attributes = std::vector<std::string>(kIdAttributes.begin(), kIdAttributes.end())};
+}
+
+AccountState current_state(const Entry& user) { return state_of(user, system_clock_source().now_unix_ms()); }
 
 /// The names by which the assertion finds an entry with these values.
 std::vector<std::string> logins_in(const std::vector<std::string>& values, const LoginAssertion& assertion) {
@@ -43,11 +64,12 @@ std::vector<std::string> logins_in(const std::vector<std::string>& values, const
 
 }  // namespace
 
-/// The attributes are those of the assertions, and then kIdAttributes.
 Search Searches::user_search(std::string base, std::string_view login_pattern) const {
-  Search search{.base = std::move(base), .filter = fill_filter(options_.user_filter, login_pattern, {})};
-  for (const LoginAssertion& assertion : assertions_) search.attributes.push_back(assertion.attribute);
-  for (const std::string_view attribute : kIdAttributes) search.attributes.emplace_back(attribute);
+  Search search = id_search(std::move(base));
+  search.filter = fill_filter(options_.user_filter, login_pattern, {});
+  search.attributes.insert(search.attributes.end(), kStateAttributes.begin(), kStateAttributes.end());
+  for (const LoginAssertion& assertion : assertions_)
+    identity::set_listed(search.attributes, assertion.attribute, true);
   return search;
 }
 
@@ -86,6 +108,18 @@ Result<Entry> Searches::entry_at(const Search& search, const std::vector<std::st
   return not_in_ldap(search.base);
 }
 
+Result<Entry> Searches::locate(Search search, const std::string& id, const std::vector<std::string>& bases) {
+  // The DN comes first, because a server may have no index of the ids.
+  Result<Entry> entry = entry_at(search, bases);
+  if (id.empty() || (entry ? id_of(*entry) == id : entry.code() != Errc::no_such_entity)) return entry;
+  if (entry && id_of(*entry).empty()) return entry;
+  search.filter = "(&" + id_assertion(id) + search.filter + ')';
+  auto found = search_bases(search, bases);
+  if (!found) return unavailable(found.error().detail);
+  if (found->empty()) return not_in_ldap(search.base);
+  return std::move(found->front());
+}
+
 Result<> Searches::check_readable(const std::string& base) {
   const auto found = connection_.search({.base = base});
   if (found && !found->empty()) return {};
@@ -96,7 +130,7 @@ Result<> Searches::check_readable(const std::string& base) {
 std::string Searches::login_in(const Entry& user) const {
   std::vector<std::string> logins;
   for (std::size_t i = 0; i < assertions_.size() && logins.empty(); ++i)
-    logins = logins_in(user.values[i], assertions_[i]);
+    logins = logins_in(user.all(assertions_[i].attribute), assertions_[i]);
   const std::string own = first_value(user.dn);
   return logins.empty() || std::ranges::count(logins, own) != 0 ? own : std::ranges::min(logins);
 }
@@ -119,42 +153,54 @@ Result<std::string> Searches::login_of(const Entry& user) {
 }
 
 /// A group that is left out might have had a Deny.
-Result<std::vector<std::string>> Searches::groups_of(const Entry& user, const std::string& login) {
+Result<std::vector<Group>> Searches::groups_of(const Entry& user, const std::string& login) {
   for (const std::string& base : options_.group_bases) TRY(check_readable(base));
-  const Search search{.base = {},
-                      .filter = fill_filter(options_.group_filter, filter_value(login), filter_value(user.dn)),
-                      .entries_max = kGroupsOfUserMax};
-  const auto found = search_bases(search, options_.group_bases);
-  if (found.code() == Errc::limit_exceeded) return unusable(user.dn, "it is in too many groups");
-  if (!found) return found.error();
-  std::vector<std::string> groups;
-  std::size_t bytes = 0;
-  for (const Entry& group : *found) {
-    // No policy can be attached to a group whose name is not valid.
-    std::string dn = normal_dn(group.dn).value_or("");
-    if (identity::is_valid_ldap_name(dn)) bytes += groups.emplace_back(std::move(dn)).size();
+  const Result<GroupFilters> filters = domain_.filters_for(user, options_.group_filter);
+  if (!filters) return unavailable(filters.error().detail);
+  std::map<std::string, Group> by_dn;
+  for (const bool is_primary : {false, true}) {
+    Search search = id_search({});
+    search.filter =
+        fill_filter(is_primary ? filters->primary : filters->listed, filter_value(login), filter_value(user.dn));
+    search.entries_max = kGroupsOfUserMax;
+    if (search.filter.empty()) continue;
+    const auto found = search_bases(search, options_.group_bases);
+    if (found.code() == Errc::limit_exceeded) return unusable(user.dn, "it is in too many groups");
+    if (!found) return found.error();
+    for (const Entry& group : *found) {
+      // No policy can be attached to a group whose name is not valid.
+      const std::string dn = normal_dn(group.dn).value_or("");
+      if (identity::is_valid_ldap_name(dn)) by_dn.emplace(dn, Group{{dn, id_of(group)}, is_primary});
+    }
   }
+  // If the user has just moved, no group has listed this DN.
+  TRY(check_readable(user.dn));
+  std::vector<Group> groups;
+  std::size_t bytes = 0;
+  for (auto& [dn, group] : by_dn) bytes += groups.emplace_back(std::move(group)).dn.size();
   if (bytes > kGroupBytesMax || std::cmp_greater(groups.size(), kGroupsOfUserMax)) {
     return unusable(user.dn, "it is in too many groups");
   }
-  std::ranges::sort(groups);
   return groups;
 }
 
 Result<Person> Searches::describe(const Entry& user) {
+  const AccountState state = current_state(user);
+  if (!is_open(state)) {
+    const char* const reason = state == AccountState::expired ? " has expired." : " is disabled.";
+    return client_error(Errc::no_such_entity, "The LDAP account " + user.dn + reason);
+  }
   Person person;
+  person.is_state_hidden = state == AccountState::hidden;
   person.dn = normal_dn(user.dn).value_or("");
   if (!identity::is_valid_ldap_name(person.dn)) return unusable(user.dn, "its DN is too long or is not text");
   TRY_LET(person.login, login_of(user));
   TRY_LET(person.groups, groups_of(user, person.login));
-  for (const auto& ids : std::span(user.values).subspan(assertions_.size())) {
-    if (!ids.empty() && person.id.empty()) person.id = to_hex(ids.front().substr(0, kIdBytesMax));
-  }
+  person.id = id_of(user);
   return person;
 }
 
-Result<Person> Searches::authenticate(const std::string& login, const std::string& password) {
-  TRY_LET(const Entry user, entry_of_login(login));
+Result<Person> Searches::authenticate(const Entry& user, const std::string& password) {
   Result<Person> person = describe(user);
   // Whoever lacks the password learns nothing about the entry.
   TRY(connection_.bind(user.dn, password));
@@ -167,11 +213,35 @@ Result<Person> Searches::find_user(const std::string& login_or_dn) {
   return describe(user);
 }
 
-Result<std::string> Searches::find_group(const std::string& dn) {
+Result<Group> Searches::find_group(const std::string& dn) {
   const std::optional<std::string> asked = normal_dn(dn);
   if (!asked) return client_error(Errc::no_such_entity, "Name an LDAP group by its DN, such as cn=data,dc=example.");
-  TRY_LET(const Entry group, entry_at({.base = *asked}, options_.group_bases));
-  return normal_dn(group.dn).value_or(*asked);
+  return read_group({*asked});
+}
+
+Result<AccountState> Searches::check_account(const Reference& user) {
+  Search search = user_search(user.dn, "*");
+  const Result<Entry> matching = locate(search, user.id, options_.user_bases);
+  if (matching) return current_state(*matching);
+  if (matching.code() != Errc::no_such_entity) return matching.error();
+  search.filter = Search().filter;
+  const Result<Entry> any = locate(search, user.id, options_.user_bases);
+  if (any.code() == Errc::no_such_entity) return AccountState::deleted;
+  if (!any) return any.error();
+  const AccountState state = current_state(*any);
+  return is_open(state) ? AccountState::filtered : state;
+}
+
+Result<Person> Searches::read_user(const Reference& user) {
+  TRY_LET(const Entry entry, locate(user_search(user.dn, "*"), user.id, options_.user_bases));
+  return describe(entry);
+}
+
+Result<Group> Searches::read_group(const Reference& group) {
+  Result<Entry> entry = locate(id_search(group.dn), group.id, options_.group_bases);
+  if (entry.code() == Errc::no_such_entity && !group.id.empty()) return read_group({group.dn});
+  if (!entry) return entry.error();
+  return Group{{normal_dn(entry->dn).value_or(group.dn), id_of(*entry)}};
 }
 
 }  // namespace firn::ldap

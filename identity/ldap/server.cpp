@@ -9,6 +9,7 @@
 #include <chrono>
 #include <functional>
 #include <iterator>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -29,7 +30,8 @@ using std::chrono::steady_clock;
 
 constexpr std::size_t kThreads = 4;
 constexpr std::size_t kWaitingMax = 256;
-constexpr std::size_t kNamesPerConnection = 50;
+/// A batch begins no further entry after this time, so each entry has nearly all of the batch's deadline.
+constexpr seconds kBatchTime{3};
 /// Both include the wait for a thread.
 constexpr seconds kDeadline{10}, kBatchDeadline{60};
 constexpr seconds kLogInterval{10};
@@ -87,18 +89,25 @@ class PooledServer final : public Server {
     threads_.join();
   }
 
-  Task<Person> authenticate(Password password) override {
-    const std::string guesser = password.source_address + ' ' + lower_case(trimmed(password.login));
-    if (!may_guess(guesser, password.source_address)) co_return Errc::too_many_attempts;
-    Work<Person> work = [this, guesser, password](Searches& searches) -> Result<Person> {
-      // Again, so that guesses that waited together do not overtake the count.
+  Task<Person> authenticate(Password password, bool& is_known) override {
+    const std::string typed = password.source_address + ' ' + lower_case(trimmed(password.login));
+    if (!may_guess(typed, password.source_address)) co_return Errc::too_many_attempts;
+    // Shared, because the thread may outlast this frame at a shutdown.
+    const auto found = std::make_shared<std::atomic<bool>>(false);
+    Work<Person> work = [this, typed, password, found](Searches& searches) -> Result<Person> {
+      const Result<Entry> user = searches.entry_of_login(password.login);
+      *found = user.has_value();
+      // The server accepts many spellings of a name, so guesses count for the entry.
+      const std::string guesser = user ? password.source_address + '/' + user->dn : typed;
       if (!may_guess(guesser, password.source_address)) return Errc::too_many_attempts;
-      Result<Person> person = searches.authenticate(password.login, password.password);
+      Result<Person> person = user ? searches.authenticate(*user, password.password) : user.error();
       if (person.code() != Errc::access_denied && person.code() != Errc::no_such_entity) return person;
-      count_guess(guesser, password.source_address);
+      count_guess({typed, guesser}, password.source_address);
       return client_error(Errc::access_denied, "The user name or the password is wrong.");
     };
-    co_return co_await run(std::move(work), kDeadline);
+    Result<Person> person = co_await run(std::move(work), kDeadline);
+    is_known = *found;
+    co_return person;
   }
 
   Task<Person> find_user(std::string login_or_dn) override {
@@ -107,15 +116,29 @@ class PooledServer final : public Server {
   }
 
   Task<std::vector<Result<Person>>> find_users(std::vector<std::string> dns) override {
-    return find_all(std::move(dns), &Searches::find_user);
+    std::vector<Result<Person>> all;
+    while (all.size() < dns.size()) {
+      const auto part = std::span(dns).subspan(all.size(), std::min(dns.size() - all.size(), kBatchEntriesMax));
+      CO_TRY_LET(auto found, co_await run_batch(std::vector(part.begin(), part.end()), &Searches::find_user));
+      std::ranges::move(found, std::back_inserter(all));
+    }
+    co_return all;
   }
 
-  Task<std::vector<Result<std::string>>> find_groups(std::vector<std::string> dns) override {
-    return find_all(std::move(dns), &Searches::find_group);
+  Task<Group> find_group(std::string dn) override {
+    return run<Group>([dn = std::move(dn)](Searches& searches) { return searches.find_group(dn); }, kDeadline);
   }
 
-  Task<std::string> find_group(std::string dn) override {
-    return run<std::string>([dn = std::move(dn)](Searches& searches) { return searches.find_group(dn); }, kDeadline);
+  Task<std::vector<Result<AccountState>>> check_accounts(std::vector<Reference> users) override {
+    return run_batch(std::move(users), &Searches::check_account);
+  }
+
+  Task<std::vector<Result<Person>>> read_users(std::vector<Reference> users) override {
+    return run_batch(std::move(users), &Searches::read_user);
+  }
+
+  Task<std::vector<Result<Group>>> read_groups(std::vector<Reference> groups) override {
+    return run_batch(std::move(groups), &Searches::read_group);
   }
 
   void stop() override {
@@ -127,23 +150,21 @@ class PooledServer final : public Server {
   }
 
  private:
-  template <class T>
-  Task<std::vector<Result<T>>> find_all(std::vector<std::string> dns, Result<T> (Searches::*find)(const std::string&)) {
+  template <class T, class Name>
+  Task<std::vector<Result<T>>> run_batch(std::vector<Name> names, Result<T> (Searches::*find)(const Name&)) {
     using Results = std::vector<Result<T>>;
-    Results all;
-    while (all.size() < dns.size()) {
-      const auto rest = std::span(dns).subspan(all.size());
-      const auto part = rest.first(std::min(rest.size(), kNamesPerConnection));
-      Work<Results> work = [names = std::vector(part.begin(), part.end()),
-                            find](Searches& searches) -> Result<Results> {
-        Results found;
-        for (const std::string& dn : names) found.push_back((searches.*find)(dn));
-        return found;
-      };
-      CO_TRY_LET(Results found, co_await run(std::move(work), kBatchDeadline));
-      std::ranges::move(found, std::back_inserter(all));
-    }
-    co_return all;
+    Work<Results> work = [names = std::move(names), find](Searches& searches) -> Result<Results> {
+      const auto end = steady_clock::now() + kBatchTime;
+      Results found;
+      for (const Name& name : names) {
+        found.push_back((searches.*find)(name));
+        if (searches.is_broken() || steady_clock::now() >= end) break;
+      }
+      // The next batch repeats an entry that a lost connection has failed, unless it was the first.
+      if (searches.is_broken() && found.size() > 1) found.pop_back();
+      return found;
+    };
+    return run(std::move(work), kBatchDeadline);
   }
 
   template <class T>
@@ -162,13 +183,12 @@ class PooledServer final : public Server {
 
   template <class T>
   Task<T> block(Work<T> work, std::shared_ptr<Interrupter> interrupter) {
-    CO_TRY_LET(Connection connection, Connection::open(origin_, options_, *interrupter));
-    if (!options_.bind_password.empty()) {
-      const Result<> bound = connection.bind(options_.bind_dn, options_.bind_password);
-      if (!bound) co_return unavailable(bound.error().detail);
-    }
+    CO_TRY_LET(Connection connection, Connection::open(origin_, options_, *interrupter, first_address_));
+    const std::size_t address = first_address_;
     Searches searches(connection, options_);
-    co_return work(searches);
+    Result<T> result = work(searches);
+    if (connection.is_broken()) first_address_ = address + 1;
+    co_return result;
   }
 
   Result<std::shared_ptr<Interrupter>> admit() {
@@ -187,9 +207,9 @@ class PooledServer final : public Server {
     return name_guesses_.allows(guesser, now) && address_guesses_.allows(address, now);
   }
 
-  void count_guess(const std::string& guesser, const std::string& address) {
+  void count_guess(const std::set<std::string>& guessers, const std::string& address) {
     const MutexLock lock(mutex_);
-    name_guesses_.count_failure(guesser, steady_clock::now());
+    for (const std::string& guesser : guessers) name_guesses_.count_failure(guesser, steady_clock::now());
     address_guesses_.count_failure(address, steady_clock::now());
   }
 
@@ -202,6 +222,7 @@ class PooledServer final : public Server {
 
   const outbound::Origin origin_;
   const Options options_;
+  std::atomic<std::size_t> first_address_{0};
   Mutex mutex_;
   bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<std::weak_ptr<Interrupter>> calls_ FIRN_GUARDED_BY(mutex_);

@@ -175,7 +175,7 @@ class AdminService final : public gateway::Service {
       CO_TRY_LET(call.list, parse_list(plain));
     }
     if (call.is_ldap && backend_.ldap == nullptr) co_return ldap::not_configured();
-    if (route.look_up != nullptr) CO_TRY(co_await route.look_up(call, *backend_.ldap));
+    if (route.look_up != nullptr) CO_TRY(co_await route.look_up(call, *backend_.ldap, *snapshot));
     note_targets(call);
     if (route.read != nullptr) co_return route.read(call, *snapshot);
     if (route.run != nullptr) co_return co_await route.run(call, backend_);

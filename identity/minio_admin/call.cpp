@@ -9,7 +9,6 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/try.h"
-#include "firn/ldap/entities.h"
 #include "firn/ldap/names.h"
 
 namespace firn::minio_admin {
@@ -87,7 +86,7 @@ bool Call::names_caller(const std::string& name) const {
 }
 
 const identity::Entity* Call::find(const identity::View& view, EntityKind kind, std::string_view name) const {
-  return is_ldap ? ldap::find_entity(view, kind, name) : find_entity(view, kind, name);
+  return is_ldap ? identity::find_ldap_entity(view, kind, name) : find_entity(view, kind, name);
 }
 
 Result<identity::Entity> Call::require(const identity::View& view, EntityKind kind, std::string_view name) const {

@@ -244,7 +244,7 @@ class Plan {
     (is_group ? report_.groups : report_.users).push_back(*dn);
     steps_.push_back({"policies of " + name, [dn, person, &policies](Transaction& into) -> Result<> {
                         TRY_LET(Entity entity,
-                                person != nullptr ? ldap::put_user(into, *person) : ldap::put_group(into, *dn));
+                                person != nullptr ? ldap::put_user(into, *person) : ldap::put_group(into, {{*dn}}));
                         return put_with_policies(into, std::move(entity), policies);
                       }});
     return true;

@@ -29,8 +29,8 @@ Read list_service_accounts, list_access_keys, list_ldap_keys, service_account_in
 Edit add_service_account, update_service_account, remove_service_account;
 Own targets_own_user, lists_own_keys, names_own_key;
 // ldap_names.cpp
-Task<> look_up_holder(Call&, ldap::Server&);
-Task<> look_up_parent(Call&, ldap::Server&);
+Task<> look_up_holder(Call&, ldap::Server&, const identity::View&);
+Task<> look_up_parent(Call&, ldap::Server&, const identity::View&);
 // server/
 Run server_info, data_usage;
 Run add_tier, list_tiers, check_tier, edit_tier, remove_tier, tier_stats;

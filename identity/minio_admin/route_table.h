@@ -48,7 +48,7 @@ struct Route {
   bool (*is_own)(const Call&, const identity::View&) = nullptr;
   std::string_view other_action = {};  ///< Is accepted in place of `action`.
   /// Asks the LDAP server for the entry that the body names, which may not be stored yet.
-  Task<> (*look_up)(Call&, ldap::Server&) = nullptr;
+  Task<> (*look_up)(Call&, ldap::Server&, const identity::View&) = nullptr;
   Task<gateway::ServiceResponse> (*stream)(const Call&, const Backend&) = nullptr;
 };
 

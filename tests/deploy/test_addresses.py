@@ -1,16 +1,15 @@
 """Nodes that are told nothing of addresses serve all that their machine has."""
 
-import ctypes
 import json
 import os
 import urllib.request
 
 import pytest
 
+from harness import own_network as namespaces
 from harness.cluster import Places
-from harness.network import Unavailable, run
 
-CLONE_NEWNET = 0x40000000
+own_network = namespaces.own_network
 
 
 class SixPlaces(Places):
@@ -23,23 +22,6 @@ class SixPlaces(Places):
     def command(self, number, argv):
         listen = argv.index("--listen")
         return [*argv[:listen], *argv[listen + 2:], "--node-id", str(number)]
-
-
-@pytest.fixture
-def own_network():
-    """For this thread and what it starts: nobody else reaches what listens on all addresses."""
-    before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(CLONE_NEWNET) != 0:
-        pytest.skip(f"unshare: {os.strerror(ctypes.get_errno())}")
-    try:
-        run("ip", "link", "set", "lo", "up")
-        yield
-    except Unavailable as cause:
-        pytest.skip(str(cause))
-    finally:
-        assert libc.setns(before, 0) == 0
-        os.close(before)
 
 
 def test_a_cluster_speaks_ipv6_and_serves_both(own_network, make_cluster):

@@ -13,6 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto dn = normal_dn(input)) {
     FIRN_ASSERT(dn->find_first_of("/*?") == std::string::npos && is_below("cn=a," + *dn, *dn));
     FIRN_ASSERT(normal_dn(*dn) == dn && first_value(*dn) == first_value(input));
+    FIRN_ASSERT(normal_dn(strict_dn(*dn)) == dn && (domain_of(*dn).empty() || is_below(*dn, domain_of(*dn))));
   }
   const std::string value = filter_value(input);
   FIRN_ASSERT(value.find_first_of(std::string_view("*()\0", 4)) == std::string::npos);

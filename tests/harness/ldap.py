@@ -6,7 +6,7 @@ import shutil
 import signal
 import socket
 import subprocess
-import xml.etree.ElementTree as ElementTree
+from xml.etree import ElementTree
 
 import requests
 
@@ -54,7 +54,30 @@ def ldif(*pairs):
     return "".join(f"{name}:: {base64.b64encode(value.encode()).decode()}\n" for name, value in pairs) + "\n"
 
 
-class Slapd:
+class Entries:
+    """Changes the entries of the server at `port`."""
+
+    manager = MANAGER
+
+    def change(self, text):
+        command = ["ldapmodify", "-a", "-x", "-H", f"ldap://127.0.0.1:{self.port}", "-D", self.manager, "-w", PASSWORD]
+        done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done
+
+    def set(self, dn, attribute, *values):
+        self.change(ldif(("dn", dn))[:-1] + f"changetype: modify\nreplace: {attribute}\n"
+                    + ldif(*((attribute, value) for value in values)))
+
+    def move(self, dn, new):
+        name, _, parent = new.partition(",")
+        self.change(f"dn: {dn}\nchangetype: modrdn\nnewrdn: {name}\ndeleteoldrdn: 1\nnewsuperior: {parent}\n\n")
+        return new
+
+    def remove(self, dn):
+        self.change(ldif(("dn", dn))[:-1] + "changetype: delete\n\n")
+
+
+class Slapd(Entries):
     """It has the entries PEOPLE, GROUPS and SEARCHER. Every account has PASSWORD."""
 
     def __init__(self, folder):
@@ -100,11 +123,6 @@ class Slapd:
     def log_text(self):
         return (self.folder / "slapd.log").read_text(errors="replace")
 
-    def change(self, text):
-        command = ["ldapmodify", "-a", "-x", "-H", f"ldap://127.0.0.1:{self.port}", "-D", MANAGER, "-w", PASSWORD]
-        done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done
-
     def add(self, dn, classes, **attributes):
         pairs = [(name, value) for name, values in attributes.items()
                  for value in ([values] if isinstance(values, str) else values)]
@@ -118,15 +136,8 @@ class Slapd:
     def add_group(self, name, *members):
         return self.add(group_dn(name), "groupOfNames", cn=name, member=[MANAGER, *members])
 
-    def set(self, dn, attribute, *values):
-        self.change(ldif(("dn", dn))[:-1] + f"changetype: modify\nreplace: {attribute}\n"
-                    + ldif(*((attribute, value) for value in values)))
-
     def set_members(self, group, *members):
         self.set(group, "member", MANAGER, *members)
-
-    def remove(self, dn):
-        self.change(ldif(("dn", dn))[:-1] + "changetype: delete\n\n")
 
     def settings(self, **more):
         """Firn's variables. `more` has others, without the prefix FIRN_LDAP_."""

@@ -12,8 +12,10 @@ from harness.certificates import Authority
 from harness.console_client import SESSION, ConsoleClient
 from harness.events import eventually
 from harness.firn import Firn
-from harness.identities import Identity, allow, assume_role, deny, document, error_code, iam, make_role, trust
+from harness.health import cleared, raised
+from harness.identities import allow, assume_role, deny, document, error_code, iam, make_role, trust
 from harness.ldap import BASE, GROUPS, PASSWORD, PEOPLE, Slapd, group_dn, refusal, sign_in, try_sign_in, user_dn
+from harness.ldap_rights import add_policy, give, key_of, sync_job, writes
 from harness.server import DidNotStart
 
 DENIED, DOWN = "AccessDenied", "IDPCommunicationError"
@@ -38,36 +40,11 @@ def start(make_server, slapd):
     return started
 
 
-def give(server, policy, **holder):
-    ((kind, name),) = holder.items()
-    added = Firn(server).json("ldap", f"add-{kind}", name)["name"]
-    Firn(server).text("policy", "attach", policy, f"--{kind}", added)
-    return added
-
-
-def add_policy(server, name, *statements):
-    iam(server).create_policy(PolicyName=name, PolicyDocument=document(*statements))
-    return name
-
-
-def writes(caller, key="k"):
-    return error_code(caller.s3.put_object, Bucket="lake", Key=key, Body=b"x") is None
-
-
-def key_of(server, dn):
-    added = Firn(server).json("key", "add", dn)
-    return Identity(server, added["access_key"], added["secret_key"])
-
-
 def browser_of(server, login, password=PASSWORD, **options):
     browser = ConsoleClient(server)
     response = browser.request("POST", SESSION, json={"user_name": login, "password": password}, **options)
     browser.session = response.json()
     return browser
-
-
-def sync_job(server):
-    return next(job for job in Firn(server).json("jobs")["jobs"] if job["name"] == "ldap-sync")
 
 
 def test_a_user_signs_in_for_s3_the_catalog_and_the_console(start, slapd):
@@ -222,7 +199,9 @@ def test_a_group_that_is_gone_is_named(start, slapd):
     slapd.remove(DATA)
     eventually(lambda: f"the group {DATA} apply to nobody" in server.log_text())
     assert Firn(server).json("group", "show", DATA)["ldap"] == "absent"
+    raised(server, "ldap_group_absent", DATA)
     slapd.add_group("data")
+    cleared(server, "ldap_group_absent")
     eventually(lambda: Firn(server).json("group", "show", DATA)["ldap"] == "present")
 
 
@@ -248,7 +227,8 @@ def test_a_removed_user_loses_all_credentials_and_a_successor_does_not_revive_th
         slapd.add_user("ann")
     else:
         slapd.set(ANN, "description")
-    assert writes(sign_in(server, "ann")) and not any(map(writes, credentials))
+    assert writes(sign_in(server, "ann"))
+    assert list(map(writes, credentials)) == [False, removal == "filtered out", False, False]
     slapd.set_members(DATA)
     eventually(lambda: not writes(bob))
 

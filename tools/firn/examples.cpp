@@ -165,6 +165,7 @@ constexpr std::string_view kExamples[]{
     "firn ldap check ann",
     "firn ldap add-group cn=data,ou=groups,dc=example,dc=com",
     "firn ldap add-user ann",
+    "firn ldap confirm-removals",
     "firn quota set photos 100GiB",
     "firn quota show photos",
     "firn quota clear photos",

@@ -127,7 +127,7 @@ Report render_entity_show(const object& result, const Arguments&) {
                            {"policies", "policies"}, {"inline policies", "inline_policies"},
                            {"boundary", "boundary"}, {"groups", "groups"},
                            {"members", "members"},   {"max session (s)", "max_session_seconds"},
-                           {"LDAP entry", "ldap"}};
+                           {"LDAP entry", "ldap"},   {"current DN", "ldap_dn"}};
   const std::string keys = result.contains("keys") ? "\n" + format_keys(result) : "";
   return {format_record(result, kLines) + format_document(result, "trust_policy") + keys};
 }

@@ -12,7 +12,9 @@ namespace {
 using boost::json::object;
 
 constexpr Option kLdapUserOptions[]{{"NAME", Option::Kind::text, "", "The login name or the DN.", true}};
-constexpr Option kLdapGroupOptions[]{{"DN", Option::Kind::text, "", "The group's DN.", true}};
+constexpr Option kLdapGroupOptions[]{
+    {"DN", Option::Kind::text, "", "The group's DN.", true},
+    {"--primary-members", Option::Kind::flag, "", "Give an upgraded or imported group its members by primary group."}};
 
 Result<object> request_ldap_check(const Arguments& arguments, const Environment& environment) {
   return call(arguments, environment, "GET", "ldap/user", {{"name", arguments.text("NAME")}});
@@ -23,12 +25,24 @@ Result<object> request_ldap_add_user(const Arguments& arguments, const Environme
 }
 
 Result<object> request_ldap_add_group(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "PUT", "ldap/group", {{"name", arguments.text("DN")}});
+  return call(
+      arguments, environment, "PUT", "ldap/group",
+      {{"name", arguments.text("DN")}, {"primary-members", arguments.flag("--primary-members") ? "true" : "false"}});
+}
+
+Result<object> request_ldap_confirm(const Arguments& arguments, const Environment& environment) {
+  return call(arguments, environment, "POST", "ldap/removals");
+}
+
+Report render_ldap_confirm(const object& result, const Arguments&) {
+  const auto users = number_at(result, "users");
+  if (users == 0) return {"No removal is paused.\n"};
+  return {"The next run of ldap-sync ends the access of up to " + std::to_string(users) + " users.\n"};
 }
 
 Report render_ldap_check(const object& result, const Arguments&) {
-  constexpr Field kLines[]{{"name", "name"}, {"login", "login"}, {"groups", "groups"}};
-  return {format_record(result, kLines)};
+  constexpr Field kLines[]{{"name", "name"}, {"name in Firn", "stored_name"}, {"login", "login"}, {"groups", "groups"}};
+  return {format_record(result, kLines) + format_warnings(result)};
 }
 
 Report render_ldap_add(const object& result, const Arguments&) { return {"Added " + text_at(result, "name") + "\n"}; }
@@ -41,6 +55,12 @@ constexpr Command kLdapCommands[]{
      render_ldap_add, "Then use the printed name with firn grant, firn policy attach and firn group."},
     {"ldap add-user", "Add an LDAP user, so that it can get policies and keys.", kLdapUserOptions,
      request_ldap_add_user, render_ldap_add, "The members of an added group are added when they first sign in."},
+    {"ldap confirm-removals",
+     "Confirm that most LDAP users have left.",
+     {},
+     request_ldap_confirm,
+     render_ldap_confirm,
+     "Firn pauses such a removal, because a wrong filter or base looks the same."},
 };
 
 }  // namespace

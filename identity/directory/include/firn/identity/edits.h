@@ -31,7 +31,11 @@ Result<> check_key_owner(const Principal& caller, const AccessKey& key);
 /// "user", "group" or "role".
 std::string_view name_of(EntityKind kind);
 
-// These return Errc::no_such_entity with the name in the message.
+/// The LDAP user or group with that name, or else with that current DN or login name. A DN may have any spelling.
+/// Null if there is none, or several.
+const Entity* find_ldap_entity(const View& view, EntityKind kind, std::string_view name);
+
+// These return Errc::no_such_entity with the name in the message. `require_entity` also tries `find_ldap_entity`.
 Result<Entity> require_entity(const View& view, EntityKind kind, std::string_view account, std::string_view name);
 Result<ManagedPolicy> require_policy(const View& view, std::string_view account, std::string_view name);
 

@@ -29,12 +29,16 @@ struct Account {
 /// The numbers are on disk.
 enum class EntityKind : std::uint8_t { user = 0, group = 1, role = 2 };
 
-/// What the LDAP server last said about a user. A group has only `is_absent`.
+/// What the LDAP server last said about a user or group.
 struct LdapEntry {
   std::string login;
-  std::vector<std::string> groups;  ///< The DNs of all its groups, also of those that are not stored.
+  std::vector<std::string> groups;  ///< The current and former DNs of a user's groups, stored or not.
   bool is_absent = false;
-  std::string id = {};  ///< The entry's own, in hexadecimal.
+  std::string id = {};                            ///< The entry's own, in hexadecimal.
+  std::string moved_to = {};                      ///< The entry's DN, if that is not the entity's name.
+  std::vector<std::uint64_t> group_marks = {};    ///< For each of `groups`, a digest of its id. 0 or missing: unknown.
+  std::vector<std::uint64_t> primary_marks = {};  ///< The groups that a user has only through its primary group.
+  bool has_primary_members = false;               ///< Such users are members of this group.
 
   friend bool operator==(const LdapEntry&, const LdapEntry&) = default;
 };
@@ -60,7 +64,7 @@ struct Entity {
 /// An entity that is created with `ldap` gets such an id. Release 0.2.0 drops that member, but keeps the id.
 inline constexpr std::string_view kLdapIdPrefix = "ALDP";
 inline bool is_ldap_id(std::string_view id) { return id.starts_with(kLdapIdPrefix); }
-/// Its name is then its DN.
+/// Its name is then the DN that it had when it was stored.
 inline bool is_ldap(const Entity& entity) { return is_ldap_id(entity.id); }
 inline constexpr std::size_t kLdapNameBytesMax = 1024;
 
@@ -92,6 +96,7 @@ struct AccessKey {
   bool is_service_account = false;
   std::string policy;  ///< Limits a service account. Empty: it has all rights of its user.
   std::string name, description;
+  bool is_suspended = false;  ///< Inactive only until its LDAP user returns. Any later `put` clears this.
 };
 
 struct OidcProvider {

@@ -1,30 +1,57 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
 #include "firn/identity/directory.h"
 #include "firn/ldap/server.h"
 
-/// LDAP's users and groups are entities of the default account, named by their DNs. Policies, keys, sessions and
-/// replication therefore treat them like any others.
+/// LDAP's users and groups are entities of the default account, so policies, keys, sessions and replication treat them
+/// like any others. An entity follows the id of its entry. It keeps its first DN as its name, which policies may use.
 namespace firn::ldap {
 
-/// The stored LDAP user or group with that DN in any spelling, or else the user with that login name. Null if none.
-const identity::Entity* find_entity(const identity::View& view, identity::EntityKind kind, std::string_view name);
+/// Empty for an entity that release 0.2.0 has rewritten.
+const identity::LdapEntry& entry_of(const identity::Entity& entity);
+Reference reference_to(const identity::Entity& entity);
+/// The entity of that entry, or null. The DN decides only if one of the two has no id.
+const identity::Entity* find_stored(const identity::View& view, identity::EntityKind kind, const Reference& entry);
+/// The name that the entry has in Firn, or would get.
+std::string name_for(const identity::View& view, identity::EntityKind kind, const Reference& entry);
 
-/// Whether the stored user is as the server describes it.
-bool is_current(const identity::Entity& user, const Person& person);
-/// Whether one of the user's groups is stored.
-bool has_stored_group(const identity::View& view, const Person& person);
+/// Gives users' groups the names that policies see. Valid until a group of `view` changes.
+class GroupNames {
+ public:
+  explicit GroupNames(const identity::View& view);
+  /// The record for `person`. `user` is its entity, or null.
+  identity::LdapEntry entry_for(const identity::Entity* user, const Person& person) const;
 
-/// Creates or updates the user. An earlier entry with that DN is shut out.
-/// Errc::entity_already_exists if a local user has that name.
+ private:
+  std::vector<std::string> names_of(const Group& group, const identity::LdapEntry& before) const;
+
+  const identity::View& view_;
+  std::map<std::string, const identity::Entity*> by_id_;
+};
+
+/// The stored groups that lack members because `has_primary_members` is not set.
+std::vector<const identity::Entity*> incomplete_groups(const identity::View& view);
+
+/// Creates or updates the user. Errc::entity_already_exists if a local user has that name.
 Result<identity::Entity> put_user(identity::Transaction& transaction, const Person& person);
-/// Creates the group unless it exists, with those stored users who are its members. `dn` is normal.
-Result<identity::Entity> put_group(identity::Transaction& transaction, const std::string& dn);
-/// For a user who has left the directory: ends its sessions and disables its keys. They stay so if the DN returns,
-/// because it may then be another person's.
-Result<> shut_out(identity::Transaction& transaction, identity::Entity user);
+/// Stores the result of `entry_for`. A user who returns gets its suspended keys back.
+Result<identity::Entity> update_user(identity::Transaction& transaction, identity::Entity user,
+                                     identity::LdapEntry entry);
+
+/// Whether a group has the users whose primary group it is or contains. Release 0.3.0 and MinIO leave them out.
+enum class PrimaryMembers : std::uint8_t { unchanged, if_new, include };
+/// Creates or updates the group, with those stored users who are its members.
+Result<identity::Entity> put_group(identity::Transaction& transaction, const Group& group,
+                                   PrimaryMembers primary = PrimaryMembers::unchanged);
+/// The record of a stored group whose entry is now `found`.
+identity::LdapEntry group_entry(const identity::Entity& group, const Group& found);
+
+enum class Keys : std::uint8_t { disable, suspend };
+/// For a user who has left the directory: ends its sessions and makes its keys inactive.
+Result<> shut_out(identity::Transaction& transaction, identity::Entity user, Keys keys);
 
 }  // namespace firn::ldap

@@ -16,9 +16,14 @@ std::optional<std::string> normal_dn(std::string_view text);
 bool is_below(std::string_view dn, std::string_view base);
 /// The value that a DN begins with: "ann" for "uid=ann,dc=example". Empty if it is not a DN.
 std::string first_value(std::string_view dn);
+/// The "dc=" parts that end a DN, in lower case. Empty if there are none.
+std::string domain_of(std::string_view dn);
+/// Escapes the equals signs in the values of a DN. RFC 4514 allows bare ones, but Samba rejects them.
+std::string strict_dn(std::string_view dn);
 
 /// `text` as a value in a filter, where it matches only itself.
 std::string filter_value(std::string_view text);
+std::string binary_filter_value(std::string_view bytes);
 /// Replaces %s and %d in one pass. The arguments are inserted as they are.
 std::string fill_filter(std::string_view filter, std::string_view login, std::string_view dn);
 

@@ -1,0 +1,27 @@
+"""A fixture that runs a test in a network namespace of its own."""
+
+import ctypes
+import os
+
+import pytest
+
+from harness.network import Unavailable, run
+
+CLONE_NEWNET = 0x40000000
+
+
+@pytest.fixture
+def own_network():
+    """For this thread and what it starts: nobody else reaches what listens on all addresses."""
+    before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+    libc = ctypes.CDLL(None, use_errno=True)
+    if libc.unshare(CLONE_NEWNET) != 0:
+        pytest.skip(f"unshare: {os.strerror(ctypes.get_errno())}")
+    try:
+        run("ip", "link", "set", "lo", "up")
+        yield
+    except Unavailable as cause:
+        pytest.skip(str(cause))
+    finally:
+        assert libc.setns(before, 0) == 0
+        os.close(before)
