@@ -94,7 +94,7 @@ JsonTask rotate_kms_keys(const RouteRequest&, kms::Keys*);
 IdentityRead list_accounts, show_account, list_providers, show_provider, list_entities, show_entity;
 IdentityRead list_policies, show_policy, list_keys, show_key;
 IdentityEdit add_account, add_provider, remove_provider, add_entity, change_entity, end_sessions, remove_entity;
-IdentityEdit add_policy, remove_policy, add_key, change_key, remove_key;
+IdentityEdit add_policy, remove_policy, add_key, change_key, remove_key, end_provider_sessions;
 JsonTask grant_access(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask revoke_access(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask review_table_access(const RouteRequest&, identity::Directory&, objects::Store&);
@@ -287,6 +287,7 @@ constexpr Route kRoutes[]{
     {"GET", "oidc/show", "firn:GetOidcProvider", reads<show_provider>},
     {"PUT", "oidc", "firn:AddOidcProvider", edits<add_provider>},
     {"DELETE", "oidc", "firn:RemoveOidcProvider", edits<remove_provider>},
+    {"DELETE", "oidc/sessions", "firn:EndOidcSessions", edits<end_provider_sessions>},
     {"GET", "ldap/user", "firn:GetUser", respond<check_ldap_user>},
     {"PUT", "ldap/user", "firn:AddUser", respond<add_ldap_user>},
     {"PUT", "ldap/group", "firn:AddGroup", respond<add_ldap_group>},

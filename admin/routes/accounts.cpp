@@ -4,6 +4,7 @@
 #include "firn/base/try.h"
 #include "firn/federation/federation.h"
 #include "firn/gateway/bucket_access.h"
+#include "firn/identity/sessions.h"
 #include "firn/objects/store.h"
 #include "identity_request.h"
 
@@ -56,10 +57,18 @@ JsonResult remove_account_record(const IdentityRequest& request, Transaction& tr
 }
 
 json::object provider_json(const OidcProvider& provider) {
+  json::array clients;
+  for (const std::string& id : provider.client_ids) {
+    const identity::OidcClient client = identity::client_of(provider, id);
+    clients.push_back(json::object{
+        {"id", id}, {"policy_claim", client.policy_claim}, {"role_policies", to_array(client.role_policies)}});
+  }
   return {{"url", provider.url},
           {"arn", arn_of(provider)},
           {"client_ids", to_array(provider.client_ids)},
           {"policy_claim", provider.policy_claim},
+          {"group_claim", provider.group_claim},
+          {"clients", std::move(clients)},
           {"has_ca", !provider.ca_pem.empty()},
           {"discovery_url", provider.discovery_url},
           {"has_keys", !provider.key_set.empty()},
@@ -137,6 +146,7 @@ JsonResult add_provider(const IdentityRequest& request, Transaction& transaction
   TRY(request.expect({{"url", Shape::string},
                       {"client_ids", Shape::string_list},
                       {"policy_claim", Shape::string, kOptional},
+                      {"group_claim", Shape::string, kOptional},
                       {"ca_pem", Shape::string, kOptional},
                       {"discovery_url", Shape::string, kOptional},
                       {"keys", Shape::string, kOptional},
@@ -145,6 +155,9 @@ JsonResult add_provider(const IdentityRequest& request, Transaction& transaction
   if (request.flag("replace")) provider = find_provider(request, transaction, provider.url).value_or(provider);
   provider.client_ids = request.texts("client_ids");
   provider.policy_claim = request.text("policy_claim");
+  provider.group_claim = request.text("group_claim");
+  // A provider from MinIO's variables keeps each client's role policies.
+  for (identity::OidcClient& client : provider.clients) client.policy_claim = provider.policy_claim;
   provider.ca_pem = request.text("ca_pem");
   provider.discovery_url = request.text("discovery_url");
   provider.key_set = request.text("keys");
@@ -159,6 +172,13 @@ JsonResult remove_provider(const IdentityRequest& request, Transaction& transact
   TRY_LET(const OidcProvider provider, find_provider(request, transaction, request.route.http.parameter("url")));
   TRY(transaction.remove(provider));
   return provider_json(provider);
+}
+
+JsonResult end_provider_sessions(const IdentityRequest& request, Transaction& transaction) {
+  TRY_LET(const OidcProvider provider, find_provider(request, transaction, request.route.http.parameter("url")));
+  const std::string user = request.route.http.parameter("user");
+  TRY(transaction.end_sessions(provider, user));
+  return json::object{{"url", provider.url}, {"user", user}};
 }
 
 }  // namespace firn::server

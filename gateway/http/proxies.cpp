@@ -79,6 +79,19 @@ std::string TrustedProxies::client_of(const Fields& headers, std::string_view pe
   return client;
 }
 
+bool TrustedProxies::contains_forwarded(const Fields& headers) const {
+  constexpr std::string_view kFor = "for=";
+  std::string pairs = combined_value(headers, "Forwarded");
+  // Quotes do not group, so that a client's open quote cannot hide the address that a proxy appends.
+  std::ranges::replace(pairs, ';', ',');
+  for (std::string_view rest = pairs; !rest.empty();) {
+    const std::string_view pair = take_last(rest);
+    if (!starts_with_ignoring_case(pair, kFor)) continue;
+    if (!contains(without_port(trimmed(pair.substr(kFor.size()), "\"")))) return false;
+  }
+  return true;
+}
+
 TrustedProxies private_networks() {
   const std::vector<std::string> ranges{"127.0.0.0/8",    "10.0.0.0/8",    "172.16.0.0/12", "192.168.0.0/16",
                                         "169.254.0.0/16", "100.64.0.0/10", "::1",           "fc00::/7",

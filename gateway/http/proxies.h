@@ -21,6 +21,8 @@ class TrustedProxies {
   /// The client of a request that the trusted proxy `peer` has sent: the last address in X-Forwarded-For that is not a
   /// trusted proxy. Earlier ones are the client's own claims. Empty if that entry is not an address.
   std::string client_of(const Fields& headers, std::string_view peer) const;
+  /// Whether it contains every "for" address in the Forwarded header (RFC 7239). A hidden address is outside.
+  bool contains_forwarded(const Fields& headers) const;
 
  private:
   struct Range {

@@ -54,7 +54,8 @@ Result<> Session::check_client() const {
   const std::optional<TrustedProxies>& allowed = context_.allowed_clients;
   if (!allowed) return Unit{};
   const std::string_view real_ip = header(*request_.headers, "X-Real-IP");
-  const bool is_private = allowed->contains(allowed->client_of(*request_.headers, request_.source_address));
+  const bool is_private = allowed->contains(allowed->client_of(*request_.headers, request_.source_address)) &&
+                          allowed->contains_forwarded(*request_.headers);
   if (is_private && (real_ip.empty() || allowed->contains(real_ip))) return Unit{};
   return client_error(Errc::access_denied, "This server serves only loopback and private addresses. Its log says why.");
 }

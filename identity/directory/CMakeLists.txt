@@ -17,6 +17,7 @@ firn_library(identity
     replication.cpp
     revocations.cpp
     revocations.h
+    sessions.cpp
     signed_out.cpp
     snapshot.cpp
     snapshot.h
@@ -25,6 +26,8 @@ firn_library(identity
     token.h
     validation.cpp
     validation.h
+    web_sessions.cpp
+    web_sessions.h
   HEADERS
     include/firn/identity/decision.h
     include/firn/identity/directory.h

@@ -18,6 +18,7 @@
 #include "firn/metadata/sites.h"
 #include "revocations.h"
 #include "state.h"
+#include "web_sessions.h"
 
 namespace firn::identity {
 namespace {
@@ -55,6 +56,33 @@ void forget_token_keys(Editor& editor, Source& source) {
   editor.erase(record_key(RecordType::shared, kTokenKeyId));
   editor.erase(record_key(RecordType::local, kTokenKeyId));
   source.peer = {};
+}
+
+/// The next snapshot would have a configured provider again, also in place of a stored one with its URL.
+Result<> check_configured_remain(const Editor& editor, const Server& server) {
+  for (const RecordPtr& record : server.providers) {
+    const auto& provider = std::get<OidcProvider>(record->value);
+    if (editor.records().find(provider_index(provider.account, provider.url)) != nullptr) continue;
+    return client_error(Errc::delete_conflict,
+                        "The variable MINIO_IDENTITY_OPENID_CONFIG_URL sets the provider " + provider.url +
+                            ". Remove the provider's variables on every node, and restart the nodes.");
+  }
+  return {};
+}
+
+/// Release 0.3.0 would accept an ended session, and ignore a group's Deny.
+Result<> check_web_level(const Editor& editor, std::uint32_t level) {
+  constexpr std::uint32_t kLevelOfWebUsers = 4;
+  if (level >= kLevelOfWebUsers) return {};
+  for (const RecordChange& change : editor.changes()) {
+    const auto* const provider = editor.records().get<OidcProvider>(change.key);
+    if (is_ending(change.key) ||
+        (provider != nullptr && (!provider->group_claim.empty() || !provider->clients.empty()))) {
+      return client_error(Errc::feature_level_required,
+                          "This request needs feature level 4. Upgrade all nodes, then run `firn raise-level`.");
+    }
+  }
+  return {};
 }
 
 Result<> check_limits(const View& view, const Session& session) {
@@ -235,11 +263,22 @@ Task<SnapshotPtr> Directory::current() {
 }
 
 Task<> Directory::change(std::function<Result<>(Transaction&)> edit) {
-  const auto recorded = [edit = std::move(edit)](Editor& editor, Source& source) -> Result<> {
+  const auto recorded = [this, edit = std::move(edit)](Editor& editor, Source& source) -> Result<> {
     TRY(edit(editor));
+    TRY(check_configured_remain(editor, state_->server));
+    TRY(check_web_level(editor, state_->client.applied_feature_level()));
     return source.history != Uuid{} ? record_revocations(editor) : Result<>();
   };
   return state_->write(recorded, Writer::manager);
+}
+
+Task<> Directory::record_configured() {
+  CO_TRY_LET(const StoredSnapshotPtr snapshot, co_await state_->current());
+  if (state_->server.providers.empty() && !has_configured_clients(snapshot->records())) co_return Unit{};
+  const State::Edit edit = [this](Editor& editor, Source&) {
+    return record_configured_clients(editor, state_->server.providers);
+  };
+  co_return co_await state_->write(edit);
 }
 
 Task<TemporaryCredentials> Directory::issue(Session session) {

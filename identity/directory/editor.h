@@ -31,6 +31,7 @@ class Editor final : public RecordView<Transaction> {
   Result<> remove(const ManagedPolicy& managed) override;
   Result<> remove(const AccessKey& key) override;
   Result<> remove(const OidcProvider& provider) override;
+  Result<> end_sessions(const OidcProvider& provider, std::string_view user) override;
 
   /// These three skip the validation.
   Result<> store(RecordType type, std::string_view id, Record::Value value);

@@ -5,6 +5,7 @@
 
 #include "firn/base/try.h"
 #include "firn/identity/decision.h"
+#include "firn/identity/sessions.h"
 
 namespace firn::identity {
 namespace {
@@ -37,6 +38,7 @@ std::vector<std::string> basis_of(const View& view, const Session& session) {
     facts = {key->secret, key->policy, std::to_string(key->expires_ms)};
   }
   for (const std::string& name : session.policy_names) append_policy(view.policy_by_name(session.account, name), facts);
+  for (const Entity* group : claimed_groups(view, session)) append_rights(view, *group, facts);
   if (const Entity* entity = view.entity_by_id(session.id)) {
     append_rights(view, *entity, facts);
     for (const std::string& id : entity->groups) {

@@ -14,6 +14,8 @@
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/identity/sessions.h"
+#include "record_view.h"
+#include "web_sessions.h"
 
 namespace firn::identity {
 namespace {
@@ -59,6 +61,8 @@ class Builder {
     principal_.account_name = account->name;
     principal_.canonical_id = account->canonical_id;
     principal_.session = session_;
+    principal_.session.web = web_origin_of(records_, session_);
+    if (principal_.session.web && has_ended(records_, *principal_.session.web)) return gone();
     TRY(add_subject());
     for (const auto& [id, generation] : session_.origins) {
       const auto* const origin = records_.get<Entity>(record_key(RecordType::entity, id));
@@ -136,6 +140,10 @@ class Builder {
   Result<> add_web_identity() {
     const auto* const provider = records_.get<OidcProvider>(record_key(RecordType::provider, session_.id));
     if (provider == nullptr || provider->account != session_.account || !names_policies(*provider)) return gone();
+    // The session knows only the groups of the claim that it began with, so it could miss a Deny.
+    if (provider->group_claim != session_.group_claim) return gone();
+    const OidcClient client = client_of(*provider, principal_.session.web.value_or(WebOrigin{}).client);
+    if (!session_.policy_names.empty() && client.policy_claim.empty() && client.role_policies.empty()) return gone();
     const std::string issuer(without_scheme(provider->url));
     principal_.name = session_.name;
     principal_.id = provider->id + ":" + session_.name;
@@ -145,6 +153,9 @@ class Builder {
     principal_.context.emplace_back("aws:federatedprovider", principal_.federated);
     for (const std::string& name : session_.policy_names) {
       if (const Record* const found = find_policy(records_, session_.account, name)) add(principal_.policies, found);
+    }
+    for (const Entity* const group : claimed_groups(RecordView<View>(records_), session_)) {
+      add_policies_of(*records_.find(record_key(RecordType::entity, group->id)));
     }
     return {};
   }
@@ -244,38 +255,6 @@ PrincipalPtr server_root() {
   // One for each thread, so that threads do not share its reference count.
   thread_local const PrincipalPtr kRoot = make_server_root();
   return kRoot;
-}
-
-Result<Session> web_identity_session(const View& view, const WebIdentity& web, UnixMs now) {
-  const OidcProvider& provider = web.provider;
-  if (!names_policies(provider)) {
-    return client_error(Errc::access_denied, "The identity provider has no policy claim, so its tokens need a role.");
-  }
-  Session session{.subject = Subject::web_identity, .account = provider.account, .id = provider.id};
-  session.name = web.subject;
-  session.issued_ms = now;
-  session.expires_ms = web.expires_ms;
-  session.context = web.context;
-  for (const auto& [name, value] : web.tags) session.context.emplace_back(std::string(kTagPrefix) + name, value);
-  std::vector<std::string> lists = provider.role_policies;
-  for (const auto& [claim, value] : web.claims) {
-    if (claim == provider.policy_claim && provider.role_policies.empty()) lists.push_back(value);
-  }
-  for (const std::string& value : lists) {
-    // As on MinIO, one value may list several names.
-    for (std::size_t start = value.find_first_not_of(", "); start != std::string::npos;) {
-      const std::size_t end = value.find(',', start);
-      std::string name = value.substr(start, end - start);
-      name.erase(name.find_last_not_of(' ') + 1);
-      const bool is_new = std::ranges::find(session.policy_names, name) == session.policy_names.end();
-      if (is_new && view.policy_by_name(provider.account, name) != nullptr) session.policy_names.push_back(name);
-      start = value.find_first_not_of(", ", end);
-    }
-  }
-  if (!session.policy_names.empty()) return session;
-  if (!provider.role_policies.empty())
-    return client_error(Errc::access_denied, "The provider's role policy does not exist.");
-  return client_error(Errc::access_denied, "The token's claim " + provider.policy_claim + " names no existing policy.");
 }
 
 }  // namespace firn::identity

@@ -15,6 +15,7 @@
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
+#include "web_sessions.h"
 
 namespace firn::identity {
 namespace {
@@ -29,7 +30,8 @@ constexpr std::size_t kRevokedVersionsMax = 5;
 /// Stored by position (wire.h): append only.
 struct Revocation {
   std::string key;
-  UnixMs created_ms = 0;  ///< Of the record, because the id of an access key can be used again.
+  /// Of the record, because the id of an access key can be used again. For an ending, its time.
+  UnixMs created_ms = 0;
   bool is_removal = false;
   NameValues settings;  ///< Each changed setting, with the digest of its former value.
 };
@@ -62,6 +64,7 @@ Settings settings_of(const Record& record) {
     settings["document"] = default_document(*managed);
   } else if (const auto* provider = std::get_if<OidcProvider>(&record.value)) {
     settings["claim"] = provider->policy_claim;
+    settings["groups"] = provider->group_claim;
     settings["keys"] = provider->key_set;
     settings["discovery"] = provider->discovery_url;
     for (const std::string& id : provider->client_ids) settings["client/" + id] = "1";
@@ -135,6 +138,10 @@ std::vector<std::string> revocation_keys(const Records& records) {
   return keys;
 }
 
+Result<> store_revocation(Editor& editor, const std::string& key, const Revocation& revocation) {
+  return editor.apply(key, metadata::encode_value(Bytes{metadata::encode_value(revocation)}));
+}
+
 Result<> trim(Editor& editor) {
   if (editor.records().size() <= kRevocationsMax) return {};
   std::vector<std::string> keys = revocation_keys(editor.records());
@@ -192,6 +199,7 @@ void copy_setting(ManagedPolicy& own, const ManagedPolicy& theirs, const std::st
 
 void copy_setting(OidcProvider& own, const OidcProvider& theirs, const std::string& name) {
   if (name == "claim") own.policy_claim = theirs.policy_claim;
+  if (name == "groups") own.group_claim = theirs.group_claim;
   if (name == "keys") own.key_set = theirs.key_set;
   if (name == "discovery") own.discovery_url = theirs.discovery_url;
   if (name.starts_with("client/")) copy_member(own.client_ids, theirs.client_ids, name.substr(name.find('/') + 1));
@@ -249,6 +257,11 @@ bool is_revocation(std::string_view key) { return key.starts_with(kPrefix); }
 Result<> record_revocations(Editor& editor) {
   bool recorded = false;
   for (const RecordChange& change : editor.changes()) {
+    if (is_ending(change.key)) {
+      const Revocation ending{.key = change.key, .created_ms = ending_time(editor.records(), change.key)};
+      TRY(store_revocation(editor, new_key(editor.now(), change.key, false), ending));
+      recorded = true;
+    }
     if (change.before.empty() || std::holds_alternative<Bytes>(editor.base().find(change.key)->value)) continue;
     const Record& before = *editor.base().find(change.key);
     Revocation revocation{.key = change.key, .created_ms = creation_of(before)};
@@ -257,7 +270,7 @@ Result<> record_revocations(Editor& editor) {
     const std::string key = new_key(editor.now(), change.key, revocation.is_removal);
     if (!revocation.is_removal) revocation.settings = changed_settings(editor, before, *after, key);
     if (!revocation.is_removal && revocation.settings.empty()) continue;
-    TRY(editor.apply(key, metadata::encode_value(Bytes{metadata::encode_value(revocation)})));
+    TRY(store_revocation(editor, key, revocation));
     recorded = true;
   }
   return recorded ? trim(editor) : Result<>();
@@ -287,6 +300,10 @@ Result<> replay_revocation(Editor& editor, const MissedRevocation& missed) {
   TRY_LET(const Bytes bytes, metadata::decode_value<Bytes>(value));
   TRY_LET(const Revocation revocation, metadata::decode_value<Revocation>(bytes.bytes));
   TRY(editor.apply(key, value));
+  if (is_ending(revocation.key)) {
+    const UnixMs latest = std::max(revocation.created_ms, ending_time(editor.records(), revocation.key));
+    return store_ending(editor, revocation.key, latest);
+  }
   const Record* const own = editor.records().find(revocation.key);
   if (own == nullptr || own->key != revocation.key || creation_of(*own) != revocation.created_ms) return {};
   if (revocation.is_removal) {

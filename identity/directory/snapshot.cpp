@@ -7,6 +7,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "principals.h"
+#include "web_sessions.h"
 
 namespace firn::identity {
 namespace {
@@ -176,6 +177,10 @@ PrincipalPtr StoredSnapshot::principal_of(const Entity& entity) const {
 policy::PolicyPtr StoredSnapshot::trust_policy(const Entity& role) const {
   const Record* const record = records().find(record_key(RecordType::entity, role.id));
   return record != nullptr ? record->trust : nullptr;
+}
+
+Result<WebOrigin> StoredSnapshot::web_origin(const WebIdentity& web, UnixMs now) const {
+  return begin_web_origin(records(), web, now);
 }
 
 }  // namespace firn::identity

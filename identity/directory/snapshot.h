@@ -34,6 +34,7 @@ class StoredSnapshot final : public RecordView<Snapshot> {
   Result<PrincipalPtr> resolve(const Session& session) const override;
   PrincipalPtr principal_of(const Entity& entity) const override;
   policy::PolicyPtr trust_policy(const Entity& role) const override;
+  Result<WebOrigin> web_origin(const WebIdentity& web, UnixMs now) const override;
 
  private:
   /// Null unless the key is active and not blocked, and its user is enabled. Ignores the key's expiry.

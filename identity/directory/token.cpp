@@ -44,14 +44,6 @@ Error too_large() {
       "The session's policies, tags and claims exceed a token of 8,000 characters, which holds about 270 group ids.");
 }
 
-std::string to_url_base64(std::string_view bytes) {
-  std::string text = to_base64(bytes);
-  std::erase(text, '=');
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  return text;
-}
-
 /// Accepts only the one spelling that `to_url_base64` gives.
 bool from_url_base64(std::string_view token, std::string& bytes) {
   std::string text(token);
@@ -78,6 +70,14 @@ void aim(z_stream& stream, std::string_view in, std::string& out) {
 }
 
 }  // namespace
+
+std::string to_url_base64(std::string_view bytes) {
+  std::string text = to_base64(bytes);
+  std::erase(text, '=');
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
+}
 
 Result<std::string> pack_token(const TokenContents& contents) {
   const std::string plain = metadata::wire::encode(contents);

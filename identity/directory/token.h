@@ -37,6 +37,9 @@ Result<TemporaryCredentials> seal_token(const TokenContents& contents, const Tok
 /// Errc::invalid_token, unless one of `keys` sealed exactly this token for this access key.
 Result<OpenedToken> open_token(std::string_view access_key, std::string_view token, const TokenKeys& keys);
 
+/// Without padding.
+std::string to_url_base64(std::string_view bytes);
+
 /// The plaintext of a token. Errc::packed_policy_too_large, invalid_token.
 Result<std::string> pack_token(const TokenContents& contents);
 Result<TokenContents> unpack_token(std::string_view packed);

@@ -189,6 +189,7 @@ Result<> validate(const OidcProvider& provider) {
   TRY(check_count(provider.thumbprints.size(), kThumbprintsMax, "thumbprints"));
   for (const std::string& print : provider.thumbprints) TRY(check_text(print, "thumbprint", 1, kNameBytesMax));
   TRY(check_text(provider.policy_claim, "policy claim", 0, kUrlBytesMax));
+  TRY(check_text(provider.group_claim, "group claim", 0, kUrlBytesMax));
   TRY(check_count(provider.ca_pem.size(), kCertificateBytesMax, "bytes of certificates"));
   TRY(check_count(provider.key_set.size(), kCertificateBytesMax, "bytes of keys"));
   TRY(check_text(provider.discovery_url, "discovery URL", 0, kDescriptionBytesMax));

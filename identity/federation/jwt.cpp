@@ -188,6 +188,7 @@ Result<identity::WebIdentity> read_claims(const Jwt& token, const identity::Oidc
   for (const auto& claim : token.claims) flatten(claim.key(), claim.value(), web.claims);
   TRY_LET(web.audience, find_audience(web.claims, provider));
   TRY_LET(web.expires_ms, check_times(token.claims, now));
+  web.issued_ms = time_of(token.claims.if_contains("iat")).value_or(0);
   add_context(web);
   return web;
 }

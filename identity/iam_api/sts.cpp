@@ -81,7 +81,8 @@ constexpr std::string_view kDurationKey = "minio:durationseconds";
 
 class DurationKey final : public policy::Context {
  public:
-  explicit DurationKey(std::int64_t seconds) : seconds_(seconds) {}
+  explicit DurationKey(const Session& session)
+      : seconds_((session.expires_ms - session.issued_ms - kExpirySlackMs + 999) / 1000) {}
   void find(std::string_view key, std::vector<std::string>& values) const override {
     if (key == kDurationKey) values.push_back(std::to_string(seconds_));
   }
@@ -263,6 +264,20 @@ Task<> assume_own_rights(StsCall& call, const identity::Snapshot& snapshot, cons
   co_return co_await write_assumed(call, snapshot, std::move(session));
 }
 
+/// As for a stored user, a group's Deny keeps its members out of a role.
+Result<> check_groups_permit(const identity::Snapshot& snapshot, const Session& member, const std::string& role_arn) {
+  if (member.group_names.empty()) return Unit{};
+  TRY_LET(const identity::PrincipalPtr principal, snapshot.resolve(member));
+  const DurationKey duration(member);
+  for (const char* const action : {"sts:AssumeRoleWithWebIdentity", "sts:AssumeRole"}) {
+    const policy::Question question{.action = action, .resource = role_arn, .context = duration, .any_request = true};
+    if (identity::decide(principal.get(), question, {}).reason == identity::Decision::Reason::explicit_deny) {
+      return denial(principal.get(), action, role_arn);
+    }
+  }
+  return Unit{};
+}
+
 Task<Session> web_session_with_role(StsCall& call, const identity::Snapshot& snapshot, const Entity* role,
                                     const identity::WebIdentity& web, const Check& check) {
   const Attributes attributes{.tags = web.tags, .transitive_keys = {}, .source_identity = {}};
@@ -271,6 +286,10 @@ Task<Session> web_session_with_role(StsCall& call, const identity::Snapshot& sna
   session.context = check.context;
   add_attributes(session, attributes);
   CO_TRY(set_times(call, session, role->max_session_seconds, kHourSeconds));
+  CO_TRY_LET(Session member, identity::web_group_session(snapshot, web, call.now));
+  member.expires_ms = session.expires_ms;
+  CO_TRY(check_groups_permit(snapshot, member, arn_of(*role)));
+  session.web = std::move(member.web);
   co_return session;
 }
 
@@ -282,7 +301,7 @@ Task<Session> web_session_without_role(StsCall& call, const identity::Snapshot& 
   CO_TRY_LET(Session session, identity::web_identity_session(view, web, call.now));
   if (call.form.has("DurationSeconds")) CO_TRY(set_times(call, session, kSecondsWithoutRoleMax, kHourSeconds));
   CO_TRY_LET(const identity::PrincipalPtr principal, view.resolve(session));
-  const DurationKey duration((session.expires_ms - call.now - kExpirySlackMs + 999) / 1000);
+  const DurationKey duration(session);
   const policy::Question question{.action = check.action, .resource = "*", .context = duration, .any_request = true};
   const identity::Decision own = identity::decide(principal.get(), question, {});
   if (own.reason != identity::Decision::Reason::explicit_deny) co_return session;
@@ -338,6 +357,7 @@ Task<> assume_role(StsCall& call) {
   session.parent_key = caller.session.parent_key;
   session.limits = caller.session.limits;
   session.origins = caller.session.origins;
+  session.web = caller.session.web;
   const auto origin = std::pair(caller.session.id, caller.session.generation);
   const bool has_generation = caller.subject == identity::Subject::user || caller.subject == identity::Subject::role;
   if (has_generation && std::ranges::count(session.origins, origin) == 0) session.origins.push_back(origin);

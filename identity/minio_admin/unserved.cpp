@@ -41,7 +41,7 @@ constexpr Alternative kAlternatives[]{
      "LDAP's settings are flags and variables: see 'firnd --help'. Test them with 'firn ldap check'."},
     {"idp", "Use 'firn oidc'."},
     {"temporary-account-info", "Use 'firn user show' or 'firn role show' for the owner of a session."},
-    {"revoke-tokens", "Use 'firn user end-sessions' or 'firn role end-sessions'."},
+    {"revoke-tokens", "Use 'firn user end-sessions', 'firn role end-sessions' or 'firn oidc end-sessions'."},
     {"export-iam", "Use 'firn metadata backup'."},
     {"export-bucket-metadata", "Use 'firn metadata backup'."},
     {"import-bucket-metadata", "Use 'firn import', which also copies the settings of buckets."},

@@ -131,7 +131,14 @@ Reply set_user_status(const Call& call, Transaction& transaction) {
 
 Reply revoke_tokens(const Call& call, Transaction& transaction) {
   if (call.parameter("fullRevoke") != "true") return invalid("Only all sessions of a user can be ended: use --all.");
-  TRY_LET(Entity user, call.require(transaction, EntityKind::user, call.parameter("user")));
+  // Any other name may be that of a provider's user, who has no record.
+  const auto providers = transaction.providers(the_account());
+  const std::string name = call.parameter("user");
+  if (!call.is_ldap && !providers.empty() && transaction.entity(EntityKind::user, the_account(), name) == nullptr) {
+    for (const identity::OidcProvider* provider : providers) TRY(transaction.end_sessions(*provider, name));
+    return json::value();
+  }
+  TRY_LET(Entity user, call.require(transaction, EntityKind::user, name));
   ++user.generation;
   TRY(transaction.put(std::move(user)));
   return json::value();

@@ -8,6 +8,7 @@ import pytest
 from engines import table_engines
 from engines.embedded_engines import ClickHouse, DuckDb
 from engines.flink_sql import FlinkSql
+from engines.keycloak_server import Keycloak
 from engines.rest_catalog import firn_catalog
 from engines.spark_sql import SparkSql
 from engines.trino_server import TrinoServer
@@ -29,6 +30,12 @@ def no_instance_metadata():
 @pytest.fixture(scope="session")
 def trino_server(tmp_path_factory):
     with TrinoServer(tmp_path_factory.mktemp("trino")).running() as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def keycloak(tmp_path_factory):
+    with Keycloak(tmp_path_factory.mktemp("keycloak")).running() as server:
         yield server
 
 

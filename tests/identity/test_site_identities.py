@@ -3,11 +3,12 @@
 import pytest
 from botocore.exceptions import ClientError
 
-from harness import site_proxy, sites
+from harness import oidc, site_proxy, sites
 from harness.identities import allow, assume_role, error_code, make_user, root
 from harness.revocations import Victim, all_have_access, can_list, make_victims, restore, with_access
 from harness.site_calls import CallFailed, SiteClient
 from harness.sites import eventually
+from harness.web_users import web_session
 
 make_site, pair, proxy_for = sites.make_site, sites.pair, site_proxy.proxy_for
 
@@ -70,6 +71,23 @@ def test_a_returning_home_has_its_revocations_repeated(pair):
     assert can_list(newcomer, east.server)
     with pytest.raises(ClientError, match="Site west manages users"):
         make_user(east.server)
+
+
+def test_a_returning_home_ends_a_web_users_sessions_again(pair):
+    east, west = pair
+    with oidc.Provider() as provider:
+        east.firn.text("oidc", "add", provider.url, "--client-id", oidc.CLIENT_ID, "--policy-claim", "policy")
+        ann, bob = (web_session(east.server, provider.token(sub=name, policy="readwrite")) for name in ("ann", "bob"))
+    settle(east, west)
+    west.server.stop()
+    east.firn.text("oidc", "end-sessions", provider.url, "ann")
+    east.server.kill()
+    west.server.start()
+    west.firn.json("site", "promote", "--force")
+    assert can_list(ann, west.server)
+    east.server.start()
+    settle(west, east)
+    assert [can_list(user, site.server) for user in (ann, bob) for site in pair] == [False, False, True, True]
 
 
 @pytest.mark.faults_only

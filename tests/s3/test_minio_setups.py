@@ -44,6 +44,10 @@ def test_a_well_known_credential_serves_only_private_addresses_on_one_directory(
         for path in ("/", "/firn/admin/v1/status"):
             assert server.wire().get(path, headers={"x-forwarded-for": forwarded}).status == status
     assert server.wire().get("/", headers={"x-real-ip": "192.0.2.1"}).status == 403
+    for forwarded, status in (('for=10.1.2.3;by=192.0.2.1, for="[fd00::1]:80"', 200), ("proto=https", 200),
+                              ("proto=http;For=192.0.2.1, for=10.1.2.3", 403), ('for="[2001:db8::1]"', 403),
+                              ("for=_hidden", 403), ('host=", for=192.0.2.1', 403), ("for=", 403)):
+        assert server.wire().get("/", headers={"forwarded": forwarded}).status == status, forwarded
     server.stop()
     server.access_key, server.secret_key = ACCESS_KEY, SECRET_KEY
     cleared(server.start(), "root_credential_well_known")

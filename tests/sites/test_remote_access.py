@@ -117,6 +117,24 @@ def test_a_role_is_assumed_with_the_current_token_and_renewed(make_server, remot
     assert renewed.encode() in endpoint.requests[-1].body and len(endpoint.requests) < 20
 
 
+@pytest.mark.parametrize("tls", [False, True])
+def test_a_proxy_cannot_read_the_web_identity_token(make_server, tmp_path, tls):
+    authority = Authority(tmp_path / "ca")
+    endpoint, listener = (CatalogProxy(lambda _: (403, b""), tls=authority.issue(name) if tls else None)
+                          for name in ("sts", "listener"))
+    (tmp_path / "token").write_text("secret")
+    server = make_server(environment={"AWS_WEB_IDENTITY_TOKEN_FILE": str(tmp_path / "token"),
+                                      "AWS_ENDPOINT_URL_STS": endpoint.url}).start()
+    with ForwardProxy(listener.server_port) as proxy:
+        done = client(server).run(*COMMANDS["tier"], "--url", endpoint.url, "--bucket", "far", "--proxy", proxy.url,
+                                  "--role-arn", "arn:aws:iam::000000000000:role/tier",
+                                  *(["--remote-ca-file", authority.file] if tls else []))
+    endpoint.close()
+    listener.close()
+    assert "cannot assume the role" in done.stderr and not listener.requests
+    assert (bool(proxy.targets), bool(endpoint.requests)) == (tls, not tls)
+
+
 @pytest.mark.parametrize(("flags", "message"), [
     (["--virtual-host"], "needs a host name"), (["--proxy", "https://127.0.0.1:1"], "http://HOST:PORT"),
     (["--proxy", "http://user:password@127.0.0.1:1"], "http://HOST:PORT"), (["--role-arn", "firn"], "must be an ARN")])

@@ -4,9 +4,11 @@
 #include <utility>
 #include <variant>
 
+#include "firn/base/ascii.h"
 #include "firn/base/try.h"
 #include "firn/config/services.h"
 #include "firn/node/offline/access.h"
+#include "identity_commands.h"
 
 namespace firn::cli {
 namespace {
@@ -81,6 +83,8 @@ Result<Credential> find_credential(const config::Config& server, const Environme
     }
   }
   Credential pair{value_of(environment, "AWS_ACCESS_KEY_ID"), value_of(environment, "AWS_SECRET_ACCESS_KEY")};
+  // Beside a long-term key, the variable is left over from another system.
+  if (pair.access_key.starts_with("ASIA")) pair.session_token = value_of(environment, "AWS_SESSION_TOKEN");
   if (!pair.access_key.empty() && !pair.secret_key.empty()) return pair;
   const std::string looked_at =
       server.drives.empty() ? "" : " (" + server::root_file(server.drives.front()).string() + " is not readable)";
@@ -89,6 +93,18 @@ Result<Credential> find_credential(const config::Config& server, const Environme
       "no credential found: set FIRN_ROOT_USER and FIRN_ROOT_PASSWORD, or specify the server's drives with "
       "--data or --drives" +
           looked_at);
+}
+
+Result<Credential> obtain_credential(const config::Config& server, const Environment& environment,
+                                     const HttpClient& http) {
+  Result<Credential> found = find_credential(server, environment);
+  const std::string file = value_of(environment, "AWS_WEB_IDENTITY_TOKEN_FILE");
+  if (found || file.empty()) return found;
+  TRY_LET(const std::string text, read_request_text(file));
+  const std::string name = value_of(environment, "AWS_ROLE_SESSION_NAME");
+  return exchange_web_token(http, {.token = std::string(trimmed(text, kWhiteSpace)),
+                                   .role_arn = value_of(environment, "AWS_ROLE_ARN"),
+                                   .session_name = name.empty() ? "firn" : name});
 }
 
 Result<config::Config> offline_config(const AccessFlags& flags, const Environment& environment) {

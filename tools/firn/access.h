@@ -43,6 +43,10 @@ Result<Endpoint> find_endpoint(const AccessFlags& flags, const config::Config& s
 /// for.
 Result<Credential> find_credential(const config::Config& server, const Environment& environment);
 
+/// The same, else the temporary credentials for the token in AWS_WEB_IDENTITY_TOKEN_FILE.
+Result<Credential> obtain_credential(const config::Config& server, const Environment& environment,
+                                     const HttpClient& http);
+
 /// The settings for a command that works on the drives of a stopped server. The drives must be named by a flag.
 Result<config::Config> offline_config(const AccessFlags& flags, const Environment& environment);
 

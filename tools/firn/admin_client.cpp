@@ -6,6 +6,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/try.h"
+#include "firn/outbound/url.h"
 #include "progress.h"
 #include "text.h"
 
@@ -22,11 +23,11 @@ Errc code_of(unsigned status) {
   return status >= kInternal && status != kNotImplemented ? Errc::slow_down : Errc::invalid_request;
 }
 
-/// What the server says in S3's XML.
+/// The error in the XML of S3 or STS.
 Error refusal(const outbound::Response& answer, Errc code) {
   pugi::xml_document document;
   const bool parsed = document.load_buffer(answer.body.data(), answer.body.size());
-  const auto root = document.child("Error");
+  const auto root = document.select_node("/Error | /ErrorResponse/Error").node();
   if (!parsed || !root) return unexpected_status(answer.status);
   return client_error(code, printable(root.child_value("Code")) + ": " + printable(root.child_value("Message")));
 }
@@ -62,10 +63,29 @@ Result<outbound::Response> AdminClient::send(outbound::UnsignedRequest request, 
       request.method == "GET" ? "Nothing was changed." : "The request may still take effect on the server.");
   const std::string given_path = request.path;
   request.headers.emplace_back("host", http_.endpoint().authority());
+  if (!credential_.session_token.empty())
+    request.headers.emplace_back("x-amz-security-token", credential_.session_token);
   auto signed_request = outbound::sign_v4(std::move(request), {credential_.access_key, credential_.secret_key},
                                           system_clock_source().now_unix_ms());
   if (path == Path::encoded) signed_request.path.replace(0, signed_request.path.find('?'), given_path);
   return http_.exchange(std::move(signed_request));
+}
+
+Result<Credential> exchange_web_token(const HttpClient& http, const WebToken& web) {
+  using outbound::percent_encode;
+  outbound::Request request{.method = "POST", .path = "/"};
+  request.headers.emplace_back("Content-Type", "application/x-www-form-urlencoded");
+  request.body = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&WebIdentityToken=" + percent_encode(web.token) +
+                 "&RoleSessionName=" + percent_encode(web.session_name);
+  if (!web.role_arn.empty()) request.body += "&RoleArn=" + percent_encode(web.role_arn);
+  TRY_LET(const outbound::Response response, http.exchange(std::move(request)));
+  if (response.status >= kFirstFailure) return refusal(response, code_of(response.status));
+  pugi::xml_document document;
+  document.load_buffer(response.body.data(), response.body.size());
+  const auto keys = document.document_element().child("AssumeRoleWithWebIdentityResult").child("Credentials");
+  if (!keys) return unexpected_status(response.status);
+  return Credential{keys.child_value("AccessKeyId"), keys.child_value("SecretAccessKey"),
+                    keys.child_value("SessionToken")};
 }
 
 Errc code_of_status(unsigned status) { return status == 404 ? Errc::not_found : code_of(status); }

@@ -16,7 +16,7 @@ namespace firn::cli {
 struct Credential {
   std::string access_key;
   std::string secret_key;
-  std::string session_token = {};  ///< Only for other systems.
+  std::string session_token = {};  ///< Empty for a long-term key.
 };
 
 /// The administration of a running server: docs/operations/admin-api.md lists its requests.
@@ -57,6 +57,13 @@ class AdminClient {
   Credential credential_;
   Terminal terminal_;
 };
+
+/// The parameters of AssumeRoleWithWebIdentity. Without a role, the token's claims give the rights.
+struct WebToken {
+  std::string token, role_arn, session_name;
+};
+/// Asks the server for temporary credentials.
+Result<Credential> exchange_web_token(const HttpClient& http, const WebToken& web);
 
 /// As AdminClient::call has them, and Errc::not_found for 404.
 Errc code_of_status(unsigned status);

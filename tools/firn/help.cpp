@@ -120,7 +120,7 @@ std::vector<Definition> describe_connection() {
       {"Endpoint", "--endpoint, then FIRN_ENDPOINT, then the address that firnd listens on with the same settings."},
       {"Credential",
        "FIRN_ROOT_USER and FIRN_ROOT_PASSWORD, then the file root-credentials on a drive, then AWS_ACCESS_KEY_ID "
-       "and AWS_SECRET_ACCESS_KEY."}};
+       "and AWS_SECRET_ACCESS_KEY with AWS_SESSION_TOKEN, then the token in AWS_WEB_IDENTITY_TOKEN_FILE."}};
 }
 
 std::vector<Definition> describe_exit_codes() {

@@ -15,9 +15,13 @@ namespace {
 /// A person who tests a user's rights in the server's directory would otherwise act as root without knowing it.
 void note_ignored_aws_key(const config::Config& server, const Credential& used, const Environment& environment) {
   static bool noted = false;  // --watch connects again and again.
-  const char* const key = environment("AWS_ACCESS_KEY_ID");
-  if (server.root || key == nullptr || *key == '\0' || used.access_key == key || std::exchange(noted, true)) return;
-  fmt::print(stderr, "firn: using the root key from the drive's root-credentials, not AWS_ACCESS_KEY_ID\n");
+  if (server.root || !used.session_token.empty()) return;
+  for (const char* const name : {"AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"}) {
+    const char* const value = environment(name);
+    if (value == nullptr || *value == '\0') continue;
+    if (used.access_key == value || std::exchange(noted, true)) return;
+    fmt::print(stderr, "firn: using the root key from the drive's root-credentials, not {}\n", name);
+  }
 }
 
 }  // namespace
@@ -28,15 +32,16 @@ Result<AdminClient> connect(const Arguments& arguments, const Environment& envir
   if (!server) return server.error();
   auto endpoint = find_endpoint(flags, *server, environment);
   if (!endpoint) return std::move(endpoint).error();
-  auto credential = find_credential(*server, environment);
-  if (!credential) return std::move(credential).error();
   HttpClient::Options options{.ca_file = arguments.text("--ca-file")};
   if (const auto seconds = arguments.global_number("--timeout"); seconds != 0) {
     options.silence_max = options.duration_max = std::chrono::seconds(seconds);
   }
+  HttpClient http(*std::move(endpoint), std::move(options));
+  auto credential = obtain_credential(*server, environment, http);
+  if (!credential) return std::move(credential).error();
   const Terminal terminal = detect_terminal(arguments, environment);
   if (terminal.mode != Terminal::Mode::absent) note_ignored_aws_key(*server, *credential, environment);
-  return AdminClient(HttpClient(*std::move(endpoint), std::move(options)), *std::move(credential), terminal);
+  return AdminClient(std::move(http), *std::move(credential), terminal);
 }
 
 Result<boost::json::object> call(const Arguments& arguments, const Environment& environment, const std::string& method,

@@ -1,5 +1,6 @@
 #include "security_services.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <filesystem>
 #include <fstream>
@@ -39,6 +40,27 @@ Result<std::unique_ptr<ldap::Server>> make_ldap_server(const config::Ldap& given
               options.transport == plain ? "TLS" : "a check of its certificate");
   }
   return ldap::Server::make(std::move(options));
+}
+
+/// Sets of variables with the same URL are clients of one provider.
+std::vector<identity::OidcProvider> configured_providers(const std::vector<config::OpenIdProvider>& sets) {
+  std::vector<identity::OidcProvider> providers;
+  for (const config::OpenIdProvider& each : sets) {
+    const std::string claim = each.role_policies.empty() ? each.claim : "";
+    const auto known = std::ranges::find(providers, each.url, &identity::OidcProvider::url);
+    if (known == providers.end()) {
+      providers.push_back({.url = each.url,
+                           .client_ids = {each.client_id},
+                           .policy_claim = claim,
+                           .discovery_url = each.config_url,
+                           .role_policies = each.role_policies});
+    } else {
+      known->client_ids.push_back(each.client_id);
+      known->clients.push_back({each.client_id, claim, each.role_policies});
+    }
+    log::info("accepting the tokens of {} for the client {}", each.url, each.client_id);
+  }
+  return providers;
 }
 
 }  // namespace
@@ -88,17 +110,8 @@ Result<> SecurityServices::start(gateway::Server& gateway, const config::Config:
         .path = config_.audit_log_path, .target = config_.audit_target, .table = audit_table};
     TRY_LET(audit_, audit::AuditLog::open(node_.runtime().io(0), node_.services().metadata, options));
   }
-  std::vector<identity::OidcProvider> providers;
-  for (const config::OpenIdProvider& each : services.openid) {
-    identity::OidcProvider& provider = providers.emplace_back();
-    provider.url = each.url;
-    provider.discovery_url = each.config_url;
-    provider.client_ids.push_back(each.client_id);
-    provider.role_policies = each.role_policies;
-    if (each.role_policies.empty()) provider.policy_claim = each.claim;
-    log::info("accepting the tokens of {} for the client {}", each.url, each.client_id);
-  }
-  directory_.emplace(node_.services().metadata, system_clock_source(), root.user, root.password, std::move(providers));
+  directory_.emplace(node_.services().metadata, system_clock_source(), root.user, root.password,
+                     configured_providers(services.openid));
   web_tokens_ = federation::make_web_tokens(system_clock_source());
   if (services.ldap) TRY(start_ldap(*services.ldap));
   iam_api_ = iam_api::make_service(*directory_, *web_tokens_, ldap());

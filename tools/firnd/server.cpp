@@ -182,6 +182,7 @@ class Process final : public Server {
   }
   Result<> encrypt_by_default();
   void add_event_targets(const std::vector<config::EventTarget>& targets);
+  void record_providers();
   void create_buckets();
   void start_replication();
   void start_bucket_services();
@@ -250,6 +251,7 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   system_tables_.emplace(runtime_, std::move(settings.system_tables));
   TRY(security_.start(*gateway_, root_, admin_, services, system_tables_->audit_sink()));
   if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
+  record_providers();
   create_buckets();
   start_replication();
   start_bucket_services();
@@ -335,6 +337,12 @@ void Process::add_event_targets(const std::vector<config::EventTarget>& targets)
     const Error& failure = stored.error();
     log::error("cannot add the event target {}: {} {}", target.name, to_string(failure.code), failure.message);
   }
+}
+
+void Process::record_providers() {
+  const auto recorded = run_when_led<Unit>([this] { return security_.directory().record_configured(); });
+  if (recorded || recorded.code() == Errc::feature_level_required) return;
+  log::warn("cannot end the sessions of removed OpenID Connect providers, if any: {}", recorded.error().detail);
 }
 
 /// A failure does not stop the start: a store that is full or degraded still serves reads.

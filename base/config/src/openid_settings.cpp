@@ -39,12 +39,15 @@ std::vector<OpenIdProvider> read_openid_providers(std::vector<std::string> names
     OpenIdProvider provider = read_openid_provider(name.substr(kOpenIdUrlVariable.size()), variables);
     const std::string& url = provider.config_url;
     if (url.empty()) continue;
+    const auto is_same_client = [&provider](const OpenIdProvider& other) {
+      return other.url == provider.url && other.client_id == provider.client_id;
+    };
     if (!url.starts_with("https://") && !url.starts_with("http://")) {
       warnings.push_back(name + " is ignored: it must begin with https:// or http://");
     } else if (provider.client_id.empty()) {
       warnings.push_back(name + " is ignored: the client id is missing");
-    } else if (std::ranges::count(providers, provider.url, &OpenIdProvider::url) > 0) {
-      warnings.push_back(name + " is ignored: another set of variables has the same URL");
+    } else if (std::ranges::any_of(providers, is_same_client)) {
+      warnings.push_back(name + " is ignored: another set of variables has the same URL and client id");
     } else {
       providers.push_back(std::move(provider));
     }

@@ -44,9 +44,12 @@ CredentialSource::CredentialSource(const boost::asio::any_io_executor& executor,
   if (role_arn_.empty()) return;
   sts_url_ = sts_url_of(bucket.region);
   if (!sts_url_) return;
+  // A request names the proxy and the CA, so the proxy may carry the token only in TLS that the server itself trusts.
+  const auto proxy = sts_url_->origin.tls ? parse_proxy(bucket.options.proxy).value() : std::nullopt;
+  const bool shares_ca = !proxy && sts_url_->origin == store.origin;
   sts_ = std::make_unique<Client>(executor, Target{.origin = sts_url_->origin,
-                                                   .ca_pem = sts_url_->origin == store.origin ? store.ca_pem : "",
-                                                   .proxy = parse_proxy(bucket.options.proxy).value(),
+                                                   .ca_pem = shares_ca ? store.ca_pem : "",
+                                                   .proxy = proxy,
                                                    .waiting_max = store.connections_max,
                                                    .stall_timeout = store.stall_timeout});
 }

@@ -123,11 +123,15 @@ Report render_remove_key(const object& result, const Arguments&) {
 
 constexpr Option kUrl{"URL", text, "", "The issuer, exactly as in the claim iss of its tokens.", true};
 constexpr Option kUrlOptions[]{kUrl, kAccountOption};
+constexpr Option kEndSessionsOptions[]{
+    kUrl, {"USER", text, "", "The claim sub, preferred_username or email of the user's tokens.", true}, kAccountOption};
 constexpr Option kListProviderOptions[]{kAccountOption};
 constexpr Option kAddProviderOptions[]{
     kUrl,
     {"--client-id", texts, "ID", "Accept tokens for these audiences.", true},
-    {"--policy-claim", text, "CLAIM", "The claim that names a token's policies. Without it, tokens need a role."},
+    {"--policy-claim", text, "CLAIM", "The claim that names a token's policies."},
+    {"--group-claim", text, "CLAIM",
+     "The claim that names a token's groups. Without either claim, tokens need a role."},
     {"--discovery-url", text, "URL", "Read the provider's configuration here, if the server cannot reach the issuer."},
     {"--keys-file", existing_file, "FILE", "Verify tokens with this JWK set, and never contact the provider."},
     remote_ca_option("--provider-ca-file", "Trust only these PEM certificates for the provider."),
@@ -139,6 +143,7 @@ Result<object> request_add_provider(const Arguments& arguments, const Environmen
               {"client_ids", to_array(arguments.list("--client-id"))},
               {"policy_claim", arguments.text("--policy-claim")},
               {"replace", arguments.flag("--replace")}};
+  if (const std::string& claim = arguments.text("--group-claim"); !claim.empty()) body["group_claim"] = claim;
   if (const std::string& url = arguments.text("--discovery-url"); !url.empty()) body["discovery_url"] = url;
   if (const std::string& file = arguments.text("--keys-file"); !file.empty()) {
     TRY_LET(body["keys"], read_request_text(file));
@@ -160,7 +165,8 @@ Result<object> request_list_providers(const Arguments& arguments, const Environm
 }
 
 Report render_list_providers(const object& result, const Arguments&) {
-  constexpr Field kColumns[]{{"URL", "url"}, {"CLIENT IDS", "client_ids"}, {"POLICY CLAIM", "policy_claim"}};
+  constexpr Field kColumns[]{
+      {"URL", "url"}, {"CLIENT IDS", "client_ids"}, {"POLICY CLAIM", "policy_claim"}, {"GROUP CLAIM", "group_claim"}};
   return {format_rows(result, "providers", kColumns)};
 }
 
@@ -176,13 +182,30 @@ Report render_show_provider(const object& result, const Arguments&) {
                            {"ARN", "arn"},
                            {"client ids", "client_ids"},
                            {"policy claim", "policy_claim"},
+                           {"group claim", "group_claim"},
                            {"role policies", "role_policies"},
                            {"discovery URL", "discovery_url"},
                            {"own keys", "has_keys"},
                            {"own CA", "has_ca"},
                            {"from variables", "from_settings"},
                            {"created", "created_unix_ms"}};
-  return {format_record(result, kLines)};
+  constexpr Field kColumns[]{{"CLIENT", "id"}, {"POLICY CLAIM", "policy_claim"}, {"ROLE POLICIES", "role_policies"}};
+  const bool lists_clients = flag_at(result, "from_settings") && result.contains("clients");
+  return {format_record(result, kLines) + (lists_clients ? "\n" + format_rows(result, "clients", kColumns) : "")};
+}
+
+Result<object> request_end_provider_sessions(const Arguments& arguments, const Environment& environment) {
+  AdminClient::Parameters parameters = account_parameter(arguments);
+  parameters.emplace_back("url", arguments.text("URL"));
+  parameters.emplace_back("user", arguments.text("USER"));
+  return call(arguments, environment, "DELETE", "oidc/sessions", std::move(parameters));
+}
+
+Report render_end_provider_sessions(const object& result, const Arguments&) {
+  return {
+      fmt::format("Ended any sessions and tokens whose sub, preferred_username or email is {}.\n"
+                  "Firn cannot check that name. To prevent a new sign-in, disable the user at the provider.\n",
+                  text_at(result, "user"))};
 }
 
 Report render_remove_provider(const object& result, const Arguments&) {
@@ -206,8 +229,11 @@ constexpr Command kCredentialCommands[]{
      "The provider is not contacted until its first token arrives."},
     {"oidc list", "List the providers.", kListProviderOptions, request_list_providers, render_list_providers},
     {"oidc show", "Show a provider.", kUrlOptions, request_provider<false>, render_show_provider},
-    {"oidc remove", "Stop accepting the tokens of a provider.", kUrlOptions, request_provider<true>,
-     render_remove_provider},
+    {"oidc end-sessions", "End the sessions of one user of a provider.", kEndSessionsOptions,
+     request_end_provider_sessions, render_end_provider_sessions,
+     "This also ends the user's role sessions and vended credentials, and rejects the tokens issued so far."},
+    {"oidc remove", "Stop accepting the tokens of a provider, and end its sessions.", kUrlOptions,
+     request_provider<true>, render_remove_provider},
 };
 
 }  // namespace

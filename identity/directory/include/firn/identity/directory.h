@@ -13,6 +13,8 @@
 
 namespace firn::identity {
 
+struct WebIdentity;
+
 /// Every node keeps all records in memory.
 inline constexpr std::size_t kRecordsMax = 250'000;
 inline constexpr std::size_t kKeysPerUserMax = 5000;
@@ -52,6 +54,8 @@ class Snapshot : public View {
   /// The principal that a request by this user or role would have.
   virtual PrincipalPtr principal_of(const Entity& entity) const = 0;
   virtual policy::PolicyPtr trust_policy(const Entity& role) const = 0;
+  /// For a session that begins with this token. Errc::access_denied if the user's sessions were ended since its issue.
+  virtual Result<WebOrigin> web_origin(const WebIdentity& web, UnixMs now) const = 0;
 };
 using SnapshotPtr = std::shared_ptr<const Snapshot>;
 
@@ -75,6 +79,8 @@ class Transaction : public View {
   virtual Result<> remove(const ManagedPolicy& policy) = 0;
   virtual Result<> remove(const AccessKey& key) = 0;
   virtual Result<> remove(const OidcProvider& provider) = 0;
+  /// Ends the sessions and rejects the earlier tokens of the provider's user with that subject, user name or email.
+  virtual Result<> end_sessions(const OidcProvider& provider, std::string_view user) = 0;
 };
 
 struct TemporaryCredentials {
@@ -110,6 +116,9 @@ class Directory {
   /// Runs `edit` and commits its changes, or none if it fails. Runs it again after a concurrent change.
   /// Errc::feature_level_required; read_only_replica if another site manages identities.
   Task<> change(std::function<Result<>(Transaction&)> edit);
+
+  /// Call it at the start. Ends the sessions of each configured client that was removed or changed since the last call.
+  Task<> record_configured();
 
   /// Seals a session, whose times the caller has set. Stores nothing, except the token key at first use.
   /// Errc::malformed_policy, packed_policy_too_large.

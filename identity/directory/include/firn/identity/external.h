@@ -17,7 +17,8 @@ struct WebIdentity {
   NameValues claims;
   /// Condition keys: "HOST/PATH:aud", ":sub" and the like as on AWS, and "jwt:NAME" as on MinIO.
   NameValues context;
-  NameValues tags;  ///< The session tags in the claim https://aws.amazon.com/tags.
+  NameValues tags;       ///< The session tags in the claim https://aws.amazon.com/tags.
+  UnixMs issued_ms = 0;  ///< 0 if the token does not say.
 };
 
 class WebTokens {

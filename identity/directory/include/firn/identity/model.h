@@ -99,6 +99,12 @@ struct AccessKey {
   bool is_suspended = false;  ///< Inactive only until its LDAP user returns. Any later `put` clears this.
 };
 
+/// The source of the policies of one client's tokens. The members are as in OidcProvider.
+struct OidcClient {
+  std::string id, policy_claim;
+  std::vector<std::string> role_policies;
+};
+
 struct OidcProvider {
   std::string account;
   std::string url;  ///< The issuer.
@@ -106,7 +112,7 @@ struct OidcProvider {
   UnixMs created_ms = 0;
   std::vector<std::string> client_ids, thumbprints;
   NameValues tags;
-  /// The claim that names policies, for sessions without a role. Empty: the provider's tokens need a role.
+  /// The claim that names policies, for sessions without a role.
   std::string policy_claim;
   std::string ca_pem;
   /// Where this server reads the configuration document. Empty: below `url`.
@@ -116,11 +122,14 @@ struct OidcProvider {
   std::vector<std::string> role_policies = {};
   /// It comes from MinIO's variables and is not stored. `url` is then derived from `discovery_url`.
   bool is_configured = false;
+  std::string group_claim = {};          ///< The claim that names groups, for sessions without a role.
+  std::vector<OidcClient> clients = {};  ///< The clients with their own `policy_claim` and `role_policies`.
 };
 
 /// Whether the provider's tokens have rights without a role.
 inline bool names_policies(const OidcProvider& provider) {
-  return !provider.policy_claim.empty() || !provider.role_policies.empty();
+  return !provider.policy_claim.empty() || !provider.role_policies.empty() || !provider.group_claim.empty() ||
+         !provider.clients.empty();
 }
 
 std::string arn_of(const Entity& entity);

@@ -29,6 +29,14 @@ struct TableScope {
 /// The numbers are on disk.
 enum class Subject : std::uint8_t { server_root = 0, account_root = 1, user = 2, role = 3, web_identity = 4 };
 
+/// The OpenID Connect token that a session descends from. Stored by position (wire.h): append only.
+struct WebOrigin {
+  std::string provider, client;  ///< Their ids. The session ends when either is removed.
+  UnixMs begun_ms = 0;
+  /// For each name of the user: the key of a record, and its value at the start. A new value ends the session.
+  std::vector<std::pair<std::string, UnixMs>> endings = {};
+};
+
 /// The contents of a session token. Stored by position (wire.h): append only.
 struct Session {
   Subject subject = Subject::user;
@@ -49,6 +57,10 @@ struct Session {
   std::optional<TableScope> table;
   /// The ids and generations of the users and roles that this role session descends from. It ends with their sessions.
   std::vector<std::pair<std::string, std::uint64_t>> origins = {};
+  std::optional<WebOrigin> web = {};
+  /// For Subject::web_identity: the provider's group claim, and the names in it, also of groups that do not exist.
+  std::string group_claim = {};
+  std::vector<std::string> group_names = {};
 };
 
 struct NamedPolicy {

@@ -1,14 +1,23 @@
 #pragma once
 
-#include <string_view>
+#include <string>
+#include <vector>
 
 #include "firn/identity/directory.h"
 #include "firn/identity/external.h"
 
 namespace firn::identity {
 
-/// The session of a verified token without a role: its policies are those that the provider's policy claim names, and
-/// it ends with the token. Errc::access_denied if the provider has no such claim, or it names no existing policy.
-Result<Session> web_identity_session(const View& view, const WebIdentity& web, UnixMs now);
+/// The session of a verified token without a role. It has the policies and groups that the provider's claims name, and
+/// ends with the token. Errc::access_denied if they name none, or the user's sessions were ended since its issue.
+Result<Session> web_identity_session(const Snapshot& snapshot, const WebIdentity& web, UnixMs now);
+/// The same with only the groups, of which there may be none.
+Result<Session> web_group_session(const Snapshot& snapshot, const WebIdentity& web, UnixMs now);
+
+/// The enabled groups that the session's token names.
+std::vector<const Entity*> claimed_groups(const View& view, const Session& session);
+
+/// The client's own settings, or else the provider's.
+OidcClient client_of(const OidcProvider& provider, const std::string& id);
 
 }  // namespace firn::identity
