@@ -8,6 +8,7 @@
 #include "firn/base/try.h"
 #include "firn/gateway/explain.h"
 #include "firn/gateway/table_files.h"
+#include "firn/identity/sessions.h"
 #include "firn/objects/store.h"
 #include "firn/policy/scoped_actions.h"
 #include "grants/grant.h"
@@ -77,10 +78,12 @@ class AccessReview {
   /// The users of a provider have no record. A row stands for all whose token gives them one policy.
   void add_tokens(const identity::OidcProvider& provider) {
     for (const identity::ManagedPolicy* named : identities_.policies(provider.account)) {
-      const bool is_given = provider.role_policies.empty()
-                                ? !provider.policy_claim.empty()
-                                : std::ranges::count(provider.role_policies, named->name) > 0;
-      if (!is_given) continue;
+      const auto gives = [&](const std::string& id) {
+        const identity::OidcClient client = identity::client_of(provider, id);
+        return client.role_policies.empty() ? !client.policy_claim.empty()
+                                            : std::ranges::count(client.role_policies, named->name) > 0;
+      };
+      if (std::ranges::none_of(provider.client_ids, gives)) continue;
       add_session("token", provider.url,
                   {.subject = identity::Subject::web_identity,
                    .account = provider.account,

@@ -106,10 +106,9 @@ void HoldRecord::note(const Sighting& sighting) {
 }
 
 Task<HoldRecord> read_hold_record(metadata::Client& client, BucketId scope, std::string table) {
-  HoldRecord record;
-  const auto copy = [&record](HoldRecord& stored) { return record = stored, Result<>(); };
-  CO_TRY(co_await edit_hold_record(client, scope, std::move(table), copy));
-  co_return record;
+  const metadata::GetEntry query{scope, std::string(HoldRecord::kKind), std::move(table)};
+  CO_TRY_LET(const auto entry, co_await client.read(query));
+  co_return entry ? metadata::decode_value<HoldRecord>(entry->value) : HoldRecord();
 }
 
 Task<> edit_hold_record(metadata::Client& client, BucketId scope, std::string table,

@@ -10,10 +10,12 @@ from harness.catalog import Rest
 from harness.console import check_page, press, settle, type_into
 from harness.console_buckets import button, dialog, submit
 from harness.console_tables import region, rows_of, table_path
-from harness.identities import allow, make_user
+from harness.console_teams import work_in_console
+from harness.identities import allow, deny, make_user
 from harness.table_admin import TableAdmin
-from harness.table_rights import READ, prefix_of, prefix_rights, table_rights
+from harness.table_rights import READ, table_rights
 from harness.table_writer import TableWriter
+from harness.teams import grant, team_table
 
 # JavaScript's numbers cannot tell these apart.
 IDS = [2**63 - 3, 2**63 - 2, 2**63 - 1]
@@ -152,13 +154,12 @@ def test_a_limited_user_is_offered_only_what_it_may_read(console_server, open_co
 
     reader = table_rights(table.warehouse, action=READ)
     metadata = ["Schema", "Partitions", "Snapshots", "Properties", "Connect"]
-    page = check(reader, ["Summary", *metadata])
-    for tab, right in (("rows", "s3:GetObject"), ("maintenance", "firn:GetTable")):
+    page = check([*reader, deny("s3tables:GetTableData")], ["Summary", *metadata])
+    for tab, right in (("rows", "s3tables:GetTableData"), ("maintenance", "firn:GetTable")):
         page.goto(table_path(table.full_name, tab))
         expect(page.get_by_role("main")).to_contain_text(f"needs the right {right}.")
 
-    page = check(reader + prefix_rights(table.warehouse, prefix_of(table.metadata), "s3:GetObject"),
-                 ["Summary", "Rows", *metadata])
+    page = check(reader, ["Summary", "Rows", *metadata])
     press(page, "link", "Rows")
     expect(rows_of(page, "Rows")).to_have_text(["2nullnull"])
     press(page, "link", "Snapshots")
@@ -167,6 +168,12 @@ def test_a_limited_user_is_offered_only_what_it_may_read(console_server, open_co
     press(page, button(dialog(page), "Roll back"))
     expect(dialog(page)).to_contain_text("s3tables:UpdateTableMetadataLocation")
     assert head(table) == IDS[2]
+
+
+def test_a_teams_administrator_works_on_its_table(console_server, open_console, table):
+    lead, other = make_user(console_server), make_user(console_server)
+    assert grant(console_server, "admin", table.warehouse, user=lead.name) == 200
+    work_in_console(open_console(console_server, "/", lead), team_table(console_server, table.warehouse), other)
 
 
 def test_holds_are_listed_and_a_purged_table_comes_back(console_server, open_console, table):
