@@ -123,9 +123,10 @@ FORGERIES = {
 
 
 def test_every_mounted_service_is_known_here():
-    """A new service needs its routes in harness/route_tables.py. The last four take no S3 signature."""
+    """A new service needs its routes in harness/route_tables.py. The last five take no S3 signature."""
     assert route_tables.service_classes() == {"AdminService", "ControlTagsService", "QueryService", "RestService",
-                                              "HealthService", "MetricsService", "MinioMetricsService", "SiteService"}
+                                              "HealthService", "MetricsService", "MinioMetricsService", "SiteService",
+                                              "UsageMetricsService"}
 
 
 @pytest.mark.parametrize("forgery", FORGERIES)

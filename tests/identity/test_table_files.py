@@ -103,7 +103,7 @@ def test_a_folders_grant_does_not_live_on_in_a_table(server, s3, bucket, way):
     adoption["updates"][0]["snapshot"]["manifest-list"] = folder + "later.csv"
     unmark = {"requirements": [], "updates": [{"action": "remove-properties", "removals": [SHARED]}]}
     assert [etl.send("POST", table_path("t"), each).status_code for each in (adoption, unmark)] == [403, 403]
-    assert SHARED in TableAdmin(server).orphans(table.full_name, exclusive_location=True)["reason"]
+    assert SHARED in TableAdmin(server).orphans(table.full_name, older_than="0s", exclusive_location=True)["reason"]
 
     table.rest.ok("POST", table_path("t"), unmark)
     assert writes(vended(server, etl.ok("GET", table_path("t"), headers=VEND)), bucket, "raw/later.csv")
@@ -133,7 +133,8 @@ def test_staged_credentials_stay_ended_after_another_table_has_left_their_locati
     keys, staged = stage(server, etl)
     other = TableWriter(server, bucket, "other").create(location=staged["metadata"]["location"])
     other.append(rows([1]))
+    key = first_key(other)
     other.rest.ok("DELETE", table_path("other"))
-    assert not reads(keys, bucket, first_key(other))
+    assert not reads(keys, bucket, key)
     renewal = staged["config"]["client.refresh-credentials-endpoint"].split("/", 2)[2]
     assert etl.send("GET", renewal).status_code == 403

@@ -79,7 +79,7 @@ function useOfferedTabs(table: TableName, status: TabProps["status"], loaded: Co
   const filesDenied = useFilesDenied(qualifiedName(table), loaded.data);
   const mayReview = useSession().pages.includes("table-access");
   return [...TABS.keys()].filter((tab) => {
-    if (tab === "access") return mayReview && !!status.data?.built_in;
+    if (tab === "access") return mayReview && status.isSuccess && !!loaded.data?.built_in;
     if (tab === "maintenance") return !isDenied(status.error) || history.isSuccess;
     return !isDenied(loaded.error) && !(tab === "rows" && filesDenied);
   });
