@@ -24,7 +24,7 @@ std::string folded_dn(std::string_view dn) {
       end_part();
       folded += dn[at];
       is_value = dn[at] == '=';
-    } else if (dn[at] != '\\') {
+    } else if (dn[at] != '\\' || at + 1 == dn.size()) {
       part += dn[at];
     } else if (from_hex(dn.substr(at + 1, 2), byte)) {
       part += byte;
