@@ -31,12 +31,12 @@ Result<> check_document(const objects::Integrity& integrity, objects::BodySource
 /// A document has so much room at first, and twice as much each time it is full.
 constexpr std::size_t kFirstRoomBytes = 16 * 1024;
 
-/// Makes room for more of a document of `length` bytes, as far as all of them may have it.
-Result<> grow(Document& document, std::size_t length) {
-  const std::size_t bytes = document.text.size();
-  const std::size_t more = std::min(length - bytes, std::max(bytes, kFirstRoomBytes));
+/// Enlarges the `room` of a document of `length` bytes, as far as all of them may have it.
+Result<> grow(Document& document, std::size_t& room, std::size_t length) {
+  const std::size_t more = std::min(length - room, std::max(room, kFirstRoomBytes));
   if (!document.memory.grow(more)) return error(Errc::slow_down, "the memory limit for request documents is reached");
-  document.text.resize(bytes + more);
+  room += more;
+  document.text.reserve(room);
   return Unit{};
 }
 
@@ -48,9 +48,14 @@ Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::s
   if (length > bytes_max) co_return Errc::max_message_length_exceeded;
   const auto limit = static_cast<std::size_t>(length.value_or(bytes_max));
   Document document{DocumentMemory::Share(memory), {}};
-  std::size_t filled = 0;
+  std::size_t filled = 0, room = 0;
   while (true) {
-    if (filled == document.text.size() && filled < limit) CO_TRY(grow(document, limit));
+    if (filled == document.text.size() && filled < limit) {
+      // A read of bytes that have already arrived hashes them without yielding.
+      if (filled >= kYieldAfterBytes) co_await yield_thread();
+      if (filled == room) CO_TRY(grow(document, room, limit));
+      document.text.resize(std::min(room, filled + kYieldAfterBytes));
+    }
     std::byte past_the_end{};  // A read at the end makes the session check what it has promised of the whole body.
     const MutableBytes rest = filled < limit ? std::as_writable_bytes(std::span(document.text)).subspan(filled)
                                              : MutableBytes(&past_the_end, 1);
