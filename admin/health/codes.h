@@ -75,7 +75,7 @@ inline constexpr CodeRow kCodes[]{
     {"ldap_removals_paused", kWarning,
      "Correct the LDAP settings. If the users have left, run 'firn ldap confirm-removals'."},
     {"ldap_state_unreadable", kWarning, "Let the search account read userAccountControl and accountExpires."},
-    {"ldap_group_absent", kWarning, "Restore the group below the group base, or run 'firn group remove' for it."},
+    {"ldap_group_absent", kWarning, "Restore the group, correct the group filter, or run 'firn group remove' for it."},
     {"ldap_group_incomplete", kWarning, "Review its policies, then run 'firn ldap add-group DN --primary-members'."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
     {"check_failed", kWarning, "Resolve the other problems first. If this one stays, read the server log."},

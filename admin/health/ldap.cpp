@@ -42,8 +42,10 @@ void add_ldap_groups(const identity::View& view, Findings& findings) {
   for (const identity::Entity* const group : view.entities(identity::EntityKind::group, identity::kDefaultAccount)) {
     const bool has_policies = !group->attached.empty() || !group->inline_policies.empty();
     if (!group->enabled || !has_policies || !ldap::entry_of(*group).is_absent) continue;
-    findings.add("ldap_group_absent", group->name,
-                 fmt::format("LDAP no longer has group {}, so its policies neither allow nor deny", group->name));
+    findings.add(
+        "ldap_group_absent", group->name,
+        fmt::format("LDAP no longer has group {}, or the group filter excludes it, so its Deny no longer applies",
+                    group->name));
   }
   for (const identity::Entity* const group : ldap::incomplete_groups(view)) {
     findings.add("ldap_group_incomplete", group->name,

@@ -153,7 +153,17 @@ JsonResult add_provider(const IdentityRequest& request, Transaction& transaction
                       {"replace", Shape::boolean, kOptional}}));
   OidcProvider provider{.account = request.account, .url = request.text("url")};
   if (request.flag("replace")) provider = find_provider(request, transaction, provider.url).value_or(provider);
+  const auto is_new = [&](const std::string& id) { return std::ranges::count(provider.client_ids, id) == 0; };
+  if (!provider.role_policies.empty() && std::ranges::any_of(request.texts("client_ids"), is_new)) {
+    // The role policies were meant for the clients so far.
+    std::vector<identity::OidcClient> clients;
+    clients.reserve(provider.client_ids.size());
+    for (const std::string& id : provider.client_ids) clients.push_back(identity::client_of(provider, id));
+    provider.clients = std::move(clients);
+    provider.role_policies.clear();
+  }
   provider.client_ids = request.texts("client_ids");
+  std::erase_if(provider.clients, [&](const identity::OidcClient& client) { return is_new(client.id); });
   provider.policy_claim = request.text("policy_claim");
   provider.group_claim = request.text("group_claim");
   // A provider from MinIO's variables keeps each client's role policies.

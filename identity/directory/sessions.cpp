@@ -76,10 +76,10 @@ Result<Session> web_group_session(const Snapshot& snapshot, const WebIdentity& w
   TRY_LET(session.web, snapshot.web_origin(web, now));
   session.group_claim = web.provider.group_claim;
   if (session.group_claim.empty()) return session;
-  // Entra ID sends such a reference in place of more than 200 groups. One of them may have a Deny.
+  // Entra ID sends one of these claims in place of a long list of groups. One of them may have a Deny.
   const std::string reference = "_claim_names." + session.group_claim;
   for (const auto& [claim, value] : web.claims) {
-    if (claim == reference)
+    if (claim == reference || (claim == "hasgroups" && value == "true"))
       return client_error(Errc::access_denied, "The token does not list all of the user's groups.");
     if (claim != session.group_claim) continue;
     if (const std::string name = group_name_of(value); is_valid_name(name)) set_listed(session.group_names, name, true);

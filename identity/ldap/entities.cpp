@@ -149,6 +149,11 @@ const Entity* find_stored(const View& view, EntityKind kind, const Reference& en
   return entry.id.empty() || entry_of(*namesake).id.empty() ? namesake : nullptr;
 }
 
+bool may_be_namesake(const Entity& user, const Person& person) {
+  const bool has_rights = !user.attached.empty() || !user.inline_policies.empty() || !user.groups.empty();
+  return has_rights && entry_of(user).is_absent && entry_of(user).id.empty() && !person.id.empty();
+}
+
 std::string name_for(const View& view, EntityKind kind, const Reference& entry) {
   if (const Entity* const known = find_stored(view, kind, entry)) return known->name;
   return named(view, kind, entry.dn) == nullptr ? entry.dn : distinct_name(entry);
@@ -286,6 +291,10 @@ Result<> shut_out(Transaction& transaction, Entity user, Keys keys) {
   }
   if (!had_access) return {};
   user.ldap = LdapEntry{.login = last.login, .groups = {}, .is_absent = true, .id = last.id, .moved_to = last.moved_to};
+  // A Deny may name the former DN of a group, which the server no longer tells when the user returns.
+  MarkedNames names = marked_names(last);
+  std::erase_if(names, [&](const auto& each) { return named(transaction, EntityKind::group, each.first) != nullptr; });
+  set_groups(*user.ldap, names);
   ++user.generation;
   TRY(put_with_groups(transaction, std::move(user)));
   return {};

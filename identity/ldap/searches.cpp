@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/replace.hpp>
 #include <map>
 #include <utility>
 
@@ -60,6 +61,14 @@ std::vector<std::string> logins_in(const std::vector<std::string>& values, const
     if (equal_ignoring_case(value.substr(end), assertion.after)) logins.emplace_back(value.substr(0, end));
   }
   return logins;
+}
+
+/// The group filter for any user. Empty if presence tests cannot express that.
+std::string for_any_member(std::string filter) {
+  boost::replace_all(filter, ":1.2.840.113556.1.4.1941:=%d)", "=*)");
+  boost::replace_all(filter, "=%d)", "=*)");
+  boost::replace_all(filter, "=%s)", "=*)");
+  return filter.find_first_of("%!") == std::string::npos ? filter : std::string();
 }
 
 }  // namespace
@@ -216,7 +225,7 @@ Result<Person> Searches::find_user(const std::string& login_or_dn) {
 Result<Group> Searches::find_group(const std::string& dn) {
   const std::optional<std::string> asked = normal_dn(dn);
   if (!asked) return client_error(Errc::no_such_entity, "Name an LDAP group by its DN, such as cn=data,dc=example.");
-  return read_group({*asked});
+  return locate_group({*asked});
 }
 
 Result<AccountState> Searches::check_account(const Reference& user) {
@@ -238,8 +247,19 @@ Result<Person> Searches::read_user(const Reference& user) {
 }
 
 Result<Group> Searches::read_group(const Reference& group) {
+  TRY_LET(Group found, locate_group(group));
+  const std::string any_member = for_any_member(options_.group_filter);
+  if (any_member.empty()) return found;
+  const Result<Entry> matching = entry_at({.base = found.dn, .filter = any_member}, options_.group_bases);
+  if (matching.code() != Errc::no_such_entity) return found;
+  // The filter hides its members, and so its Deny.
+  const Search has_members{.base = found.dn, .filter = "(|(member=*)(uniqueMember=*)(memberUid=*))"};
+  return entry_at(has_members, options_.group_bases) ? Result<Group>(matching.error()) : found;
+}
+
+Result<Group> Searches::locate_group(const Reference& group) {
   Result<Entry> entry = locate(id_search(group.dn), group.id, options_.group_bases);
-  if (entry.code() == Errc::no_such_entity && !group.id.empty()) return read_group({group.dn});
+  if (entry.code() == Errc::no_such_entity && !group.id.empty()) return locate_group({group.dn});
   if (!entry) return entry.error();
   return Group{{normal_dn(entry->dn).value_or(group.dn), id_of(*entry)}};
 }

@@ -41,6 +41,7 @@ class Searches {
   /// The same, if it finds this entry and is no other entry's.
   Result<std::string> login_of(const Entry& user);
   Result<std::vector<Group>> groups_of(const Entry& user, const std::string& login);
+  Result<Group> locate_group(const Reference& group);
   Result<Person> describe(const Entry& user);
   Search user_search(std::string base, std::string_view login_pattern) const;
 

@@ -258,7 +258,9 @@ class Sync {
     identity::LdapEntry entry = is_present ? group_entry(group, *found) : entry_of(group);
     entry.is_absent = !is_present;
     if (group.ldap == entry) return {};
-    if (!is_present) log::warn("the policies of the group {} apply to nobody: LDAP no longer has it", group.name);
+    if (!is_present)
+      log::warn("the policies of the group {} apply to nobody: LDAP no longer has it, or the group filter excludes it",
+                group.name);
     group.ldap = std::move(entry);
     TRY(changes.put(std::move(group)));
     return {};
@@ -270,6 +272,7 @@ class Sync {
       if (entry_of(user).is_absent) return {};
       return end_access(changes, user, person ? "belongs to another user" : "is unusable. " + person.error().message);
     }
+    if (may_be_namesake(user, *person)) return {};
     identity::LdapEntry entry = names.entry_for(&user, *person);
     if (user.ldap == entry) return {};
     TRY(update_user(changes, std::move(user), std::move(entry)));

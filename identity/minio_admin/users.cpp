@@ -134,7 +134,8 @@ Reply revoke_tokens(const Call& call, Transaction& transaction) {
   // Any other name may be that of a provider's user, who has no record.
   const auto providers = transaction.providers(the_account());
   const std::string name = call.parameter("user");
-  if (!call.is_ldap && !providers.empty() && transaction.entity(EntityKind::user, the_account(), name) == nullptr) {
+  if (!call.is_ldap && !providers.empty() &&
+      !identity::require_entity(transaction, EntityKind::user, the_account(), name)) {
     for (const identity::OidcProvider* provider : providers) TRY(transaction.end_sessions(*provider, name));
     return json::value();
   }

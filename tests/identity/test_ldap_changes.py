@@ -17,6 +17,7 @@ from harness.health import cleared, problems, raised
 from harness.identities import deny, document
 from harness.ldap import GROUPS, PEOPLE, Slapd, group_dn, refusal, sign_in, user_dn
 from harness.ldap_rights import add_policy, await_sync, give, key_of, writes
+from harness.minio_admin import MinioAdmin
 from harness.network import Unavailable, run
 
 ANN, DATA = user_dn("ann"), group_dn("data")
@@ -140,6 +141,33 @@ def test_a_wrong_filter_pauses_removals_but_a_deletion_applies(store, slapd):
     slapd.remove(user_dn("u0"))
     eventually(lambda: not writes(keys[user_dn("u0")]))
     assert list(map(writes, keys.values())) == [False, True, True, True]
+
+
+def test_a_group_that_a_wrong_filter_hides_is_named(store, slapd):
+    restart(store, slapd.settings() | {"FIRN_LDAP_GROUP_FILTER": "(&(objectClass=groupOfName)(member=%d))"})
+    raised(store, "ldap_group_absent")
+    restart(store, slapd.settings())
+    cleared(store, "ldap_group_absent")
+
+
+def test_a_deny_of_a_groups_former_dn_holds_after_the_user_returns(store, slapd):
+    interns = slapd.add_group("interns", ANN)
+    add_policy(store, "closed", deny("s3:PutObject", "arn:aws:s3:::lake/closed",
+                                     Condition={"ForAnyValue:StringEquals": {"ldap:groups": interns}}))
+    key = key_of(store, give(store, "closed", user="ann"))
+    slapd.move(interns, group_dn("trainees"))
+    away = slapd.move(ANN, f"uid=ann,{GROUPS}")
+    eventually(lambda: not writes(key))
+    slapd.move(away, ANN)
+    eventually(lambda: writes(key))
+    assert not writes(key, "closed")
+
+
+def test_revoking_by_a_login_name_is_not_taken_for_a_providers_user(store):
+    session = sign_in(store, "ann")
+    Firn(store).text("oidc", "add", "https://127.0.0.1:1", "--client-id", "firn")
+    status = MinioAdmin(store).send("POST", "revoke-tokens/builtin", user="ann", fullRevoke="true").status
+    assert (status, writes(session)) in [(404, True), (204, False)]
 
 
 def test_a_confirmed_removal_applies_once_and_keys_return(store, slapd):

@@ -124,8 +124,15 @@ def test_a_groups_deny_binds_claimed_policies_and_roles(server, provider, file):
     assert error_code(s3.head_object, Bucket="lake", Key=file) is None
     assert error_code(s3.put_object, Bucket="lake", Key="a") == "AccessDenied"
     assert [error_code(web_session, server, token, role) for role in (closed, other)] == ["AccessDenied", None]
-    incomplete = provider.token(policy="readwrite", _claim_names={"groups": "src1"})
-    assert error_code(web_session, server, incomplete) == "AccessDenied"
+    for incomplete in ({"_claim_names": {"groups": "src1"}}, {"hasgroups": True}):
+        assert error_code(web_session, server, provider.token(policy="readwrite", **incomplete)) == "AccessDenied"
+
+
+def test_a_new_client_does_not_inherit_a_role_policy(make_server, provider):
+    server = make_server(environment=openid_variables(provider.url, ROLE_POLICY="consoleAdmin")).start()
+    configure(server, provider, "--client-id", "notebook", "--group-claim", "groups")
+    tokens = [provider.token(), provider.token(aud="notebook")]
+    assert [error_code(web_session, server, token) for token in tokens] == [None, "AccessDenied"]
 
 
 def test_one_command_ends_all_that_a_subject_began(server, provider, file):

@@ -54,4 +54,7 @@ enum class Keys : std::uint8_t { disable, suspend };
 /// For a user who has left the directory: ends its sessions and makes its keys inactive.
 Result<> shut_out(identity::Transaction& transaction, identity::Entity user, Keys keys);
 
+/// Release 0.3.0 forgot the id of a user who left. An entry at its DN must not get that user's rights unasked.
+bool may_be_namesake(const identity::Entity& user, const Person& person);
+
 }  // namespace firn::ldap

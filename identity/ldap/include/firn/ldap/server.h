@@ -70,7 +70,8 @@ class Server {
   // They fail as a whole only if they cannot connect.
   virtual Task<std::vector<Result<AccountState>>> check_accounts(std::vector<Reference> users) = 0;
   virtual Task<std::vector<Result<Person>>> read_users(std::vector<Reference> users) = 0;
-  /// If no group has the id, the result is the group that now has the DN.
+  /// If no group has the id, the result is the group that now has the DN. A group counts as missing if the group filter
+  /// hides all its members.
   virtual Task<std::vector<Result<Group>>> read_groups(std::vector<Reference> groups) = 0;
 
   /// Fails the running calls and all later ones.
