@@ -2,7 +2,6 @@
 
 #include "firn/base/try.h"
 #include "firn/gateway/table_files.h"
-#include "firn/metadata/system_prefix.h"
 #include "firn/policy/scoped_actions.h"
 #include "route_rights.h"
 
@@ -46,23 +45,20 @@ Task<> check_catalog_right(gateway::Access& access, const GrantTarget& target, c
   co_return Unit{};
 }
 
-/// A Deny of an S3 action also keeps the caller from a table's rows.
-Result<> check_files_not_denied(const gateway::Access& access, const Grant& grant, const metadata::Table& table) {
-  if (!table.pointer.location) return Unit{};
-  const gateway::TextPairs every_key{{std::string(identity::kEveryKeyBelow), "true"}};
-  const gateway::Resource files{
-      .bucket = grant.target.bucket, .name = *table.pointer.location, .context = &every_key, .only_deny = true};
-  // These have rights of their own, which no grant for a namespace or warehouse gives.
-  if (files.name.starts_with(metadata::kSystemTablePrefix)) return Unit{};
-  TRY(access.check_policies("s3:GetObject", files));
-  if (grant.level == GrantLevel::read) return Unit{};
-  TRY(access.check_policies("s3:PutObject", files));
-  return access.check_policies("s3:DeleteObject", files);
+/// A Deny of an S3 action also keeps the caller from a table's rows, and a later table can have any location.
+Result<> check_files_not_denied(const gateway::Access& access, const Grant& grant) {
+  const std::string arn = "arn:aws:s3:::" + grant.target.bucket + '/';
+  const gateway::Resource files{.bucket = grant.target.bucket, .arn = arn, .only_deny = true, .all_below = true};
+  for (const std::string_view action : {"s3:GetObject", "s3:PutObject", "s3:DeleteObject"}) {
+    TRY(access.check_policies(action, files));
+    if (grant.level == GrantLevel::read) break;
+  }
+  return Unit{};
 }
 
 }  // namespace
 
-Task<> check_holds(gateway::Access& access, const Grant& grant, std::span<const metadata::Table> tables) {
+Task<> check_holds(gateway::Access& access, const Grant& grant) {
   const GrantTarget& target = grant.target;
   for (const CatalogRight& right : kCatalogRights) {
     if (right.level <= grant.level) CO_TRY(co_await check_catalog_right(access, target, right));
@@ -76,8 +72,7 @@ Task<> check_holds(gateway::Access& access, const Grant& grant, std::span<const 
       CO_TRY(co_await access.check(action.name, bucket));
     }
   }
-  for (const metadata::Table& table : tables) CO_TRY(check_files_not_denied(access, grant, table));
-  co_return Unit{};
+  co_return check_files_not_denied(access, grant);
 }
 
 }  // namespace firn::server

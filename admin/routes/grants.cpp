@@ -35,6 +35,7 @@ constexpr std::array kGranteeKinds{EntityKind::user, EntityKind::group, EntityKi
 struct GrantChange {
   Grant grant;
   bool is_by_team = false;  ///< The caller's right covers the target, but not the server.
+  bool is_bucket_missing = false;
   std::optional<metadata::Bucket> bucket = {};
   std::vector<metadata::Table> tables = {};  ///< Those in the target, or with a location in its prefix.
 };
@@ -86,15 +87,15 @@ Task<GrantChange> admit_grant_change(const IdentityRequest& request, objects::St
     CO_TRY(co_await route.http.access->check(route.action, server));
   }
   const auto bucket = co_await store.find_bucket(target.bucket);
-  // A platform's administrator can revoke while the bucket's metadata group is down.
-  if (!bucket && (bucket.code() == Errc::no_such_bucket || !change.is_by_team)) co_return change;
-  CO_TRY_LET(change.bucket, bucket);
+  // The rest serves only warnings, so a revocation works while the bucket's metadata group is down.
+  change.is_bucket_missing = bucket.code() == Errc::no_such_bucket;
+  if (!bucket) co_return change;
+  change.bucket = *bucket;
   const auto is_covered = [&target](const metadata::Table& table) {
     if (!target.prefix) return iceberg::is_within(table.name, target.tables().name);
     return table.pointer.location && table.pointer.location->starts_with(*target.prefix);
   };
   const auto tables = co_await gateway::find_tables(store.metadata(), bucket->id, is_covered);
-  if (change.is_by_team) CO_TRY(tables);
   change.tables = tables.value_or({});
   co_return change;
 }
@@ -149,6 +150,15 @@ json::object add_grant(Entity& entity, Grant grant) {
   return granted;
 }
 
+bool would_outlast(const identity::Principal& caller, const Entity& holder, const Grant& grant,
+                   const identity::View& view) {
+  if (holder.id == caller.id) return true;
+  if (holder.kind != EntityKind::group || grant.level != GrantLevel::admin) return false;
+  const Entity* const user = view.entity_by_id(caller.id);
+  return std::ranges::count(caller.session.group_names, holder.name) > 0 ||
+         (user != nullptr && std::ranges::count(user->groups, holder.id) > 0);
+}
+
 /// Why the grant gives nothing now. Empty if it does, or if that is unknown.
 boost::asio::awaitable<std::string> find_grant_obstacle(objects::Store& store, const GrantChange& change,
                                                         std::string account) {
@@ -156,7 +166,7 @@ boost::asio::awaitable<std::string> find_grant_obstacle(objects::Store& store, c
   const auto missing = [](std::string_view kind, const std::string& name) {
     return fmt::format("The {} {} does not exist. The grant applies once it does.", kind, name);
   };
-  if (!change.bucket) co_return missing("bucket", target.bucket);
+  if (!change.bucket) co_return change.is_bucket_missing ? missing("bucket", target.bucket) : "";
   if (const auto labels = co_await gateway::read_labels(store, change.bucket->id);
       labels && labels->account != account) {
     co_return fmt::format("The bucket {} belongs to another account. Its bucket policy must also allow the access.",
@@ -211,7 +221,7 @@ Task<json::object> grant_access(const RouteRequest& route, identity::Directory& 
   grant.level = static_cast<GrantLevel>(level - kGrantLevels.begin());
   grant.administers = grant.level == GrantLevel::admin && !grant.target.prefix && !grant.is_system_table;
   if (change.is_by_team) {
-    const Result<> holds = co_await check_holds(*route.http.access, grant, change.tables);
+    const Result<> holds = co_await check_holds(*route.http.access, grant);
     if (holds.code() == Errc::access_denied) {
       co_return client_error(Errc::access_denied,
                              "You can grant only the rights that you hold. " + holds.error().message);
@@ -220,8 +230,10 @@ Task<json::object> grant_access(const RouteRequest& route, identity::Directory& 
   }
   json::object granted;
   const auto add = [&](Entity& entity) -> Result<> {
-    if (change.is_by_team && entity.id == request.caller().id) {
-      return client_error(Errc::access_denied, "You cannot grant to yourself: the grant would outlast your own right.");
+    if (change.is_by_team && would_outlast(request.caller(), entity, grant, *snapshot)) {
+      return client_error(
+          Errc::access_denied,
+          "You cannot grant to yourself, or grant admin to a group of yours. That would outlast your own right.");
     }
     granted = add_grant(entity, grant);
     return Unit{};
@@ -269,7 +281,9 @@ Task<json::object> list_grants(const RouteRequest& route, identity::Directory& d
     for (const auto& [name, document] : entity->inline_policies) {
       const std::optional<Grant> grant = read_grant(name, document);
       if (!grant || (asked && !selects_grant(*asked, grant->target))) continue;
-      CO_TRY_LET(const bool is_shown, co_await rights.allows(grant->target.tables()));
+      // A team also sees the wider grants that reach the tables that it asks about.
+      const bool is_wider = asked && iceberg::is_within(asked->tables().name, grant->target.tables().name);
+      CO_TRY_LET(const bool is_shown, co_await rights.allows((is_wider ? *asked : grant->target).tables()));
       if (!is_shown) continue;
       json::object& row = rows.emplace_back(grant_json(*entity, grant->target)).get_object();
       row["level"] = kGrantLevels.at(static_cast<std::size_t>(grant->level));

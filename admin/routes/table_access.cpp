@@ -21,7 +21,7 @@ namespace json = boost::json;
 using identity::Decision;
 using identity::EntityKind;
 
-/// One way to read or write a table. Any of its actions suffices.
+/// One way to use a table. Any of its actions suffices.
 struct AccessPath {
   std::string_view right, via;
   std::array<std::string_view, 3> actions;
@@ -31,6 +31,7 @@ constexpr auto kAccessPaths = std::to_array<AccessPath>({
     {"read", "s3", {"s3:GetObject", "s3:GetObjectVersion"}},
     {"write", "catalog", {policy::kCommitTable, policy::kWriteTableData, policy::kDropTable}},
     {"write", "s3", {"s3:PutObject", "s3:DeleteObject", "s3:DeleteObjectVersion"}},
+    {"manage", "firn", {"firn:GrantAccess", "firn:ExpireTableSnapshots", "firn:SetTablePolicy"}},
 });
 
 /// Has no keys, and notes whether a statement asked for one.
@@ -128,7 +129,10 @@ class AccessReview {
         files{.bucket = bucket_, .name = location_, .any_key = true};
     const bool is_s3 = action.starts_with("s3:"), reads = action.find(":Get") != std::string_view::npos;
     const Decision own = ask(action, is_s3 ? files : table);
-    if (!own.allowed || action == policy::kDropTable) return own;
+    if (!own.allowed || action == policy::kDropTable || action.starts_with("firn:")) return own;
+    if (action == policy::kWriteTableData && ask("s3:DeleteObject", files).reason != Decision::Reason::explicit_deny) {
+      return own;
+    }
     const Decision other = is_s3 ? ask(reads ? policy::kReadTableData : policy::kWriteTableData,
                                        {.bucket = bucket_, .name = name_, .only_table_deny = true})
                                  : ask(reads ? "s3:GetObject" : "s3:PutObject", files);

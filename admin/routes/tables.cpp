@@ -66,14 +66,8 @@ Task<> check_restored_name(const RouteRequest& request) {
   if (name == former) co_return Unit{};
   CO_TRY(co_await check_whole(*request.http.access, request.action, target));
   const gateway::Resource moved{.bucket = target.scope, .name = name, .renamed_from = former};
-  for (const std::string_view action : policy::kTableRights) {
-    const Result<> is_same = co_await request.http.access->check(action, moved);
-    if (is_same.code() == Errc::access_denied) {
-      co_return client_error(Errc::access_denied, fmt::format("The new name would give you {}.", action));
-    }
-    CO_TRY(is_same);
-  }
-  co_return Unit{};
+  if (request.http.identity.principal->subject == identity::Subject::server_root) co_return Unit{};
+  co_return gateway::check_gains_nothing(*request.http.access, moved);
 }
 
 }  // namespace

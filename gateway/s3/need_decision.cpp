@@ -135,7 +135,9 @@ Decision decide_by_service(const identity::Principal* principal, const Need& nee
     if (need.resource.name.starts_with(metadata::kTrashRoot)) return decide_in_trash(principal, need, question, target);
     return decide_s3(principal, question, target);
   }
-  if (need.action.starts_with("s3tables:")) return decide_in_catalog(principal, need, question, target);
+  if (need.action.starts_with("s3tables:") || !need.resource.renamed_from.empty()) {
+    return decide_in_catalog(principal, need, question, target);
+  }
   return decide_administration(principal, need, question, target);
 }
 

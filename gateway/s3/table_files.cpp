@@ -111,6 +111,18 @@ Task<std::optional<metadata::TableName>> find_committing_table(metadata::Client&
   co_return table == tables.end() ? std::nullopt : std::optional(table->name);
 }
 
+Result<> check_gains_nothing(const Access& access, const Resource& moved) {
+  std::vector actions(policy::kTableRights.begin(), policy::kTableRights.end());
+  for (const policy::ScopedAction& action : policy::kScopedActions) {
+    if (action.on == policy::ScopedAction::On::tables) actions.push_back(action.name);
+  }
+  for (const std::string_view action : actions) {
+    if (access.check_policies(action, moved)) continue;
+    return client_error(Errc::access_denied, "The rename would give you " + std::string(action));
+  }
+  return Unit{};
+}
+
 bool may_meet_table_deny(const Decider& decide, std::string_view action, const Resource& file) {
   if (!action.starts_with("s3:") || file.any_key || (file.name.empty() && !is_about_every_key(file))) return false;
   return table_deny_of(decide, action, file.bucket, nullptr).has_value();

@@ -187,11 +187,11 @@ Task<> Planner::check_move(Plan& plan) {
   CO_TRY_LET(const std::string previous, key_prefix(caller_.warehouse.name, plan.before->location()));
   if (claim.prefix == previous) {
     const auto &before = plan.before->table, &after = plan.after->table;
-    if (!before || !after || !has_shared_location(*before) || has_shared_location(*after)) co_return Unit{};
-    CO_TRY_LET(const bool may_unmark, co_await may_give_away(caller_, previous));
-    if (may_unmark) co_return Unit{};
+    if (!before || !after || has_shared_location(*before) == has_shared_location(*after)) co_return Unit{};
+    CO_TRY_LET(const bool may_change, co_await may_give_away(caller_, previous));
+    if (may_change) co_return Unit{};
     co_return client_error(Errc::access_denied,
-                           fmt::format("Removing {} needs s3:PutBucketPolicy, and all S3 rights to the location",
+                           fmt::format("Changing {} needs s3:PutBucketPolicy, and all S3 rights to the location",
                                        kSharedLocationProperty));
   }
   // Compaction copies the table's rows into the new location.
@@ -240,7 +240,11 @@ Task<bool> Planner::read_registered(Plan& plan) {
   plan.file = metadata::PinnedFile{std::string(*key), found->object.order};
   CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key));
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
-  co_return co_await check_chosen(caller_, prefix);
+  CO_TRY_LET(const bool is_shared, co_await check_chosen(caller_, prefix));
+  if (!is_shared || !plan.row || plan.row->pointer.location != prefix) co_return is_shared;
+  // The table keeps a location that is already its own.
+  const SharedDocument current = (co_await documents_.current(caller_.warehouse, *plan.row)).value_or(nullptr);
+  co_return !current || !current->table || has_shared_location(*current->table);
 }
 
 Task<bool> Planner::has_other_format(const Document& document) {

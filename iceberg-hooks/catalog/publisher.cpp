@@ -87,7 +87,8 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   MetadataFile file{plan.file_location, plan.file ? plan.file->key : std::string()};
   if (!plan.file) {
     CO_TRY_LET(file, next_metadata_file(warehouse, *plan.after, plan.registers ? plan.file_location : previous));
-    const bool in_location = file.key.starts_with(*change.pointer.location);
+    const bool is_shared = plan.after->table && has_shared_location(*plan.after->table);
+    const bool in_location = file.key.starts_with(*change.pointer.location + (is_shared ? "metadata/" : ""));
     const KeyUse write{.action = "s3:PutObject", .key = file.key, .only_deny = in_location};
     CO_TRY(co_await caller_.may(write));
     // The commits of jobs may free space.

@@ -402,11 +402,17 @@ Decision decide_move(const Principal& principal, const Question& question, std::
   Question before = question, after = question;
   before.resource = former_arn;
   after.any_request = true;
-  if (principal.limits.size() > kComparedLimitsMax) return decide(&principal, before, target);
+  const bool is_scoped = policy::find_scoped_action(question.action) != nullptr;
+  before.any_request = is_scoped;  // A condition on the right to the whole server is no reason to refuse.
+  const auto ask = [&](const Principal& caller, const Question& asked) {
+    return is_scoped ? decide_scoped(&caller, asked, true) : decide(&caller, asked, target);
+  };
+  if (principal.limits.size() > kComparedLimitsMax)
+    return is_scoped && !has_resource_mark(&principal) ? Decision{true, Reason::owner} : ask(principal, before);
   // The limits are in the order in which the credentials were derived.
   for (Principal wider = principal;; wider.limits.pop_back()) {
-    if (!decide(&wider, before, target).allowed) {
-      const Decision gained = decide(&wider, after, target);
+    if (!ask(wider, before).allowed) {
+      const Decision gained = ask(wider, after);
       if (gained.allowed || gained.is_over_budget) return {};
     }
     if (wider.limits.empty()) return {true, Reason::owner};

@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import itertools
 import os
 
 from harness.catalog import SCHEMA, Rest, table_path
@@ -59,7 +60,7 @@ class Trial:
     def change_grant(self):
         rng = self.rng
         revokes = rng.random() < len(self.grants) / 8
-        holder, target = rng.choice(list(self.grants)) if revokes else (rng.choice([*USERS, GROUP]), rng.choice(TARGETS))
+        holder, target = rng.choice(list(self.grants if revokes else itertools.product([*USERS, GROUP], TARGETS)))
         level, by = None if revokes else rng.choice(list(LEVELS)), rng.choice(USERS)
         denied = f"lake/{self.denied.get(by)}"
         lacks = by in self.denied and (covers(target, denied) or covers(denied, target))

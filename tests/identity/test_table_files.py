@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.catalog import SCHEMA, Rest, append_commit, table_path
+from harness.catalog import SCHEMA, Rest, append_commit, set_property, table_path
 from harness.compaction import rows
 from harness.firn import Firn
 from harness.identities import allow, anonymous, deny, document, error_code, make_user
@@ -102,7 +102,8 @@ def test_a_folders_grant_does_not_live_on_in_a_table(server, s3, bucket, way):
     adoption = append_commit(table.metadata, 7)
     adoption["updates"][0]["snapshot"]["manifest-list"] = folder + "later.csv"
     unmark = {"requirements": [], "updates": [{"action": "remove-properties", "removals": [SHARED]}]}
-    assert [etl.send("POST", table_path("t"), each).status_code for each in (adoption, unmark)] == [403, 403]
+    elsewhere = set_property("write.metadata.path", folder + "inbox")
+    assert {etl.send("POST", table_path("t"), each).status_code for each in (adoption, unmark, elsewhere)} == {403}
     assert SHARED in TableAdmin(server).orphans(table.full_name, older_than="0s", exclusive_location=True)["reason"]
 
     table.rest.ok("POST", table_path("t"), unmark)
@@ -114,6 +115,9 @@ def test_a_default_location_is_the_tables_own_whatever_else_its_creator_has(serv
     keys, staged = stage(server, etl)
     copied = etl.create_table("copy", properties={SHARED: "true"})
     assert SHARED not in staged["metadata"]["properties"] | copied["metadata"]["properties"]
+    again = {"name": "copy", "metadata-location": copied["metadata-location"], "overwrite": True}
+    assert SHARED not in etl.ok("POST", "namespaces/db/register", again)["metadata"]["properties"]
+    assert etl.send("POST", table_path("copy"), set_property(SHARED, "true")).status_code == 403
     assert grant(server, None, f"s3://{bucket}/", user=etl.name) == 200
     assert writes(keys, bucket, prefix_of(staged["metadata"]) + "f")
 

@@ -60,6 +60,7 @@ def test_lists_have_only_the_teams_rows(server, bucket, table, group):
     assert lead.json("table", "dropped")["tables"] == []
     assert [each["name"] for each in lead.json("grants")["grants"]] == [user.name]
     assert [each["bucket"] for each in firn_as(lead_of(server, bucket)).json("usage")["buckets"]] == [bucket]
+    assert [each["target"] for each in lead.json("grants", f"{bucket}/db2.t")["grants"]].count(bucket) == 1
     request = admin_call(server, "POST", "tables/compact", table=table.full_name)[1]["request"]
     assert admin_call(user, "GET", f"tables/requests/{request}")[0] == 403
     assert admin_call(user, "POST", "tables/policy", target=bucket, expire="on")[0] == 403
@@ -83,6 +84,13 @@ def test_a_deny_on_a_table_binds_its_jobs(server, bucket, table, action):
     assert changed == (200 if action == "firn:Expire*" else 403)
 
 
+def test_a_rename_does_not_escape_a_deny_of_jobs(server, bucket, table):
+    bound = lead_of(server, bucket, deny("firn:Expire*", catalog_arn(bucket, "table/db/orders")))
+    names = {"source": {"namespace": ["db"], "name": table.name}, "destination": {"namespace": ["db"], "name": "x"}}
+    clients = [Rest(server, bucket, each) for each in (bound, lead_of(server, bucket))]
+    assert [each.send("POST", "tables/rename", names).status_code for each in clients] == [403, 204]
+
+
 def test_a_grant_gives_no_say_over_another_accounts_bucket(server):
     bucket, user = unique("theirs"), make_user(server)
     make_account(server).s3.create_bucket(Bucket=bucket)
@@ -92,11 +100,13 @@ def test_a_grant_gives_no_say_over_another_accounts_bucket(server):
 
 def test_nobody_grants_more_than_they_hold(server, bucket, table, group):
     hidden = deny("s3tables:GetTableData", catalog_arn(bucket, "table/db/orders"))
-    for statement in (hidden, deny("s3:GetObject", f"arn:aws:s3:::{bucket}/db/orders*")):
+    for statement, other in ((deny("s3:GetObject", f"arn:aws:s3:::{bucket}/later/*"), 403), (hidden, 200)):
         lead = lead_of(server, bucket, statement)
         targets = (bucket, f"{bucket}/db", f"{bucket}/db.orders", f"{bucket}/db.other")
-        assert [grant(lead, "read", each, group=group) for each in targets] == [403, 403, 403, 200]
+        assert [grant(lead, "read", each, group=group) for each in targets] == [403, 403, 403, other]
     assert grant(lead, "read", f"{bucket}/db.other", user=lead.name) == 403
+    iam(server).add_user_to_group(GroupName=group, UserName=lead.name)
+    assert [grant(lead, each, f"{bucket}/db.other", group=group) for each in ("write", "admin")] == [200, 403]
     assert grant(lead_of(server, f"{bucket}/db"), "read", bucket, group=group) == 403
 
     sharer = make_user(server, marked(allow("firn:GrantAccess", catalog_arn(bucket, "*"))))

@@ -187,7 +187,7 @@ def test_the_writer_of_one_table_can_create_its_namespace_and_no_other(server, b
 def test_a_grant_for_a_missing_bucket_gets_a_warning(server, bucket):
     words = ("--user", make_user(server).name)
     assert "Warning: The bucket mistyped does not exist" in Firn(server).text("grant", "read", "mistyped/db", *words)
-    assert Firn(server).json("grant", "read", f"{bucket}/db", *words)["warnings"] == []
+    assert Firn(server).json("grant", "read", bucket, *words)["warnings"] == []
 
 
 def test_groups_and_roles_take_grants_and_a_second_grant_replaces_the_level(server, bucket):

@@ -176,13 +176,12 @@ Task<> admit_rename(Call& call) {
   CO_TRY(co_await call.authorize("s3tables:CreateTable", target));
   const std::string former = resource_name(source), name = resource_name(target);
   const gateway::Resource moved{.bucket = call.caller.warehouse.name, .name = name, .renamed_from = former};
+  CO_TRY(gateway::check_gains_nothing(*call.request.access, moved));
+  // Only these checks ask the external authoriser.
   for (const std::string_view action : policy::kTableRights) {
-    bool gained = !call.request.authorize(action, moved);
-    // Only these checks ask the external authoriser.
     CO_TRY_LET(const bool held, co_await call.is_allowed(action, source));
-    if (!gained && !held) {
-      CO_TRY_LET(gained, co_await call.is_allowed(action, target));
-    }
+    if (held) continue;
+    CO_TRY_LET(const bool gained, co_await call.is_allowed(action, target));
     if (gained) co_return client_error(Errc::access_denied, fmt::format("The rename would give you {}", action));
   }
   co_return Unit{};

@@ -36,7 +36,7 @@ constexpr auto kAllowedCalls = std::to_array<std::uint32_t>({
     SYS_clock_gettime, SYS_gettimeofday, SYS_clock_nanosleep, SYS_nanosleep,
     SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn, SYS_sigaltstack, SYS_restart_syscall,
     SYS_exit, SYS_exit_group,
-    SYS_rseq, SYS_set_robust_list,  // A library's thread may still be starting, and glibc aborts it without these.
+    __NR_rseq, SYS_set_robust_list,  // A library's thread may still be starting, and glibc aborts it without these.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
     SYS_pipe2, SYS_read, SYS_fcntl, SYS_madvise,  // Sanitizers test an address by writing it to a pipe.
 #endif

@@ -90,7 +90,8 @@ std::string namespace_table(const boost::json::array& tables) {
     }
     table.add(std::move(cells));
   }
-  table.add({"total", format_bytes(sums[0]), format_bytes(sums[1]), format_bytes(sums[2]), format_bytes(sums[3])});
+  table.add(
+      {"total measured", format_bytes(sums[0]), format_bytes(sums[1]), format_bytes(sums[2]), format_bytes(sums[3])});
   return table.text() + "\nAs automatic maintenance last measured them. `firn table show` measures one table now.\n";
 }
 

@@ -29,6 +29,10 @@ Task<std::vector<metadata::Table>> find_tables_of_key(metadata::Client& client, 
 Task<std::optional<metadata::TableName>> find_committing_table(metadata::Client& client, BucketId bucket,
                                                                std::string key);
 
+/// Errc::access_denied if the policies give the caller a right to a table under its new name that it lacks under the
+/// old one. A `check` must have named the bucket.
+Result<> check_gains_nothing(const Access& access, const Resource& moved);
+
 /// Asks the policies of one caller.
 using Decider = std::function<identity::Decision(std::string_view action, const Resource&)>;
 /// Whether a Deny on a table of the bucket could forbid this action on a file. Reads nothing.

@@ -51,9 +51,11 @@ const holderColumn: Column<Holder & { account?: string }> = {
   ),
 };
 
+const WAYS: Record<string, string> = { s3: ", through S3", catalog: ", through the catalog" };
+
 const ACCESS_COLUMNS: Column<Access>[] = [
   holderColumn,
-  { header: "Right", cell: ({ right, via }) => `${right}, through ${via === "s3" ? "S3" : "the catalog"}` },
+  { header: "Right", cell: ({ right, via }) => right + (WAYS[via] ?? "") },
   { header: "By", cell: (row) => <UserText text={row.source + (row.conditional ? ", under conditions" : "")} /> },
 ];
 
@@ -141,7 +143,7 @@ function GrantsPanel({ table }: { table: TableName }) {
                 rows={rows}
                 rowKey={(_, index) => index}
                 columns={columns}
-                empty="No grant that you manage covers this table."
+                empty="No grant covers this table."
               />
             )}
           </Paged>
