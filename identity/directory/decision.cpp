@@ -407,8 +407,11 @@ Decision decide_move(const Principal& principal, const Question& question, std::
   const auto ask = [&](const Principal& caller, const Question& asked) {
     return is_scoped ? decide_scoped(&caller, asked, true) : decide(&caller, asked, target);
   };
-  if (principal.limits.size() > kComparedLimitsMax)
-    return is_scoped && !has_resource_mark(&principal) ? Decision{true, Reason::owner} : ask(principal, before);
+  if (principal.limits.size() > kComparedLimitsMax) {
+    const Decision held = ask(principal, before);
+    const bool cannot_gain = is_scoped && !has_resource_mark(&principal) && held.reason != Reason::explicit_deny;
+    return cannot_gain ? Decision{true, Reason::owner} : held;
+  }
   // The limits are in the order in which the credentials were derived.
   for (Principal wider = principal;; wider.limits.pop_back()) {
     if (!ask(wider, before).allowed) {
