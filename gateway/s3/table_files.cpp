@@ -23,6 +23,7 @@ bool holds_key(const Table& table, std::string_view key) {
   return table.pointer.location && key.starts_with(*table.pointer.location);
 }
 
+/// With those whose purge has not reached the key yet.
 Task<std::vector<Table>> find_pinning_tables(metadata::Client& client, BucketId bucket, const std::string& key) {
   std::vector<Table> tables;
   if (client.applied_feature_level() < kLevelOfTables) co_return tables;
@@ -32,7 +33,7 @@ Task<std::vector<Table>> find_pinning_tables(metadata::Client& client, BucketId 
     const metadata::GetTableById query{bucket, id};
     Result<Table> row = co_await client.read(query);
     if (!row && row.code() != Errc::no_such_table) co_return row.error();
-    if (row && row->state == metadata::TableState::live) tables.push_back(*std::move(row));
+    if (row && (row->purge || row->state == metadata::TableState::live)) tables.push_back(*std::move(row));
   }
   co_return tables;
 }
@@ -98,7 +99,8 @@ Task<std::vector<Table>> find_tables_of_key(metadata::Client& client, BucketId b
                                             bool is_prefix) {
   if (is_prefix) co_return co_await find_by_location(client, bucket, key, true);
   CO_TRY_LET(std::vector<Table> tables, co_await find_pinning_tables(client, bucket, key));
-  if (std::ranges::any_of(tables, [&key](const Table& table) { return holds_key(table, key); })) co_return tables;
+  if (std::ranges::any_of(tables, [&key](const Table& table) { return !table.purge && holds_key(table, key); }))
+    co_return tables;
   CO_TRY_LET(const std::vector<Table> owners, co_await find_by_location(client, bucket, key, false));
   tables.insert(tables.end(), owners.begin(), owners.end());
   co_return tables;
@@ -107,7 +109,8 @@ Task<std::vector<Table>> find_tables_of_key(metadata::Client& client, BucketId b
 Task<std::optional<metadata::TableName>> find_committing_table(metadata::Client& client, BucketId bucket,
                                                                std::string key) {
   CO_TRY_LET(const std::vector<Table> tables, co_await find_pinning_tables(client, bucket, key));
-  const auto table = std::ranges::find_if(tables, [&key](const Table& each) { return holds_key(each, key); });
+  const auto table =
+      std::ranges::find_if(tables, [&key](const Table& each) { return !each.purge && holds_key(each, key); });
   co_return table == tables.end() ? std::nullopt : std::optional(table->name);
 }
 

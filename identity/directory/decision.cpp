@@ -403,15 +403,13 @@ Decision decide_move(const Principal& principal, const Question& question, std::
   before.resource = former_arn;
   after.any_request = true;
   const bool is_scoped = policy::find_scoped_action(question.action) != nullptr;
-  before.any_request = is_scoped;  // A condition on the right to the whole server is no reason to refuse.
   const auto ask = [&](const Principal& caller, const Question& asked) {
-    return is_scoped ? decide_scoped(&caller, asked, true) : decide(&caller, asked, target);
+    if (!is_scoped) return decide(&caller, asked, target);
+    // A team may move a table into its own namespace. Only the escape from a Deny counts.
+    const Decision decision = decide_scoped(&caller, asked, true);
+    return asked.any_request || decision.reason == Reason::explicit_deny ? decision : Decision{true, Reason::owner};
   };
-  if (principal.limits.size() > kComparedLimitsMax) {
-    const Decision held = ask(principal, before);
-    const bool cannot_gain = is_scoped && !has_resource_mark(&principal) && held.reason != Reason::explicit_deny;
-    return cannot_gain ? Decision{true, Reason::owner} : held;
-  }
+  if (principal.limits.size() > kComparedLimitsMax) return ask(principal, before);
   // The limits are in the order in which the credentials were derived.
   for (Principal wider = principal;; wider.limits.pop_back()) {
     if (!ask(wider, before).allowed) {

@@ -239,6 +239,11 @@ Result<Entity> put_user(Transaction& transaction, const Person& person) {
   }
   Entity user;
   if (const Entity* const known = find_stored(transaction, EntityKind::user, person)) {
+    if (may_be_namesake(*known, person)) {
+      return client_error(Errc::access_denied,
+                          "A user who has left had this name and its own rights. An administrator must first remove "
+                          "that user with `firn user remove`.");
+    }
     user = *known;
   } else {
     const Entity* const former = transaction.entity_by_id(person.replaces);

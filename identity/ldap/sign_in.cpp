@@ -24,11 +24,6 @@ bool gives_same_rights(const identity::LdapEntry& stored, const identity::LdapEn
 
 Task<> store_person(identity::Directory& directory, const identity::View& view, const Person& person) {
   const identity::Entity* const user = find_stored(view, identity::EntityKind::user, person);
-  if (user != nullptr && may_be_namesake(*user, person)) {
-    co_return client_error(Errc::access_denied,
-                           "An earlier user had this name. An administrator must remove that user, or confirm with "
-                           "`firn ldap add-user` that it was you.");
-  }
   const identity::LdapEntry entry = GroupNames(view).entry_for(user, person);
   const bool replaces = !std::ranges::all_of(person.groups, [](const Group& group) { return group.replaces.empty(); });
   // A user whom no administrator has given anything takes no record.

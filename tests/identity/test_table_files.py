@@ -57,6 +57,7 @@ def test_a_deny_on_a_table_binds_its_files_and_its_trash(server, s3, bucket):
     assert explained.stdout.startswith("Denied by statement 2")
 
     table.rest.ok("DELETE", table_path("orders"), params={"purgeRequested": True})
+    assert error_code(user.s3.get_object, Bucket=bucket, Key=key) in ("AccessDenied", "NoSuchKey")
     trashed = wait_for(lambda: s3.list_objects_v2(Bucket=bucket, Prefix=".firn-trash/").get("Contents"))
     assert not reads(user, bucket, trashed[0]["Key"])
 

@@ -85,9 +85,10 @@ def test_a_deny_on_a_table_binds_its_jobs(server, bucket, table, action):
 
 
 def test_a_rename_does_not_escape_a_deny_of_jobs(server, bucket, table):
-    bound = lead_of(server, bucket, deny("firn:Expire*", catalog_arn(bucket, "table/db/orders")))
+    outside = {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}
+    bound = lead_of(server, bucket, deny("firn:Expire*", catalog_arn(bucket, "table/db/orders"), Condition=outside))
     names = {"source": {"namespace": ["db"], "name": table.name}, "destination": {"namespace": ["db"], "name": "x"}}
-    clients = [Rest(server, bucket, each) for each in (bound, lead_of(server, bucket))]
+    clients = [Rest(server, bucket, each) for each in (bound, lead_of(server, f"{bucket}/db.x", allow("s3tables:*")))]
     assert [each.send("POST", "tables/rename", names).status_code for each in clients] == [403, 204]
 
 

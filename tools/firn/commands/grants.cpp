@@ -78,6 +78,7 @@ Report render_grant_list(const object& result, const Arguments&) {
   constexpr Field kColumns[]{
       {"KIND", "kind"},      {"NAME", "name"}, {"LEVEL", "level"}, {"TARGET", "target"}, {"ADMINISTERS", "administers"},
       {"ENABLED", "enabled"}};
+  if (array_at(result, "grants").empty()) return {"There are no such grants that you may see.\n"};
   return {format_rows(result, "grants", kColumns)};
 }
 
