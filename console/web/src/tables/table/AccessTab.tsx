@@ -160,15 +160,23 @@ function GrantsPanel({ table }: { table: TableName }) {
 
 export function AccessTab({ table }: TabProps) {
   const review = useAdmin<{ access: Access[]; warnings: string[] }>("tables/access", { table: qualifiedName(table) });
-  const description = ["By grants, policies and the bucket policy.", ...(review.data?.warnings ?? [])].join(" ");
+  const description = ["Besides the root keys that own the table.", ...(review.data?.warnings ?? [])].join(" ");
   return (
     <Stack>
       <GrantsPanel table={table} />
       <Panel title="Who can read or write" description={description}>
         <QueryState query={review} right={REVIEW_RIGHT}>
           {({ access }) => (
-            <Paged label="rights" rows={access} resetOn={table.name}>
-              {(rows) => <DataTable label="Rights" rows={rows} rowKey={(_, index) => index} columns={ACCESS_COLUMNS} />}
+            <Paged label="rights" rows={access.filter(({ source }) => source !== "owner")} resetOn={table.name}>
+              {(rows) => (
+                <DataTable
+                  label="Rights"
+                  rows={rows}
+                  rowKey={(_, index) => index}
+                  columns={ACCESS_COLUMNS}
+                  empty="Nobody else."
+                />
+              )}
             </Paged>
           )}
         </QueryState>
