@@ -138,7 +138,8 @@ Task<Reply> echo(Request& request) {
 constexpr Operation kStream{"Stream", Verb::get, Scope::service, "", "", "s3:GetObject", Body::none, stream};
 constexpr Operation kEcho{"Echo", Verb::put, Scope::service, "", "", "s3:PutObject", Body::stream, echo};
 constexpr Operation kIgnore{"Ignore", Verb::put, Scope::service, "ignore", "", "s3:PutObject", Body::none, stream};
-constexpr Operation kOpen{"Open", Verb::options, Scope::service, "", "", "s3:None", Body::none, stream, nullptr, true};
+constexpr Operation kOpen{"Open",     Verb::options, Scope::service, "", "",  "s3:None",
+                          Body::none, stream,        nullptr,        {}, true};
 
 const Operation& test_route(Verb method, Scope, const Query& query, const Fields&) {
   if (method == Verb::options) return kOpen;
