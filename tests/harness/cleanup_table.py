@@ -63,14 +63,15 @@ class Table(HandmadeTable):
         return self.s3.get_object(Bucket=self.bucket, Key=key)["Body"].read()
 
     def backdate(self, key, days):
-        """Renames an object of the trash to an earlier time."""
+        """Moves an object of the trash to an earlier time."""
         stamp = time.strftime("%Y%m%dT%H%M%S.000Z", time.gmtime(time.time() - days * 86400))
         parts = key.split("/")
         at = 3 if parts[2] == "pending" else 2
         parts[at] = stamp + parts[at][len(stamp) :]
-        source = {"x-amz-rename-source": f"/{self.bucket}/{key}"}
+        source = {"x-amz-copy-source": f"/{self.bucket}/{key}"}
         target = "/".join(["", self.bucket, *parts])
-        assert self.server.wire().put(target, query=[("renameObject", None)], headers=source).status == 200
+        assert self.server.wire().put(target, headers=source).status == 200
+        assert self.server.wire().delete(f"/{self.bucket}/{key}").status == 204
 
     def guard(self, state):
         assert Firn(self.server).run("table", "guard", self.full_name, state).returncode == 0

@@ -373,6 +373,7 @@ def test_usage_counts_what_the_buckets_hold(own, firn, rng):
     s3.delete_object(Bucket="first", Key="b")
     s3.create_multipart_upload(Bucket="first-too", Key="u")
     plain = dict.fromkeys(("noncurrent_versions", "noncurrent_bytes", "delete_markers", "tiered_versions", "tiered_bytes"), 0)
+    plain["account"] = "000000000000"
     first = {"bucket": "first", "objects": 2, "bytes": LARGE + 7, "uploads": 0, **plain}
     second = {"bucket": "first-too", "objects": 2, "bytes": 2 * SMALL, "uploads": 1, **plain}
     whole, one = firn.json("usage"), firn.json("usage", "first")

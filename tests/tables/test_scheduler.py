@@ -173,8 +173,9 @@ def test_dropped_tables_leave_no_rows(make_lake, mode):
         wait_for(lambda: all(row["due_unix_ms"] for row in lake.admin.tables(lake.name)))
     for number in range(30):
         rest.ok("DELETE", table_path(f"t{number}") + "?purgeRequested=true")
-    # Each former name is an idempotency outcome, which has two rows for a day. A few rows do not depend on the tables.
-    wait_for(lambda: 0 <= rows() - before - 2 * 30 < 10)
+    # Each former name and each former location is an idempotency outcome, which has two rows for a day.
+    # A few rows do not depend on the tables.
+    wait_for(lambda: 0 <= rows() - before - 4 * 30 < 10)
 
 
 def test_a_failing_job_backs_off_and_a_commit_does_not_end_the_pause(make_lake):
