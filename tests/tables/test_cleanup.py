@@ -237,11 +237,12 @@ def test_without_the_guard_files_move_a_day_later(table):
     refused = table.admin.orphans(table.full_name, older_than="23h")
     assert refused["outcome"] == "failed" and "24 hours" in refused["reason"]
 
+    table.backdate(older, days=2)
+    time.sleep(0.01)  # The file is written after that record.
     # The pins of the expired files go in the background after 30 s, or at once with a guarded delete.
     table.guard("on")
     table.put(rewritten, b"new")
     table.guard("off")
-    table.backdate(older, days=2)
     table.expire_all()
     assert table.trashed() == first - {shared, rewritten} and len(table.pending()) == 1
     table.backdate(table.pending()[0], days=2)

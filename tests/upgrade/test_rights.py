@@ -41,5 +41,5 @@ def test_a_namesake_of_a_user_who_left_earlier_inherits_nothing(make_server, ear
         slapd.add_user("ann")
         assert refusal(server, "ann") == "AccessDenied"
         assert "firn user remove" in firn.refused("ldap", "add-user", "ann")
-        firn.text("user", "remove", dn, "--force")
+        firn.text("user", "remove", dn)
         assert firn.json("user", "show", give(server, "readonly", user="ann"))["policies"] == ["readonly"]
