@@ -4,6 +4,7 @@ import concurrent.futures
 import gzip
 import json
 import threading
+import time
 import uuid
 
 import pytest
