@@ -52,7 +52,8 @@ TEST(TheRouteTable, GivesEachRouteItsOwnDocumentedAction) {
   std::set<std::string_view> actions;
   for (const Route& route : admin_routes()) {
     // LDAP users and groups need the same rights as local ones, so that one Deny covers both.
-    const bool shares_action = route.path.starts_with("ldap/");
+    // A table's review reveals its grants, so it needs the right to list those.
+    const bool shares_action = route.path.starts_with("ldap/") || route.path == "tables/access";
     EXPECT_TRUE(shares_action || actions.insert(route.action).second) << route.action;
     EXPECT_NE(page.str().find("`" + std::string(route.action) + "`"), std::string::npos) << route.action;
   }
