@@ -66,7 +66,8 @@ Task<> check_restored_name(const RouteRequest& request) {
   if (name == former) co_return Unit{};
   CO_TRY(co_await check_whole(*request.http.access, request.action, target));
   const gateway::Resource moved{.bucket = target.scope, .name = name, .renamed_from = former};
-  if (request.http.identity.principal->subject == identity::Subject::server_root) co_return Unit{};
+  const identity::Principal& caller = *request.http.identity.principal;
+  if (caller.subject == identity::Subject::server_root && caller.limits.empty()) co_return Unit{};
   co_return gateway::check_gains_nothing(*request.http.access, moved);
 }
 

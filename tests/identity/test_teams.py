@@ -115,7 +115,8 @@ def test_nobody_grants_more_than_they_hold(server, bucket, table, group):
     assert [grant(sharer, each, f"{bucket}/db", group=group) for each in ("read", "write", "admin")] == [200, 200, 403]
 
     table.rest.ok("DELETE", table_path("orders"))
-    for lead in (lead_of(server, bucket, hidden), lead_of(server, table.full_name)):
+    limited_root = assume_role(server, policy=[allow("*"), hidden])
+    for lead in (lead_of(server, bucket, hidden), lead_of(server, table.full_name), limited_root):
         assert admin_call(lead, "POST", "tables/undrop", table=table.full_name, **{"as": "db.mine"})[0] == 403
 
 
