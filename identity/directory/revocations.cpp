@@ -30,7 +30,7 @@ constexpr std::size_t kRevokedVersionsMax = 5;
 /// Stored by position (wire.h): append only.
 struct Revocation {
   std::string key;
-  /// Of the record, because the id of an access key can be used again. For an ending, its time.
+  /// The record's creation time, because the id of an access key can be used again. For an ending, its time.
   UnixMs created_ms = 0;
   bool is_removal = false;
   NameValues settings;  ///< Each changed setting, with the digest of its former value.

@@ -29,7 +29,7 @@ struct Account {
 /// The numbers are on disk.
 enum class EntityKind : std::uint8_t { user = 0, group = 1, role = 2 };
 
-/// What the LDAP server last said about a user or group.
+/// The last known state of a user or group on the LDAP server.
 struct LdapEntry {
   std::string login;
   std::vector<std::string> groups;  ///< The current and former DNs of a user's groups, stored or not.
