@@ -47,6 +47,18 @@ def staged(directory):
         shutil.rmtree(staging, ignore_errors=True)
 
 
+def debian_programs(package):
+    """The `bin` directory of a Debian package. It is only unpacked, because installing it would start a service."""
+    directory = CACHE / f"debian-{package}"
+    if not directory.exists():
+        with staged(directory) as staging:
+            subprocess.run(["apt-get", "-qq", "download", package], cwd=staging, check=True)
+            [archive] = staging.glob("*.deb")
+            subprocess.run(["dpkg-deb", "--extract", archive, staging], check=True)
+            archive.unlink()
+    return directory / "usr" / "bin"
+
+
 def java(version):
     """The `java` program of a major version: the system's if there is one, otherwise conda-forge's."""
     for release in sorted(pathlib.Path("/usr/lib/jvm").glob("*/release")):

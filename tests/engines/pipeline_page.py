@@ -1,10 +1,16 @@
 """A page of docs/pipelines as the source of a test's settings, so that the manual gives what was run."""
 
+import contextlib
+import pathlib
 import re
 import shlex
+import shutil
+from collections.abc import Iterator
 
 from harness.firn import Firn
+from harness.identities import Identity
 from harness.manual import DOCS, blocks_of
+from harness.own_network import loopback_only
 from harness.server import FirnServer
 
 # An empty value selects firnd's default, which the harness would otherwise replace with "manual".
@@ -39,3 +45,25 @@ class PipelinePage:
             if words[:2] == ["user", "add"]:
                 name = words[2].upper()
                 self.replacements |= {f"{name}_KEY": result["access_key"], f"{name}_SECRET": result["secret_key"]}
+
+    def user(self, name: str) -> Identity:
+        return Identity(self.server, *(self.replacements[f"{name.upper()}_{part}"] for part in ("KEY", "SECRET")))
+
+
+@contextlib.contextmanager
+def isolated_page(name: str, folder: pathlib.Path, **environment: str) -> Iterator[PipelinePage]:
+    """The page with its server, in a network that has only loopback. Every program can use the page's own port.
+
+    Download the programs first. Run a client with a thread pool, such as PyIceberg, in a child process: a thread stays
+    in the network in which it began.
+    """
+    with loopback_only():
+        server = FirnServer(folder / "firn", environment=FIRND_ENVIRONMENT | environment)
+        server.port = 9000
+        try:
+            yield PipelinePage(name, server.start())
+            assert " error " not in server.log_text(), server.log_tail()
+        finally:
+            server.kill()
+            for drive in server.drives:
+                shutil.rmtree(drive, ignore_errors=True)

@@ -7,19 +7,22 @@ import shutil
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Mapping
-from typing import TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar
 from xml.etree import ElementTree
 
+import pyarrow.parquet
 import requests
 
 from engines import programs
 from harness.firn import Firn
-from harness.identities import Identity
+from harness.identities import Identity, error_code, root
 from harness.server import FirnServer
 
 T = TypeVar("T")
 PROJECTS = pathlib.Path(__file__).with_name("projects")
+READ_ONLY = {"list", "get"}
+READ_WRITE = READ_ONLY | {"put", "delete"}
 
 
 def copy_project(name: str, parent: pathlib.Path) -> pathlib.Path:
@@ -52,11 +55,58 @@ def stored_objects(server: FirnServer, bucket: str, prefix: str = "") -> dict[st
     return {key: response.body for key, response in responses.items()}
 
 
+def store_objects(server: FirnServer, bucket: str, contents: Mapping[str, bytes], prefix: str = "") -> None:
+    for key, content in contents.items():
+        response = server.wire().put(f"/{bucket}/{prefix}{key}", body=content)
+        assert response.status == 200, str(response)
+
+
+def local_files(folder: pathlib.Path) -> dict[str, bytes]:
+    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def notes(ids: Iterable[int], text: str = "note") -> list[dict[str, Any]]:
+    return [{"id": n, "note": f"{text} {n}"} for n in ids]
+
+
+def by_id(records: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """The records in the form and order of `notes`."""
+    return sorted(({"id": each["id"], "note": each["note"]} for each in records), key=lambda each: each["id"])
+
+
+def parquet_records(*files: bytes) -> list[dict[str, Any]]:
+    """Starts no thread, which would stay in the test's network namespace."""
+    return [record for content in files for record in
+            pyarrow.parquet.ParquetFile(pyarrow.BufferReader(content)).read(use_threads=False).to_pylist()]
+
+
+def rights(user: Identity, folder: str) -> set[str]:
+    """Tries each of READ_WRITE on an object in `folder`, which is s3://BUCKET/PREFIX/. Returns those that succeed."""
+    bucket, prefix = folder.split("/", 3)[2:]
+    owner, probe = root(user.server).s3, {"Bucket": bucket, "Key": f"{prefix}probe"}
+    owner.put_object(**probe, Body=b"")
+    codes = {"list": error_code(user.s3.list_objects_v2, Bucket=bucket, Prefix=prefix),
+             "get": error_code(user.s3.get_object, **probe),
+             "put": error_code(user.s3.put_object, **probe, Body=b""),
+             "delete": error_code(user.s3.delete_object, **probe)}
+    owner.delete_object(**probe)
+    assert set(codes.values()) <= {None, "AccessDenied"}, codes
+    return {action for action, code in codes.items() if code is None}
+
+
+def assert_confined(user: Identity, folder: str, expected: set[str] = READ_WRITE) -> None:
+    """The key has the expected rights in `folder`, and none in a folder with a longer name or at the bucket's top."""
+    assert rights(user, folder) == expected
+    assert rights(user, f"{folder.removesuffix('/')}-other/") == set()
+    assert rights(user, f"s3://{folder.split('/')[2]}/") == set()
+
+
 class Service:
     """A program in the background. Leaving its context kills it with its children."""
 
-    def __init__(self, command: list[str | pathlib.Path], folder: pathlib.Path, settings: Mapping[str, str]) -> None:
-        self.log_path = folder / f"{command[1]}.log"
+    def __init__(self, command: list[str | pathlib.Path], folder: pathlib.Path, settings: Mapping[str, str],
+                 name: str = "") -> None:
+        self.log_path = folder / f"{name or command[1]}.log"
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(command, cwd=folder, env=programs.environment(folder, settings),
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

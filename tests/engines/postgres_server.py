@@ -31,17 +31,33 @@ class PostgresServer:
         self.options: dict[str, Any] = {"cwd": self.home, "env": {"LANG": "C.UTF-8", "PGTZ": "UTC"}}
         self.process: subprocess.Popen[bytes] | None = None
 
+    def install(self) -> None:
+        if not self.programs.exists():
+            asyncio.run(downloads.install_from_conda_forge(PACKAGE, self.programs.parent))
+
     def start(self, settings: str) -> None:
         """`settings` are lines for postgresql.conf."""
-        asyncio.run(downloads.install_from_conda_forge(PACKAGE, self.programs.parent))
+        self.install()
         if os.geteuid() == 0:
             shutil.chown(self.home, "nobody")
             self.options |= {"user": "nobody", "group": 65534, "extra_groups": []}
         self.run("initdb", "--pgdata=data", "--username=postgres", "--auth=trust", "--no-sync")
         with open(self.home / "data" / "postgresql.conf", "a") as file:
             file.write(f"listen_addresses = '127.0.0.1'\nport = {self.port}\nunix_socket_directories = ''\n{settings}")
+        self.launch("data")
+
+    def recover(self, folder: str, settings: str) -> None:
+        """Replaces the server by one that recovers the base backup in `folder` of its home."""
+        self.kill()
+        (self.home / folder / "recovery.signal").touch()
+        (self.home / folder / "postgresql.auto.conf").write_text(settings)
+        (self.home / folder).chmod(0o700)
+        subprocess.run(["chown", "--recursive", "--reference", self.home, self.home / folder], check=True)
+        self.launch(folder)
+
+    def launch(self, folder: str) -> None:
         with open(self.log_path, "wb") as log:
-            self.process = subprocess.Popen([self.programs / "postgres", "-D", "data"], stdin=subprocess.DEVNULL,
+            self.process = subprocess.Popen([self.programs / "postgres", "-D", folder], stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log, **self.options)
         wait_for(self.is_ready, 300)
 
@@ -60,8 +76,11 @@ class PostgresServer:
         return self.run("psql", f"postgresql://postgres@127.0.0.1:{self.port}/postgres", "--no-psqlrc", "--quiet",
                         "--tuples-only", "--no-align", "--command", sql)
 
-    def stop(self) -> None:
+    def kill(self) -> None:
         if self.process is not None:
             self.process.send_signal(signal.SIGQUIT)  # Also ends its child processes, without a checkpoint.
             self.process.wait()
+
+    def stop(self) -> None:
+        self.kill()
         shutil.rmtree(self.home)

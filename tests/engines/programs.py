@@ -20,6 +20,10 @@ UV = "uv==0.13.15"
 INHERITED_VARIABLES = ("PATH", "TMPDIR")
 
 
+class Failed(AssertionError):
+    """A program ended with an error. The message has the end of its output."""
+
+
 def uv(*arguments: str | pathlib.Path) -> None:
     program = downloads.python_packages((UV,)) / "bin" / "uv"
     subprocess.run([program, "--quiet", "--no-config", "--no-python-downloads", "--cache-dir", downloads.CACHE / "uv",
@@ -55,13 +59,21 @@ def run(command: list[str | pathlib.Path], folder: pathlib.Path, settings: Mappi
     """Runs a command that must succeed, with `folder` as its home and working directory. Returns its output."""
     done = subprocess.run(command, cwd=folder, env=environment(folder, settings), stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=seconds)
-    assert done.returncode == 0, f"{command}: {done.returncode}\n{done.stdout[-6000:]}\n{done.stderr[-6000:]}"
+    if done.returncode != 0:
+        raise Failed(f"{command}: {done.returncode}\n{done.stdout[-6000:]}\n{done.stderr[-6000:]}")
     return done.stdout
+
+
+def shell(script: str, folder: pathlib.Path, *paths: pathlib.Path) -> str:
+    """Runs lines of which each must succeed. Their programs are in `paths`, or in the system's directories."""
+    return run(["bash", "-eu", "-o", "pipefail", "-c", script], folder,
+               {"PATH": ":".join([*map(str, paths), os.defpath])})
 
 
 def pin(name: str) -> None:
     """Writes `pinned/NAME.txt` with the newest versions that `pinned/NAME.in` allows."""
     uv("pip", "compile", "--upgrade", "--no-header", "--no-annotate", "--python", sys.executable,
+       "--no-emit-package", "psycopg2",  # It has no wheel. List psycopg2-binary instead.
        "--output-file", PINNED / f"{name}.txt", PINNED / f"{name}.in")
 
 

@@ -1,5 +1,6 @@
 """A fixture that runs a test in a network namespace of its own."""
 
+import contextlib
 import ctypes
 import os
 
@@ -12,6 +13,12 @@ CLONE_NEWNET = 0x40000000
 
 @pytest.fixture
 def own_network():
+    with loopback_only():
+        yield
+
+
+@contextlib.contextmanager
+def loopback_only():
     """For this thread and what it starts: nobody else reaches what listens on all addresses."""
     before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     libc = ctypes.CDLL(None, use_errno=True)

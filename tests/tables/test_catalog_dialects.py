@@ -1,7 +1,7 @@
 """`firn catalog add` with the paths, tokens and configuration of Lakekeeper, Polaris and Unity Catalog.
 
 The catalogs themselves do not run. The responses follow the sources of the releases that harness/catalog_vending.py
-names, and the tables are those of a SmallCatalog.
+names, and the tables are those of a SmallCatalog. engines/test_unity_catalog.py runs the real Unity Catalog 0.8.
 """
 
 import dataclasses
@@ -86,12 +86,19 @@ class Polaris(Dialect):
 
 
 class Unity(Dialect):
-    """Its prefix has two path segments, and it accepts no commits."""
+    """Its prefix has two path segments. Version 0.8 accepts commits."""
 
     BASE, WAREHOUSE, PREFIX = "/api/2.1/unity-catalog/iceberg", "lake", "catalogs/lake"
 
     def config(self):
-        return {"defaults": {}, "overrides": {"prefix": self.PREFIX}, "endpoints": READ_ENDPOINTS}
+        return {"defaults": {}, "overrides": {"prefix": self.PREFIX}, "endpoints": ALL_ENDPOINTS}
+
+
+class ReadOnlyUnity(Unity):
+    """Version 0.6."""
+
+    def config(self):
+        return super().config() | {"endpoints": READ_ENDPOINTS}
 
 
 @pytest.fixture
@@ -151,7 +158,15 @@ def test_polaris_needs_a_principal_role_as_the_scope(server, name, catalog, tabl
 
 
 @pytest.mark.parametrize("catalog", [Unity], indirect=True)
-def test_tables_of_unity_catalog_are_listed_but_not_changed(server, name, catalog, table):
+def test_tables_of_unity_catalog_are_compacted(server, name, catalog, table):
+    added = catalog.add(name, client=None, secret=TOKEN)
+    assert added.returncode == 0, added
+    result, files = compact(server, name, table)
+    assert (result["outcome"], files) == ("changed", 1), result
+
+
+@pytest.mark.parametrize("catalog", [ReadOnlyUnity], indirect=True)
+def test_tables_of_a_read_only_unity_catalog_are_listed_but_not_changed(server, name, catalog, table):
     added = catalog.add(name, client=None, secret=TOKEN)
     assert added.returncode == 0, added
     result, files = compact(server, name, table)
