@@ -36,6 +36,7 @@ firn_library(base
     src/text_codec.cpp
     src/time_formats.cpp
     src/trace.cpp
+    src/request_load.cpp
     src/wait_on.cpp
   HEADERS
     include/firn/base/aead.h
@@ -74,6 +75,7 @@ firn_library(base
     include/firn/base/result.h
     include/firn/base/retry.h
     include/firn/base/running.h
+    include/firn/base/request_load.h
     include/firn/base/runtime.h
     include/firn/base/sigv4.h
     include/firn/base/sleep.h

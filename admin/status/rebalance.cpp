@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firn/base/request_load.h"
 #include "firn/cluster/health/rebuild_forecast.h"
 #include "firn/cluster/rebalance/growth.h"
 #include "firn/cluster/rebalance/losses.h"
@@ -105,7 +106,8 @@ boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<H
                              {"sets_without_read_quorum", unreadable_sets(map).size()},
                              {"extents_failing_on_peers", failing},
                              {"bytes_per_second", rate},
-                             {"repair_bytes_per_second", repair_rate}};
+                             {"repair_bytes_per_second", repair_rate},
+                             {"yields_to_requests", request_load().is_cluster_busy(std::chrono::steady_clock::now())}};
   if (rate > 0) status["seconds_left"] = bytes / rate;
   return status;
 }

@@ -69,9 +69,10 @@ func deleteBatch(w *worker, i int64) error {
 	return err
 }
 
-// putMultipart uploads one object in parts, one after another.
-func putMultipart(w *worker, i int64) error {
-	key := keyName(w.o.prefix, w.o.base+i)
+func putMultipart(w *worker, i int64) error { return w.uploadParts(keyName(w.o.prefix, w.o.base+i)) }
+
+// uploadParts uploads one object in parts, one after another.
+func (w *worker) uploadParts(key string) error {
 	path := w.objectPath(key)
 	create := &request{method: "POST", path: path, query: "uploads=", payloadHash: emptySha256}
 	if w.o.payload == crc32Trailer {

@@ -20,6 +20,7 @@ func init() { // In init: parseOptions asks for the names, and an operation asks
 		"multipart":    putMultipart,
 		"get":          getObject,
 		"range":        getRange,
+		"scan":         scan,
 		"head":         headObject,
 		"list":         listAll,
 		"copy":         copyObject,
@@ -103,12 +104,16 @@ func (w *worker) pickedRange(i int64) (index, offset int64) {
 
 func getRange(w *worker, i int64) error {
 	index, offset := w.pickedRange(i)
+	return w.readRange(index, offset, w.o.span)
+}
+
+func (w *worker) readRange(index, offset, span int64) error {
 	value := append(make([]byte, 0, 48), "bytes="...)
 	value = append(strconv.AppendInt(value, offset, 10), '-')
-	value = strconv.AppendInt(value, offset+w.o.span-1, 10)
+	value = strconv.AppendInt(value, offset+span-1, 10)
 	r := &request{method: "GET", path: w.objectPath(keyName(w.o.prefix, index)), payloadHash: emptySha256,
 		plain: []header{{"Range", string(value)}}}
-	return w.readObject(r, w.reader(index, offset), w.o.span, 206)
+	return w.readObject(r, w.reader(index, offset), span, 206)
 }
 
 func headObject(w *worker, i int64) error {

@@ -111,6 +111,8 @@ func (o *options) check() error {
 		return errors.New("size may not be negative, range must be positive")
 	case o.op == "range" && o.span > o.size:
 		return errors.New("range is longer than the object")
+	case o.op == "scan" && o.size < chunkBytesMax:
+		return fmt.Errorf("size must be at least %d", chunkBytesMax)
 	case o.op == "multipart" && o.part < partMin:
 		return fmt.Errorf("part must be at least %d", partMin)
 	case o.maxKeys < 1 || o.maxKeys > maxKeysLimit:

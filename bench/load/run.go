@@ -86,7 +86,7 @@ func (w *worker) work(next *int64, deadline time.Time) {
 			continue
 		}
 		w.tally.operations++
-		if w.o.op != "list" { // It notes its pages.
+		if w.o.op != "list" && w.o.op != "scan" { // These note their own latencies.
 			w.tally.latencies = append(w.tally.latencies, time.Since(begin).Nanoseconds())
 		}
 	}

@@ -137,6 +137,13 @@ func TestRangesAreVerifiedAtTheirOffsets(t *testing.T) {
 	}
 }
 
+func TestASplitReadsTheFooterAndChunksOfEachSize(t *testing.T) {
+	_, endpoint := startServer(t)
+	load(t, endpoint, "-op", "put", "-size", "17000000", "-count", "1")
+	got := load(t, endpoint, "-op", "scan", "-size", "17000000", "-count", "7", "-objects", "1", "-verify")
+	expectClean(t, got, 7, 8+48<<10+31<<20)
+}
+
 func TestBodiesInChunksAreUnderstood(t *testing.T) {
 	m, endpoint := startServer(t)
 	load(t, endpoint, "-op", "put", "-size", "300000", "-count", "3")

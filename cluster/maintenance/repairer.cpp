@@ -131,7 +131,7 @@ Task<bool> Repairer::repair_turn(unsigned turn) {
       after = std::prev(next)->extent;
       if (chosen.empty()) break;
       const auto begun = now();
-      const bool repaired = co_await repair_together(std::move(chosen));
+      const bool repaired = co_await repair_together(std::move(chosen), turn == 0);
       progressed |= repaired;
       if (repaired) fruitless_since += now() - begun;
       if (turn == 0 || now() < next_look_) continue;
@@ -170,7 +170,7 @@ Repairer::Extents Repairer::choose(Extents::const_iterator& next, Extents::const
   return chosen;
 }
 
-boost::asio::awaitable<bool> Repairer::repair_together(Extents extents) {
+boost::asio::awaitable<bool> Repairer::repair_together(Extents extents, bool is_urgent) {
   namespace asio = boost::asio;
   repairing_ = true;
   const auto begin = [this](const metadata::DegradedExtent& extent) {
@@ -184,7 +184,10 @@ boost::asio::awaitable<bool> Repairer::repair_together(Extents extents) {
   for (const std::exception_ptr& exception : thrown) {
     if (exception) std::rethrow_exception(exception);
   }
-  co_await throttle(std::exchange(spent_bytes_, 0), begun);
+  const auto pause = std::chrono::round<std::chrono::milliseconds>(
+      background_pause(std::exchange(spent_bytes_, 0), options_.bytes_per_second, context_.clock.steady_now() - begun,
+                       is_urgent ? nullptr : options_.yields_to));
+  if (pause.count() > 0) co_await run_->pause(pause);
   // The list may take days, and what was reported is lost with this process. Refused ones wait for the next step.
   (void)co_await record_reports();
   co_return std::ranges::find(repaired, true) != repaired.end();
@@ -286,12 +289,6 @@ Task<> Repairer::record_unreadable(volume::ExtentPart part, erasure::ShardMask m
     more = !bytes.empty();
   }
   co_return Unit{};
-}
-
-boost::asio::awaitable<void> Repairer::throttle(std::uint64_t bytes, std::chrono::steady_clock::time_point begun) {
-  const auto due = begun + std::chrono::milliseconds(bytes * 1'000 / options_.bytes_per_second);
-  const auto pause = std::chrono::ceil<std::chrono::milliseconds>(due - context_.clock.steady_now());
-  if (pause.count() > 0) co_await run_->pause(pause);
 }
 
 std::unique_ptr<Repair> Repair::make(MaintenanceContext context, Options options, jobs::Runner& runner) {

@@ -70,7 +70,7 @@ class Repairer final : public Repair {
   /// `out`: shards whose drive is.
   static unsigned turn_of(unsigned parity, erasure::ShardMask missing, erasure::ShardMask out);
   /// Whether at least one of them could be repaired.
-  boost::asio::awaitable<bool> repair_together(Extents extents);
+  boost::asio::awaitable<bool> repair_together(Extents extents, bool is_urgent);
   boost::asio::awaitable<bool> repair_or_warn(metadata::DegradedExtent extent);
   Task<> repair_extent(const metadata::DegradedExtent& extent);
   /// Records which other shards are bad after a rebuild found too few valid ones, so the extent counts as unreadable.
@@ -78,8 +78,6 @@ class Repairer final : public Repair {
   Task<bool> still_degraded(ExtentId extent);
   Task<> forget_removed();
   SetEpoch epoch_of(SetId set) const;
-  /// Rests until so many bytes may have been read since `begun`.
-  boost::asio::awaitable<void> throttle(std::uint64_t bytes, std::chrono::steady_clock::time_point begun);
 
   MaintenanceContext context_;
   Options options_;

@@ -84,6 +84,7 @@ void read_later(JsonFields& fields, Hello& hello) {
   if (fields.has("waiting")) hello.waiting = fields.flag("waiting");
   if (fields.has("unsettled")) hello.unsettled = fields.flag("unsettled");
   if (fields.has(kClosedDrives)) read_ids(fields, kClosedDrives, hello.closed_drives.emplace());
+  if (fields.has("busy")) hello.busy = fields.flag("busy");
   if (fields.has("founds")) hello.founds = fields.flag("founds");
   if (fields.has("key_id")) hello.key_id = static_cast<std::uint32_t>(fields.number("key_id", UINT32_MAX));
   if (fields.has("host")) hello.host = fields.text("host");
@@ -224,6 +225,7 @@ std::string encode(const Hello& hello) {
                       {"uptime_seconds", hello.uptime_seconds}};
   if (hello.feature_level != hello.release) object["feature_level"] = hello.feature_level;
   if (hello.repairing_bytes_per_second) object[kRepairing] = *hello.repairing_bytes_per_second;
+  if (hello.busy) object["busy"] = true;
   if (hello.founds) object["founds"] = true;
   if (hello.key_id != 0) object["key_id"] = hello.key_id;
   if (hello.waiting) object["waiting"] = true;

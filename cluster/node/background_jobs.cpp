@@ -51,7 +51,9 @@ objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership
 
 void BackgroundJobs::start(const Reconciler& reconciler, const Leadership* leadership) {
   const NodeOptions& options = node_.options;
-  repair_ = objects::Repair::make(context(leadership), {.bytes_per_second = options.repair_bytes_per_second}, runner_);
+  repair_ = objects::Repair::make(context(leadership),
+                                  {.bytes_per_second = options.repair_bytes_per_second, .yields_to = &request_load()},
+                                  runner_);
   collection_ = objects::Maintenance::make(paused_by(reconciler, context(leadership)),
                                            {.reclaim_grace = options.reclaim_grace}, runner_);
   for (const auto& job : table()) runner_.add(job);

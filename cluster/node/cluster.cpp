@@ -7,6 +7,7 @@
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/request_load.h"
 #include "firn/base/sleep.h"
 #include "firn/cluster/recovery/adoption.h"
 #include "firn/cluster/recovery/state.h"
@@ -151,6 +152,7 @@ Task<std::string> Cluster::answer(NodeId from, std::string request) {
   auto asker = decode_hello(request);
   if (asker && asker->node == from) {
     CO_TRY(compare(*asker));
+    if (asker->busy) request_load().note_busy_peer(std::chrono::steady_clock::now());
     if (const auto& closed = asker->closed_drives) {
       closed_drives_.set({closed->begin(), closed->end()}, std::chrono::steady_clock::now());
     }
@@ -200,6 +202,7 @@ Task<Hello> Cluster::ask(NodeId node, bool with_report) {
     co_return error(Errc::corrupt, "node " + std::to_string(hello.node.value) + " responds at its address");
   }
   CO_TRY(compare(hello));
+  if (hello.busy) request_load().note_busy_peer(std::chrono::steady_clock::now());
   co_return hello;
 }
 

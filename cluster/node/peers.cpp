@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/request_load.h"
 #include "firn/base/spelled.h"
 #include "firn/base/wait_on.h"
 #include "firn/placement/map_lookup.h"
@@ -53,8 +54,11 @@ void Peers::describe(Hello& heartbeat) const {
   heartbeat.waiting = departing && node_.cluster->stops().waits;
   heartbeat.closing = departing && !heartbeat.waiting;
   heartbeat.unsettled = node_.cluster->stops().unsettled;
+  const auto now = std::chrono::steady_clock::now();
+  heartbeat.busy = request_load().is_node_busy(now);
   if (node_.metadata_node.is_leader()) {
-    const auto closed = node_.cluster->closed_drives().get(std::chrono::steady_clock::now());
+    heartbeat.busy = request_load().is_cluster_busy(now);
+    const auto closed = node_.cluster->closed_drives().get(now);
     heartbeat.closed_drives.emplace(closed.begin(), closed.end());
   }
   heartbeat.history = node_.metadata_node.history();

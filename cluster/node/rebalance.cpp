@@ -36,7 +36,8 @@ Mover::Parts mover_parts(const NodeServices& node) {
 }
 
 Mover::Options mover_options(const NodeOptions& options) {
-  return {.bytes_per_second = options.move_bytes_per_second, .grace = options.reclaim_grace};
+  return {
+      .bytes_per_second = options.move_bytes_per_second, .yields_to = &request_load(), .grace = options.reclaim_grace};
 }
 
 boost::asio::awaitable<void> rebalance_machine(const NodeServices& node, BackgroundJobs& jobs,

@@ -94,9 +94,9 @@ Task<> Mover::read_any(std::vector<std::shared_ptr<volume::DriveService>> drives
 Task<std::vector<Result<>>> Mover::check_new_copies(const std::vector<volume::RecordInfo>& records,
                                                     const metadata::MapRecord& map) {
   std::vector<Result<>> checks;
-  const auto begun = Clock::now();
-  std::uint64_t bytes = 0;
   for (std::size_t first = 0; first < records.size(); first += kCopiesAtOnce) {
+    const auto begun = Clock::now();
+    std::uint64_t bytes = 0;
     if (stopping_) co_return error(Errc::cancelled, "stopping");
     std::vector<Task<>> reads;
     for (std::size_t i = first; i < std::min(records.size(), first + kCopiesAtOnce); ++i) {
@@ -107,8 +107,8 @@ Task<std::vector<Result<>>> Mover::check_new_copies(const std::vector<volume::Re
     }
     const auto results = co_await gather(parts_.runtime, std::move(reads));
     checks.insert(checks.end(), results.begin(), results.end());
-    const auto due = begun + std::chrono::milliseconds(bytes * 1'000 / options_.bytes_per_second);
-    if (due > Clock::now()) co_await sleep(due - Clock::now());
+    const auto pause = background_pause(bytes, options_.bytes_per_second, Clock::now() - begun, options_.yields_to);
+    if (pause.count() > 0) co_await sleep(pause);
   }
   if (std::ranges::all_of(checks, [](const Result<>& check) { return check.has_value(); })) co_return checks;
   // An extent that was deleted has no new copy, and needs none.

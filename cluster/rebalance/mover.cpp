@@ -201,9 +201,8 @@ Task<> Mover::pull_page(const Source& source, volume::RecordKey before, const st
 }
 
 Task<> Mover::copy_all(const Source& source, const std::vector<Copy>& copies) {
-  const auto begun = Clock::now();
-  std::uint64_t bytes = 0;
   for (std::size_t first = 0; first < copies.size(); first += kCopiesAtOnce) {
+    const auto begun = Clock::now();
     if (stopping_) co_return error(Errc::cancelled, "stopping");
     // A drive that fails reads each record in vain, and is put out soon.
     if (!is_in(parts_.keeper.current(), source.drive)) co_return error(Errc::drive_out, "marked out");
@@ -220,9 +219,8 @@ Task<> Mover::copy_all(const Source& source, const std::vector<Copy>& copies) {
       CO_TRY(co_await record_damage(copies[i].record));
     }
     copied_.count(copied, Clock::now());
-    bytes += copied;
-    const auto due = begun + std::chrono::milliseconds(bytes * 1'000 / options_.bytes_per_second);
-    if (due > Clock::now()) co_await sleep(due - Clock::now());
+    const auto pause = background_pause(copied, options_.bytes_per_second, Clock::now() - begun, options_.yields_to);
+    if (pause.count() > 0) co_await sleep(pause);
   }
   co_return Unit{};
 }

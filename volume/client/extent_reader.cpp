@@ -1,4 +1,5 @@
 #include "extent_reader.h"
+#include "firn/base/request_load.h"
 
 #include <algorithm>
 #include <string>
@@ -69,6 +70,7 @@ Task<> PieceReader::arrival(Piece& piece) {
     const auto slow_after = piece.slow_after();
     std::optional<SlowWatch::Entry> watch;
     if (slow_after) watch.emplace(core_->slow_watch(), *done_, *slow_after);
+    const RequestLoad::Wait counted;
     co_await done_->wait();
     watch.reset();
     piece.look_for_slow_reads();

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "firn/base/assert.h"
+#include "firn/base/request_load.h"
 
 namespace firn::volume {
 
@@ -75,6 +76,7 @@ Task<MutableBytes> StripeWriter::window() {
 Task<> StripeWriter::begin_stripe() {
   // Parity of the last stripe may still be on its way: it counts among the chunks in flight.
   while (flight_->appending_bytes() > kAppendingBytesMax) {
+    const RequestLoad::Wait counted;
     co_await flight_->change();
     if (auto reason = flight_->hopeless()) co_return co_await give_up(std::move(*reason));
   }
@@ -112,6 +114,7 @@ Task<Admission::Reservation> StripeWriter::stripe_memory(std::uint64_t bytes) {
     Admission::Reservation more = core_->admission().try_take(bytes);
     // Where there is none, that of the last stripe does, which comes back with its appends: nobody else is waited for.
     while (!more && flight_->reserved_bytes() < bytes && flight_->under_way() > 0) {
+      const RequestLoad::Wait counted;
       co_await flight_->change();
       if (auto reason = flight_->hopeless()) co_return co_await give_up(std::move(*reason));
     }
@@ -141,6 +144,7 @@ Task<> StripeWriter::begin_chunk() {
     // The memory this stripe began with is in one of the appends, and comes back as the spare.
     if (auto reason = flight_->hopeless()) co_return co_await give_up(std::move(*reason));
     FIRN_ASSERT(flight_->under_way() > 0);
+    const RequestLoad::Wait counted;
     co_await flight_->change();
   }
   if (whole_stripe_) start_chunk(bytes - kPageBytes);
@@ -284,6 +288,7 @@ void StripeWriter::send(std::shared_ptr<RecordMemory> record, std::uint8_t shard
 
 Task<WrittenExtent> StripeWriter::finish() {
   if (!complete()) co_return error(Errc::internal, "an extent was finished before its promised length");
+  const RequestLoad::Wait counted;
   if (!held_.empty()) co_return co_await finish_held();
   co_await flight_->all_ended();
   if (!flight_->hopeless()) {

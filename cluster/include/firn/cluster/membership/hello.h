@@ -79,6 +79,7 @@ struct Hello {
 
   /// The drives that new extents avoid. Only the leader sends this.
   std::optional<std::vector<DriveIndex>> closed_drives = {};
+  bool busy = false;  ///< Its requests wait for drives (RequestLoad). The leader also says so for any other node.
   bool wants_report = false;
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };

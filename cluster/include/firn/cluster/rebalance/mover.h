@@ -14,6 +14,7 @@
 
 #include "firn/base/gate.h"
 #include "firn/base/rate_meter.h"
+#include "firn/base/request_load.h"
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
 #include "firn/cluster/map/map_keeper.h"
@@ -48,6 +49,7 @@ class Mover {
   struct Options {
     /// What this node pulls a second, so that clients keep most of the drives.
     std::uint64_t bytes_per_second = 100ULL << 20;
+    RequestLoad* yields_to = nullptr;
     /// How long readers and writers with an older map may still look at the drive a shard has left.
     std::chrono::milliseconds grace{30'000};
   };

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "firn/base/clock.h"
+#include "firn/base/request_load.h"
 #include "firn/base/runtime.h"
 #include "firn/metadata/client.h"
 #include "firn/volume/client.h"
@@ -56,6 +57,7 @@ class Repair {
     std::uint64_t bytes_per_second = 200ULL << 20;
     /// How many stripes are in memory at once, each of 12 MiB at most while it is rebuilt.
     std::size_t stripes_at_once = 4;
+    RequestLoad* yields_to = nullptr;  ///< Except for extents that have no redundancy left.
   };
   struct Progress {
     bool repairing = false;  ///< An extent is being rebuilt now.
