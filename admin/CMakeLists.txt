@@ -107,6 +107,7 @@ firn_library(admin
     route_rights.cpp
     route_rights.h
     routes/table_access.cpp
+    routes/dialects.cpp
     space/usage_groups.cpp
     space/usage_groups.h
     space/usage_metrics.cpp

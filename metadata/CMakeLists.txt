@@ -13,6 +13,7 @@ firn_library(metadata_client
     src/versions.cpp
     src/wire.cpp
     src/catch_up.cpp
+    src/dialect.cpp
   HEADERS
     include/firn/metadata/backup_times.h
     include/firn/metadata/catalog.h
@@ -34,6 +35,7 @@ firn_library(metadata_client
     include/firn/metadata/typed.h
     include/firn/metadata/changes.h
     include/firn/metadata/checked_change.h
+    include/firn/metadata/dialect.h
     include/firn/metadata/import.h
     include/firn/metadata/replay.h
     include/firn/metadata/reserve_file.h

@@ -5,6 +5,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/synced_files.h"
+#include "firn/metadata/dialect.h"
 #include "firn/node/local_machine.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
@@ -75,7 +76,10 @@ Task<> create_default_buckets(objects::Store& store, std::vector<std::string> na
     const auto found = co_await store.find_bucket(name);
     if (found || found.code() == Errc::replica_not_ready) continue;
     if (found.code() != Errc::no_such_bucket) co_return found.error();
-    const auto created = co_await store.create_bucket(name, {});
+    CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(store.metadata()));
+    std::vector<metadata::InitialEntry> entries;
+    if (dialect == metadata::BucketDialect::minio) entries.push_back(metadata::minio_dialect_entry());
+    const auto created = co_await store.create_bucket(name, {}, std::move(entries));
     // Another node of the cluster may have been first.
     if (created.code() == Errc::bucket_already_exists || created.code() == Errc::bucket_already_owned_by_you) continue;
     if (created.code() == Errc::read_only_replica) continue;  // Another site creates the buckets.

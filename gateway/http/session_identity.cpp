@@ -34,6 +34,7 @@ void Session::note_arrival(bool serving) {
     // The server may have begun to serve since the request was named.
     if (access_.security().directory != context_.security.directory) access_.reset(context_.security);
     request_.store = context_.store;
+    request_.has_well_known_root = context_.allowed_clients.has_value();
   }
   request_.directory = access_.security().directory;
   Arrival& arrival = access_.arrival();

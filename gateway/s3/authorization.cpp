@@ -10,8 +10,10 @@
 #include "firn/base/try.h"
 #include "firn/metadata/sites.h"
 #include "firn/objects/store.h"
+#include "s3/copy_source.h"
 #include "s3/fallbacks.h"
 #include "s3/further_rights.h"
+#include "s3/minio/dialect.h"
 #include "s3/minio/extensions.h"
 #include "s3/operations.h"
 #include "s3/request_access.h"
@@ -131,6 +133,8 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     bucket = access.buckets().known(request.bucket);
     if (bucket == nullptr) bucket = co_await access.buckets().load(request.bucket);
     request.found_bucket = &bucket->found;
+    if (operation.method != Verb::options && has_minio_dialect(request)) CO_TRY(translate_from_minio(request));
+    if (operation.rules.source == SourceRights::read) co_await load_source_bucket(request);
   }
   if (!operation.unauthenticated) {
     const Need need = own_need(request);

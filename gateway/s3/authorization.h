@@ -11,7 +11,7 @@ namespace firn::gateway {
 class BucketAccess;
 
 /// Runs an operation. This is the only caller of handlers. In order:
-///  1. the bucket and its access settings are looked up;
+///  1. the bucket and its access settings are looked up, and its dialect is applied to the key;
 ///  2. the operation's action is decided on the request's bucket and key, which fails if step 1 has;
 ///  3. the operation's `validate` runs;
 ///  4. x-amz-expected-bucket-owner is checked;

@@ -12,6 +12,7 @@
 #include "s3/encryption/bucket_default.h"
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
+#include "s3/minio/dialect.h"
 #include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/s3_errors.h"
@@ -126,6 +127,7 @@ Task<Reply> get_bucket_setting(Request& request) {
   Reply reply;
   reply.add("Content-Type", std::string(setting.content_type));
   CO_TRY_LET(reply.content, std::move(content));
+  if (setting.subresource == kPolicySetting) unmark_policy_dialect(request, reply);
   co_return reply;
 }
 
@@ -136,13 +138,14 @@ Task<Reply> put_bucket_setting(Request& request) {
   CO_TRY_LET(const Document document, co_await read_document(request, kSettingBytesMax));
   CO_TRY_LET(std::string value, setting.parse(document.text));
   if (setting.subresource == "policy") {
-    CO_TRY_LET(value, keep_policy_dialect(request, std::move(value)));
+    CO_TRY_LET(value, mark_policy_dialect(request, std::move(value)));
   }
-  if (setting.check != nullptr) CO_TRY(co_await setting.check(request, value));
+  if (setting.check != nullptr && !value.empty()) CO_TRY(co_await setting.check(request, value));
   CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));
   // minio-js fails on S3's 204 for tags.
   const bool wants_200 =
-      setting.subresource == kTagsSetting && request.header("User-Agent").find("minio-js/") != std::string_view::npos;
+      setting.subresource == kTagsSetting &&
+      (has_minio_dialect(request) || request.header("User-Agent").find("minio-js/") != std::string_view::npos);
   co_return Reply{.status = wants_200 ? 200 : setting.put_status};
 }
 

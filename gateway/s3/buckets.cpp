@@ -17,7 +17,9 @@
 #include "s3/bucket_tags.h"
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
+#include "s3/further_rights.h"
 #include "s3/handlers.h"
+#include "s3/minio/dialect.h"
 #include "s3/minio/extensions.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -105,11 +107,12 @@ Result<> add_object_lock(const Request& request, Configuration& configuration) {
   return Unit{};
 }
 
-/// The owner, ownership controls and ACL that CreateBucket asks for.
+/// The owner, ownership controls and ACL that CreateBucket asks for, and the store's dialect.
 struct InitialAccess {
   std::string owner = std::string(identity::kDefaultAccount);
   std::optional<Ownership> ownership;
   std::string acl;
+  bool has_minio_dialect = false;
 
   Ownership mode() const { return ownership.value_or(Ownership::bucket_owner_enforced); }
 };
@@ -121,7 +124,11 @@ Task<InitialAccess> read_initial_access(const Request& request) {
     access.ownership = parse_ownership(name);
     if (!access.ownership) co_return invalid_argument("Invalid x-amz-object-ownership header", kOwnershipHeader, name);
   }
-  if (!has_acl_headers(request)) co_return access;
+  CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(request.store->metadata()));
+  access.has_minio_dialect = dialect == metadata::BucketDialect::minio;
+  if (!has_acl_headers(request) || (access.has_minio_dialect && !access.ownership)) co_return access;
+  const Resource bucket{.bucket = request.bucket};
+  if (sets_acl(request)) CO_TRY(co_await check_access(request, "s3:PutBucketAcl", bucket));
   CO_TRY_LET(const Accounts accounts, co_await Accounts::load(request));
   const Result<Acl> acl = acl_of_headers(request, accounts, {access.owner, access.owner});
   if (access.mode() == Ownership::bucket_owner_enforced) {
@@ -141,6 +148,7 @@ Task<metadata::Bucket> create_with_access(const Request& request, Configuration 
   };
   if (access.owner != identity::kDefaultAccount) add(kOwnerSetting, metadata::encode_value(StoredOwner{access.owner}));
   if (!access.acl.empty()) add(kAclSetting, access.acl);
+  if (access.has_minio_dialect) entries.push_back(metadata::minio_dialect_entry());
   const bool only_defaults = entries.empty() && access.mode() == Ownership::bucket_owner_enforced;
   if (access.ownership) add(kOwnershipSetting, metadata::encode_value(StoredOwnership{*access.ownership}));
   auto created = co_await request.store->create_bucket(request.bucket, configuration.location, std::move(entries));
@@ -234,7 +242,9 @@ Task<Reply> get_bucket_location(Request& request) {
   XmlWriter xml("LocationConstraint");
   const std::string_view region = bucket_region(bucket, request.region);
   if (region != kUsEast1) xml.raw(region);
-  co_return xml_reply(std::move(xml));
+  Reply reply = xml_reply(std::move(xml));
+  add_dialect_header(reply, request);
+  co_return reply;
 }
 
 }  // namespace firn::gateway

@@ -17,6 +17,7 @@
 #include "s3/error_reply.h"
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
@@ -66,10 +67,10 @@ Result<metadata::CompletedPart> parse_part(const XmlElement& element) {
 }
 
 /// The parts a client lists. Errc::malformed_xml for none or too many, invalid_part_order.
-Result<std::vector<metadata::CompletedPart>> parse_parts(std::string_view document) {
+Result<std::vector<metadata::CompletedPart>> parse_parts(const Request& request, std::string_view document) {
   auto xml = XmlDocument::parse(document);
   if (!xml) return std::move(xml).error();
-  if (xml->root().name() != "CompleteMultipartUpload") return Errc::malformed_xml;
+  if (xml->root().name() != "CompleteMultipartUpload" && !has_minio_dialect(request)) return Errc::malformed_xml;
   const auto elements = xml->root().children();
   if (elements.empty() || elements.size() > objects::kPartNumberMax) return Errc::malformed_xml;
   std::vector<metadata::CompletedPart> parts;
@@ -182,7 +183,9 @@ Task<> check_initiated_time(const Request& request, BucketId bucket, Uuid id) {
 }
 
 std::string location_of(const Request& request) {
-  return (request.tls ? "https://" : "http://") + request.host + std::string(request.raw_path);
+  std::string path(request.raw_path);
+  if (has_minio_dialect(request) && request.key.find("//") == std::string::npos) path = with_single_slashes(path);
+  return (request.tls ? "https://" : "http://") + request.host + path;
 }
 
 /// Uploads are stored by key, so this searches the bucket's first 10,000.
@@ -210,7 +213,7 @@ Task<Reply> complete_multipart_upload(Request& request) {
   CO_TRY(add_size(request, complete));
   CO_TRY_LET(auto whole, checksum_header(request));  // Here it is the object's, not the document's.
   CO_TRY_LET(const Document document, co_await read_plain_document(request, kPartListBytesMax));
-  CO_TRY_LET(complete.parts, parse_parts(document.text));
+  CO_TRY_LET(complete.parts, parse_parts(request, document.text));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   complete.bucket = bucket;
   const auto upload = co_await request.store->find_upload(bucket, request.key, complete.upload);
@@ -249,6 +252,8 @@ Task<Reply> complete_multipart_upload(Request& request) {
 
 // AbortMultipartUpload.
 Task<Reply> abort_multipart_upload(Request& request) {
+  // MinIO accepts any id. An application may still hold one of MinIO's own.
+  if (has_minio_dialect(request) && upload_id(request).code() == Errc::no_such_upload) co_return Reply{.status = 204};
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY(reject_conditions(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));

@@ -168,7 +168,7 @@ TextPairs retention_header_keys(const Request& request) {
 
 /// Decoded and without a leading slash, so that another spelling cannot avoid a Deny.
 Value copy_source_value(const Request& request) {
-  const auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  const auto source = copy_source_of(request);
   return source ? Value(source->bucket + '/' + source->key) : Value();
 }
 

@@ -13,6 +13,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/version_ids.h"
@@ -41,7 +42,7 @@ Task<> check_self_copy(const Request& request, const SourceName& source, const o
   const bool changes = !copy.keep_attributes || request.has_header("x-amz-storage-class") ||
                        request.has_header("x-amz-website-redirect-location") ||
                        copy.algorithm != ChecksumAlgorithm::none || copy.attributes.encryption.is_on() ||
-                       !copy.source.customer_key.empty();
+                       !copy.source.customer_key.empty() || (!copy.keep_tags && has_minio_dialect(request));
   if (!onto_itself || changes) co_return Unit{};
   if (const auto bucket = bucket_id(request)) {
     CO_TRY_LET(const auto by_default, co_await objects::default_encryption(*request.store, *bucket));
@@ -94,7 +95,7 @@ Task<> check_quota_of_copy(const Request& request, const objects::CopyRequest& c
 
 // CopyObject: by reference. The source's conditions are decided on the record that is copied.
 Task<Reply> copy_object(Request& request) {
-  CO_TRY_LET(auto source, authorized_copy_source(request));
+  CO_TRY_LET(auto source, copy_source_of(request));
   CO_TRY_LET(auto copy, parse_copy(request));
   CO_TRY(co_await check_self_copy(request, source, copy));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));

@@ -8,6 +8,7 @@
 #include "s3/authorization.h"
 #include "s3/conditions.h"
 #include "s3/error_reply.h"
+#include "s3/minio/dialect.h"
 #include "s3/operation.h"
 #include "s3/request_access.h"
 
@@ -42,7 +43,7 @@ Result<> authorize_copied_tags(const Request& request, const SourceName& source,
 
 }  // namespace
 
-Result<SourceName> parse_copy_source(std::string_view header) {
+Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus) {
   AskedVersion version;
   // A '?' of the key itself is encoded, so the first literal one begins the version.
   if (const auto mark = header.find(kVersionMark); mark != std::string_view::npos) {
@@ -50,7 +51,7 @@ Result<SourceName> parse_copy_source(std::string_view header) {
     header = header.substr(0, mark);
   }
   std::string decoded;
-  if (!append_percent_decoded(decoded, header, PlusSign::space)) return malformed_source(header);
+  if (!append_percent_decoded(decoded, header, plus)) return malformed_source(header);
   const std::string_view path = std::string_view(decoded).substr(decoded.starts_with('/') ? 1 : 0);
   const auto slash = path.find('/');
   if (slash == std::string_view::npos || slash == 0 || slash + 1 == path.size()) return malformed_source(header);
@@ -60,8 +61,18 @@ Result<SourceName> parse_copy_source(std::string_view header) {
   return source;
 }
 
-Result<SourceName> authorized_copy_source(const Request& request) {
-  return parse_copy_source(request.header("x-amz-copy-source"));
+boost::asio::awaitable<void> load_source_bucket(const Request& request) {
+  const auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  if (source) co_await request.access->buckets().load(source->bucket);
+}
+
+Result<SourceName> copy_source_of(const Request& request) {
+  const std::string_view header = request.header("x-amz-copy-source");
+  TRY_LET(SourceName source, parse_copy_source(header));
+  if (!has_minio_dialect(request, source.bucket)) return source;
+  TRY_LET(source, parse_copy_source(header, PlusSign::plus));
+  TRY_LET(source.key, minio_key(std::move(source.key)));
+  return source;
 }
 
 objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
@@ -111,6 +122,11 @@ Result<std::string> parse_rename_source(std::string_view header, std::string_vie
   }
   if (auto checked = objects::check_key(key); !checked) return std::move(checked).error();
   return key;
+}
+
+Result<std::string> rename_source_of(const Request& request) {
+  TRY_LET(std::string key, parse_rename_source(request.header("x-amz-rename-source"), request.bucket));
+  return stored_key(request, std::move(key));
 }
 
 }  // namespace firn::gateway

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "firn/base/percent_decoding.h"
 #include "firn/base/result.h"
 #include "firn/objects/store.h"
 #include "s3/request.h"
@@ -24,10 +25,13 @@ struct CopiedVersion {
 
 /// x-amz-copy-source: "[/]bucket/key[?versionId=ID]", percent-encoded; S3 reads '+' as a space there.
 /// Errc::invalid_argument, no_such_version.
-Result<SourceName> parse_copy_source(std::string_view header);
+Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus = PlusSign::space);
 
-/// The request's copy source. `run_operation` has checked its expected owner and the right to read it.
-Result<SourceName> authorized_copy_source(const Request& request);
+/// The key of a copy's source depends on its bucket's dialect. Call this before any decision.
+boost::asio::awaitable<void> load_source_bucket(const Request& request);
+
+/// The request's copy source. `run_operation` checks its expected owner and the right to read it.
+Result<SourceName> copy_source_of(const Request& request);
 
 /// The source for the Store, with the request's conditions and rights on it. `request` and `copied` must outlive the
 /// copy.
@@ -43,5 +47,7 @@ Task<Reply> copy_failure(const Request& request, Error failure, SourceName sourc
 /// x-amz-rename-source: "key" of the same bucket, or "/key" or "/bucket/key" as clients that know paths only write it.
 /// Errc::invalid_argument.
 Result<std::string> parse_rename_source(std::string_view header, std::string_view bucket);
+/// The request's source, in its bucket's dialect.
+Result<std::string> rename_source_of(const Request& request);
 
 }  // namespace firn::gateway

@@ -188,7 +188,7 @@ Result<Headers> match_cors(std::string_view value, const CorsRequest& request) {
         !allows_headers(rule, requested)) {
       continue;
     }
-    return response_headers(rule, *origin == "*" ? "*" : request.origin, requested);
+    return response_headers(rule, *origin == "*" && !request.with_credentials ? "*" : request.origin, requested);
   }
   return Headers();
 }

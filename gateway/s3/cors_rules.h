@@ -22,7 +22,8 @@ std::string cors_for_origins(std::vector<std::string> origins);
 struct CorsRequest {
   std::string_view origin;
   std::string_view method;
-  std::string_view headers;  ///< Access-Control-Request-Headers: names separated by commas.
+  std::string_view headers;       ///< Access-Control-Request-Headers: names separated by commas.
+  bool with_credentials = false;  ///< Allow them also under a rule for every origin.
 };
 
 /// The Access-Control-* response headers of the first rule in the stored `value` that allows the request. Empty if no

@@ -13,6 +13,7 @@
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/minio/extensions.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
@@ -214,7 +215,14 @@ Task<Reply> delete_objects(Request& request) {
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kKeyListBytesMax, true));
   CO_TRY_LET(auto document, parse_document(sent.text));
-  for (Item& item : document.items) CO_TRY(co_await authorize_item(request, item));
+  for (Item& item : document.items) {
+    if (auto key = stored_key(request, item.command.key)) {
+      item.command.key = *std::move(key);
+    } else {
+      item.failure = std::move(key).error();
+    }
+    CO_TRY(co_await authorize_item(request, item));
+  }
   if (has_quota(request)) CO_TRY(co_await check_quota_of_markers(request, document.items));
   auto deleted = co_await delete_items(request, document.items);
   if (deleted.code() == Errc::feature_level_required) {

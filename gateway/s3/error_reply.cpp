@@ -76,6 +76,11 @@ Reply error_reply(const Error& failure, const Request& request) {
   if (elements.empty()) elements = known_elements(failure, request);
   Reply reply = error_reply(failure, request, elements);
   add_marker_of_failure(reply, failure, request);
+  // SDKs find a bucket's region by an unsigned HeadBucket. The server's region does not disclose that the bucket
+  // exists.
+  if (failure.code == Errc::access_denied && !request.bucket.empty() && request.key.empty()) {
+    reply.add("x-amz-bucket-region", std::string(request.region));
+  }
   return reply;
 }
 

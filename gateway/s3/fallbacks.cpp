@@ -7,6 +7,7 @@
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
+#include "s3/minio/dialect.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
 #include "s3/version_ids.h"
@@ -78,7 +79,8 @@ bool learns_of_absence(const Request& request, std::string_view bucket) {
   const KnownBucket* const known = request.access->buckets().loaded(bucket);
   const policy::Policy* const of_bucket =
       known != nullptr && known->access != nullptr ? known->access->policy() : nullptr;
-  return has_minio_policy(request) || (of_bucket != nullptr && of_bucket->dialect() == policy::Dialect::minio) ||
+  return has_minio_policy(request) || has_minio_dialect(request, bucket) ||
+         (of_bucket != nullptr && of_bucket->dialect() == policy::Dialect::minio) ||
          (caller != nullptr && std::ranges::count(caller->policies, "readonly", &identity::NamedPolicy::name) > 0);
 }
 

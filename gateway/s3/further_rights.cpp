@@ -6,6 +6,7 @@
 #include "s3/access/new_object.h"
 #include "s3/copy_source.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/operation.h"
 #include "s3/request_access.h"
 #include "s3/version_ids.h"
@@ -15,16 +16,6 @@ namespace {
 
 using boost::beast::iequals;
 
-/// The two canned ACLs that share nothing need no further right. Many clients send one of them with every write.
-bool sets_acl(const Request& request) {
-  const std::string_view canned = request.header("x-amz-acl");
-  if (!canned.empty() && canned != "private" && canned != "bucket-owner-full-control") return true;
-  constexpr std::string_view kGrant = "x-amz-grant-";
-  return std::any_of(request.headers->begin(), request.headers->end(), [kGrant](const auto& field) {
-    return iequals(field.name_string().substr(0, kGrant.size()), kGrant);
-  });
-}
-
 void add_new_object_needs(const Request& request, std::vector<Need>& needs) {
   const auto add = [&](std::string_view action) {
     needs.push_back({.action = action, .resource = {request.bucket, request.key}, .on_new_object = true});
@@ -33,7 +24,7 @@ void add_new_object_needs(const Request& request, std::vector<Need>& needs) {
     add("s3:PutObjectTagging");
     needs.back().minio_action = "s3:PutObject";
   }
-  if (sets_acl(request)) add("s3:PutObjectAcl");
+  if (sets_acl(request) && !ignores_acls(request)) add("s3:PutObjectAcl");
   if (request.has_header(kLockModeHeader) || request.has_header(kRetainUntilHeader)) add("s3:PutObjectRetention");
   if (request.has_header(kLegalHoldHeader)) add("s3:PutObjectLegalHold");
 }
@@ -46,7 +37,6 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
       add("s3:PutBucketVersioning");
       add("s3:PutBucketObjectLockConfiguration");
     }
-    if (sets_acl(request)) add("s3:PutBucketAcl");
     if (request.has_header("x-amz-object-ownership")) add("s3:PutBucketOwnershipControls");
   } else if (further == Further::quota) {
     // Whoever may create any bucket gains nothing by creating this one again without its quota.
@@ -66,13 +56,13 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
 Task<> check_source(const Request& request) {
   RequestAccess& access = *request.access;
   if (request.operation->rules.source == SourceRights::read_and_delete) {
-    const auto key = parse_rename_source(request.header("x-amz-rename-source"), request.bucket);
+    const auto key = rename_source_of(request);
     if (!key) co_return Unit{};
     const Resource source{.bucket = request.bucket, .name = *key};
     CO_TRY(co_await access.check("s3:GetObject", source));
     co_return co_await access.check("s3:DeleteObject", source);
   }
-  const auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  const auto source = copy_source_of(request);
   if (!source) co_return Unit{};
   const Need need{source->version ? "s3:GetObjectVersion" : "s3:GetObject",
                   {.bucket = source->bucket, .name = source->key},
@@ -91,6 +81,15 @@ Result<> check_target_owner(const Request& request) {
 }
 
 }  // namespace
+
+bool sets_acl(const Request& request) {
+  const std::string_view canned = request.header("x-amz-acl");
+  if (!canned.empty() && canned != "private" && canned != "bucket-owner-full-control") return true;
+  constexpr std::string_view kGrant = "x-amz-grant-";
+  return std::any_of(request.headers->begin(), request.headers->end(), [kGrant](const auto& field) {
+    return iequals(field.name_string().substr(0, kGrant.size()), kGrant);
+  });
+}
 
 Need need_of(const Request& request, std::string_view action) {
   Need need{action, {.bucket = request.bucket, .name = request.key}};

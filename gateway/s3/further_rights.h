@@ -9,6 +9,9 @@
 // The rights that follow from a request's head and its operation's AccessRules.
 namespace firn::gateway {
 
+/// The two canned ACLs that share nothing need no further right. Many clients send one of them with every write.
+bool sets_acl(const Request& request);
+
 /// `action` on the request's bucket, key and version. The handler rejects an invalid version id.
 Need need_of(const Request& request, std::string_view action);
 

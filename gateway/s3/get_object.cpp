@@ -11,6 +11,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/notification/read_events.h"
 #include "s3/object_headers.h"
 #include "s3/part_range.h"
@@ -101,6 +102,7 @@ Answer answer_for(const Request& request, const metadata::Object& object, const 
   if (!part) return failed_read(part.error(), request, object);
   const std::string_view asked = range_counts(request, object) ? request.header("Range") : std::string_view();
   auto range = part->range ? Result<std::optional<ByteRange>>(part->range) : resolve_range(asked, object.size_bytes);
+  if (range && !*range && is_reversed_range(asked) && has_minio_dialect(request)) range = Errc::invalid_range;
   if (!range) return failed_read(range.error(), request, object);
 
   Answer answer{.range = range->value_or(ByteRange{0, object.size_bytes})};
@@ -123,7 +125,7 @@ Answer answer_for(const Request& request, const metadata::Object& object, const 
 
 Result<AskedVersion> check_read_request(const Request& request) {
   const std::string_view mode = request.header(kChecksumMode);
-  if (!mode.empty() && !iequals(mode, "ENABLED") && !iequals(mode, "DISABLED")) {
+  if (!mode.empty() && !iequals(mode, "ENABLED") && !iequals(mode, "DISABLED") && !has_minio_dialect(request)) {
     return client_error(Errc::invalid_request, "Value for x-amz-checksum-mode header is invalid.");
   }
   return asked_version(request);

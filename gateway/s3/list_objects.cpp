@@ -14,6 +14,7 @@
 #include "s3/list_query.h"
 #include "s3/list_token.h"
 #include "s3/listed_metadata.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_access.h"
@@ -178,7 +179,7 @@ Result<> validate_list_object_versions(const Request& request) {
   return Unit{};
 }
 
-// ListObjects: pages by key; NextMarker only with a delimiter, as S3 documents it.
+// ListObjects: pages by key; NextMarker only with a delimiter, as S3 documents it. MinIO always sends it.
 Task<Reply> list_objects(Request& request) {
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   const std::string marker = query_parameter(request, "marker");
@@ -191,7 +192,8 @@ Task<Reply> list_objects(Request& request) {
   xml.element("Name", request.bucket);
   xml.element("Prefix", parameters.shown(parameters.prefix));
   xml.element("Marker", parameters.shown(marker));
-  if (page.truncated && !parameters.delimiter.empty()) xml.element("NextMarker", parameters.shown(page.next));
+  const bool names_next = !parameters.delimiter.empty() || has_minio_dialect(request);
+  if (page.truncated && names_next) xml.element("NextMarker", parameters.shown(page.next));
   xml.number("MaxKeys", parameters.max_keys);
   if (!parameters.delimiter.empty()) xml.element("Delimiter", parameters.shown(parameters.delimiter));
   xml.boolean("IsTruncated", page.truncated);

@@ -9,6 +9,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/list_query.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
@@ -20,6 +21,8 @@ namespace firn::gateway {
 namespace {
 
 constexpr std::uint32_t kListedPartsMax = 1000;
+/// MinIO lists all parts at once. A client that relies on that would complete its upload without the rest.
+constexpr std::uint32_t kMinioListedPartsMax = 10'000;
 
 /// What the client named when it began the upload. What Firn chose is its own business: a copied part may lack it.
 void write_asked_checksum(XmlWriter& xml, const metadata::Upload& upload) {
@@ -105,7 +108,8 @@ Task<Reply> list_multipart_uploads(Request& request) {
 // ListParts.
 Task<Reply> list_parts(Request& request) {
   CO_TRY_LET(const Uuid id, upload_id(request));
-  CO_TRY_LET(const std::uint32_t max_parts, page_size(request, "max-parts", kListedPartsMax));
+  const std::uint32_t most = has_minio_dialect(request) ? kMinioListedPartsMax : kListedPartsMax;
+  CO_TRY_LET(const std::uint32_t max_parts, page_size(request, "max-parts", most));
   CO_TRY_LET(const auto parameters, list_parameters(request, "max-keys"));
   std::uint32_t marker = 0;
   if (const auto* text = request.query.find("part-number-marker"); text && !text->empty()) {

@@ -9,6 +9,7 @@
 #include "s3/encryption/sse_headers.h"
 #include "s3/error_reply.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/tagging.h"
 
 namespace firn::gateway {
@@ -100,6 +101,7 @@ constexpr auto kUnsupportedPrefixes = std::to_array<std::string_view>({
 Result<metadata::Attributes> request_attributes(const Request& request) {
   metadata::Attributes attributes;
   attributes.content_type = request.header("Content-Type");
+  if (attributes.content_type.empty() && has_minio_dialect(request)) attributes.content_type = guessed_type(request);
   attributes.content_encoding = stored_content_encoding(request.header("Content-Encoding"));
   attributes.content_disposition = request.header("Content-Disposition");
   attributes.content_language = request.header("Content-Language");
@@ -201,7 +203,7 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
   for (const ResponseOverride& overriding : kOverrides) {
     const std::string* value = request.query.find(overriding.parameter);
     if (!value) continue;
-    if (request.identity.access_key.empty()) {
+    if (request.identity.access_key.empty() && !has_minio_dialect(request)) {
       return client_error(Errc::invalid_request,
                           "Request specific response headers cannot be used for anonymous GET requests.");
     }

@@ -22,7 +22,7 @@ enum class Further : std::uint8_t {
   none,
   contents,      ///< To read the object.
   new_object,    ///< To set the tags, the ACL and the lock in its headers.
-  new_bucket,    ///< To set the lock, the ACL and the ownership in its headers.
+  new_bucket,    ///< To set the lock and the ownership in its headers. The handler checks the ACL.
   quota,         ///< To clear the quota that would end with the bucket.
   notification,  ///< To list the bucket, as a principal of the default account.
   replication,   ///< To read every object, and to add a replication target.

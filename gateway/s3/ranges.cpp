@@ -14,6 +14,7 @@ namespace {
 /// "first-last", "first-" or "-suffix"; nothing if it is none of them.
 struct RangeSpec {
   std::optional<std::uint64_t> first, last;
+  bool is_reversed() const { return first && last && *last < *first; }
 };
 
 /// Saturates: a last byte far past any object is as good as the object's end.
@@ -36,7 +37,6 @@ std::optional<RangeSpec> parse_range(std::string_view header) {
   const RangeSpec spec{parse_offset(first), parse_offset(last)};
   if ((!first.empty() && !spec.first) || (!last.empty() && !spec.last)) return std::nullopt;
   if (first.empty() && last.empty()) return std::nullopt;
-  if (spec.first && spec.last && *spec.last < *spec.first) return std::nullopt;
   return spec;
 }
 
@@ -55,7 +55,7 @@ std::optional<std::uint64_t> parse_decimal(std::string_view text) {
 
 Result<std::optional<ByteRange>> resolve_range(std::string_view header, std::uint64_t size_bytes) {
   const auto spec = parse_range(header);
-  if (!spec) return std::optional<ByteRange>();
+  if (!spec || spec->is_reversed()) return std::optional<ByteRange>();
   if (!spec->first) {
     if (size_bytes == 0 && *spec->last > 0)
       return std::optional<ByteRange>();  // As S3: the end of nothing is all of it.
@@ -68,9 +68,14 @@ Result<std::optional<ByteRange>> resolve_range(std::string_view header, std::uin
   return std::optional(ByteRange{*spec->first, last - *spec->first + 1});
 }
 
+bool is_reversed_range(std::string_view header) {
+  const auto spec = parse_range(header);
+  return spec && spec->is_reversed();
+}
+
 Result<ByteRange> resolve_copy_range(std::string_view header, std::uint64_t size_bytes) {
   const auto spec = parse_range(header);
-  if (!spec || !spec->first || !spec->last) {
+  if (!spec || !spec->first || !spec->last || spec->is_reversed()) {
     return invalid_argument(
         "The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are "
         "the zero-based offsets of the first and last bytes to copy",

@@ -13,6 +13,9 @@ namespace firn::gateway {
 /// several ranges, nonsense) is ignored, a valid one that lies past the end is Errc::invalid_range.
 Result<std::optional<ByteRange>> resolve_range(std::string_view header, std::uint64_t size_bytes);
 
+/// Whether its last byte lies before its first. S3 ignores such a header, and MinIO rejects it.
+bool is_reversed_range(std::string_view header);
+
 /// x-amz-copy-source-range: exactly "bytes=first-last" within the source. Errc::invalid_argument; invalid_request where
 /// all of it lies behind the source.
 Result<ByteRange> resolve_copy_range(std::string_view header, std::uint64_t size_bytes);

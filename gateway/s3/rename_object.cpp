@@ -97,13 +97,12 @@ Task<metadata::Committed> rename_if_allowed(Request& request, metadata::RenameOb
 
 // RenameObject: one command moves the record; an object of the new name is replaced unless a condition forbids it.
 Task<Reply> rename_object(Request& request) {
-  const std::string_view source = request.header("x-amz-rename-source");
-  if (source.empty()) co_return missing_header("x-amz-rename-source");
+  if (request.header("x-amz-rename-source").empty()) co_return missing_header("x-amz-rename-source");
   for (const std::string_view header : kLockHeaders) {
     if (request.has_header(header)) co_return unsupported_header(header);
   }
   metadata::RenameObject rename{.key = request.key, .cause = cause_of(request)};
-  CO_TRY_LET(rename.source_key, parse_rename_source(source, request.bucket));
+  CO_TRY_LET(rename.source_key, rename_source_of(request));
   if (rename.source_key == rename.key) {
     co_return client_error(Errc::invalid_request, "An object cannot be renamed to its own name.");
   }

@@ -96,6 +96,7 @@ struct Request {
   bool tls = false;
   /// The client reached us or a trusted proxy by TLS, or the operator allows SSE-C without.
   bool may_send_keys = false;
+  bool has_well_known_root = false;
   identity::Directory* directory = nullptr;  ///< Null in a gateway that knows only the root credential.
   std::string_view region;                   ///< Ours, as configured.
   std::string_view default_cors;             ///< The stored rules for buckets that have none. Empty: none.

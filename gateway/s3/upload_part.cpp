@@ -101,7 +101,7 @@ Task<Reply> upload_part(Request& request) {
 Task<Reply> upload_part_copy(Request& request) {
   CO_TRY_LET(const std::uint32_t number, part_number(request));
   CO_TRY_LET(const Uuid id, upload_id(request));
-  CO_TRY_LET(auto source, authorized_copy_source(request));
+  CO_TRY_LET(auto source, copy_source_of(request));
   CO_TRY_LET(std::string customer_key, customer_key_of(request));
   CO_TRY_LET(std::string source_key, source_customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));

@@ -11,6 +11,7 @@
 #include "s3/authorization.h"
 #include "s3/cause.h"
 #include "s3/error_elements.h"
+#include "s3/minio/dialect.h"
 #include "s3/request_access.h"
 
 namespace firn::gateway {
@@ -111,6 +112,7 @@ void add_delete_marker(Reply& reply, const metadata::VersionId& marker) {
 }
 
 Error marker_not_allowed(const Request& request, const AskedVersion& current) {
+  if (!request.query.has("versionId") && has_minio_dialect(request)) return error(Errc::no_such_key);
   return with_elements(error(Errc::method_not_allowed),
                        {{"Method", std::string(boost::beast::http::to_string(request.method))},
                         {"ResourceType", std::string(kDeleteMarker)},

@@ -4,9 +4,11 @@
 #include <set>
 
 #include "changes/change_log.h"
+#include "firn/metadata/dialect.h"
 #include "firn/metadata/revisions.h"
 #include "firn/metadata/table_queue.h"
 #include "typed/define.h"
+#include "versions/reachable_keys.h"
 
 namespace firn::metadata {
 namespace {
@@ -113,6 +115,7 @@ Result<> apply_entry_changes(Context& context, BucketId scope, const std::vector
     TRY(log_entry_change(context, scope, change));
     if (change.action == EntryAction::remove) kEntryRows.erase(context.state, scope, suffix);
     if (change.action != EntryAction::put) continue;
+    if (change.kind == kDialectKind && change.key == kDialectKey) TRY(check_no_leading_slashes(context.state, scope));
     const Entry entry{.value = change.value, .revision = revision_of(context), .modified_ms = context.now_ms};
     kEntryRows.put(context.state, scope, suffix, entry);
   }

@@ -4,6 +4,7 @@
 #include "firn/metadata/ciphertext.h"
 #include "rows/record.h"
 #include "versions/object_lock.h"
+#include "versions/reachable_keys.h"
 #include "versions/version_rows.h"
 
 namespace firn::metadata {
@@ -24,6 +25,7 @@ Result<Upload> load_upload(const Context& context, BucketId bucket, std::string_
 Answer apply(Context& context, CreateUpload&& create) {
   TRY(expect_bucket(context, create.bucket));
   TRY(expect_writable(context, create.bucket));
+  TRY(check_key_is_reachable(context.state, create.bucket, create.upload.key));
   std::uint8_t storage_class = 0;
   if (!storage_class_number(create.upload.attributes.storage_class, storage_class)) return Errc::invalid_storage_class;
   TRY(check_cipher(create.upload.attributes.encryption.mode, 0, {}));

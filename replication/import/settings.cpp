@@ -12,6 +12,7 @@
 #include "firn/base/digest.h"
 #include "firn/gateway/documents.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/dialect.h"
 #include "firn/metadata/due_keys.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/tiers.h"
@@ -90,6 +91,7 @@ Task<> Settings::copy(const metadata::Versioning& versioning) {
     metadata::InitialEntry entry{std::string(metadata::kVersioningKind), "", metadata::encode_value(versioning)};
     CO_TRY(co_await write("versioning", std::move(entry)));
   }
+  CO_TRY(co_await copy_dialect());
   CO_TRY(co_await copy_policy());
   CO_TRY(co_await copy_encryption());
   CO_TRY(co_await copy_document("tagging"));
@@ -152,7 +154,7 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
   CO_TRY_LET(auto document, co_await read(subresource, known));
   if (!known) co_return parsed;
   if (document && !configures_something(*document)) document.reset();
-  if (document && subresource == std::string_view("policy") && source_.is_minio()) {
+  if (document && subresource == std::string_view("policy") && source_.has_minio_dialect()) {
     document = documents::minio_bucket_policy(destination_.report->name, *document).value_or(*document);
   }
   auto entry = documents::access_setting(subresource, destination_.report->name, document);
@@ -162,6 +164,22 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
     note(fmt::format("The {} is not imported: {}", title, documents::message_of(entry.error())));
   }
   co_return parsed;
+}
+
+Task<> Settings::copy_dialect() {
+  CO_TRY(co_await source_.detect_dialect());
+  if (!source_.has_minio_dialect()) co_return Unit{};
+  const metadata::GetFeatureLevel query;
+  CO_TRY_LET(const std::uint32_t level, co_await session_.store.metadata().read(query));
+  std::string obstacle = "Run `firn raise-level`, and repeat the import.";
+  if (level >= metadata::kLevelOfDialects) {
+    const Result<> written = co_await write("dialect", metadata::minio_dialect_entry());
+    if (written.code() != Errc::invalid_bucket_state) co_return written;
+    obstacle = written.error().message;
+  }
+  note("The bucket keeps AWS's dialect, so clients that start keys with a slash will not find their objects. " +
+       obstacle);
+  co_return Unit{};
 }
 
 /// A public access block limits the policy, so the policy is imported only under the source's block.

@@ -34,6 +34,7 @@ class Settings {
   Task<std::optional<std::string>> read(const char* subresource, bool& known);
   Task<> copy_document(const char* subresource);
   Task<std::optional<metadata::InitialEntry>> read_access_setting(const char* subresource, std::string_view title);
+  Task<> copy_dialect();
   Task<> copy_policy();
   Task<> copy_encryption();
   Task<> read_lifecycle();

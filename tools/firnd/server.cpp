@@ -32,6 +32,7 @@
 #include "firn/iceberg/rest_service.h"
 #include "firn/iceberg/scheduler.h"
 #include "firn/iceberg/system_tables.h"
+#include "firn/metadata/dialect.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/node.h"
 #include "firn/node/offline/access.h"
@@ -183,7 +184,7 @@ class Process final : public Server {
   Result<> encrypt_by_default();
   void add_event_targets(const std::vector<config::EventTarget>& targets);
   void record_providers();
-  void create_buckets();
+  void create_buckets(const config::Services& services);
   void start_replication();
   void start_bucket_services();
   void start_packing(std::chrono::seconds age);
@@ -252,7 +253,7 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   TRY(security_.start(*gateway_, root_, admin_, services, system_tables_->audit_sink()));
   if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
   record_providers();
-  create_buckets();
+  create_buckets(services);
   start_replication();
   start_bucket_services();
   start_packing(services.pack_after);
@@ -346,7 +347,13 @@ void Process::record_providers() {
 }
 
 /// A failure does not stop the start: a store that is full or degraded still serves reads.
-void Process::create_buckets() {
+void Process::create_buckets(const config::Services& services) {
+  using enum metadata::BucketDialect;
+  const auto recorded = run_when_led<Unit>([&] {
+    return metadata::record_default_dialect(node_.services().metadata, metadata::parse_dialect(services.bucket_dialect),
+                                            services.has_minio_command_line ? minio : aws);
+  });
+  if (!recorded) log::error("cannot store the dialect of new buckets: {}", to_string(recorded.error().code));
   const auto created =
       run_when_led<Unit>([this] { return create_default_buckets(node_.store(), config_.default_buckets); });
   if (!created)

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "console_settings.h"
+#include "firn/base/ascii.h"
 #include "firn/base/harmless_entries.h"
 #include "firn/base/try.h"
 #include "firn/config/config.h"
@@ -105,6 +106,11 @@ Result<Config> understand_settings(Result<Settings> settings, const LiteralSetti
   TRY_LET(const std::uint64_t stop_wait, number_of(settings->values, Key::stop_wait));
   if (stop_wait > kStopWaitSecondsMax) return bad_value(settings->values, Key::stop_wait, "write at most 30d");
   services.stop_wait = std::chrono::seconds(stop_wait);
+  const std::string& dialect = services.bucket_dialect = lower_case(text_of(settings->values, Key::bucket_dialect));
+  if (!dialect.empty() && dialect != "aws" && dialect != "minio") {
+    return bad_value(settings->values, Key::bucket_dialect, "must be aws or minio");
+  }
+  services.has_minio_command_line = settings->server || has_minio_syntax(settings->values, Key::drives);
   TRY_LET(services.backup, understand_backup(settings->values));
   TRY(understand_records(settings->values, services));
   TRY_LET(services.ldap, understand_ldap(settings->values, config->warnings));

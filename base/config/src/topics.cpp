@@ -10,8 +10,9 @@ namespace firn::config {
 namespace {
 
 constexpr Key kDriveTopic[]{Key::data, Key::drives, Key::erasure, Key::parity};
-constexpr Key kEndpointTopic[]{Key::listen,          Key::server_url,      Key::domains,      Key::region,
-                               Key::default_buckets, Key::trusted_proxies, Key::cors_origins, Key::stop_grace};
+constexpr Key kEndpointTopic[]{Key::listen,          Key::server_url,      Key::domains,
+                               Key::region,          Key::default_buckets, Key::bucket_dialect,
+                               Key::trusted_proxies, Key::cors_origins,    Key::stop_grace};
 constexpr Key kRootTopic[]{Key::root_user, Key::root_password, Key::allow_default_credentials};
 constexpr Key kTlsTopic[]{Key::tls_cert,    Key::tls_key,       Key::certs_dir,
                           Key::peer_tls_ca, Key::peer_tls_cert, Key::peer_tls_key};

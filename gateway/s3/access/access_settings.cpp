@@ -78,6 +78,7 @@ Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& sett
   TRY_LET(parsed.owner_, decode_setting<StoredOwner>(settings, kOwnerSetting));
   TRY_LET(parsed.ownership_, decode_setting<StoredOwnership>(settings, kOwnershipSetting));
   TRY_LET(parsed.quota_, decode_setting<StoredQuota>(settings, kQuotaSetting));
+  TRY_LET(parsed.dialect_, decode_setting<metadata::StoredDialect>(settings, metadata::kDialectKey));
   TRY_LET(parsed.block_, decode_setting<PublicAccessBlock>(settings, kPublicBlockSetting));
   TRY_LET(parsed.system_tables_, decode_setting<SystemTableNames>(settings, kSystemTablesSetting));
   // A damaged configuration must not close the bucket.
@@ -124,7 +125,7 @@ Result<const AccessSettings*> access_settings(const Request& request) {
   TRY(bucket_id(request));
   const BucketAccess* access = bucket_access_of(request);
   if (access == nullptr) return Errc::no_such_bucket;
-  return static_cast<const AccessSettings*>(access);  // NOLINT(cppcoreguidelines-pro-type-static-cast-downcast)
+  return &AccessSettings::of(*access);
 }
 
 Task<std::string> read_owner(objects::Store& store, BucketId bucket) {

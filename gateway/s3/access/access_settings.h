@@ -7,6 +7,7 @@
 
 #include "firn/events/configuration.h"
 #include "firn/gateway/bucket_access.h"
+#include "firn/metadata/dialect.h"
 #include "s3/access/grants.h"
 #include "s3/request.h"
 #include "s3/system_tables/names.h"
@@ -49,6 +50,9 @@ struct PublicAccessBlock {
 class AccessSettings final : public BucketAccess {
  public:
   static Result<AccessSettings> parse(const objects::BucketSettings& settings, std::string_view bucket);
+  static const AccessSettings& of(const BucketAccess& access) {
+    return static_cast<const AccessSettings&>(access);  // NOLINT(cppcoreguidelines-pro-type-static-cast-downcast)
+  }
 
   std::string_view owner_account() const override { return owner_.account; }
   const policy::Policy* policy() const override { return policy_.get(); }
@@ -65,6 +69,7 @@ class AccessSettings final : public BucketAccess {
     return stored.empty() || !uses_acls() ? owner_account() : stored;
   }
   Ownership ownership() const { return ownership_.mode; }
+  bool has_minio_dialect() const { return dialect_.dialect == metadata::BucketDialect::minio; }
   const PublicAccessBlock& public_block() const { return block_; }
   /// As stored, also while ACLs are off.
   const Acl& acl() const { return acl_; }
@@ -80,6 +85,7 @@ class AccessSettings final : public BucketAccess {
   StoredOwner owner_;
   StoredOwnership ownership_;
   StoredQuota quota_;
+  metadata::StoredDialect dialect_;
   PublicAccessBlock block_;
   Acl acl_;
   policy::PolicyPtr policy_;

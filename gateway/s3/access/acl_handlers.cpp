@@ -17,6 +17,7 @@
 #include "s3/conditions.h"
 #include "s3/error_elements.h"
 #include "s3/handlers.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_body.h"
@@ -80,7 +81,12 @@ Result<std::optional<std::string>> new_acl(const Request& request, const AclCont
                                            std::string_view owner) {
   if (document.empty() && !has_acl_headers(request)) return missing_header(kCannedAclHeader);
   if (!context.settings->uses_acls()) {
-    TRY(check_without_acls(request, context, document));
+    const Result<> checked = check_without_acls(request, context, document);
+    // Applications take MinIO's 501 as the sign of a store without ACLs, and continue.
+    if (checked.code() == Errc::access_control_list_not_supported && has_minio_dialect(request)) {
+      return client_error(Errc::not_implemented, "ACLs are off in this bucket. Use a bucket policy.");
+    }
+    TRY(checked);
     return std::optional<std::string>();
   }
   TRY_LET(const Acl acl, stated_acl(request, context, document, owner));

@@ -11,6 +11,7 @@
 #include "s3/access/accounts.h"
 #include "s3/access/acl_documents.h"
 #include "s3/authorization.h"
+#include "s3/minio/dialect.h"
 #include "s3/request_access.h"
 
 namespace firn::gateway {
@@ -25,7 +26,7 @@ Task<std::uint64_t> count_records(const Request& request, BucketId bucket) {
 
 Task<> set_owner_and_acl(const Request& request, metadata::Attributes& attributes) {
   CO_TRY_LET(const AccessSettings* settings, access_settings(request));
-  const bool has_headers = has_acl_headers(request);
+  const bool has_headers = has_acl_headers(request) && !ignores_acls(request);
   if (!has_headers && !settings->uses_acls()) co_return Unit{};
 
   AclOwners owners{.owner = writer_account(request, *settings), .bucket_owner = settings->owner_account()};

@@ -22,6 +22,7 @@
 #include "s3/handlers.h"
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lock_headers.h"
+#include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/request_checks.h"
@@ -176,7 +177,7 @@ Task<Reply> post_object(Request& request) {
     CO_TRY_LET(lengths, check_form_policy(form, request.bucket, request.received_ms));
   }
   CO_TRY(objects::check_key(key));
-  request.key = key;
+  CO_TRY_LET(request.key, stored_key(request, std::string(key)));
   CO_TRY_LET(Fields headers, headers_of_form(form));
   const FormHeaders as_put_object(request, std::move(headers));
   CO_TRY(co_await authorize_form(request));

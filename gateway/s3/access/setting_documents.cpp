@@ -7,7 +7,9 @@
 
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/policy/minio_mark.h"
 #include "s3/handlers.h"
+#include "s3/minio/dialect.h"
 #include "s3/owner.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
@@ -31,6 +33,10 @@ constexpr auto kBlockFlags = std::to_array<BlockFlag>({
     {"RestrictPublicBuckets", &PublicAccessBlock::restrict_buckets},
 });
 
+bool has_minio_rules(const AccessSettings& settings) {
+  return settings.policy() != nullptr && settings.policy()->dialect() == policy::Dialect::minio;
+}
+
 }  // namespace
 
 Result<std::string> parse_bucket_policy(std::string_view document) {
@@ -42,13 +48,26 @@ Result<std::string> render_bucket_policy(std::string_view value) {
   return std::move(stored.document);
 }
 
-Result<std::string> keep_policy_dialect(const Request& request, std::string value) {
-  if (!request.header("User-Agent").starts_with("MinIO (")) return value;
+Result<std::string> mark_policy_dialect(const Request& request, std::string value) {
   TRY_LET(const AccessSettings* settings, access_settings(request));
-  if (settings->policy() == nullptr || settings->policy()->dialect() != policy::Dialect::minio) return value;
+  const bool keeps_mark = has_minio_rules(*settings) && request.header("User-Agent").starts_with("MinIO (");
+  if (!keeps_mark && !settings->has_minio_dialect()) return value;
   TRY_LET(const std::string document, render_bucket_policy(value));
+  if (policy::has_no_statements(document)) return std::string();
   TRY_LET(const policy::MinioDocument marked, policy::from_minio(document, policy::Kind::bucket, request.bucket));
+  // An unknown element might be a misspelled condition, without which the statement allows too much.
+  if (!marked.warnings.empty() && settings->has_minio_dialect()) {
+    return client_error(Errc::malformed_policy, "The policy has an element that MinIO's dialect does not know.");
+  }
   return parse_bucket_policy(marked.document);
+}
+
+void unmark_policy_dialect(const Request& request, Reply& reply) {
+  if (!has_minio_dialect(request)) return;
+  if (auto unmarked = policy::without_minio_mark(reply.content)) {
+    reply.content = *std::move(unmarked);
+    add_dialect_header(reply, request);
+  }
 }
 
 Task<> check_bucket_policy(const Request& request, std::string_view value) {

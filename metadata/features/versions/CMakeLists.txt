@@ -7,6 +7,8 @@ target_sources(firn_metadata PRIVATE
   object_lock.cpp
   object_lock.h
   queries.cpp
+  reachable_keys.cpp
+  reachable_keys.h
   requests.cpp
   version_cursor.cpp
   version_cursor.h

@@ -7,6 +7,7 @@
 #include "rows/bytes.h"
 #include "sites/bindings.h"
 #include "versions/object_lock.h"
+#include "versions/reachable_keys.h"
 #include "versions/version_rows.h"
 
 namespace firn::metadata {
@@ -75,6 +76,7 @@ Result<> VersionWriter::add_imported(std::string_view key, Object& version, std:
 Result<VersionWriter::Displaced> VersionWriter::find_displaced(std::string_view key, std::optional<Object> current,
                                                                bool null_version) const {
   TRY(expect_writable());
+  if (!current) TRY(check_key_is_reachable(context_.state, bucket_, key));
   Displaced displaced{.superseded = std::move(current)};
   std::optional<Object>& newest = displaced.superseded;
   if (!newest && is_versioned()) {

@@ -1,4 +1,4 @@
-// `firn bucket`, through the S3 API.
+// `firn bucket`. All but `set` use the S3 API.
 #include <fmt/format.h>
 
 #include <iterator>
@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "firn/base/ascii.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/names.h"
@@ -26,6 +27,11 @@ constexpr Option kBucketCreateOptions[]{
     {"--versioning", Option::Kind::flag, "", "Keep the earlier versions of objects."},
     {"--object-lock", Option::Kind::flag, "",
      "Allow retention periods and legal holds. It enables versioning, and neither can be switched off."},
+};
+
+constexpr Option kBucketSetOptions[]{
+    kBucketName,
+    {"--dialect", Option::Kind::text, "NAME", "Whose S3 behaviour the bucket has: aws or minio.", true},
 };
 
 /// An unchecked name could address an object or another API.
@@ -128,7 +134,7 @@ constexpr BucketSetting kBucketSettings[]{
 Result<object> request_bucket_show(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string path, bucket_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  object result{{"bucket", arguments.text("BUCKET")}};
+  object result{{"bucket", arguments.text("BUCKET")}, {"dialect", nullptr}};
   std::size_t denied = 0;
   for (const BucketSetting& setting : kBucketSettings) {
     const auto response = server.call_s3({.method = "GET", .path = path, .query = {{setting.subresource, ""}}});
@@ -139,6 +145,10 @@ Result<object> request_bucket_show(const Arguments& arguments, const Environment
     pugi::xml_document document;
     if (response) {
       TRY(parse_s3_xml(*response, document));
+      if (setting.subresource == std::string_view("location")) {
+        const std::string_view dialect = response->header("x-firn-dialect");
+        result["dialect"] = dialect.empty() ? "aws" : dialect;
+      }
     } else if (response.code() != Errc::not_found || response.error().message.starts_with("NoSuchBucket:")) {
       return response.error();
     }
@@ -152,9 +162,21 @@ Report render_bucket_show(const object& result, const Arguments&) {
   for (auto& member : shown) {
     if (member.value().is_null()) member.value() = "unknown (access denied)";
   }
-  std::vector<Field> lines{{"Bucket", "bucket"}};
+  std::vector<Field> lines{{"Bucket", "bucket"}, {"Dialect", "dialect"}};
   for (const BucketSetting& setting : kBucketSettings) lines.push_back({setting.label, setting.member});
   return {format_record(shown, lines)};
+}
+
+Result<object> request_bucket_set(const Arguments& arguments, const Environment& environment) {
+  TRY_LET(const std::string path, path_of_name("dialects", arguments.text("BUCKET")));
+  return call(arguments, environment, "PUT", path, {{"dialect", lower_case(arguments.text("--dialect"))}});
+}
+
+Report render_bucket_set(const object& result, const Arguments&) {
+  const std::string_view effect =
+      text_at(result, "dialect") == "minio" ? "/a and a are the same key" : "/a and a are different keys";
+  return {fmt::format("Bucket {} has the dialect {}: {}.\n", text_at(result, "bucket"), text_at(result, "dialect"),
+                      effect)};
 }
 
 Result<object> request_bucket_delete(const Arguments& arguments, const Environment& environment) {
@@ -175,6 +197,9 @@ constexpr Command kBucketCommands[]{
     {"bucket list", "List the buckets that the caller may see.", {}, request_bucket_list, render_bucket_list},
     {"bucket show", "Show a bucket's main settings.", kBucketNameOptions, request_bucket_show, render_bucket_show,
      "For its size, run firn usage."},
+    {"bucket set", "Change a bucket's dialect.", kBucketSetOptions, request_bucket_set, render_bucket_set,
+     "With MinIO's dialect, a bucket drops a key's leading slash, ignores ACLs, and accepts requests from web pages of "
+     "any origin. The change fails if a stored key starts with a slash."},
     {"bucket delete", "Delete an empty bucket.", kBucketNameOptions, request_bucket_delete, render_bucket_delete,
      "First delete its objects, versions and namespaces. This command deletes none of them."},
 };

@@ -27,6 +27,8 @@ struct Services {
   bool has_console_path = false;       ///< Another node may serve it there.
   std::chrono::seconds pack_after{0};  ///< Zero: packing is off.
   std::chrono::seconds stop_wait{0};
+  std::string bucket_dialect;  ///< "aws", "minio", or empty.
+  bool has_minio_command_line = false;
   Backup backup;
   std::vector<OpenIdProvider> openid;
   std::optional<Ldap> ldap;

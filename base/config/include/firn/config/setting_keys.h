@@ -47,6 +47,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   certs_dir,
   server_url,
   default_buckets,
+  bucket_dialect,
   allow_default_credentials,
   quiet,
   log_json,
@@ -128,5 +129,17 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
+
+/// What a setting's text must look like.
+enum class Kind : std::uint8_t {
+  text,
+  path,    ///< Quotes are removed; ~ and ${NAME} are expanded.
+  secret,  ///< Can come from the file that VARIABLE_FILE names, and never appears in a message.
+  words,   ///< Several: repeated arguments, a YAML list, or text separated by spaces or commas.
+  number,
+  bytes,    ///< 1048576, 512Mi, 1.5GiB, 1G.
+  boolean,  ///< A flag without a value; true or false elsewhere.
+  seconds,  ///< 600, 30s, 1h30m, 90d.
+};
 
 }  // namespace firn::config

@@ -3,25 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "firn/config/setting_keys.h"
 
 namespace firn::config {
-
-/// What a setting's text must look like.
-enum class Kind : std::uint8_t {
-  text,
-  path,    ///< Quotes are removed; ~ and ${NAME} are expanded.
-  secret,  ///< Can come from the file that VARIABLE_FILE names, and never appears in a message.
-  words,   ///< Several: repeated arguments, a YAML list, or text separated by spaces or commas.
-  number,
-  bytes,    ///< 1048576, 512Mi, 1.5GiB, 1G.
-  boolean,  ///< A flag without a value; true or false elsewhere.
-  seconds,  ///< 600, 30s, 1h30m, 90d.
-};
 
 /// One setting, wherever it may be given. This table is the parser of the command line, of the environment and of the
 /// YAML file, the text of `firnd --help`, and docs/operations/configuration.md. src/topics.cpp groups its rows.
@@ -120,6 +107,9 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "The URL that clients use, such as that of a load balancer. The banner and the console's links show it."},
     {Key::default_buckets, Kind::words, "default-buckets", "FIRN_DEFAULT_BUCKETS", "MINIO_DEFAULT_BUCKETS",
      "default_buckets", "NAME...", "", "Create these buckets at every start if they do not exist."},
+    {Key::bucket_dialect, Kind::text, "bucket-dialect", "FIRN_BUCKET_DIALECT", "", "bucket_dialect", "NAME", "",
+     "Whose S3 behaviour new buckets get: aws or minio. The store remembers it. The default is minio if the store was "
+     "first started by MinIO's command line, and otherwise aws."},
     {Key::allow_default_credentials, Kind::boolean, "allow-default-credentials", "FIRN_ALLOW_DEFAULT_CREDENTIALS", "",
      "allow_default_credentials", "", "false",
      "Accept a well-known root credential such as minioadmin on any store, and from any address."},

@@ -1,0 +1,17 @@
+#include <boost/json/object.hpp>
+
+#include "firn/metadata/dialect.h"
+#include "firn/objects/store.h"
+#include "route.h"
+
+namespace firn::server {
+
+Task<boost::json::object> set_bucket_dialect(const RouteRequest& request, objects::Store& store) {
+  const auto dialect = metadata::parse_dialect(request.http.parameter("dialect"));
+  if (!dialect) co_return client_error(Errc::invalid_argument, "The dialect must be aws or minio.");
+  CO_TRY_LET(const metadata::Bucket bucket, co_await store.metadata().find_bucket(request.path.name));
+  CO_TRY(co_await metadata::set_dialect(store.metadata(), bucket.id, *dialect));
+  co_return boost::json::object{{"bucket", bucket.name}, {"dialect", metadata::to_string(*dialect)}};
+}
+
+}  // namespace firn::server

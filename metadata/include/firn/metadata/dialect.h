@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "firn/metadata/client.h"
+
+namespace firn::metadata {
+
+/// Whose S3 behaviour a bucket has: docs/operations/from-minio.md. The numbers are on disk.
+enum class BucketDialect : std::uint8_t { aws = 0, minio = 1 };
+
+/// The bucket's entry (kDialectKind, kDialectKey). A bucket with AWS's dialect has none.
+///
+/// With MinIO's dialect, no request can name a key that starts with a slash. Apply therefore rejects such a key while
+/// the entry exists, and the entry while such a key exists.
+struct StoredDialect {
+  BucketDialect dialect = BucketDialect::aws;
+};
+inline constexpr std::string_view kDialectKind = "s3-setting", kDialectKey = "dialect";
+/// Earlier releases would ignore the entry.
+inline constexpr std::uint32_t kLevelOfDialects = 4;
+
+/// A response with this header, and the value "minio", describes a bucket or a policy of that dialect.
+inline constexpr std::string_view kDialectHeader = "x-firn-dialect";
+
+std::string_view to_string(BucketDialect dialect);
+std::optional<BucketDialect> parse_dialect(std::string_view name);
+
+/// The entry of a bucket with MinIO's dialect.
+InitialEntry minio_dialect_entry();
+
+/// Errc::feature_level_required, and invalid_bucket_state if a key would become unreachable.
+Task<> set_dialect(Client& client, BucketId bucket, BucketDialect dialect);
+
+/// The dialect of the buckets that clients create.
+Task<BucketDialect> default_dialect(Client& client);
+
+/// Stores that default at a node's start: `configured` if it is set, and otherwise `of_new_store` in a new store.
+Task<> record_default_dialect(Client& client, std::optional<BucketDialect> configured, BucketDialect of_new_store);
+
+}  // namespace firn::metadata
