@@ -64,6 +64,8 @@ inline constexpr CodeRow kCodes[]{
     {"table_maintenance_failing", kWarning, "Remove the cause that 'firn table history' shows for the table."},
     {"table_compaction_held", kWarning,
      "End the holds that 'firn table show' lists, or run 'firn table compact' between two statements."},
+    {"table_backlog_growing", kWarning,
+     "End the holds that 'firn table show' lists. If there are none, raise --table-cpu or add nodes."},
     {"table_times_ahead", kWarning,
      "Correct the clock if it is behind. If it is right, run 'firn table repair-times WAREHOUSE'."},
     {"catalog_failing", kWarning,

@@ -164,6 +164,10 @@ Task<> check_tables(const Context& context, Findings& findings) {
           fmt::format("Compaction of {} of table {} waits for {}.", count_of(held->files, "file"), table, held->hold),
           held->since_ms);
     }
+    if (const auto since_ms = trouble.backlog_grows_since_ms) {
+      findings.add("table_backlog_growing", table,
+                   fmt::format("The compaction backlog of table {} has grown for over a day.", table), *since_ms);
+    }
     if (const auto future_ms = trouble.future_time_ms) {
       const auto ahead = std::chrono::milliseconds(*future_ms - context.node.agreed_clock().now_unix_ms());
       findings.add("table_times_ahead", table,

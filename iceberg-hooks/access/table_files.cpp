@@ -148,6 +148,7 @@ Task<metadata::Encryption> inherited_encryption(const TableJob& job, std::span<c
 
 Task<> write_file(const TableJob& job, std::string_view path, std::string bytes, metadata::Encryption encryption) {
   CO_TRY_LET(const std::string_view key, key_of(job, path));
+  CO_TRY(co_await job.control.announce_file(key));
   objects::PutRequest request{.bucket = job.bucket.id, .key = std::string(key), .cause = maintenance_cause()};
   request.conditions.if_none_match = "*";
   request.attributes.encryption = std::move(encryption);

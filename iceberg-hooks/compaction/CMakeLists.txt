@@ -4,6 +4,8 @@ firn_library(iceberg_compaction
     activity.cpp
     activity.h
     batch.h
+    batch_sizes.cpp
+    batch_sizes.h
     bin_sorter.cpp
     bin_sorter.h
     bins.cpp
@@ -50,6 +52,13 @@ firn_library(iceberg_compaction
     planner.h
     row_maps.cpp
     row_maps.h
+    share_format.h
+    share_results.cpp
+    share_results.h
+    share_task.cpp
+    share_task.h
+    shared_writer.cpp
+    shared_writer.h
     snapshot_change.cpp
     snapshot_change.h
     sorted_runs.cpp
@@ -64,6 +73,7 @@ firn_library(iceberg_compaction
     view.h
   HEADERS
     include/firn/iceberg/compaction.h
+    include/firn/iceberg/share_board.h
   DEPS base iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_pins iceberg_stitch iceberg_tasks
        iceberg_worker metadata_client
   PUBLIC_LINKS Boost::json

@@ -27,6 +27,8 @@ class Committer {
   Task<> commit();
   /// Deletes the batch's files that no commit can have named. Call it once, whatever `commit` returned.
   Task<> clean_up();
+  /// The new files of the commits that succeeded or still may.
+  const std::set<std::string>& named_paths() const { return named_; }
 
  private:
   /// A snapshot that is ready but for its manifest list.

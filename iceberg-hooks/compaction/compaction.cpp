@@ -6,14 +6,18 @@
 #include <span>
 #include <utility>
 
+#include "batch_sizes.h"
 #include "commit_timing.h"
 #include "committer.h"
 #include "conversion.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/wording.h"
+#include "firn/objects/store.h"
 #include "hold_reader.h"
-#include "output_writer.h"
+#include "input_checks.h"
 #include "planner.h"
+#include "share_task.h"
+#include "shared_writer.h"
 #include "unsorted_files.h"
 
 namespace firn::iceberg {
@@ -26,39 +30,8 @@ constexpr UnixMs kResumeMs = 60'000;
 /// While a writer changes files faster than they are compacted, only the first few of so many runs work under a hold.
 constexpr int kWastedRunsMax = 5, kWastedRunsCycle = 50;
 
-/// One commit holds about 20 s of rewriting. A lost job repeats no more, and the memory for entries and row maps is
-/// bounded.
-constexpr std::int64_t kBatchCostMax = 512 << 20;
-constexpr std::size_t kBatchOutputsMax = 1000;
-constexpr std::size_t kBatchInputsMax = 20'000;
 /// For the spill, the outputs, and what writers add meanwhile.
 constexpr std::int64_t kSortRoomFactor = 4;
-
-std::int64_t cost_of(const Input& input, const Limits& limits) {
-  constexpr std::int64_t kStitchDiscount = 4;
-  const LiveFile& file = *input.file;
-  if (limits.order) return limits.weight(file);
-  return !input.must_rewrite && limits.can_stitch(file) ? file.size_bytes / kStitchDiscount : file.size_bytes;
-}
-
-std::span<const Bin> first_batch(std::span<const Bin> bins, const Limits& limits) {
-  std::size_t count = 0;
-  std::size_t inputs = 0;
-  std::int64_t cost = 0;
-  while (count < std::min(bins.size(), kBatchOutputsMax) && inputs < kBatchInputsMax && cost < kBatchCostMax) {
-    for (const Input& input : bins[count]) {
-      cost += cost_of(input, limits);
-    }
-    inputs += bins[count++].size();
-  }
-  return bins.first(count);
-}
-
-std::size_t count_inputs(std::span<const Bin> bins) {
-  std::size_t count = 0;
-  for (const Bin& bin : bins) count += bin.size();
-  return count;
-}
 
 class Run {
  public:
@@ -103,6 +76,7 @@ class Run {
     for (int pass = 0;; ++pass) {
       const auto planned_view = view_;  // The plan points into it.
       CO_TRY_LET(const Plan plan, co_await plan_pass(pass));
+      if (pass == 0 && !job_.manual && options_.note_backlog) CO_TRY(co_await options_.note_backlog(plan.backlog));
       if (!plan.due()) co_return Unit{};
       if (job_.dry_run) co_return co_await predict(plan);
       if (yields()) co_return Unit{};
@@ -164,61 +138,94 @@ class Run {
   }
 
   Task<> execute(const Plan& plan) {
-    const std::size_t total = count_inputs(plan.bins);
-    // A conversion comes last, because a rewrite spares it files. In another catalog it needs a snapshot of its own.
-    const Files none;
+    const std::size_t total = sum_inputs(plan.bins).files;
     const auto is_outdated = [this, held = context_.held_batches] {
       return context_.cancelled || context_.held_batches > held;
     };
     bool converted = plan.conversions.empty();
     for (std::span<const Bin> rest = plan.bins; !rest.empty();) {
       if (is_outdated() || yields()) co_return Unit{};
-      job_.control.set_progress(total - count_inputs(rest), total, "files");
-      const std::span<const Bin> bins = first_batch(rest, plan.limits);
-      rest = rest.subspan(bins.size());
-      const bool converts = rest.empty() && job_.table.id();
-      const Files& conversions = converts ? plan.conversions : none;
-      CO_TRY(co_await run_batch(bins, conversions, plan));
-      converted = converted || converts;
+      job_.control.set_progress(total - sum_inputs(rest).files, total, "files");
+      CO_TRY_LET(const std::size_t done, co_await run_batch(rest, plan));
+      rest = rest.subspan(done);
+      converted = converted || (rest.empty() && job_.table.id());
     }
     job_.control.set_progress(total, total, "files");
     const bool tidies = plan.metadata_due && !report_.changed && report_.counts.at("outputs_discarded") == 0;
     if (!is_outdated() && (!converted || tidies)) {
-      CO_TRY(co_await run_batch(std::span<const Bin>(), plan.conversions, plan));
+      CO_TRY(co_await run_batch(std::span<const Bin>(), plan));
     }
     co_return Unit{};
   }
 
   /// A spill that fills the quota would fail the bucket's writers.
-  Task<> check_room_to_sort(std::span<const Bin> bins) const {
-    std::int64_t bytes = 0;
-    for (const Bin& bin : bins) bytes += sum_of(files_of(bin), &LiveFile::size_bytes);
-    const Result<> room = co_await options_.check_room(static_cast<std::uint64_t>(kSortRoomFactor * bytes));
+  Task<> check_room_to_sort(std::uint64_t bytes, const Limits& limits) const {
+    if (!limits.order || bytes == 0 || !options_.check_room) co_return Unit{};
+    const Result<> room = co_await options_.check_room(kSortRoomFactor * bytes);
     if (room.code() != Errc::quota_exceeded) co_return room;
     co_return client_error(Errc::unprocessable, "The bucket's quota leaves too little room for a sort.");
   }
 
-  Task<> run_batch(std::span<const Bin> bins, const Files& conversions, const Plan& plan) {
-    if (plan.limits.order && !bins.empty() && options_.check_room) CO_TRY(co_await check_room_to_sort(bins));
+  /// Empty if this node writes the next batch alone.
+  Task<std::vector<Share>> plan_shares(std::span<const Bin> rest, const Limits& limits) const {
+    std::vector<Share> shares;
+    if (options_.board && context_.unstitchable.empty())
+      shares = first_shares(rest, limits, options_.worker.processes_max);
+    for (; shares.size() > 1; shares.resize(shares.size() / 2)) {
+      std::uint64_t bytes = 0;
+      for (const Share& share : shares) bytes += sum_inputs(share.bins).bytes;
+      if (co_await check_room_to_sort(bytes, limits)) break;
+    }
+    if (shares.size() < 2) co_return std::vector<Share>();
+    // Object lock would keep the result files, and the outputs of repeated shares.
+    CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(job_.store.metadata(), job_.bucket.id));
+    if (versioning.object_lock) shares.clear();
+    co_return shares;
+  }
+
+  Task<std::size_t> write_alone(std::span<const Bin> rest, const Limits& limits, Batch& batch) {
+    const std::span<const Bin> bins = first_batch(rest, limits, options_.worker.processes_max);
+    CO_TRY(co_await check_room_to_sort(sum_inputs(bins).bytes, limits));
+    CO_TRY(co_await write_locally(context_, limits, batch, bins));
+    co_return bins.size();
+  }
+
+  /// Compacts the first bins of `rest` in one commit, and returns their number.
+  Task<std::size_t> run_batch(std::span<const Bin> rest, const Plan& plan) {
     CO_TRY(co_await job_.control.reclaim_slot());
-    Batch batch;
-    batch.start = view_;
-    OutputWriter writer(context_, plan.limits, batch);
-    Result<> result = co_await writer.write(bins);
+    CO_TRY_LET(const std::vector<Share> shares, co_await plan_shares(rest, plan.limits));
+    const auto started = job_.clock.steady_now();
+    Batch batch{.start = view_};
+    SharedWriter shared(context_, plan.limits, batch);
+    const auto written = co_await (shares.empty() ? write_alone(rest, plan.limits, batch) : shared.write(shares));
+    const auto duration = std::chrono::ceil<std::chrono::milliseconds>(job_.clock.steady_now() - started);
+    Result<> result = written ? Result<>() : written.error();
+    // A conversion comes last, because a rewrite spares it files. In another catalog it needs a snapshot of its own.
+    const bool converts = written && *written == rest.size() && (rest.empty() || job_.table.id());
     DeleteConverter converter(context_, batch);
-    if (result && !conversions.empty()) result = co_await converter.convert(conversions);
+    if (converts && !plan.conversions.empty()) result = co_await converter.convert(plan.conversions);
     timing_.begin(plan, batch);
     Committer committer(context_, batch, timing_);
-    if (result && (bins.empty() || !batch.outputs.empty())) result = co_await committer.commit();
-    const auto cleaned = co_await committer.clean_up();
+    if (result && (rest.empty() || !batch.outputs.empty())) result = co_await committer.commit();
+    Result<> cleaned = co_await committer.clean_up();
     CO_TRY_LET(const std::uint64_t spilled, co_await context_.row_maps.clear());
     report_.counts["bytes_spilled"] += spilled;
+    if (cleaned && !shares.empty()) cleaned = co_await shared.clean_up(committer.named_paths());
     CO_TRY(result);
     CO_TRY(cleaned);
-    for (const Output& output : batch.outputs) {
-      for (const std::string& path : new_paths(output)) outputs_.insert(id_of(path));
-    }
+    CO_TRY(co_await note_outputs(batch, duration));
     CO_TRY_LET(view_, co_await inventory_.refresh());
+    co_return written;
+  }
+
+  Task<> note_outputs(const Batch& batch, std::chrono::milliseconds duration) {
+    Backlog done;
+    for (const Output& output : batch.outputs) {
+      if (output.method == Method::conversion) continue;
+      for (const std::string& path : new_paths(output)) outputs_.insert(id_of(path));
+      for (const LiveFile* input : output.inputs) done.add_file(input->size_bytes);
+    }
+    if (done.files > 0 && options_.note_batch) CO_TRY(co_await options_.note_batch(done, duration));
     co_return Unit{};
   }
 

@@ -85,6 +85,8 @@ json::object describe(const View& view, const Plan& plan) {
                            {"due", plan.due()},
                            {"due_files", due_files},
                            {"held_files", plan.held_files},
+                           {"backlog_files", plan.backlog.files},
+                           {"backlog_bytes", plan.backlog.bytes},
                            {"reason", plan.reason}};
   if (view.head()) description["snapshot_id"] = number(*view.head(), "snapshot-id");
   json::object& skipped = description["skipped"].emplace_object();

@@ -56,6 +56,10 @@ std::string new_deletes_path(const TableMetadata& table) {
   return data_path(table, table.format_version() < 3 ? "-deletes.parquet" : "-deletes.puffin");
 }
 
+std::string new_share_result_path(const TableMetadata& table) {
+  return fmt::format("{}/{}{}.share", metadata_directory(table), kPrefix, to_string(random_uuid()));
+}
+
 std::string new_manifest_path(const TableMetadata& table) {
   return fmt::format("{}/{}{}-m0.avro", metadata_directory(table), kPrefix, to_string(random_uuid()));
 }

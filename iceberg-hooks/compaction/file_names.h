@@ -18,6 +18,7 @@ std::string new_rewritten_path(const TableMetadata& table);
 std::string new_stitched_path(const TableMetadata& table, std::uint64_t row_groups);
 std::string new_sorted_path(const TableMetadata& table, RunMark mark);
 std::string new_deletes_path(const TableMetadata& table);
+std::string new_share_result_path(const TableMetadata& table);
 std::string new_manifest_path(const TableMetadata& table);
 std::string new_manifest_list_path(const TableMetadata& table, std::int64_t snapshot_id);
 

@@ -52,8 +52,8 @@ std::size_t estimate_bytes(const ManifestEntry& entry) {
   return bytes;
 }
 
-const json::object* find_head(const TableMetadata& table) {
-  const HistoryItem* const head = table.history().find_snapshot(table.current_snapshot_id());
+const json::object* find_head(const TableMetadata& table, std::optional<std::int64_t> snapshot_id) {
+  const HistoryItem* const head = table.history().find_snapshot(snapshot_id);
   return head ? &head->as_object() : nullptr;
 }
 
@@ -113,17 +113,20 @@ struct Inventory::Scan {
   std::int64_t unchecked_bytes = 0;  ///< Read since the last checkpoint.
 };
 
-Task<Inventory::Scan> Inventory::scan_head() {
+Task<Inventory::Scan> Inventory::scan_head(const Selection* selection) {
   CO_TRY_LET(const TableVersion version, co_await job_.table.load());
   const TableMetadata& table = *version.metadata;
   if (table.property("encryption.key-id")) co_return client_error(Errc::unprocessable, "The table is encrypted.");
   Scan scan;
   scan.table = version.metadata;
-  scan.head = find_head(table);
+  scan.head = find_head(table, selection ? selection->snapshot_id : table.current_snapshot_id());
   scan.types = column_types(table);
   if (scan.head) {
     const SnapshotFiles files = files_of_snapshot(*scan.head);
     CO_TRY_LET(scan.list, co_await read_manifest_list(job_, files, Projection::all));
+    std::erase_if(scan.list, [selection](const ManifestFile& each) {
+      return selection && each.content == ManifestContent::data && !selection->manifests.contains(id_of(each.path).low);
+    });
     std::vector<std::string_view> paths{files.manifest_list};
     for (const ManifestFile& manifest : scan.list) paths.emplace_back(manifest.path);
     CO_TRY(co_await check_own_files(job_, table.location(), std::move(paths)));
@@ -140,8 +143,8 @@ Task<Inventory::Scan> Inventory::scan_head() {
   co_return scan;
 }
 
-Task<std::shared_ptr<const View>> Inventory::refresh() {
-  CO_TRY_LET(Scan scan, co_await scan_head());
+Task<std::shared_ptr<const View>> Inventory::refresh(const Selection* selection) {
+  CO_TRY_LET(Scan scan, co_await scan_head(selection));
   const std::function<Result<>()> build = [&] {
     adopt(std::make_shared<const View>(scan.table, scan.head, std::move(scan.indexes)));
     return Unit{};

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -29,8 +30,14 @@ class Inventory {
   Inventory(const TableJob& job, const CompactionOptions& options, Worker* worker)
       : job_(job), options_(options), worker_(worker) {}
 
-  /// Loads the table.
-  Task<std::shared_ptr<const View>> refresh();
+  /// All delete manifests of a snapshot, and some of its data manifests.
+  struct Selection {
+    std::int64_t snapshot_id = 0;
+    std::set<std::uint64_t> manifests;  ///< By the low half of their path's id.
+  };
+
+  /// Loads the table. A selection takes the place of the head, and its view is empty if the snapshot has expired.
+  Task<std::shared_ptr<const View>> refresh(const Selection* selection = nullptr);
   /// Loads the table, and returns a view of only the manifests that `base` does not have. Null if the table has lost
   /// one of the manifests of `base`. The cost does not grow with the data files of `base`.
   Task<std::shared_ptr<const View>> additions_to(const View& base);
@@ -49,7 +56,7 @@ class Inventory {
     bool complete = true;
   };
 
-  Task<Scan> scan_head();
+  Task<Scan> scan_head(const Selection* selection = nullptr);
   Task<> index_all(Scan& scan, ManifestContent content);
   Task<std::shared_ptr<const ManifestIndex>> build_index(const Scan& scan, const ManifestFile& manifest);
   Task<> add_batch(const Scan& scan, Indexer& indexer, KeptEntries& kept, std::vector<ManifestEntry> batch);

@@ -139,6 +139,7 @@ class Planner {
     }
     wake_at(request_.now);
     ++deferred_files_;
+    add_to_backlog(file);
     return false;
   }
 
@@ -272,6 +273,7 @@ class Planner {
     std::vector<Bin> bins = plan_bins();
     Files inputs;
     for (const Bin& bin : bins) std::ranges::copy(files_of(bin), std::back_inserter(inputs));
+    for (const LiveFile* file : inputs) add_to_backlog(*file);
     if (const std::int64_t held = held_up_to(id, inputs, std::max(inputs.size(), deletes)); held >= 0) {
       // A statement does not depend on the files that a stream has added since its start.
       const auto is_held = [held](const LiveFile* file) { return file->file_sequence_number <= held; };
@@ -340,6 +342,11 @@ class Planner {
     plan_.held_files = std::max<std::size_t>(plan_.held_files, 1);
   }
 
+  /// A partition under a hold is planned twice.
+  void add_to_backlog(const LiveFile& file) {
+    if (!file.is_stitched || counted_stitched_.insert(file.id).second) plan_.backlog.add_file(file.size_bytes);
+  }
+
   void wake_at(UnixMs time) { plan_.due_again = std::min(plan_.due_again.value_or(time), time); }
 
   std::string describe_work() const {
@@ -382,6 +389,7 @@ class Planner {
   IdSet unblocked_;      // The same.
   std::size_t inconvertible_global_ = 0;
   std::int64_t taken_stitched_bytes_ = 0;
+  IdSet counted_stitched_;
   Files unreadable_global_;
   std::size_t skipped_files_ = 0, deferred_files_ = 0;
   Plan plan_;
@@ -406,6 +414,7 @@ Plan make_plan(const PlanRequest& request) {
   if (request.manual || !is_backlog(plan)) return plan;
   Plan stitching = Planner(request, true).run();
   if (stitching.bins.empty()) return plan;
+  stitching.backlog = plan.backlog;
   return stitching;
 }
 

@@ -19,6 +19,7 @@ namespace firn::iceberg::compaction {
 struct Plan {
   Limits limits;
   std::vector<Bin> bins;
+  Backlog backlog;    ///< With the files that a hold or the size of this plan leaves for later.
   Files conversions;  ///< Equality deletes to turn into position deletes.
   std::size_t dangling_deletes = 0, mergeable_manifests = 0;
   bool metadata_due = false;  ///< Those two alone are worth a commit.

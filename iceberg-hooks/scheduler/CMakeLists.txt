@@ -3,6 +3,8 @@ firn_library(iceberg_scheduler
   SOURCES
     advice.cpp
     advice.h
+    backlog.cpp
+    backlog.h
     commands/configure.cpp
     commands/contents.cpp
     commands/dropped_tables.cpp
@@ -24,8 +26,12 @@ firn_library(iceberg_scheduler
     drops.h
     due_times.cpp
     due_times.h
+    file_journal.cpp
+    file_journal.h
     growth.cpp
     growth.h
+    idle_cores.cpp
+    idle_cores.h
     job_kinds.cpp
     job_kinds.h
     policy.cpp
@@ -37,6 +43,10 @@ firn_library(iceberg_scheduler
     run_control.cpp
     run_control.h
     scheduler.cpp
+    share_offers.cpp
+    share_offers.h
+    share_run.cpp
+    share_run.h
     site_duties.cpp
     site_duties.h
     space.cpp

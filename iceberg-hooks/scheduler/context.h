@@ -27,6 +27,8 @@ struct SchedulerContext {
   std::atomic<bool> stopping = false;
   /// Makes this node look for work now.
   std::function<void()> wake = [] {};
+  /// A node that has failed a share takes none for a while. It would otherwise fail all offers before others see them.
+  std::chrono::steady_clock::time_point takes_shares_from = {};
 
   UnixMs now() const { return clock.now_unix_ms(); }
   /// Whether a stored time was written under a clock that was ahead.
@@ -36,6 +38,8 @@ struct SchedulerContext {
     return manual ? options.brake.is_paused(jobs::PauseReason::promotion)
                   : options.brake.stops(jobs::PauseReason::promotion);
   }
+  /// Whether shares and backlog records may be stored.
+  bool has_level_4() const { return metadata.applied_feature_level() >= 4; }
   /// Between two looks for work.
   Duration tick() const { return std::clamp(options.delay / 10, Duration(100), Duration(2'000)); }
   /// A claim without a heartbeat for this long is taken over. This is never needed for safety.

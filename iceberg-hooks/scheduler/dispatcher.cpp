@@ -38,12 +38,13 @@ UnixMs next_cursor(const std::vector<Entry>& rows, std::size_t prefix_bytes, Uni
 
 Dispatcher::Dispatcher(SchedulerContext& context)
     : context_(context),
-      budget_(context.options.cpu_percent),
+      budget_(context.options.cpu_percent, context.options.borrowable_cores, read_cpu_sample),
       gate_(context.runtime.io(0).get_executor()),
       cursors_(context.metadata.groups()) {}
 
 Task<jobs::Outcome> Dispatcher::pass() {
   if (context_.stopping) co_return jobs::Outcome{};
+  table_metrics().cpu_budget_percent.set(budget_.update(context_.clock.steady_now()));
   Result<> healthy = co_await send_heartbeats();
   if (!context_.options.brake.clock_agrees()) {
     co_return jobs::Outcome{.reason = "no job starts while this node's clock differs from those of the others"};
@@ -63,7 +64,10 @@ Task<jobs::Outcome> Dispatcher::pass() {
   CO_TRY(co_await serve_requests(work.requests));
   // Even a job that deletes nothing would date its commit and its next run by the wrong clock.
   const bool is_far_ahead = context_.options.brake.clock_gap() >= jobs::kClockJumpMax;
-  if (context_.options.automatic && !is_far_ahead) CO_TRY(co_await serve_automatic(work));
+  if (context_.options.automatic && !is_far_ahead) {
+    CO_TRY(co_await serve_automatic(work));
+    CO_TRY(co_await serve_offers(work.offers));
+  }
   CO_TRY(std::move(healthy));
   if (started_ == 0) co_return jobs::Outcome{};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("tables claimed: {}", started_)};
@@ -84,16 +88,18 @@ Task<> Dispatcher::read_group(metadata::GroupId group, Work& work) {
     const std::size_t head = kHeadRows + claims_.size() + context_.options.jobs_max;
     list(metadata::kTableQueueKind, metadata::timed_key(cursors.queue_ms, {}), head);
     list(kTimerKind, metadata::timed_key(cursors.timers_ms, {}), head);
+    list(kOfferKind, {}, metadata::kPageRowsMax);
   }
   const UnixMs listed_ms = context_.now();
   CO_TRY_LET(auto pages, co_await context_.metadata.read(std::move(query)));
-  pages.resize(4);
+  pages.resize(5);
   cursors.requests_ms = next_cursor(pages[1].rows, 1, listed_ms);
   cursors.queue_ms = next_cursor(pages[2].rows, 0, listed_ms);
   cursors.timers_ms = next_cursor(pages[3].rows, 0, listed_ms);
   CO_TRY(note_claims(scope, pages[0].rows, work));
   note_due(scope, pages[2].rows, false, work);
   note_due(scope, pages[3].rows, true, work);
+  note_offers(scope, pages[4].rows, work);
   co_return note_requests(scope, pages[1].rows, work);
 }
 
@@ -139,6 +145,13 @@ void Dispatcher::note_due(BucketId scope, const std::vector<Entry>& entries, boo
     candidate.consumed.back().expected = entry.revision;
     if (!timers) candidate.consumed.push_back(remove_entry(metadata::kTableQueuedKind, candidate.table));
     work.automatic.push_back(std::move(candidate));
+  }
+}
+
+void Dispatcher::note_offers(BucketId scope, const std::vector<Entry>& offers, Work& work) {
+  for (const Entry& entry : offers) {
+    work.offers.push_back({.due_ms = entry.modified_ms, .scope = scope, .table = entry.key});
+    work.offers.back().consumed.emplace_back(remove_entry(kOfferKind, entry.key)).expected = entry.revision;
   }
 }
 
@@ -222,6 +235,16 @@ Task<> Dispatcher::serve_automatic(Work& work) {
   }
   others_wait_ = lag_ms > 2 * context_.tick().count();
   table_metrics().lag_seconds.set(lag_ms / 1000);
+  co_return Unit{};
+}
+
+/// Shares get only the slots that no table needs.
+Task<> Dispatcher::serve_offers(std::vector<Candidate>& offers) {
+  if (context_.clock.steady_now() < context_.takes_shares_from) co_return Unit{};
+  std::ranges::stable_sort(offers, {}, &Candidate::due_ms);
+  for (const Candidate& offer : offers) {
+    if (has_slot(false) && is_claimable(offer.table)) CO_TRY(co_await claim(offer));
+  }
   co_return Unit{};
 }
 

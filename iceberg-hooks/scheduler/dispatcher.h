@@ -60,13 +60,14 @@ class Dispatcher {
   };
   struct Work {
     std::map<std::string, Seen> claims;
-    std::vector<Candidate> requests, automatic;
+    std::vector<Candidate> requests, automatic, offers;
   };
 
   Task<> read_group(metadata::GroupId group, Work& work);
   Result<> note_claims(BucketId scope, const std::vector<metadata::Entry>& heartbeats, Work& work) const;
   static Result<> note_requests(BucketId scope, const std::vector<metadata::Entry>& requests, Work& work);
   void note_due(BucketId scope, const std::vector<metadata::Entry>& entries, bool timers, Work& work) const;
+  static void note_offers(BucketId scope, const std::vector<metadata::Entry>& offers, Work& work);
   std::string free_slot() const;
   bool is_abandoned(const std::string& key, const Seen& seen) const;
   bool is_claimable(const std::string& key) const;
@@ -74,6 +75,7 @@ class Dispatcher {
   void make_room(const Candidate& request);
   Task<> serve_requests(const std::vector<Candidate>& requests);
   Task<> serve_automatic(Work& work);
+  Task<> serve_offers(std::vector<Candidate>& offers);
   Task<> claim(const Candidate& candidate);
   boost::asio::awaitable<void> carry_out(std::shared_ptr<TableRun> run, Gate::Pass pass);
   Task<> send_heartbeats();

@@ -41,6 +41,9 @@ CompactionOptions compaction_options(const TableJob& job, const JobSettings& set
   options.converts_deletes = is_on(settings.policy.convert_deletes);
   options.check_room = [&job](std::uint64_t bytes) { return gateway::check_room(job.store, job.bucket, bytes); };
   options.worker = settings.worker;
+  options.board = settings.board;
+  options.note_backlog = settings.note_backlog;
+  options.note_batch = settings.note_batch;
   options.should_yield = settings.should_yield;
   return options;
 }

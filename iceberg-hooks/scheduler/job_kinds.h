@@ -28,6 +28,10 @@ struct JobSettings {
   bool automatic = true;                           ///< Whether this node runs the jobs that a policy asks for.
   bool is_at_limit = false;                        ///< As in JobRequest.
   std::optional<std::uint64_t> undo_seconds = {};  ///< As in JobRequest.
+  /// As in CompactionOptions.
+  ShareBoard* board = nullptr;
+  std::function<Task<>(Backlog)> note_backlog = {};
+  std::function<Task<>(Backlog, std::chrono::milliseconds)> note_batch = {};
 };
 
 struct JobKind {

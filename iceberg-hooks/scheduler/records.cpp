@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "backlog.h"
 #include "firn/base/numbers.h"
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/hold_record.h"
@@ -90,6 +91,16 @@ Task<> change_entry(metadata::Client& client, BucketId scope, metadata::EntryCha
   co_return Unit{};
 }
 
+Task<metadata::Revision> change_fenced(metadata::Client& client, const metadata::EntryFence& fence, Changes changes) {
+  return metadata::change_entries(client, {.scope = fence.scope, .changes = std::move(changes), .fence = fence});
+}
+
+Task<> check_fence(metadata::Client& client, const metadata::EntryFence& fence) {
+  CO_TRY_LET(const auto claim, co_await read_entry(client, fence.scope, fence.kind, fence.key));
+  if (!claim || claim->revision != fence.revision) co_return Errc::stale_attempt;
+  co_return Unit{};
+}
+
 Task<> mark_trash_bucket(metadata::Client& client, std::string bucket) {
   CO_TRY_LET(const auto marked, co_await read_entry(client, metadata::kClusterScope, kTrashKind, bucket));
   if (!marked) CO_TRY(co_await change_entry(client, metadata::kClusterScope, put_entry(kTrashKind, bucket)));
@@ -101,7 +112,7 @@ Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string
   CO_TRY_LET(const auto queued, co_await read_entry(client, scope, metadata::kTableQueuedKind, table));
   Changes changes;
   for (const std::string_view kind : {TableSchedule::kKind, TableHistory::kKind, TableUsage::kKind,
-                                      HandoverRecord::kKind, HoldRecord::kKind, kPolicyKind}) {
+                                      HandoverRecord::kKind, HoldRecord::kKind, BacklogRecord::kKind, kPolicyKind}) {
     changes.push_back(remove_entry(kind, table));
   }
   if (schedule && schedule->timer_ms) {
@@ -112,6 +123,20 @@ Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string
     changes.push_back(remove_entry(metadata::kTableQueueKind, queued->value));
   }
   co_return changes;
+}
+
+constexpr std::string_view kShareMark = "share/";
+
+std::string share_prefix(std::string_view table) { return fmt::format("{}{}/", kShareMark, table); }
+
+std::string share_key(std::string_view table, std::size_t index) {
+  return fmt::format("{}{:03}", share_prefix(table), index);
+}
+
+std::optional<TableKey> table_of_share(std::string_view key) {
+  if (!key.starts_with(kShareMark)) return std::nullopt;
+  key.remove_prefix(kShareMark.size());
+  return TableKey::parse(key.substr(0, key.rfind('/')));
 }
 
 std::string request_id(metadata::GroupId group, UnixMs time, std::string_view random) {

@@ -28,6 +28,10 @@ inline constexpr std::string_view kTrashKind = "table-trash";
 /// cluster scope under its key. A namespace follows its parent: see `policy_key`. A built-in table has its policy in
 /// its row.
 inline constexpr std::string_view kPolicyKind = "table-policy";
+/// Key: `share_key`. No value. The node that claims the share removes it.
+inline constexpr std::string_view kOfferKind = "table-offer";
+/// Key: the table's, a slash, and the key of an object that a shared compaction may have written. No value.
+inline constexpr std::string_view kNewFileKind = "table-new-file";
 
 /// The index of a row in `job_kinds`.
 enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash, tier };
@@ -128,6 +132,7 @@ struct TableHistory {
 };
 
 /// The right to run jobs on a table. Its revision is the fence. Key: the table's, or the request's for a dry run.
+/// Under a `share_key`, it is the right to work on that share.
 struct Claim {
   static constexpr std::string_view kKind = "table-claim";
   NodeId node;
@@ -150,6 +155,14 @@ struct Heartbeat {
   Claim claim;
   metadata::Revision claim_revision = metadata::kAbsent;  ///< kAbsent: written together with the claim.
   JobProgress progress;
+};
+
+/// A part of a compaction that any node may write. Key: `share_key`.
+struct ShareRecord {
+  static constexpr std::string_view kKind = "table-share";
+  std::string description;
+  std::optional<std::string> receipt;  ///< Replaces the description when the outputs are stored.
+  std::uint64_t cpu_ms = 0;
 };
 
 /// A job that an administrator asked for. Key: its id, which sorts by time.
@@ -214,8 +227,18 @@ Task<> queue_tables(metadata::Client& client, BucketId scope, std::vector<std::s
 Task<> mark_trash_bucket(metadata::Client& client, std::string bucket);
 /// Applies one change.
 Task<> change_entry(metadata::Client& client, BucketId scope, metadata::EntryChange change);
+/// Applies the changes at most once, in the scope of the fence. After Errc::stale_attempt they were not applied.
+Task<metadata::Revision> change_fenced(metadata::Client& client, const metadata::EntryFence& fence, Changes changes);
+/// Errc::stale_attempt unless the fence is still valid.
+Task<> check_fence(metadata::Client& client, const metadata::EntryFence& fence);
 /// The changes that remove all entries of a table that no longer exists, except its claim.
 Task<Changes> forget_table(metadata::Client& client, BucketId scope, std::string table);
+
+/// The keys of a table's shares begin with its prefix, and sort by index.
+std::string share_prefix(std::string_view table);
+std::string share_key(std::string_view table, std::size_t index);
+/// Nothing for the key of any other claim.
+std::optional<TableKey> table_of_share(std::string_view key);
 
 /// One hexadecimal digit for the group, the time as in `timed_key`, and `random`.
 std::string request_id(metadata::GroupId group, UnixMs time, std::string_view random);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "file_journal.h"
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "table_metrics.h"
@@ -11,6 +12,8 @@ namespace {
 
 /// Budget that was not used within this time is lost.
 constexpr std::chrono::seconds kBurst{2};
+/// The kernel counts idle time in ticks of 10 ms.
+constexpr std::chrono::milliseconds kCpuSamplePeriod{250};
 /// A paused job notices an interruption within this time.
 constexpr std::chrono::milliseconds kPauseMax{100};
 /// These bound the polling and the memory of the jobs that wait.
@@ -18,8 +21,17 @@ constexpr std::size_t kLentSlotsMax = 64, kLentFilesMax = 80'000;
 
 }  // namespace
 
+std::uint32_t CpuBudget::update(TimePoint now) {
+  if (cores_ > 0 && (!last_ || now - last_->time >= kCpuSamplePeriod)) {
+    const CpuSample sample = sample_(now);
+    if (last_) idle_percent_ = idle_percent(*last_, sample, cores_);
+    last_ = sample;
+  }
+  return std::max(percent_, idle_percent_);
+}
+
 void CpuBudget::charge(std::chrono::nanoseconds cpu, TimePoint now) {
-  resume_at_ = std::max(resume_at_, now - kBurst) + cpu * 100 / percent_;
+  resume_at_ = std::max(resume_at_, now - kBurst) + cpu * 100 / update(now);
 }
 
 Task<> RunControl::checkpoint() {
@@ -67,6 +79,11 @@ Task<> RunControl::reclaim_slot() {
   --slots_->reclaimed;
   CO_TRY(waited);
   co_return check_interruption();
+}
+
+Task<> RunControl::announce_file(std::string_view key) {
+  if (journal_ != nullptr) CO_TRY(co_await journal_->record(key));
+  co_return Unit{};
 }
 
 void RunControl::charge(std::chrono::nanoseconds cpu) {

@@ -30,6 +30,7 @@ TableMetrics register_metrics() {
   return {all.gauge("firn_table_jobs_running", "Table maintenance jobs that are running on this node."),
           all.gauge("firn_table_requests", "Requested table jobs of the cluster that have not finished."),
           all.gauge("firn_table_queue_lag_seconds", "How long the most overdue table has waited for a node."),
+          all.gauge("firn_table_cpu_budget_percent", "CPU that table jobs may use now, in percent of one core."),
           all.counter("firn_table_job_takeovers_total", "Table jobs that this node took over from a lost attempt."),
           all.counter("firn_table_job_interruptions_total", "Table jobs on this node that ended before their result."),
           all.counter("firn_table_load_failures_total", "Automatic checks that could not load their table."),

@@ -10,6 +10,7 @@ struct TableMetrics {
   Gauge& running;
   Gauge& requests;
   Gauge& lag_seconds;
+  Gauge& cpu_budget_percent;
   Counter& takeovers;
   Counter& interruptions;
   Counter& load_failures;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "advice.h"
+#include "backlog.h"
 #include "due_times.h"
 #include "firn/base/log.h"
 #include "firn/base/sleep.h"
@@ -13,6 +14,7 @@
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/metadata/table_queue.h"
+#include "share_run.h"
 #include "space.h"
 #include "table_metrics.h"
 
@@ -80,6 +82,9 @@ TableRun::TableRun(SchedulerContext& context, CpuBudget& budget, JobSlots& slots
       control_(context, &budget, &slots) {}
 
 Task<> TableRun::execute() {
+  if (const auto shared = table_of_share(assignment_.table)) {
+    co_return co_await run_share(context_, control_, assignment_, *shared);
+  }
   const BucketId scope = assignment_.fence.scope;
   CO_TRY_LET(const auto stored, co_await read_entry(context_.metadata, scope, TableSchedule::kKind, assignment_.table));
   if (stored) {
@@ -132,6 +137,10 @@ Task<> TableRun::run_jobs() {
     co_return client_error(Errc::internal, fmt::format("The job lost its node {} times in a row.", kTakeoversMax));
   }
   if (!key->is_remote()) CO_TRY(co_await read_duties(key->bucket, false));
+  if (!key->is_remote() && !is_dry_run() && context_.has_level_4()) {
+    // An earlier attempt may have left shares and files.
+    CO_TRY(co_await offers_.emplace(context_, control_, *key, assignment_.fence).finish({}));
+  }
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
   if (key->is_remote()) CO_TRY(co_await read_duties(table.bucket.id, true));
   if (schedule_.uuid != table.version.metadata->uuid()) CO_TRY(co_await begin_schedule(table));
@@ -244,6 +253,9 @@ JobSettings TableRun::job_settings(const Policy& policy) {
     return read_hold_record(context_.metadata, assignment_.fence.scope, assignment_.table);
   };
   settings.is_compaction_on = [this] { return is_compaction_on(); };
+  const bool has_other_slots = options.node != NodeId{} || (options.automatic && options.jobs_max > 1);
+  if (offers_ && has_other_slots) settings.board = &*offers_;
+  if (context_.has_level_4()) track_backlog(settings);
   settings.tiering.stopping = [this] { return control_.interrupted(); };
   if (const std::optional<JobRequest>& request = assignment_.request) {
     if (!is_on(policy.expire)) settings.policy.expire_max_snapshots = 0;
@@ -257,6 +269,18 @@ JobSettings TableRun::job_settings(const Policy& policy) {
     settings.should_yield = [this, slice_end] { return context_.clock.steady_now() >= slice_end && others_wait_(); };
   }
   return settings;
+}
+
+void TableRun::track_backlog(JobSettings& settings) {
+  settings.note_backlog = [this](Backlog backlog) {
+    return edit_backlog(context_.metadata, assignment_.fence, [this, backlog](BacklogRecord& record) {
+      note_backlog(record, backlog, context_.now(), 24 * context_.slow_period());
+    });
+  };
+  settings.note_batch = [this](Backlog done, std::chrono::milliseconds duration) {
+    return edit_backlog(context_.metadata, assignment_.fence,
+                        [done, duration](BacklogRecord& record) { note_batch(record, done, duration); });
+  };
 }
 
 Task<bool> TableRun::is_compaction_on() {

@@ -9,6 +9,7 @@
 #include "job_kinds.h"
 #include "records.h"
 #include "run_control.h"
+#include "share_offers.h"
 #include "site_duties.h"
 #include "tables.h"
 
@@ -16,7 +17,7 @@ namespace firn::iceberg {
 
 /// A claim that this node has written.
 struct Assignment {
-  std::string table;  ///< The key.
+  std::string table;  ///< The key, or that of a share.
   Claim claim;
   metadata::EntryFence fence;
   std::optional<JobRequest> request;  ///< Unset: run the automatic jobs that are due.
@@ -47,6 +48,7 @@ class TableRun {
   Task<> read_duties(BucketId bucket, bool is_remote);
   std::optional<UnixMs> next_timer_without_paused_jobs() const;
   JobSettings job_settings(const Policy& policy);
+  void track_backlog(JobSettings& settings);
   Task<bool> is_compaction_on();
   Task<> begin_schedule(const OpenTable& table);
   Task<> run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
@@ -61,6 +63,7 @@ class TableRun {
   const Assignment assignment_;
   const std::function<bool()> others_wait_;
   RunControl control_;
+  std::optional<ShareOffers> offers_;
   TableDuties duties_;
   TableSchedule schedule_;
   std::optional<UnixMs> old_timer_ms_;

@@ -101,8 +101,7 @@ class FenceCheckingAccess final : public TableAccess {
   Task<TableVersion> load() override { return remote_->load(); }
 
   Task<TableVersion> commit(const json::array& requirements, const json::array& updates) override {
-    CO_TRY_LET(const auto claim, co_await read_entry(client_, fence_.scope, fence_.kind, fence_.key));
-    if (!claim || claim->revision != fence_.revision) co_return Errc::stale_attempt;
+    CO_TRY(co_await check_fence(client_, fence_));
     // After a promotion elsewhere, the new writer may not have the files of this commit.
     CO_TRY_LET(const metadata::BucketDuties duties, co_await metadata::read_duties(client_, bucket_));
     if (!duties.writes) co_return Errc::read_only_replica;

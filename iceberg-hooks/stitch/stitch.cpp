@@ -198,6 +198,7 @@ Result<> compare_stored(const LoadedFiles& inputs, const LoadedFiles& output, bo
 
 Task<> store_and_verify(const TableJob& job, objects::ComposeRequest request, const LoadedFiles& inputs,
                         const ManifestEntry& entry, bool lineage) {
+  CO_TRY(co_await job.control.announce_file(request.key));
   CO_TRY(co_await job.store.compose(std::move(request)));
   LoadedFiles output;
   CO_TRY(co_await load_file(job, entry, output));

@@ -113,9 +113,10 @@ bool clock_is_right(const Cluster* cluster) {
   return 2 * differing <= std::ssize(others) + 1;
 }
 
-iceberg::SchedulerOptions scheduler_options(const config::Config& config, std::uint32_t workers,
+iceberg::SchedulerOptions scheduler_options(const config::Config& config, const ResourcePlan& resources,
                                             const jobs::Brake& brake, tiers::Mover& mover) {
   const config::Config::Tables& tables = config.tables;
+  const std::uint32_t workers = resources.table_workers;
   return {
       .node = {config.cluster ? config.cluster->own : 0},
       .automatic = tables.automatic,
@@ -123,6 +124,7 @@ iceberg::SchedulerOptions scheduler_options(const config::Config& config, std::u
       .delay = tables.delay,
       .jobs_max = tables.jobs_max,
       .cpu_percent = tables.cpu_percent,
+      .borrowable_cores = resources.table_borrowable_cores,
       .worker = {.program = tables.worker_path, .memory_bytes = tables.worker_memory_bytes, .processes_max = workers},
       .brake = brake,
       .mover = &mover,
@@ -135,7 +137,7 @@ class Process final : public Server {
   Process(config::Config config, OpenFiles files, const ResourcePlan& resources, std::function<bool()> stopping)
       : config_(std::move(config)),
         files_(files),
-        table_workers_(resources.table_workers),
+        resources_(resources),
         stop_requested_(std::move(stopping)),
         runtime_(config_.io_threads, resources.pools),
         node_(runtime_, {.drives = config_.drives,
@@ -197,7 +199,7 @@ class Process final : public Server {
 
   const config::Config config_;
   const OpenFiles files_;
-  const std::uint32_t table_workers_;
+  const ResourcePlan resources_;
   const std::function<bool()> stop_requested_;
   std::atomic<bool> defers_stop_ = false;  // A signal ends no background work before the node has its turn.
   std::chrono::seconds stop_wait_{0};
@@ -400,7 +402,7 @@ void Process::mount_catalog() {
   gateway_->mount(catalog_service_->mount());
   remotes_.emplace(runtime_, node_.store());
   scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_,
-                     scheduler_options(config_, table_workers_, deletion_->brake(), buckets_->mover()));
+                     scheduler_options(config_, resources_, deletion_->brake(), buckets_->mover()));
   boost::asio::post(runtime_.io(0), [this] {
     jobs::Runner& runner = node_.jobs().runner();
     scheduler_->start(runner);

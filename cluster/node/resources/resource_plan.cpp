@@ -153,10 +153,13 @@ void grow_memory(Config& config, std::uint64_t memory, ResourcePlan& plan) {
 }
 
 /// One for each core of a job's share of the CPU budget, as far as the workers' quarter of the memory allows.
-std::uint32_t count_table_workers(const Config::Tables& tables, const ResourceLimits& limits) {
-  constexpr std::uint64_t kWorkersMax = 16;
+/// Jobs can borrow three quarters of the cores, if the task limit has ample room for more workers.
+std::uint32_t count_table_workers(const Config::Tables& tables, const ResourceLimits& limits,
+                                  std::uint64_t borrowable) {
+  constexpr std::uint64_t kWorkersMax = 16, kFreeTasksPerWorker = 128;
+  const std::uint64_t borrowed = std::min(borrowable * 3 / 4, limits.free_tasks / kFreeTasksPerWorker);
   const std::uint64_t jobs = std::max(tables.jobs_max, 1U);
-  const std::uint64_t cores = std::min<std::uint64_t>(tables.cpu_percent / 100, limits.cpus);
+  const std::uint64_t cores = std::max(std::min<std::uint64_t>(tables.cpu_percent / 100, limits.cpus), borrowed);
   const std::uint64_t fitting = usable_memory(limits) / 4 / std::max<std::uint64_t>(tables.worker_memory_bytes, 1);
   return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(std::min(cores, fitting) / jobs, 1, kWorkersMax));
 }
@@ -226,7 +229,8 @@ Result<ResourcePlan> fit_to_limits(Config& config, const ResourceLimits& limits)
   grow_background_work(config, limits);
   fit_memory(config, usable_memory(limits), plan);
   grow_memory(config, usable_memory(limits), plan);
-  plan.table_workers = count_table_workers(config.tables, limits);
+  if (!config.given.table_cpu) plan.table_borrowable_cores = static_cast<std::uint32_t>(limits.cpus);
+  plan.table_workers = count_table_workers(config.tables, limits, plan.table_borrowable_cores);
   return plan;
 }
 

@@ -3,6 +3,7 @@
 #include <functional>
 #include <optional>
 
+#include "backlog.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/table_commands.h"
 #include "job_kinds.h"
@@ -53,6 +54,21 @@ bool is_starved(const SchedulerContext& context, const TableSchedule& schedule) 
          context.now() - held.since_ms > periods * context.slow_period().count();
 }
 
+/// By the table's key: when the growth began.
+Task<std::map<std::string, UnixMs>> find_growing_backlogs(SchedulerContext& context) {
+  std::map<std::string, UnixMs> found;
+  const std::function<bool(const metadata::Entry&)> visit = [&](const metadata::Entry& entry) {
+    const BacklogRecord record = metadata::decode_value<BacklogRecord>(entry.value).value_or({});
+    if (has_grown_for_a_day(record)) found[entry.key] = record.since_ms;
+    return found.size() < kFailingTablesMax;
+  };
+  for (metadata::GroupId group; group.value < context.metadata.groups(); ++group.value) {
+    const metadata::ListEntries query{.scope = metadata::group_scope(group), .kind = std::string(BacklogRecord::kKind)};
+    CO_TRY(co_await for_each_entry(context.metadata, query, visit));
+  }
+  co_return found;
+}
+
 /// Asks the table itself, because no check may have followed its repair. Returns `known` if it cannot be loaded.
 boost::asio::awaitable<std::optional<UnixMs>> future_time_of(SchedulerContext& context, const TableKey& key,
                                                              UnixMs known) {
@@ -80,6 +96,7 @@ Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
   std::vector<std::pair<TableKey, Trouble>> found;
   std::size_t failing = 0, large = 0, misdated = 0, growing = 0, held = 0;
   const UnixMs now = context_.now();
+  CO_TRY_LET(const auto backlogs, co_await find_growing_backlogs(context_));
   const std::function<bool(const metadata::Entry&)> visit = [&](const metadata::Entry& entry) {
     const TableSchedule schedule = metadata::decode_value<TableSchedule>(entry.value).value_or({});
     if (schedule.missing > 0) return true;  // Dropped in another catalog.
@@ -93,11 +110,15 @@ Task<std::vector<TableCommands::Trouble>> TableCommands::list_troubles() {
     if (is_future(schedule.latest_time_ms, now) && misdated++ < kFailingTablesMax) {
       trouble.future_time_ms = schedule.latest_time_ms;
     }
+    // Only automatic compaction updates the record.
+    if (backlogs.contains(entry.key) && is_on(schedule.policy.compaction) && schedule.obstacle.empty()) {
+      trouble.backlog_grows_since_ms = backlogs.at(entry.key);
+    }
     failing += trouble.failure.has_value();
     const bool grows = growing < kFailingTablesMax && note_growth(schedule, now, trouble);
     growing += grows;
-    const bool is_listed =
-        trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms || grows || trouble.held;
+    const bool is_listed = trouble.failure || trouble.excess_history_bytes > 0 || trouble.future_time_ms || grows ||
+                           trouble.held || trouble.backlog_grows_since_ms;
     const auto key = TableKey::parse(entry.key);
     if (key && is_listed) found.emplace_back(*key, std::move(trouble));
     return failing < kFailingTablesMax;

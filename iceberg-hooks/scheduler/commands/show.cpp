@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 
 #include "advice.h"
+#include "backlog.h"
 #include "commands/running_job.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/json_shape.h"
@@ -64,6 +65,17 @@ Task<> describe_contents(SchedulerContext& context, const OpenTable& table, cons
   out["files"] = value_or_error(std::move(files));
   auto trash = co_await describe_trash(job);
   out["trash"] = value_or_error(std::move(trash));
+  co_return Unit{};
+}
+
+/// Adds the time to clear the backlog to the result of `describe_files`.
+Task<> describe_backlog(SchedulerContext& context, const TableKey& key, json::object& files) {
+  if (!files.contains("backlog_files")) co_return Unit{};
+  CO_TRY_LET(const auto stored, co_await read_record<BacklogRecord>(context.metadata, key.scope(), key.text()));
+  const Backlog backlog{files.at("backlog_files").to_number<std::uint64_t>(),
+                        files.at("backlog_bytes").to_number<std::uint64_t>()};
+  const auto time = time_to_clear(stored.value_or(BacklogRecord()), backlog);
+  files["backlog_seconds"] = time ? json::value(time->count()) : json::value();
   co_return Unit{};
 }
 
@@ -132,6 +144,7 @@ Task<json::object> TableCommands::show(std::string table) {
     JobSettings settings{.policy = outlook.policy, .worker = context_.options.worker};
     settings.read_holds = [&] { return read_hold_record(context_.metadata, scope, key); };
     CO_TRY(co_await describe_contents(context_, *open, settings, schedule.space, out));
+    CO_TRY(co_await describe_backlog(context_, found.key, out.at("files").as_object()));
     const json::value* partitions = find_member(child(out, "files"), "partitions");
     if (partitions) schedule.partitions = partitions->to_number<std::uint64_t>();
     CO_TRY_LET(const Advice advice, co_await read_advice(context_, found.key, document, outlook.policy, schedule));

@@ -27,6 +27,7 @@ Task<> TaskOutput::store_part() {
   if (parts_.size() == kPartsMax) co_return client_error(Errc::unprocessable, "The output file is too large.");
   if (!upload_) {
     CO_TRY_LET(key_, key_of(job_, path_));
+    CO_TRY(co_await job_.control.announce_file(key_));
     metadata::Upload upload{.key = key_, .checksum_algorithm = objects::ChecksumAlgorithm::crc64nvme};
     upload.attributes.encryption = encryption_;
     CO_TRY_LET(upload_, co_await job_.store.create_upload(job_.bucket.id, std::move(upload)));

@@ -103,12 +103,26 @@ TEST(ResourcePlan, GivesATableJobAWorkerForEachCoreOfItsBudgetThatFitsInMemory) 
   const auto workers = [](std::uint32_t cpu_percent, std::uint32_t jobs, std::uint64_t memory_mib) {
     Config config = defaults();
     config.tables = {.jobs_max = jobs, .cpu_percent = cpu_percent, .worker_memory_bytes = 512 * kMiB};
+    config.given.table_cpu = true;
     return fit_to_limits(config, {.memory_bytes = memory_mib * kMiB, .cpus = 8}).value().table_workers;
   };
   EXPECT_EQ(workers(50, 1, 65'536), 1U);
   EXPECT_EQ(workers(600, 2, 65'536), 3U);
   EXPECT_EQ(workers(6400, 1, 65'536), 8U);
   EXPECT_EQ(workers(6400, 1, 4096), 2U);
+}
+
+TEST(ResourcePlan, LendsIdleCoresToTableJobsWithinTheMemoryUnlessTheirBudgetIsSet) {
+  const auto cores_and_workers = [](bool is_given, std::uint64_t memory_mib) {
+    Config config = defaults();
+    config.tables = {.cpu_percent = 200, .worker_memory_bytes = 512 * kMiB};
+    config.given.table_cpu = is_given;
+    const ResourcePlan plan = fit_to_limits(config, {.memory_bytes = memory_mib * kMiB, .cpus = 16}).value();
+    return std::pair(plan.table_borrowable_cores, plan.table_workers * config.tables.jobs_max);
+  };
+  EXPECT_EQ(cores_and_workers(false, 65'536), std::pair(16U, 12U));
+  EXPECT_EQ(cores_and_workers(false, 8192), std::pair(16U, 4U));
+  EXPECT_EQ(cores_and_workers(true, 65'536), std::pair(0U, 2U));
 }
 
 TEST(ResourcePlan, KeepsAnExplicitSizeAndWarnsIfItDoesNotFit) {

@@ -115,6 +115,15 @@ std::string format_holds(const Json& files, std::uint64_t now_ms) {
   return out;
 }
 
+std::string format_backlog(const Json& files) {
+  if (!files.contains("backlog_files")) return "";
+  const std::uint64_t count = number_at(files, "backlog_files"), seconds = number_at(files, "backlog_seconds");
+  if (count == 0) return line("Backlog", "none");
+  const std::string time = seconds == 0 ? "speed not measured yet" : "about " + format_duration(seconds) + " to clear";
+  return line("Backlog", fmt::format("{}, {}, {}", format_count(count, "file"),
+                                     format_bytes(number_at(files, "backlog_bytes")), time));
+}
+
 std::string format_files(const Json& files) {
   if (!files.contains("data_files")) return line("Files", text_at(files, "reason") + text_at(files, "error"));
   const auto count = [&](std::string_view name) { return number_at(files, name); };
@@ -127,7 +136,7 @@ std::string format_files(const Json& files) {
                   format_count(count("deletion_vectors"), "vector"), format_bytes(count("delete_bytes"))));
   out +=
       line("Partitions", std::to_string(count("partitions"))) + line("Manifests", std::to_string(count("manifests")));
-  out += format_layout(files) + line("Compaction", text_at(files, "reason"));
+  out += format_layout(files) + line("Compaction", text_at(files, "reason")) + format_backlog(files);
   const Json skipped = object_at(files, "skipped");
   for (const auto& member : skipped) {
     out += line("Skipped", format_count(number_at(skipped, member.key()), "file") + ": " + printable(member.key()));

@@ -36,6 +36,8 @@ class JobControl {
   virtual bool lend_slot(std::size_t /*files*/) { return false; }
   /// After `lend_slot`, before further heavy work: waits for a free slot. Fails as `checkpoint` does.
   virtual Task<> reclaim_slot() { co_return Unit{}; }
+  /// Call before creating an object or an upload, so that it can be deleted if this node is lost.
+  virtual Task<> announce_file(std::string_view /*key*/) { co_return Unit{}; }
   /// Counts CPU time against the budget.
   virtual void charge(std::chrono::nanoseconds cpu) = 0;
   /// `unit` is a plural noun, such as "files". `total` is 0 if unknown.

@@ -17,6 +17,8 @@
 
 namespace firn::iceberg {
 
+class ShareBoard;
+
 enum class CompactionMethod : std::uint8_t {
   automatic,  ///< Stitches files with large row groups, and rewrites the others.
   rewrite,    ///< Never stitches.
@@ -29,6 +31,19 @@ inline constexpr std::size_t kClusterColumnsMax = 4;
 /// In UTC. It may pass midnight.
 struct DailyWindow {
   int start_minute = 0, minutes = 0;
+};
+
+/// Data files that are due for compaction.
+struct Backlog {
+  /// Opening a file takes about as long as rewriting this many bytes.
+  static constexpr std::int64_t kFileCost = 128 << 10;
+  std::uint64_t files = 0, bytes = 0;
+
+  void add_file(std::int64_t size_bytes) {
+    ++files;
+    bytes += static_cast<std::uint64_t>(size_bytes);
+  }
+  std::uint64_t cost() const { return bytes + files * kFileCost; }
 };
 
 struct CompactionOptions {
@@ -60,6 +75,12 @@ struct CompactionOptions {
   WorkerOptions worker;
   /// Asked after each commit, if set. True: return now, with `due_again` if work is left.
   std::function<bool()> should_yield;
+  /// If set, other nodes can work on a large batch.
+  ShareBoard* board = nullptr;
+  /// If set, they receive the backlog at the start of an automatic run, and the inputs of each commit with the time
+  /// that it took to write their outputs.
+  std::function<Task<>(Backlog)> note_backlog;
+  std::function<Task<>(Backlog, std::chrono::milliseconds)> note_batch;
 };
 
 /// Compacts the data files, delete files and manifests of the main branch. Cheap if nothing is due.

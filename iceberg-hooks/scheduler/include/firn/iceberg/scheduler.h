@@ -36,6 +36,8 @@ struct SchedulerOptions {
   std::chrono::milliseconds delay{20'000};
   std::uint32_t jobs_max = 1;
   std::uint32_t cpu_percent = 50;  ///< Of one core, for all jobs of this node.
+  /// The cores of this process, if jobs may exceed `cpu_percent` while they are idle. Otherwise 0.
+  std::uint32_t borrowable_cores = 0;
   WorkerOptions worker;
   const jobs::Brake& brake;
   tiers::Mover* mover = nullptr;

@@ -57,6 +57,7 @@ class TableCommands {
       std::string hold;
     };
     std::optional<Held> held = {};
+    std::optional<UnixMs> backlog_grows_since_ms = {};  ///< Set after a day of growth.
   };
   /// Up to about 100 tables with each kind of trouble. Loads only those with future times.
   Task<std::vector<Trouble>> list_troubles();

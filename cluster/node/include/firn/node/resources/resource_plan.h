@@ -24,6 +24,7 @@ struct ResourcePlan {
   unsigned drive_threads_max = 16;                     ///< See volume::DiskOptions.
   std::uint64_t thread_stack_bytes = 0;                ///< 0: the system's default.
   std::uint32_t table_workers = 1;                     ///< Processes of each table job.
+  std::uint32_t table_borrowable_cores = 0;            ///< See iceberg::SchedulerOptions.
   std::vector<std::string> notes = {}, warnings = {};  ///< For the log.
 };
 

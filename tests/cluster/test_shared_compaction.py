@@ -1,0 +1,88 @@
+"""Four nodes compact one table of 100 partitions."""
+
+import pytest
+
+from harness.backlogs import backlog_files, uncommitted
+from harness.compaction import check_snapshot, new_table
+from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
+from harness.table_jobs import await_checked, await_run
+from harness.worker_gate import WorkerGate
+
+PARTITIONS = 100
+
+
+class Backlog:
+    """Each node has taken a share, and waits at its gate."""
+
+    def __init__(self, cluster):
+        for node in cluster.nodes:
+            node.environment |= AUTOMATIC
+            node.gate = WorkerGate.of(node)
+            node.gate.close()
+        cluster.start()
+        self.cluster, self.table = cluster, new_table(cluster.nodes[0], partition_by=["region"])
+        self.files = backlog_files(self.table, PARTITIONS)
+        self.table.commit(self.files)
+        wait_for(lambda: all(node.gate.holds_a_job() for node in cluster.nodes))
+        self.committer = cluster.nodes[TableAdmin(cluster.nodes[0]).show(self.table.full_name)["running"]["node"] - 1]
+        self.others = [node for node in cluster.nodes if node is not self.committer]
+
+    def finish(self, nodes):
+        """Lets these nodes work, checks the table, and returns the job's result."""
+        for node in nodes:
+            node.gate.open()
+        admin, table = TableAdmin(nodes[0]), self.table
+        table.connect(nodes[0])
+        result = await_run(admin, table, "compact")
+        assert await_checked(admin, table.full_name)["files"]["backlog_files"] == 0
+        assert len(table.files()) == PARTITIONS
+        expected = [{"id": at, "region": f"r{at // 100}", "value": "old"} for at in range(100 * PARTITIONS)]
+        assert sorted(table.rows(), key=lambda row: row["id"]) == expected
+        check_snapshot(table)
+        assert uncommitted(nodes[0], table) == set()
+        return result
+
+    def shares(self):
+        """By living node: its part of the backlog's bytes. Repeated work counts too."""
+        total = sum(file.fields["file_size_in_bytes"] for file in self.files)
+        found = {node.number: node.metrics()["firn_table_compacted_bytes_total"] / total
+                 for node in self.cluster.living()}
+        print(f"first committer: {self.committer.number};", {node: f"{share:.0%}" for node, share in found.items()})
+        return list(found.values())
+
+
+@pytest.fixture
+def backlog(make_cluster):
+    return Backlog(make_cluster(flags=["--metrics-public"]))
+
+
+def test_all_nodes_work_on_one_table_and_one_commits(backlog):
+    result = backlog.finish(backlog.cluster.nodes)
+    assert (result["node"], result["counts"]["commits"]) == (backlog.committer.number, 1)
+    shares = backlog.shares()
+    assert min(shares) > 0 and sum(shares) == pytest.approx(1)
+
+
+@pytest.mark.parametrize("role", ["committer", "other", "leader"])
+def test_kill_9_loses_no_row_and_leaks_no_file(backlog, role):
+    cluster = backlog.cluster
+    victim = {"committer": backlog.committer, "other": backlog.others[-1], "leader": cluster.leader()}[role]
+    victim.gate.open()
+    wait_for(lambda: uncommitted(victim, backlog.table, ".parquet"))
+    victim.kill()
+    cluster.wait_until(lambda: cluster.drives_in() == 6, 60)
+    assert backlog.finish(cluster.living())["node"] != victim.number
+    assert min(backlog.shares()) > 0
+
+
+def test_the_committer_repeats_a_share_that_hangs_and_one_whose_result_was_changed(backlog):
+    hung, quick, third = backlog.others
+    quick.gate.open()
+    path = wait_for(lambda: uncommitted(quick, backlog.table, ".share")).pop()
+    objects = backlog.table.objects
+    objects.put(path, objects.get(path).replace(b"old", b"new"))  # The bounds of a column.
+    assert backlog.finish([backlog.committer, quick, third])["counts"]["shares_repeated"] == 2
+
+    hung.gate.open()
+    wait_for(lambda: hung.metrics()["firn_table_jobs_running"] == 0)
+    assert uncommitted(hung, backlog.table) == set()
