@@ -16,7 +16,7 @@ def test_a_cluster_starts_from_minios_command_line(make_cluster):
     for node in cluster.nodes:
         node.await_ready()
     cluster.nodes[0].client(retries=5).put_object(Bucket="lake", Key="k", Body=b"x" * 100_000)
-    assert cluster.nodes[3].client().get_object(Bucket="lake", Key="k")["Body"].read() == b"x" * 100_000
+    assert cluster.nodes[3].client().get_object(Bucket="lake", Key="/k")["Body"].read() == b"x" * 100_000
     cluster.wait_until(lambda: "erasure coding 2+2" in cluster.nodes[0].log_text(), 20)
 
 
