@@ -13,6 +13,7 @@
 #include "firn/gateway/table_files.h"
 #include "firn/iceberg/qualified_name.h"
 #include "firn/identity/decision.h"
+#include "firn/metadata/dialect.h"
 #include "firn/objects/store.h"
 #include "firn/policy/scoped_actions.h"
 #include "identity_request.h"
@@ -108,7 +109,7 @@ Result<PrincipalPtr> principal_of(const IdentityRequest& request, const identity
 }
 
 /// The name of the resource within the bucket, as the gateway and the catalog pass it.
-Result<std::string> resource_name(const IdentityRequest& request) {
+Result<std::string> resource_name(const IdentityRequest& request, const std::string& key) {
   const std::string table = request.text("table"), name_space = request.text("namespace");
   const bool in_catalog = boost::istarts_with(request.text("action"), "s3tables:") ||
                           policy::find_scoped_action(request.text("action")) != nullptr;
@@ -119,7 +120,7 @@ Result<std::string> resource_name(const IdentityRequest& request) {
     return iceberg::invalid("A key or namespace needs a bucket.");
   }
   if (!table.empty() && name_space.empty()) return iceberg::invalid("A table needs a namespace.");
-  if (!in_catalog || name_space.empty()) return request.text("key");
+  if (!in_catalog || name_space.empty()) return key;
   // Encoded as the catalog does in its ARNs.
   const std::string levels = percent_encoded(name_space, "-_.");
   return table.empty() ? "namespace/" + levels : "table/" + levels + "/" + percent_encoded(table, "-_");
@@ -127,6 +128,7 @@ Result<std::string> resource_name(const IdentityRequest& request) {
 
 /// The stored state that a decision depends on. A bucket or object that does not exist is left out.
 struct Stored {
+  std::string key;  ///< In the bucket's dialect.
   std::optional<BucketId> bucket;
   objects::BucketSettingsPtr settings;
   const gateway::BucketAccess* access = nullptr;
@@ -135,6 +137,7 @@ struct Stored {
 
 Task<Stored> read_stored(objects::Store& store, std::string bucket_name, std::string key) {
   Stored stored;
+  stored.key = key;
   if (bucket_name.empty()) co_return stored;
   const auto bucket = co_await store.metadata().find_bucket(bucket_name);
   if (bucket.code() == Errc::no_such_bucket) co_return stored;
@@ -143,7 +146,10 @@ Task<Stored> read_stored(objects::Store& store, std::string bucket_name, std::st
   CO_TRY_LET(stored.settings, co_await store.settings().read(bucket->id));
   CO_TRY_LET(stored.access, gateway::bucket_access(*stored.settings, bucket_name));
   if (key.empty()) co_return stored;
-  auto found = co_await store.metadata().find_object(bucket->id, key, false);
+  if (stored.settings->find(metadata::kDialectKey) != nullptr) {
+    CO_TRY_LET(stored.key, metadata::minio_key(std::move(key)));
+  }
+  auto found = co_await store.metadata().find_object(bucket->id, stored.key, false);
   if (found) stored.object = std::move(found->object);
   if (!found && found.code() != Errc::no_such_key) co_return found.error();
   co_return stored;
@@ -169,7 +175,7 @@ Task<json::object> explain(const IdentityRequest& request, const identity::Snaps
                            metadata::Client& client) {
   constexpr std::string_view kReasons[]{"owner", "statement", "acl", "explicit_deny", "no_allow", "outside_limit"};
   CO_TRY_LET(const PrincipalPtr principal, principal_of(request, snapshot));
-  CO_TRY_LET(const std::string name, resource_name(request));
+  CO_TRY_LET(const std::string name, resource_name(request, stored.key));
   CO_TRY_LET(GivenContext context, GivenContext::of(request));
   const std::string action = request.text("action");
   std::string arn;

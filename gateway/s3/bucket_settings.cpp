@@ -127,7 +127,6 @@ Task<Reply> get_bucket_setting(Request& request) {
   Reply reply;
   reply.add("Content-Type", std::string(setting.content_type));
   CO_TRY_LET(reply.content, std::move(content));
-  if (setting.subresource == kPolicySetting) unmark_policy_dialect(request, reply);
   co_return reply;
 }
 
@@ -138,7 +137,7 @@ Task<Reply> put_bucket_setting(Request& request) {
   CO_TRY_LET(const Document document, co_await read_document(request, kSettingBytesMax));
   CO_TRY_LET(std::string value, setting.parse(document.text));
   if (setting.subresource == "policy") {
-    CO_TRY_LET(value, mark_policy_dialect(request, std::move(value)));
+    CO_TRY_LET(value, keep_policy_dialect(request, std::move(value)));
   }
   if (setting.check != nullptr && !value.empty()) CO_TRY(co_await setting.check(request, value));
   CO_TRY(co_await write_setting(*request.store, bucket, setting.subresource, std::move(value)));

@@ -243,7 +243,7 @@ Task<Reply> get_bucket_location(Request& request) {
   const std::string_view region = bucket_region(bucket, request.region);
   if (region != kUsEast1) xml.raw(region);
   Reply reply = xml_reply(std::move(xml));
-  add_dialect_header(reply, request);
+  if (has_minio_dialect(request)) reply.add(std::string(metadata::kDialectHeader), "minio");
   co_return reply;
 }
 

@@ -3,6 +3,7 @@
 
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
+#include "firn/metadata/dialect.h"
 #include "firn/metadata/upload_id.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/names.h"
@@ -184,7 +185,8 @@ Task<> check_initiated_time(const Request& request, BucketId bucket, Uuid id) {
 
 std::string location_of(const Request& request) {
   std::string path(request.raw_path);
-  if (has_minio_dialect(request) && request.key.find("//") == std::string::npos) path = with_single_slashes(path);
+  if (has_minio_dialect(request) && request.key.find("//") == std::string::npos)
+    path = metadata::with_single_slashes(path);
   return (request.tls ? "https://" : "http://") + request.host + path;
 }
 

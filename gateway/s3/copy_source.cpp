@@ -2,6 +2,7 @@
 
 #include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
+#include "firn/metadata/dialect.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
 #include "firn/objects/store.h"
@@ -71,7 +72,7 @@ Result<SourceName> copy_source_of(const Request& request) {
   TRY_LET(SourceName source, parse_copy_source(header));
   if (!has_minio_dialect(request, source.bucket)) return source;
   TRY_LET(source, parse_copy_source(header, PlusSign::plus));
-  TRY_LET(source.key, minio_key(std::move(source.key)));
+  TRY_LET(source.key, metadata::minio_key(std::move(source.key)));
   return source;
 }
 

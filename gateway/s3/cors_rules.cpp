@@ -162,14 +162,8 @@ Result<std::string> render_cors(std::string_view value) {
 std::string cors_for_origins(std::vector<std::string> origins) {
   if (origins.empty()) return {};
   // A browser ignores "*" for a request with credentials.
-  Texts exposed{"ETag",
-                "Content-Disposition",
-                "Content-Range",
-                "Date",
-                "x-amz-delete-marker",
-                "x-amz-request-id",
-                "x-amz-version-id",
-                "*"};
+  Texts exposed{"ETag", "Accept-Ranges",       "Content-Disposition", "Content-Encoding", "Content-Range",
+                "Date", "x-amz-delete-marker", "x-amz-request-id",    "x-amz-version-id", "*"};
   return metadata::encode_value(Rules{{{.origins = std::move(origins),
                                         .methods = Texts(kMethods.begin(), kMethods.end()),
                                         .headers = {"*"},

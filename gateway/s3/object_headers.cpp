@@ -89,6 +89,15 @@ void replace_header(Reply& reply, std::string_view name, const std::string& valu
   reply.add(std::string(name), value);
 }
 
+/// Browsers run no script of these types, and may not show them in a sandbox. Of a list, they use the last type.
+bool is_passive_content(const Reply& reply) {
+  return std::ranges::any_of(reply.headers, [](const auto& header) {
+    const auto& [name, type] = header;
+    return name == "Content-Type" && type.find_first_of(",+") == std::string::npos &&
+           (type == "application/pdf" || type.starts_with("audio/") || type.starts_with("video/"));
+  });
+}
+
 /// Header families whose neglect would change what the client was promised.
 constexpr auto kUnsupportedPrefixes = std::to_array<std::string_view>({
     "x-amz-object-lock-",
@@ -213,6 +222,10 @@ Result<> apply_response_overrides(Reply& reply, const Request& request) {
                               *value);
     }
     replace_header(reply, overriding.header, *value);
+    // Anybody can write an unsigned link, and could otherwise have an uploaded image run as a page of this origin.
+    if (request.identity.access_key.empty() && !is_passive_content(reply)) {
+      replace_header(reply, "Content-Security-Policy", "sandbox");
+    }
   }
   return Unit{};
 }

@@ -16,7 +16,6 @@ firn_library(policy
     statement.h
   HEADERS
     include/firn/policy/minio_actions.h
-    include/firn/policy/minio_mark.h
     include/firn/policy/policy.h
     include/firn/policy/scoped_actions.h
   DEPS base

@@ -10,7 +10,6 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/try.h"
-#include "firn/policy/minio_mark.h"
 #include "statement.h"
 
 namespace firn::policy {
@@ -75,23 +74,6 @@ Result<MinioDocument> from_minio(std::string_view text, Kind kind, std::string_v
   result.document = json::serialize(document);
   TRY(parse_statements(result.document, kind, bucket));
   return result;
-}
-
-bool has_no_statements(std::string_view text) {
-  const auto document = parse_policy_json(text, Kind::bucket);
-  const json::value* const list = document ? document->if_contains("Statement") : nullptr;
-  return list != nullptr && list->is_array() && list->get_array().empty();
-}
-
-std::optional<std::string> without_minio_mark(std::string_view text) {
-  const auto marked = parse_policy_json(text, Kind::bucket);
-  const json::value* const id = marked ? marked->if_contains("Id") : nullptr;
-  if (id == nullptr || *id != json::string(kMinioPolicyId)) return std::nullopt;
-  json::object document;
-  for (const auto& member : *marked) {
-    if (member.key() != "Id") document[member.key() == "ID" ? "Id" : member.key()] = member.value();
-  }
-  return json::serialize(document);
 }
 
 }  // namespace firn::policy

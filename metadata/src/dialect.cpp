@@ -1,5 +1,6 @@
 #include "firn/metadata/dialect.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,23 @@ std::optional<BucketDialect> parse_dialect(std::string_view name) {
 
 InitialEntry minio_dialect_entry() {
   return {std::string(kDialectKind), std::string(kDialectKey), encode_value(StoredDialect{BucketDialect::minio})};
+}
+
+std::string with_single_slashes(std::string path) {
+  path.erase(std::unique(path.begin(), path.end(), [](char a, char b) { return a == '/' && b == '/'; }), path.end());
+  return path;
+}
+
+Result<std::string> minio_key(std::string sent) {
+  if (!sent.starts_with('/')) return sent;
+  const std::string key = with_single_slashes(std::move(sent)), path = key + '/';
+  if (key != "/" && path.find("/./") == std::string::npos && path.find("/../") == std::string::npos) {
+    return key.substr(1);
+  }
+  return client_error(
+      Errc::invalid_argument,
+      "The bucket has MinIO's dialect. A key that starts with a slash needs a name, and cannot have the "
+      "segments . and ..");
 }
 
 Task<> set_dialect(Client& client, BucketId bucket, BucketDialect dialect) {

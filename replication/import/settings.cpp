@@ -154,7 +154,7 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
   CO_TRY_LET(auto document, co_await read(subresource, known));
   if (!known) co_return parsed;
   if (document && !configures_something(*document)) document.reset();
-  if (document && subresource == std::string_view("policy") && source_.has_minio_dialect()) {
+  if (document && subresource == std::string_view("policy") && source_.is_minio()) {
     document = documents::minio_bucket_policy(destination_.report->name, *document).value_or(*document);
   }
   auto entry = documents::access_setting(subresource, destination_.report->name, document);
@@ -167,8 +167,8 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
 }
 
 Task<> Settings::copy_dialect() {
-  CO_TRY(co_await source_.detect_dialect());
-  if (!source_.has_minio_dialect()) co_return Unit{};
+  CO_TRY_LET(const bool is_wanted, co_await source_.has_minio_dialect());
+  if (!is_wanted) co_return Unit{};
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await session_.store.metadata().read(query));
   std::string obstacle = "Run `firn raise-level`, and repeat the import.";

@@ -131,24 +131,18 @@ Task<bool> Source::responds() {
   co_return response&& is_success(*response);
 }
 
-void Source::note_dialect(const Response& response) {
-  const bool has_own_code = !is_success(response) && response.body.find("<Code>XMinio") != std::string::npos;
-  if (has_own_code || response.header("server").starts_with("MinIO")) is_minio_ = true;
-  has_minio_dialect_ = is_minio_ || response.header(metadata::kDialectHeader) == "minio";
-}
-
 // A proxy may replace the Server header, but only MinIO rejects ".." in any parameter, with a code of its own.
-Task<> Source::detect_dialect() {
+Task<bool> Source::has_minio_dialect() {
   const Request request = client_->sign("GET", {}, {{"location", ""}, {"x-id", ".."}}, {});
   CO_TRY_LET(const Response response, co_await client_->http().send(request));
-  note_dialect(response);
-  co_return Unit{};
+  is_minio_ = response.header("server").starts_with("MinIO") || response.body.find("<Code>XMinio") != std::string::npos;
+  co_return is_minio_ || response.header(metadata::kDialectHeader) == "minio";
 }
 
 Task<std::optional<std::string>> Source::document(std::string subresource) {
   const Request request = client_->sign("GET", {}, {{subresource, ""}}, {});
   CO_TRY_LET(Response response, co_await client_->http().send(request));
-  note_dialect(response);
+  is_minio_ |= response.header("server").starts_with("MinIO");
   was_unserved_ = response.status == 400 && response.body.find("<Code>InvalidArgument<") != std::string::npos;
   std::optional<std::string> found;
   if (is_success(response)) {

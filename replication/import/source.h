@@ -61,9 +61,10 @@ class Source {
   Task<outbound::Response> head(const std::string& key, const SourceVersion& version, Fields query);
   Task<metadata::NameValues> tags(const std::string& key, const SourceVersion& version);
 
-  Task<> detect_dialect();
-  /// That of the bucket after `detect_dialect`, and that of the document after a later `document`.
-  bool has_minio_dialect() const { return has_minio_dialect_; }
+  /// Whether the store is MinIO, or a Firn whose bucket has that dialect.
+  Task<bool> has_minio_dialect();
+  /// By the responses to `has_minio_dialect` and `document`.
+  bool is_minio() const { return is_minio_; }
   /// The store rejected the latest `document` as one that it does not know. Google Cloud Storage does.
   bool was_unserved() const { return was_unserved_; }
   bool lists_versions() const { return bucket_.lists_versions; }
@@ -73,7 +74,6 @@ class Source {
   outbound::Request sign(std::string method, const std::string& key, const SourceVersion& version, Fields query,
                          Fields headers) const;
   Task<outbound::Response> read_error(outbound::Download& download) const;
-  void note_dialect(const outbound::Response& response);
   Error rejection(const outbound::Response& response) const;
   Error read_failure(const outbound::Response& response) const;
 
@@ -81,7 +81,6 @@ class Source {
   const SourceBucket bucket_;
   const std::shared_ptr<outbound::S3Client> client_;
   bool is_minio_ = false;
-  bool has_minio_dialect_ = false;
   bool was_unserved_ = false;
 };
 

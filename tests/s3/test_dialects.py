@@ -4,10 +4,12 @@ import json
 
 import pyarrow
 import pytest
+from pyiceberg.catalog.sql import SqlCatalog
+from pyiceberg.exceptions import BadRequestError
 
 from harness import sites
 from harness.bucket_access import open_to, post_form, signed_fields
-from harness.catalog import pyiceberg_catalog
+from harness.catalog import pyiceberg_catalog, s3_keys
 from harness.dialects import as_minio, dialect_of, keys_of, set_dialect
 from harness.firn import Firn
 from harness.identities import allow, anonymous, deny, document, error_code, make_user, root, unique
@@ -97,6 +99,8 @@ def test_a_dropped_slash_does_not_pass_a_deny(server, s3, media, key, rules):
     assert user.wire().get(f"/{media}/{key}", raw_path=f"/{media}/{key.replace('/', '%2F')}").code == "AccessDenied"
     for target in (media, new_bucket(server)):
         assert error_code(user.s3.copy_object, Bucket=target, Key="c", CopySource=f"{media}/{key}") == "AccessDenied"
+    explained = Firn(server).run("policy", "explain", "s3:GetObject", f"{media}/{key}", "--user", user.name)
+    assert "Denied" in explained.stdout
     assert user.s3.get_object(Bucket=media, Key="/open")["Body"].read() == b"kept"
     assert s3.get_object(Bucket=media, Key=key)["Body"].read() == b"kept"
 
@@ -140,10 +144,40 @@ def test_a_public_policy_is_read_back_as_sent_and_an_empty_one_removes_it(s3, wi
     assert wire.get(f"/{media}/missing", sign=False).status == 404
     link = wire.get(f"/{media}/k", query={"response-content-disposition": "attachment"}, sign=False)
     assert link.headers["content-disposition"] == "attachment"
+    page = wire.get(f"/{media}/k", query={"response-content-type": "text/html"}, sign=False)
+    assert page.headers["content-security-policy"] == "sandbox"
     misspelled = open_to(media, "s3:*", Conditions={"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}})
     assert error_code(s3.put_bucket_policy, Bucket=media, Policy=misspelled) == "MalformedPolicy"
     s3.put_bucket_policy(Bucket=media, Policy=document())
     assert [wire.get(f"/{media}/{key}", sign=False).status for key in ("k", "missing")] == [403, 403]
+
+
+@pytest.mark.parametrize(("mark", "status"), [({}, 403), ({"Id": "firn:minio"}, 200)])
+def test_writing_a_policy_again_does_not_change_its_rules(s3, wire, media, mark, status):
+    s3.put_bucket_versioning(Bucket=media, VersioningConfiguration={"Status": "Enabled"})
+    version = s3.put_object(Bucket=media, Key="k", Body=b"x")["VersionId"]
+    s3.delete_object(Bucket=media, Key="k")
+    for element in (mark, {}):
+        s3.put_bucket_policy(Bucket=media, Policy=json.dumps(json.loads(open_to(media, "s3:GetObject")) | element))
+        assert wire.get(f"/{media}/k", query={"versionId": version}, sign=False).status == status
+
+
+def test_the_change_is_refused_while_the_policy_names_a_leading_slash(server, s3, bucket):
+    statement = deny("s3:GetObject", f"arn:aws:s3:::{bucket}//private/*", Principal="*")
+    s3.put_bucket_policy(Bucket=bucket, Policy=document(statement))
+    assert "policy names" in Firn(server).refused("bucket", "set", bucket, "--dialect", "minio")
+
+
+def test_a_table_whose_files_could_not_be_guarded_is_not_registered(server, media):
+    catalog, rows = pyiceberg_catalog(server, media), pyarrow.table({"id": [1]})
+    other = SqlCatalog("other", uri="sqlite:///:memory:", warehouse=f"s3://{media}/other", **s3_keys(server),
+                       **{"s3.endpoint": server.endpoint, "py-io-impl": "pyiceberg.io.fsspec.FsspecFileIO"})
+    for each in (catalog, other):
+        each.create_namespace("db")
+    table = other.create_table("db.t", rows.schema, properties={"write.data.path": f"s3://{media}//data"})
+    table.append(rows)
+    with pytest.raises(BadRequestError, match="Cannot guard /data/"):
+        catalog.register_table("db.t", table.metadata_location)
 
 
 def test_a_form_gets_the_type_of_its_extension_unless_that_runs_scripts(server, s3, media):

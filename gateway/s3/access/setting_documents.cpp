@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <boost/beast/core/string.hpp>
+#include <boost/json/parse.hpp>
 #include <utility>
 
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
-#include "firn/policy/minio_mark.h"
 #include "s3/handlers.h"
-#include "s3/minio/dialect.h"
 #include "s3/owner.h"
 #include "s3/xml_reader.h"
 #include "s3/xml_writer.h"
@@ -33,8 +32,11 @@ constexpr auto kBlockFlags = std::to_array<BlockFlag>({
     {"RestrictPublicBuckets", &PublicAccessBlock::restrict_buckets},
 });
 
-bool has_minio_rules(const AccessSettings& settings) {
-  return settings.policy() != nullptr && settings.policy()->dialect() == policy::Dialect::minio;
+bool has_no_statements(std::string_view policy) {
+  boost::system::error_code ignored;
+  const boost::json::value document = boost::json::parse(policy, ignored);
+  const boost::json::value* const list = document.find_pointer("/Statement", ignored);
+  return list != nullptr && list->is_array() && list->get_array().empty();
 }
 
 }  // namespace
@@ -48,26 +50,17 @@ Result<std::string> render_bucket_policy(std::string_view value) {
   return std::move(stored.document);
 }
 
-Result<std::string> mark_policy_dialect(const Request& request, std::string value) {
+Result<std::string> keep_policy_dialect(const Request& request, std::string value) {
   TRY_LET(const AccessSettings* settings, access_settings(request));
-  const bool keeps_mark = has_minio_rules(*settings) && request.header("User-Agent").starts_with("MinIO (");
-  if (!keeps_mark && !settings->has_minio_dialect()) return value;
   TRY_LET(const std::string document, render_bucket_policy(value));
-  if (policy::has_no_statements(document)) return std::string();
+  if (settings->has_minio_dialect() && has_no_statements(document)) return std::string();
+  const bool is_minio_client = request.header("User-Agent").starts_with("MinIO (");
+  if (!is_minio_client && !settings->has_minio_dialect()) return value;
+  if (settings->policy() == nullptr || settings->policy()->dialect() != policy::Dialect::minio) return value;
   TRY_LET(const policy::MinioDocument marked, policy::from_minio(document, policy::Kind::bucket, request.bucket));
-  // An unknown element might be a misspelled condition, without which the statement allows too much.
-  if (!marked.warnings.empty() && settings->has_minio_dialect()) {
-    return client_error(Errc::malformed_policy, "The policy has an element that MinIO's dialect does not know.");
-  }
+  // An unknown element might be a misspelled condition. AWS's rules reject it.
+  if (!marked.warnings.empty() && !is_minio_client) return value;
   return parse_bucket_policy(marked.document);
-}
-
-void unmark_policy_dialect(const Request& request, Reply& reply) {
-  if (!has_minio_dialect(request)) return;
-  if (auto unmarked = policy::without_minio_mark(reply.content)) {
-    reply.content = *std::move(unmarked);
-    add_dialect_header(reply, request);
-  }
 }
 
 Task<> check_bucket_policy(const Request& request, std::string_view value) {

@@ -14,11 +14,9 @@ Result<std::string> parse_bucket_policy(std::string_view document);
 Result<std::string> render_bucket_policy(std::string_view value);
 /// Errc::malformed_policy, and access_denied for a public policy that the public access block forbids.
 Task<> check_bucket_policy(const Request& request, std::string_view value);
-/// Returns the value to store, which is empty to remove the policy. It has MinIO's rules in a bucket with that dialect.
-/// Elsewhere it keeps them if a MinIO client replaces it, because `mc anonymous set` writes it back without its Id.
-Result<std::string> mark_policy_dialect(const Request& request, std::string value);
-/// A bucket with MinIO's dialect returns the policy without the mark, because tools compare it with what they sent.
-void unmark_policy_dialect(const Request& request, Reply& reply);
+/// Returns the value to store, which is empty to remove the policy. A policy keeps MinIO's rules if a MinIO client
+/// replaces it, or any client in a bucket with MinIO's dialect: they write it without its Id.
+Result<std::string> keep_policy_dialect(const Request& request, std::string value);
 
 Result<std::string> parse_public_block(std::string_view document);
 Result<std::string> render_public_block(std::string_view value);

@@ -7,9 +7,9 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/try.h"
+#include "firn/metadata/dialect.h"
 #include "s3/access/access_settings.h"
 #include "s3/authorization.h"
-#include "s3/error_elements.h"
 #include "s3/handlers.h"
 #include "s3/request_access.h"
 
@@ -18,13 +18,34 @@ namespace {
 
 using ExtensionType = std::pair<std::string_view, std::string_view>;
 /// Without the types that run scripts in a browser, because a form's policy may let its sender choose the file's name.
-constexpr auto kTypesByExtension = std::to_array<ExtensionType>(
-    {{".avif", "image/avif"}, {".bmp", "image/bmp"},         {".css", "text/css"},        {".csv", "text/csv"},
-     {".gif", "image/gif"},   {".gz", "application/gzip"},   {".heic", "image/heic"},     {".jpeg", "image/jpeg"},
-     {".jpg", "image/jpeg"},  {".json", "application/json"}, {".mov", "video/quicktime"}, {".mp3", "audio/mpeg"},
-     {".mp4", "video/mp4"},   {".ogg", "audio/ogg"},         {".pdf", "application/pdf"}, {".png", "image/png"},
-     {".tif", "image/tiff"},  {".tiff", "image/tiff"},       {".txt", "text/plain"},      {".wav", "audio/x-wav"},
-     {".webm", "video/webm"}, {".webp", "image/webp"},       {".zip", "application/zip"}});
+constexpr auto kTypesByExtension = std::to_array<ExtensionType>({
+    {".avif", "image/avif"},
+    {".bmp", "image/bmp"},
+    {".css", "text/css"},
+    {".csv", "text/csv"},
+    {".gif", "image/gif"},
+    {".gz", "application/gzip"},
+    {".heic", "image/heic"},
+    {".jpeg", "image/jpeg"},
+    {".jpg", "image/jpeg"},
+    {".json", "application/json"},
+    {".mov", "video/quicktime"},
+    {".mp3", "audio/mpeg"},
+    {".mp4", "video/mp4"},
+    {".ogg", "audio/ogg"},
+    {".pdf", "application/pdf"},
+    {".png", "image/png"},
+    {".tif", "image/tiff"},
+    {".tiff", "image/tiff"},
+    {".txt", "text/plain"},
+    {".wav", "audio/x-wav"},
+    {".webm", "video/webm"},
+    {".webp", "image/webp"},
+    {".zip", "application/zip"},
+    {".docx", "application/vnd.openxmlformats-officedocument.wordprocessingml.document"},
+    {".pptx", "application/vnd.openxmlformats-officedocument.presentationml.presentation"},
+    {".xlsx", "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"},
+});
 
 /// MinIO takes an empty value for an absent one.
 bool is_empty_version(const Query::Parameter& parameter) {
@@ -38,31 +59,14 @@ bool has_minio_dialect(const Request& request, std::string_view bucket) {
   return known != nullptr && known->access != nullptr && AccessSettings::of(*known->access).has_minio_dialect();
 }
 
-std::string with_single_slashes(std::string path) {
-  path.erase(std::unique(path.begin(), path.end(), [](char a, char b) { return a == '/' && b == '/'; }), path.end());
-  return path;
-}
-
-Result<std::string> minio_key(std::string sent) {
-  if (!sent.starts_with('/')) return sent;
-  const std::string key = with_single_slashes(sent);
-  const std::string path = key + '/';
-  if (key != "/" && path.find("/./") == std::string::npos && path.find("/../") == std::string::npos) {
-    return key.substr(1);
-  }
-  return invalid_argument(
-      R"(The bucket has MinIO's dialect. A key that starts with a slash needs a name, and cannot contain "." or "..".)",
-      "key", sent);
-}
-
 Result<std::string> stored_key(const Request& request, std::string sent) {
-  if (has_minio_dialect(request)) return minio_key(std::move(sent));
+  if (has_minio_dialect(request)) return metadata::minio_key(std::move(sent));
   return sent;
 }
 
 Result<> translate_from_minio(Request& request) {
   if (request.key.starts_with('/')) {
-    TRY_LET(request.key, minio_key(request.key));
+    TRY_LET(request.key, metadata::minio_key(request.key));
   }
   if (std::ranges::any_of(request.query.parameters(), is_empty_version)) {
     std::vector<Query::Parameter> parameters = request.query.parameters();
@@ -83,11 +87,6 @@ std::string_view guessed_type(const Request& request) {
     if (key.ends_with(extension)) return type;
   }
   return "application/octet-stream";
-}
-
-void add_dialect_header(Reply& reply, const Request& request) {
-  if (!has_minio_dialect(request)) return;
-  reply.add(std::string(metadata::kDialectHeader), std::string(to_string(metadata::BucketDialect::minio)));
 }
 
 }  // namespace firn::gateway

@@ -12,12 +12,6 @@ namespace firn::gateway {
 bool has_minio_dialect(const Request& request, std::string_view bucket);
 inline bool has_minio_dialect(const Request& request) { return has_minio_dialect(request, request.bucket); }
 
-std::string with_single_slashes(std::string path);
-
-/// The key that MinIO stores for `sent`. If it starts with a slash, its empty segments are dropped: "/a//b/" is "a/b/".
-/// Errc::invalid_argument if such a key has no other segment, or has "." or "..".
-Result<std::string> minio_key(std::string sent);
-
 /// The key that `sent` names in the request's bucket. Call it before a right to that key is decided.
 Result<std::string> stored_key(const Request& request, std::string sent);
 
@@ -30,8 +24,5 @@ bool ignores_acls(const Request& request);
 /// The content type of an upload that names none. MinIO takes it from the key's extension for a form and for an empty
 /// header. Otherwise it is empty.
 std::string_view guessed_type(const Request& request);
-
-/// Tells `firn bucket show` and another Firn's import about the dialect.
-void add_dialect_header(Reply& reply, const Request& request);
 
 }  // namespace firn::gateway

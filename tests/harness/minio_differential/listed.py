@@ -104,7 +104,7 @@ def _(exchange, fact):
     return (code in ("XMinioInvalidObjectName", "XMinioInvalidResourceName", "BucketAlreadyOwnedByYou")
             or (code == "InvalidStorageClass" and "STANDARD_IA" in text)
             or (code in ("InvalidTag", "MalformedXML", "MalformedPOSTRequest") and re.search("é|%C3%A9", text))
-            or (code == "MalformedPolicy" and re.search(r'2008-10-17|\["s3:ListBucket"\]', text))
+            or (code == "MalformedPolicy" and "2008-10-17" in text)
             or (code == "InvalidRequest" and request.operation == "CopyObject" and len(set(keys(request))) == 1)
             or (code == "NoSuchUpload" and request.operation == "CompleteMultipartUpload")
             or (code == "NotImplemented" and request.operation.startswith("ListObject"))
@@ -121,6 +121,14 @@ def _(exchange, fact):
         or (firn.get("code") == "InvalidTag" and "aws:x" in f"{request.headers}{request.form}{request.body}")
         or (firn.get("code") == "InvalidTag" and request.operation == "CopyObject")
         or (request.caller == "anonymous" and firn["status"] == 405 and "policy" in request.query))
+
+
+@listed("A new policy has the rules of AWS")
+def _(exchange, fact):
+    request = exchange.request
+    is_denied = exchange.firn["status"] == 403 or "AccessDenied" in exchange.firn.get("/Error/Code", [])
+    names_more = re.search("(?i)version|tagging|attributes|if-match", f"{request.query}{request.headers}{request.body}")
+    return request.caller == "anonymous" and is_denied and (names_more or request.operation == "CopyObject")
 
 
 @listed("Unusual conditions and ranges follow AWS")

@@ -9,10 +9,11 @@ import urllib.parse
 from harness import sigv4
 from harness.wire import md5_header
 
-# These describe the server or the connection.
+# These describe the server or the connection, or are meant for browsers.
 IGNORED_HEADERS = re.compile(
     "date|server|connection|vary|transfer-encoding|accept-ranges|x-amz-(request-id|id-2)|x-ratelimit-.*|x-firn-.*|"
-    "x-minio-error-.*|strict-transport-security|x-xss-protection|x-content-type-options|access-control-expose-headers")
+    "x-minio-error-.*|strict-transport-security|content-security-policy|x-xss-protection|x-content-type-options|"
+    "access-control-expose-headers")
 # Only their presence is compared.
 OWN_VALUES = re.compile(r"last-modified|.*/(LastModified|Initiated|ID|DisplayName|(Next)?ContinuationToken)")
 ENCODED = re.compile(r".*/(Key|Prefix|Delimiter|StartAfter|(Next)?(Key)?Marker)")

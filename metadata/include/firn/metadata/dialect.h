@@ -22,7 +22,7 @@ inline constexpr std::string_view kDialectKind = "s3-setting", kDialectKey = "di
 /// Earlier releases would ignore the entry.
 inline constexpr std::uint32_t kLevelOfDialects = 4;
 
-/// A response with this header, and the value "minio", describes a bucket or a policy of that dialect.
+/// GetBucketLocation has this header, with the value "minio", for `firn bucket show` and another Firn's import.
 inline constexpr std::string_view kDialectHeader = "x-firn-dialect";
 
 std::string_view to_string(BucketDialect dialect);
@@ -30,6 +30,12 @@ std::optional<BucketDialect> parse_dialect(std::string_view name);
 
 /// The entry of a bucket with MinIO's dialect.
 InitialEntry minio_dialect_entry();
+
+std::string with_single_slashes(std::string path);
+
+/// The key that MinIO stores for `sent`. If it starts with a slash, its empty segments are dropped: "/a//b/" is "a/b/".
+/// Errc::invalid_argument if such a key has no other segment, or has "." or "..".
+Result<std::string> minio_key(std::string sent);
 
 /// Errc::feature_level_required, and invalid_bucket_state if a key would become unreachable.
 Task<> set_dialect(Client& client, BucketId bucket, BucketDialect dialect);
