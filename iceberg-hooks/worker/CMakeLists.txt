@@ -66,7 +66,7 @@ firn_tool(firn-table-worker
     program/rewrite.h
     program/server_host.cpp
     program/server_host.h
-  DEPS base iceberg_format iceberg_parquet iceberg_tasks
+  DEPS base iceberg_format iceberg_tasks
   LINKS Arrow::arrow Arrow::parquet Boost::json Roaring::roaring xxHash::headers
   PCH
     <algorithm> <map> <memory> <optional> <span> <string> <unordered_map> <variant> <vector>

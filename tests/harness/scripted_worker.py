@@ -1,9 +1,11 @@
 """The worker's side of docs/formats/worker-protocol.md, for scripts that play a faulty firn-table-worker."""
 
 import ctypes
+import os
 import re
 import socket
 import struct
+import sys
 
 HEADER = struct.Struct("<4sHHII")
 READY, READ, WRITE, CLOSE, RESULT, FAILURE = range(6, 12)
@@ -17,25 +19,50 @@ def text(value: str) -> bytes:
     return number(len(value.encode())) + value.encode()
 
 
-class ScriptedWorker:
-    """Starts by receiving a rewrite task."""
-
-    def __init__(self, version: int = 3) -> None:
+class Channel:
+    def __init__(self, connection: socket.socket, version: int = 3) -> None:
         self.version = version
         self.hash = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
         self.hash.argtypes, self.hash.restype = [ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64], ctypes.c_uint64
-        self.socket = socket.socket(fileno=3)
+        self.socket = connection
         self.stream = self.socket.makefile("rb")
-        self.send(READY)
-        paths = [path.decode() for path in re.findall(rb"s3://[ -~]+?\.parquet", self.receive())]
-        self.input_path, self.output_path = paths[0], paths[-1]
 
     def send(self, kind: int, payload: bytes = b"") -> None:
         checksum = self.hash(payload, len(payload), kind) & 0xFFFFFFFF
         self.socket.sendall(HEADER.pack(b"FTWP", self.version, kind, len(payload), checksum) + payload)
 
+    def receive_frame(self) -> tuple[int, bytes]:
+        _, _, kind, size, _ = HEADER.unpack(self.stream.read(HEADER.size))
+        return kind, self.stream.read(size)
+
     def receive(self) -> bytes:
-        return self.stream.read(HEADER.unpack(self.stream.read(HEADER.size))[3])
+        return self.receive_frame()[1]
+
+
+def replace_output(worker: str, body: bytes) -> None:
+    """Relays the frames of the real worker, but stores the smaller Parquet file `body`, padded, as its output."""
+    server = Channel(socket.socket(fileno=3))
+    ours, theirs = socket.socketpair()
+    os.posix_spawn(worker, [worker, *sys.argv[1:]], {}, file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), 3)])
+    theirs.close()
+    child, footer = Channel(ours), -8 - int.from_bytes(body[-8:-4], "little")
+    while True:
+        kind, payload = child.receive_frame()
+        if kind == WRITE and payload.startswith(b"PAR1"):
+            payload = body[:footer] + bytes(len(payload) - len(body)) + body[footer:]
+        server.send(kind, payload)
+        if kind != WRITE:
+            child.send(*server.receive_frame())
+
+
+class ScriptedWorker(Channel):
+    """Starts by receiving a rewrite task."""
+
+    def __init__(self, version: int = 3) -> None:
+        super().__init__(socket.socket(fileno=3), version)
+        self.send(READY)
+        paths = [path.decode() for path in re.findall(rb"s3://[ -~]+?\.parquet", self.receive())]
+        self.input_path, self.output_path = paths[0], paths[-1]
 
     def read(self, path: str, offset: int = 0, length: int = 4) -> bytes:
         self.send(READ, text(path) + number(offset) + number(length))

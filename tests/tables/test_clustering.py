@@ -97,8 +97,9 @@ def test_new_files_form_a_run_and_runs_of_similar_size_merge(auto, rng):
     table = auto.table(options={"columns": POINTS}, min_input_files=4, cluster_by="x")
     sorted_files = []
     for first in range(0, 16, 4):
-        table.commit([points(table, rng, 6000 * (first + i), 6000) for i in range(4)])
+        table.commit([points(table, rng, 8000 * (first + i), 8000) for i in range(4)])
         sorted_files.append(auto.run(table)["counts"]["files_sorted"])
+        assert min(file.fields["file_size_in_bytes"] for file in table.files()) > 128 << 10  # Or they always merge.
     assert sorted_files == [4, 4, 4, 7] and len(table.files()) == 1
     assert auto.run(table)["outcome"] == "unchanged"
 

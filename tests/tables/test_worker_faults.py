@@ -14,6 +14,7 @@ import pytest
 
 from harness.compaction import ids, new_table, rows, small_files
 from harness.manifest_schemas import POSITION_DELETES
+from harness.rewritten_table import RewrittenTable, arrow_rows, list_of, optional, struct_of
 from harness.server import REPOSITORY, FirnServer, find_binary
 from harness.table_admin import TableAdmin, wait_for
 from harness.table_reader import VECTOR_MAGIC
@@ -158,6 +159,33 @@ def test_an_output_never_replaces_an_object(rig, tmp_path, mebibytes):
     note.unlink()
     check_failure(rig.admin.wait(request), "already exists")
     assert table.objects.get(path) == b"mine" and stored(rig.server, table)
+
+
+@pytest.mark.parametrize("sort", [False, True])
+def test_an_output_that_differs_from_its_inputs_is_not_committed(rig, sort):
+    kinds = {"a": "long", "b": "long", "real": "float", "text": "string", "items": list_of(list_of("int")),
+             "inner": struct_of(optional("x", "int")), "key": "int"}
+    created = new_table(rig.server, columns=[optional(name, kind) for name, kind in kinds.items()])
+    table = RewrittenTable(rig.server, created.warehouse).refresh()
+    if sort:
+        table.sort_by(("key", "identity", "asc", "nulls-last"))
+    first = {"a": 0, "b": 1, "real": 0.0, "text": "", "items": [[1, 2], [3]], "inner": {"x": None}}
+    second = {"a": 2, "b": 3, "real": 1.0, "text": "long" * 20, "items": []}
+    table.add([first, second, {"a": 9}])
+    table.commit([table.key_file([table.field("a")], [{"a": 9}])])
+
+    def store(*content):
+        body = parquet_bytes(arrow_rows(table.fields, list(content)), write_statistics=False)
+        rig.install_python(f"replace_output({str(real_worker())!r}, {body!r})")
+
+    changes = [{"a": None}, {"a": -(2**63)}, {"a": 1, "b": 0}, {"real": -0.0}, {"text": None}, {"text": "\0"},
+               {"items": [[1], [2, 3]]}, {"items": [[2, 1], [3]]}, {"items": [[1, 2], [3], []]}, {"inner": None}]
+    for wrong in [*((first | change, second) for change in changes), (second, first), (first, first),
+                  (first | {"b": 3}, second | {"b": 1}), (first, second | {"text": "long" * 19 + "lone"})]:
+        store(*wrong)
+        assert "read back" in table.rejection(), wrong
+    store(first, second)
+    table.rewrite()
 
 
 def test_a_task_that_needs_too_much_memory_fails_alone(rig):

@@ -103,6 +103,9 @@ Result<Child> spawn_worker(const WorkerOptions& options) {
       pipe2(errors.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     failure = errno;
   } else {
+    // A frame that fits needs one switch between the processes. The kernel may grant less.
+    constexpr int kSocketBytes = 1 << 20;
+    for (const int each : sockets) setsockopt(each, SOL_SOCKET, SO_SNDBUF, &kSocketBytes, sizeof kSocketBytes);
     failure = spawn(program, options.memory_bytes, {.socket = sockets[1], .errors = errors[1]}, pid);
   }
   close(sockets[1]);

@@ -36,8 +36,10 @@ ScratchFile::ScratchFile(const TableJob& job, const TableMetadata& table, metada
       memory_bytes_(std::max(memory_bytes, kScratchPartBytesMin)) {}
 
 Task<> ScratchFile::append(std::string_view bytes) {
+  const std::size_t limit = upload_ ? kScratchPartBytes : memory_bytes_;
+  if (!tail_.empty()) tail_.reserve(limit + kScratchPartBytesMin);  // Each growth would copy into fresh pages.
   tail_ += bytes;
-  if (tail_.size() < (upload_ ? kScratchPartBytes : memory_bytes_)) co_return Unit{};
+  if (tail_.size() < limit) co_return Unit{};
   if (!upload_) {
     CO_TRY_LET(const std::string_view key, key_of(job_, path_));
     metadata::Upload upload{.key = std::string(key), .checksum_algorithm = objects::ChecksumAlgorithm::crc64nvme};
@@ -55,7 +57,8 @@ Task<> ScratchFile::append(std::string_view bytes) {
   object.slices = std::move(part.slices);
   object.cipher = std::move(part.cipher);
   stored_bytes_ += std::ssize(tail_);
-  std::string().swap(tail_);
+  tail_.clear();
+  if (parts_.size() == 1) tail_.shrink_to_fit();  // The first part has a size of its own.
   co_return Unit{};
 }
 
@@ -63,10 +66,10 @@ Task<std::string> ScratchFile::read(std::int64_t offset, std::int64_t length) co
   std::string bytes;
   while (std::ssize(bytes) < length && offset < stored_bytes_) {
     const Part& part = std::ranges::upper_bound(parts_, offset, {}, &Part::offset)[-1];
-    CO_TRY_LET(const std::string more,
+    CO_TRY_LET(std::string more,
                co_await read_range(job_, part.object, offset - part.offset, length - std::ssize(bytes)));
-    bytes += more;
     offset += std::ssize(more);
+    bytes = bytes.empty() ? std::move(more) : std::move(bytes) + more;
   }
   if (offset >= stored_bytes_ && offset < size_bytes()) {
     bytes.append(tail_, static_cast<std::size_t>(offset - stored_bytes_), length - bytes.size());

@@ -17,6 +17,7 @@ constexpr std::size_t kPartsMax = 10'000;
 }  // namespace
 
 Task<> TaskOutput::append(std::string_view bytes) {
+  if (!buffer_.empty()) buffer_.reserve(kPartBytes);  // Each growth would copy into fresh pages.
   buffer_ += bytes;
   size_bytes_ += std::ssize(bytes);
   if (buffer_.size() >= kPartBytes) CO_TRY(co_await store_part());

@@ -4,6 +4,7 @@
 #include <arrow/util/cpu_info.h>
 #include <arrow/util/thread_pool.h>
 #include <fmt/format.h>
+#include <malloc.h>
 #include <parquet/exception.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -30,6 +31,8 @@ namespace {
 using protocol::Kind;
 
 constexpr int kNiceness = 10;
+/// The free memory that the process keeps between tasks.
+constexpr std::size_t kIdleHeapBytes = 16 << 20;
 
 /// Makes the process yield CPU and memory to the server. Only the memory limit is essential.
 arrow::Status limit_resources([[maybe_unused]] std::uint64_t memory_bytes) {
@@ -47,6 +50,12 @@ arrow::Status limit_resources([[maybe_unused]] std::uint64_t memory_bytes) {
   return arrow::Status::OK();
 }
 
+/// A task frees and allocates large buffers all the time. Memory that went back to the kernel would fault in again.
+void keep_freed_memory() {
+  mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  mallopt(M_TRIM_THRESHOLD, 256 << 20);
+}
+
 arrow::Status start_arrow() {
   // mimalloc reserves address space ahead, which counts against RLIMIT_DATA.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 1);
@@ -57,6 +66,7 @@ arrow::Status start_arrow() {
 
 arrow::Status confine(std::uint64_t memory_bytes) {
   ARROW_RETURN_NOT_OK(limit_resources(memory_bytes));
+  keep_freed_memory();
   ARROW_RETURN_NOT_OK(start_arrow());
   const Result<> entered = enter_sandbox();
   return entered ? arrow::Status::OK() : arrow::Status::IOError(entered.error().message);
@@ -92,6 +102,7 @@ arrow::Status serve() try {
   while (true) {
     ARROW_ASSIGN_OR_RAISE(const std::string result, run_next_task());
     ARROW_RETURN_NOT_OK(send_message(Kind::result, result));
+    malloc_trim(kIdleHeapBytes);
   }
 } catch (const std::bad_alloc&) {
   return arrow::Status::OutOfMemory("an allocation failed");

@@ -1,5 +1,6 @@
 #include "firn/iceberg/row_map.h"
 
+#include <array>
 #include <limits>
 #include <utility>
 
@@ -7,6 +8,20 @@
 
 // A run is three unsigned varints: input, first row, count.
 namespace firn::iceberg {
+namespace {
+
+void append_run(std::string& encoded, const RowRun& run) {
+  if (run.count == 0) return;
+  std::array<char, 30> bytes;  // A sort has a run for each row, and one append costs less than one for each byte.
+  std::size_t size = 0;
+  for (std::uint64_t value : {std::int64_t{run.input}, run.first, run.count}) {
+    for (; value >= 0x80; value >>= 7) bytes[size++] = static_cast<char>(value | 0x80);
+    bytes[size++] = static_cast<char>(value);
+  }
+  encoded.append(bytes.data(), size);
+}
+
+}  // namespace
 
 void RowMapWriter::add(RowRun run) {
   if (run.count <= 0) return;
@@ -14,17 +29,12 @@ void RowMapWriter::add(RowRun run) {
     open_.count += run.count;
     return;
   }
-  encoded_ = finish().encoded;
+  append_run(encoded_, open_);
   open_ = run;
 }
 
 RowMap RowMapWriter::finish() {
-  if (open_.count > 0) {
-    append_varint(encoded_, open_.input);
-    append_varint(encoded_, static_cast<std::uint64_t>(open_.first));
-    append_varint(encoded_, static_cast<std::uint64_t>(open_.count));
-  }
-  open_ = {};
+  append_run(encoded_, std::exchange(open_, {}));
   return RowMap{std::exchange(encoded_, {})};
 }
 
@@ -43,7 +53,7 @@ std::optional<RowRun> RowMapReader::next() {
                 static_cast<std::int64_t>(*count)};
 }
 
-std::optional<std::int64_t> mapped_rows(const RowMap& map, std::span<const TaskInput> inputs) {
+[[gnu::flatten]] std::optional<std::int64_t> mapped_rows(const RowMap& map, std::span<const TaskInput> inputs) {
   RowMapReader reader(map);
   std::int64_t rows = 0;
   while (const auto run = reader.next()) {

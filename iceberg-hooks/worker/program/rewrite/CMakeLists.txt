@@ -1,15 +1,25 @@
 target_sources(firn-table-worker PRIVATE
   batch.cpp
   batch.h
+  bit_packing.cpp
+  bit_packing.h
+  chunk_writer.cpp
+  chunk_writer.h
   conversion.cpp
   conversion.h
   curve.cpp
   curve.h
+  dictionary.cpp
+  dictionary.h
   equality_deletes.cpp
   equality_deletes.h
   field.h
   file_schema.cpp
   file_schema.h
+  gather.cpp
+  gather.h
+  key_sort.cpp
+  key_sort.h
   keys.cpp
   keys.h
   leaf_reader.cpp
@@ -26,15 +36,22 @@ target_sources(firn-table-worker PRIVATE
   output.h
   output_schema.cpp
   output_schema.h
+  padded_array.h
+  page_encoder.cpp
+  page_encoder.h
   physical_type.h
   projection.cpp
   projection.h
   rewrite.cpp
+  row_digest.cpp
+  row_digest.h
   run_blocks.cpp
   run_blocks.h
   scan.cpp
   scan.h
   sort.cpp
+  summary.cpp
+  summary.h
   table.cpp
   table.h
   values.cpp

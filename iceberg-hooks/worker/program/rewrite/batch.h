@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <functional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "field.h"
+#include "padded_array.h"
 
 /// Rows in memory, in Parquet's own model: each primitive field is a column of definition levels, repetition levels and
 /// values. One code path thus serves every type and any nesting, and no value passes through another type system.
@@ -26,10 +26,10 @@ struct Column {
   std::uint32_t width = 0;  ///< As Type::width.
   std::int16_t definition_max = 0;
   bool repeated = false;
-  std::vector<std::int16_t> definitions;
-  std::vector<std::int16_t> repetitions;  ///< Empty unless `repeated`.
-  std::string bytes;                      ///< The stored values that are not null.
-  std::vector<std::uint32_t> ends;        ///< The end of each value in `bytes`. Empty unless `width` is 0.
+  PaddedArray<std::int16_t> definitions;
+  PaddedArray<std::int16_t> repetitions;  ///< Empty unless `repeated`.
+  PaddedBytes bytes;                      ///< The stored values that are not null.
+  PaddedArray<std::uint32_t> ends;        ///< The end of each value in `bytes`. Empty unless `width` is 0.
 
   static Column of(const Leaf& leaf) { return {leaf.type.width, leaf.definition_max, leaf.repetition_max > 0}; }
   Column empty_copy() const { return {width, definition_max, repeated}; }
@@ -38,6 +38,16 @@ struct Column {
   std::size_t offset(std::size_t index) const { return width != 0 || index == 0 ? index * width : ends[index - 1]; }
   std::string_view value(std::size_t index) const {
     return {bytes.data() + offset(index), offset(index + 1) - offset(index)};
+  }
+  template <class Visit>
+  void for_each_value(const Visit& visit) const {
+    const char* const first = bytes.data();
+    const std::uint32_t* const stops = ends.data();
+    for (std::size_t i = 0, count = values(), step = width, start = 0; i < count; ++i) {
+      const std::size_t stop = step != 0 ? start + step : stops[i];
+      visit(std::string_view(first + start, stop - start));
+      start = stop;
+    }
   }
   /// Completes a value whose bytes were appended to `bytes`.
   void end_value() {
@@ -50,6 +60,20 @@ struct Column {
     return bytes.size() + 2 * (definitions.size() + repetitions.size()) + 4 * ends.size();
   }
 
+  /// Whether each row has exactly one value.
+  bool is_dense() const { return !repeated && values() == definitions.size(); }
+  /// The values of a column whose width is that of T.
+  template <class T>
+  std::span<const T> as() const {
+    return {reinterpret_cast<const T*>(bytes.data()), bytes.size() / sizeof(T)};
+  }
+  std::size_t memory_bytes() const;
+
+  /// The place that is `rows` rows after the start of a row, or the end.
+  Position skip_rows(Position from, std::size_t rows) const;
+  void append(const Column& from, Position first, Position last);
+  void truncate(Position last);
+  void shrink_to_fit();
   /// Removes the first rows and returns them.
   Column take_rows(std::size_t rows);
 };
@@ -66,42 +90,7 @@ struct Batch {
 /// Receives batches that are not empty.
 using BatchSink = std::function<arrow::Status(Batch)>;
 
-/// A batch with random access to its rows.
-class IndexedBatch {
- public:
-  explicit IndexedBatch(Batch batch);
-
-  const Batch& batch() const { return batch_; }
-  /// `row` may be the number of rows.
-  Position start(std::size_t column, std::uint32_t row) const {
-    return starts_[column].empty() ? Position{row, row} : starts_[column][row];
-  }
-  /// The approximate size of each row.
-  std::vector<std::uint32_t> row_bytes() const;
-  std::size_t memory_bytes() const;
-
- private:
-  Batch batch_;
-  std::vector<std::vector<Position>> starts_;  ///< Empty for a column with exactly one value in each row.
-};
-
-/// Consecutive rows of a batch.
-struct Slice {
-  const IndexedBatch* from = nullptr;
-  std::uint32_t first = 0, count = 0;
-};
-/// Adds a row, by extending the last slice if possible.
-void add_row(std::vector<Slice>& slices, const IndexedBatch& from, std::uint32_t row);
-/// Copies the rows in order. Needs at least one slice.
-Batch gather(std::span<const Slice> slices);
-
-/// A digest of rows and their origins that depends neither on their order nor on how they are split into batches.
-struct RowDigest {
-  std::int64_t rows = 0;
-  std::uint64_t sum = 0;
-
-  void add(const Batch& batch);
-  friend bool operator==(const RowDigest&, const RowDigest&) = default;
-};
+/// Faster than std::count, because it counts in lanes of 16 bits.
+std::size_t count_level(std::span<const std::int16_t> levels, std::int16_t level);
 
 }  // namespace firn::iceberg::worker::rewriting

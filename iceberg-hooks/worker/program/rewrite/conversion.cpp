@@ -1,5 +1,7 @@
 #include "conversion.h"
 
+#include <array>
+
 #include "values.h"
 
 namespace firn::iceberg::worker::rewriting {
@@ -65,6 +67,13 @@ std::optional<Int128> read_integer(Source source, std::string_view value) {
   return value.size() == 4 ? load<std::int32_t>(value) : load<std::int64_t>(value);
 }
 
+template <class T>
+bool all_fit(const Type& type, std::string_view values) {
+  const auto [low, high] = extremes_of<T>({reinterpret_cast<const T*>(values.data()), values.size() / sizeof(T)});
+  std::array<char, sizeof(T)> stored{};
+  return store_integral(type, low, stored.data()) && store_integral(type, high, stored.data());
+}
+
 }  // namespace
 
 // Parquet's library has checked that the logical type fits the physical type.
@@ -102,14 +111,14 @@ std::optional<Conversion> Conversion::find(const PrimitiveNode& column, const Ty
   }
 }
 
-bool Conversion::apply(const Type& type, std::string_view value, std::string& out) const {
+bool Conversion::apply(const Type& type, std::string_view value, PaddedBytes& out) const {
   if (source == Source::same) {
     if (type.width != 0 && value.size() != type.width) return false;
-    out += value;
+    out.append(value);
     return true;
   }
   if (source == Source::float32) {
-    out += bytes_of(static_cast<double>(load<float>(value)));
+    out.append(bytes_of(static_cast<double>(load<float>(value))));
     return true;
   }
   std::optional<Int128> number = read_integer(source, value);
@@ -119,7 +128,20 @@ bool Conversion::apply(const Type& type, std::string_view value, std::string& ou
     if (*number % divisor != 0) return false;
     *number /= divisor;
   }
-  return store_integral(type, *number * multiplier, out);
+  return store_integral(type, *number * multiplier, out.extend(type.width));
+}
+
+bool Conversion::apply_all(const Type& type, std::string_view values, std::size_t width, PaddedBytes& out) const {
+  if (values.empty()) return true;
+  const bool is_decimal = type.kind == Kind::decimal && source == Source::little_endian;
+  if (width == type.width && (source == Source::same || is_decimal)) {
+    out.append(values);
+    return !is_decimal || (width == 4 ? all_fit<std::int32_t>(type, values) : all_fit<std::int64_t>(type, values));
+  }
+  for (; !values.empty(); values.remove_prefix(width)) {
+    if (!apply(type, values.substr(0, width), out)) return false;
+  }
+  return true;
 }
 
 }  // namespace firn::iceberg::worker::rewriting

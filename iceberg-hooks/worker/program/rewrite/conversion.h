@@ -4,10 +4,10 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 
 #include "field.h"
+#include "padded_array.h"
 
 namespace firn::iceberg::worker::rewriting {
 
@@ -21,7 +21,9 @@ struct Conversion {
   /// Nothing if the column cannot be read as `type`.
   static std::optional<Conversion> find(const parquet::schema::PrimitiveNode& column, const Type& type);
   /// Appends to `out`. False if `type` cannot represent the value exactly.
-  bool apply(const Type& type, std::string_view value, std::string& out) const;
+  bool apply(const Type& type, std::string_view value, PaddedBytes& out) const;
+  /// Likewise for an aligned array of values of `width` bytes each.
+  bool apply_all(const Type& type, std::string_view values, std::size_t width, PaddedBytes& out) const;
 };
 
 }  // namespace firn::iceberg::worker::rewriting

@@ -5,9 +5,9 @@
 #include <random>
 #include <utility>
 
+#include "gather.h"
 #include "origins.h"
 #include "rewrite.h"
-#include "run_blocks.h"
 #include "scan.h"
 #include "values.h"
 
@@ -19,8 +19,9 @@ constexpr std::int64_t kQuantileSampleRows = 32'768;
 constexpr std::size_t kSampledKeyBytesMax = 128;
 
 unsigned __int128 start_of(std::string_view key) {
-  const SortEntry entry(key, 0, 0);
-  return static_cast<unsigned __int128>(entry.high) << 64 | entry.low;
+  std::array<std::uint64_t, 2> start{};
+  key.copy(reinterpret_cast<char*>(start.data()), sizeof start);
+  return static_cast<unsigned __int128>(__builtin_bswap64(start[0])) << 64 | __builtin_bswap64(start[1]);
 }
 
 /// By J. Skilling's method ("Programming the Hilbert curve", 2004). It changes `axes`.
@@ -81,7 +82,7 @@ Column Curve::encode_keys(const Batch& batch) const {
   for (std::size_t row = 0; row < batch.rows(); ++row) {
     for (std::size_t field = 0; field < fields_.size(); ++field) axes[field] = by_field[field][row];
     const std::uint64_t index = __builtin_bswap64(hilbert_index(std::span(axes).first(fields_.size())));
-    keys.bytes += bytes_of(index).substr(sizeof index - key_bytes);
+    keys.bytes.append(bytes_of(index).substr(sizeof index - key_bytes));
     keys.end_value();
   }
   return keys;
@@ -104,12 +105,11 @@ arrow::Result<Quantiles> sample(const SampleTask& task, Host& host) {
   std::uniform_int_distribution<std::int64_t> gap(1, 2 * (origins.total() / kQuantileSampleRows) + 1);
   std::int64_t next = 0;
   const BatchSink take = [&](Batch batch) {
-    const IndexedBatch indexed(std::move(batch));
-    const std::int64_t rows = std::ssize(indexed.batch().origins);
-    std::vector<Slice> slices;
-    for (; next < rows; next += gap(random)) add_row(slices, indexed, static_cast<std::uint32_t>(next));
+    const std::int64_t rows = std::ssize(batch.origins);
+    std::vector<RowRef> picked;
+    for (; next < rows; next += gap(random)) picked.push_back({0, static_cast<std::uint32_t>(next)});
     next -= rows;
-    const Batch chosen = slices.empty() ? Batch() : gather(slices);
+    const Batch chosen = gather(std::move(batch), picked);
     for (std::size_t i = 0; i < fields.size(); ++i) {
       const Column keys = encode_keys(chosen, std::span(fields).subspan(i, 1));
       for (std::size_t row = 0; row < chosen.rows(); ++row) {

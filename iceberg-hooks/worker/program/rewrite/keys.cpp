@@ -1,8 +1,10 @@
 #include "keys.h"
 
+#include <algorithm>
 #include <bit>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 #include <limits>
 #include <string>
 #include <vector>
@@ -43,26 +45,28 @@ std::int64_t period_of(const KeyField& field, std::string_view stored) {
   return field.transform.name == Name::month ? month_of(days) : floor_divide<std::int64_t>(month_of(days), 12);
 }
 
-void append_unsigned(std::uint64_t value, std::string& key) { key += bytes_of(__builtin_bswap64(value)); }
+void append_unsigned(std::uint64_t value, PaddedBytes& key) { key.append(bytes_of(__builtin_bswap64(value))); }
 
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
 
-void append_signed(std::int64_t value, std::string& key) { append_unsigned(value ^ kSignBit, key); }
+void append_signed(std::int64_t value, PaddedBytes& key) { append_unsigned(value ^ kSignBit, key); }
 
-void append_real(double value, std::string& key) {
+void append_real(double value, PaddedBytes& key) {
   const auto bits = std::bit_cast<std::uint64_t>(std::isnan(value) ? std::numeric_limits<double>::quiet_NaN() : value);
   append_unsigned((bits & kSignBit) != 0 ? ~bits : bits | kSignBit, key);
 }
 
 /// Escapes zero bytes and ends with two, so that no value is a prefix of another.
-void append_terminated(std::string_view bytes, std::string& key) {
+void append_terminated(std::string_view bytes, PaddedBytes& key) {
   for (std::size_t zero = 0; (zero = bytes.find('\0')) != std::string_view::npos; bytes.remove_prefix(zero + 1)) {
-    key.append(bytes.substr(0, zero + 1)).push_back('\xFF');
+    key.append(bytes.substr(0, zero + 1));
+    key.push_back('\xFF');
   }
-  key.append(bytes).append(2, '\0');
+  key.append(bytes);
+  key.append(2, '\0');
 }
 
-void append_integral(const KeyField& field, std::string_view stored, std::string& key) {
+void append_integral(const KeyField& field, std::string_view stored, PaddedBytes& key) {
   Int128 value = load_integral(field.type, stored);
   // The quotient orders as the truncated value does, and cannot overflow.
   if (field.transform.name == Name::truncate) value = floor_divide<Int128>(value, field.transform.argument);
@@ -71,7 +75,7 @@ void append_integral(const KeyField& field, std::string_view stored, std::string
   append_unsigned(static_cast<std::uint64_t>(value), key);
 }
 
-void append_value(const KeyField& field, std::string_view stored, std::string& key) {
+void append_value(const KeyField& field, std::string_view stored, PaddedBytes& key) {
   const auto& [name, argument] = field.transform;
   const Kind kind = field.type.kind;
   if (name == Name::bucket) return append_unsigned((bucket_hash(field.type, stored) & 0x7FFFFFFF) % argument, key);
@@ -83,7 +87,30 @@ void append_value(const KeyField& field, std::string_view stored, std::string& k
     stored = kind == Kind::string ? first_code_points(stored, argument) : stored.substr(0, argument);
   }
   if (field.type.width == 0) return append_terminated(stored, key);
-  key += stored;
+  key.append(stored);
+}
+
+constexpr std::size_t kIntegerKeyBytes = 1 + sizeof(std::int64_t);
+
+/// The fast path for integers without nulls or transforms. Their keys have one length, so it works by column.
+Column encode_integers(const Batch& batch, std::span<const KeyField> fields) {
+  const auto size = static_cast<std::uint32_t>(fields.size() * kIntegerKeyBytes);
+  Column keys;
+  std::generate_n(keys.ends.extend(batch.rows()), batch.rows(), [size, end = 0U]() mutable { return end += size; });
+  char* const out = keys.bytes.extend(batch.rows() * size);
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const char marker = fields[i].nulls_first;
+    const std::uint64_t flipped = fields[i].descending ? ~kSignBit : kSignBit;
+    std::size_t at = i * kIntegerKeyBytes;
+    batch.columns[fields[i].column].for_each_value([&](std::string_view stored) {
+      const std::int64_t value = stored.size() == 4 ? load<std::int32_t>(stored) : load<std::int64_t>(stored);
+      const std::uint64_t word = __builtin_bswap64(value ^ flipped);
+      out[at] = marker;
+      std::memcpy(out + at + 1, &word, sizeof word);
+      at += size;
+    });
+  }
+  return keys;
 }
 
 }  // namespace
@@ -105,8 +132,14 @@ std::optional<Transform> Transform::parse(std::string_view text, const Type& typ
 }
 
 Column encode_keys(const Batch& batch, std::span<const KeyField> fields) {
+  const auto is_plain = [&](const KeyField& field) {
+    return field.transform.name == Name::identity && is_integral(field.type) && field.type.width <= 8 &&
+           batch.columns[field.column].is_dense();
+  };
+  if (std::ranges::all_of(fields, is_plain)) return encode_integers(batch, fields);
   Column keys;
   keys.ends.reserve(batch.rows());
+  keys.bytes.reserve(batch.rows() * fields.size() * kIntegerKeyBytes);
   std::vector<std::size_t> next_value(fields.size());
   for (std::size_t row = 0; row < batch.rows(); ++row) {
     for (std::size_t i = 0; i < fields.size(); ++i) {

@@ -35,8 +35,12 @@ class LeafReader {
   arrow::Status resume();
   arrow::Status decode(std::size_t levels);
   std::string_view decoded_value(std::size_t index) const;
+  bool can_copy(std::size_t bytes) const;
   arrow::Status copy_decoded();
+  bool repeats_only_existing_lists() const;
+  bool copy_values();
   arrow::Status convert_decoded(std::size_t bytes);
+  arrow::Status inexact() const;
   arrow::Status invalid(std::string_view problem) const;
 
   const Leaf& leaf_;
@@ -45,12 +49,14 @@ class LeafReader {
   std::shared_ptr<parquet::ColumnReader> reader_;  ///< Null while suspended, or if the leaf has no column.
   parquet::Type::type physical_ = parquet::Type::UNDEFINED;
   std::size_t physical_width_ = 0;
+  bool same_levels_ = true;  ///< The file's definition levels are the leaf's.
   std::int64_t levels_ = 0;
   std::int64_t levels_left_ = 0;  ///< Not decoded yet.
 
   // Decoded from the current page. Byte arrays point into it.
   std::vector<std::int16_t> definitions_, repetitions_;
   std::vector<parquet::ByteArray> values_;  ///< Storage for values of any physical type.
+  std::size_t decoded_bytes_ = 0;
   Position next_, end_;
   std::int16_t previous_definition_ = -1;
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "gather.h"
 #include "origins.h"
 #include "scan.h"
 #include "values.h"
@@ -19,10 +20,10 @@ template <class Inherited>
 void fill_nulls(Column& column, std::span<const std::int64_t> positions, const Inherited& inherited) {
   if (column.values() == positions.size()) return;
   const Column stored = std::exchange(column, column.empty_copy());
-  column.definitions.assign(positions.size(), column.definition_max);
+  column.definitions.append(positions.size(), column.definition_max);
   for (std::size_t row = 0, value = 0; row < positions.size(); ++row) {
     const bool null = stored.definitions[row] != stored.definition_max;
-    column.bytes += bytes_of(null ? inherited(positions[row]) : load<std::int64_t>(stored.value(value++)));
+    column.bytes.append(bytes_of(null ? inherited(positions[row]) : load<std::int64_t>(stored.value(value++))));
   }
 }
 
@@ -67,6 +68,7 @@ Status LiveRows::scan(std::int64_t first_origin, const BatchSink& sink) {
 }
 
 Batch LiveRows::without_deleted(std::size_t input, Batch batch) const {
+  if (task_.deletes.empty()) return batch;
   std::vector<bool> deleted(batch.rows());
   const std::int64_t first = batch.origins.front();
   for (const std::int64_t position : positions_->in_range(input, first, std::ssize(deleted))) {
@@ -74,12 +76,11 @@ Batch LiveRows::without_deleted(std::size_t input, Batch batch) const {
   }
   equalities_.mark(input, batch, deleted);
   if (std::find(deleted.begin(), deleted.end(), true) == deleted.end()) return batch;
-  const IndexedBatch indexed(std::move(batch));
-  std::vector<Slice> slices;
+  std::vector<RowRef> live;
   for (std::uint32_t row = 0; row < deleted.size(); ++row) {
-    if (!deleted[row]) add_row(slices, indexed, row);
+    if (!deleted[row]) live.push_back({0, row});
   }
-  return slices.empty() ? Batch() : gather(slices);
+  return gather(std::move(batch), live);
 }
 
 }  // namespace firn::iceberg::worker::rewriting

@@ -2,8 +2,6 @@
 
 #include <parquet/exception.h>
 
-#include <utility>
-
 #include "origins.h"
 #include "output.h"
 #include "scan.h"
@@ -24,9 +22,9 @@ arrow::Result<Rewritten> write_mapped_output(const RewriteTask& task, const Tabl
   const Output::Limits limits{origins.total(), crowded ? kSmallRowGroupMemoryBytes : kRowGroupMemoryBytes};
   ARROW_ASSIGN_OR_RAISE(Output output, Output::create(host, table, limits));
   RowMapWriter map;
-  ARROW_RETURN_NOT_OK(source([&](Batch batch) {
+  ARROW_RETURN_NOT_OK(source([&](const Batch& batch) {
     origins.add_to(map, batch.origins);
-    return output.write(std::move(batch));
+    return output.write(batch);
   }));
   Rewritten result{.rows = map.finish(), .input_rows = origins.total()};
   ARROW_ASSIGN_OR_RAISE(result.file, output.finish());

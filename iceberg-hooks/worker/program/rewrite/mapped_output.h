@@ -8,6 +8,7 @@
 #include "batch.h"
 #include "firn/iceberg/worker_tasks.h"
 #include "host.h"
+#include "row_digest.h"
 #include "table.h"
 
 namespace firn::iceberg::worker::rewriting {

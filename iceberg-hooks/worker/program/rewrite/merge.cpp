@@ -1,10 +1,7 @@
 // The second phase of a sort: merges one range of the runs into a Parquet file.
-#include <arrow/buffer.h>
-
 #include <algorithm>
 #include <limits>
 #include <memory>
-#include <optional>
 #include <ranges>
 #include <utility>
 #include <vector>
@@ -18,59 +15,85 @@ namespace firn::iceberg::worker {
 namespace rewriting {
 namespace {
 
-/// Memory: one block of each run. Runs must be in the order of their origins.
+constexpr std::int64_t kReadAheadBytes = 16 << 20, kRequestBytesMax = 1 << 20;
+
+/// Memory: one block of each run, and kReadAheadBytes. Runs must be in the order of their origins.
 class RunMerger {
  public:
   RunMerger(const MergeTask& task, Host& host, BlockCodec codec)
-      : task_(task), host_(host), codec_(std::move(codec)), cursors_(task.runs.size()) {}
+      : task_(task), host_(host), codec_(std::move(codec)), cursors_(task.runs.size()), blocks_(task.runs.size()) {}
 
   arrow::Status pass_to(const BatchSink& sink) {
+    if (cursors_.empty()) return arrow::Status::OK();
     for (std::uint32_t run = 0; run < cursors_.size(); ++run) ARROW_RETURN_NOT_OK(load_block(run));
+    losers_.resize(cursors_.size());
     // With random keys all blocks end at about the same time, so their ends alone would not bound a batch.
-    constexpr std::size_t kSlicesMax = 4096;
-    std::vector<Slice> slices;
-    while (!heads_.empty()) {
-      std::ranges::pop_heap(heads_, is_after());
-      const SortEntry head = heads_.back();
-      heads_.pop_back();
-      const Cursor& cursor = cursors_[head.source];
-      add_row(slices, *cursor.block, head.row);
-      const bool is_last = head.row + 1U == cursor.end;
-      if (is_last || slices.size() == kSlicesMax) {
-        Batch batch = gather(slices);
-        batch.columns.pop_back();
-        slices.clear();
-        ARROW_RETURN_NOT_OK(sink(std::move(batch)));
+    constexpr std::size_t kRowsMax = 4096;
+    PaddedArray<RowRef> rows;
+    for (std::uint32_t run = play(1); !cursors_[run].at_end();) {
+      Cursor& cursor = cursors_[run];
+      rows.push_back({run, cursor.row++});
+      if (cursor.at_end() || rows.size() == kRowsMax) {
+        ARROW_RETURN_NOT_OK(sink(gather(blocks_, rows, blocks_[run].batch().columns.size() - 1)));
+        rows.clear();
       }
-      if (is_last) {
-        ARROW_RETURN_NOT_OK(load_block(head.source));
+      const Prefix previous = cursor.prefix;
+      if (cursor.at_end()) {
+        ARROW_RETURN_NOT_OK(load_block(run));
       } else {
-        push(head.source, head.row + 1U);
+        read_key(run);
+        if (cursor.prefix == previous && cursor.key.size() <= sizeof previous) continue;  // The same key wins again.
       }
+      run = replay(run);
     }
     return arrow::Status::OK();
   }
 
  private:
+  using Prefix = unsigned __int128;
+
   struct Cursor {
+    Prefix prefix = 0;  ///< The start of `key`. All bits are set at the end of the run.
+    std::string_view key;
+    std::uint32_t row = 0, end = 0;  ///< The block's remaining rows in the task's range.
     std::size_t next_block = 0;
-    std::optional<IndexedBatch> block;
-    std::uint32_t end = 0;  ///< Of its rows that are in the task's range.
-  };
-  struct IsAfter {
-    const RunMerger* merger;
-    bool operator()(const SortEntry& a, const SortEntry& b) const {
-      return b.is_before(a, [this](const SortEntry& entry) { return merger->key_of(entry.source, entry.row); });
-    }
+    PaddedBytes fetched;
+    std::string_view unread;  ///< Whole blocks in `fetched`.
+
+    bool at_end() const { return row >= end; }
   };
 
-  IsAfter is_after() const { return {this}; }
-  std::string_view key_of(std::uint32_t run, std::uint32_t row) const {
-    return cursors_[run].block->batch().columns.back().value(row);
+  void read_key(std::uint32_t run) {
+    Cursor& cursor = cursors_[run];
+    cursor.key = blocks_[run].batch().columns.back().value(cursor.row);
+    cursor.prefix = Prefix{prefix_of(cursor.key)} << 64 | prefix_of(cursor.key, 8);
   }
-  void push(std::uint32_t run, std::uint32_t row) {
-    heads_.emplace_back(key_of(run, row), run, row);
-    std::ranges::push_heap(heads_, is_after());
+
+  /// Among equal keys, the earlier run comes first.
+  bool is_before(std::uint32_t run, std::uint32_t other) const {
+    const Cursor &a = cursors_[run], &b = cursors_[other];
+    if (a.prefix != b.prefix) return a.prefix < b.prefix;
+    if (a.at_end() || b.at_end()) return !a.at_end();
+    // No key is a prefix of another, so a short key with the same start is equal.
+    const int order = a.key.size() > sizeof a.prefix ? a.key.compare(b.key) : 0;
+    return order != 0 ? order < 0 : run < other;
+  }
+
+  /// Fills the tournament below a node, and returns its winner.
+  std::uint32_t play(std::size_t node) {
+    if (node >= cursors_.size()) return static_cast<std::uint32_t>(node - cursors_.size());
+    std::uint32_t winner = play(2 * node);
+    losers_[node] = play(2 * node + 1);
+    if (is_before(losers_[node], winner)) std::swap(losers_[node], winner);
+    return winner;
+  }
+
+  /// Returns the new winner after the last one has advanced.
+  std::uint32_t replay(std::uint32_t winner) {
+    for (std::size_t node = (winner + cursors_.size()) / 2; node > 0; node /= 2) {
+      if (is_before(losers_[node], winner)) std::swap(losers_[node], winner);
+    }
+    return winner;
   }
 
   static std::uint32_t rows_before(const Batch& batch, const std::string& place) {
@@ -79,22 +102,43 @@ class RunMerger {
     return static_cast<std::uint32_t>(std::ranges::partition_point(rows, is_before) - rows.begin());
   }
 
+  /// Fetches several blocks at once, because each request costs the server a read from its drives.
+  arrow::Result<std::string_view> read_block(const SortedRun& run, Cursor& cursor) {
+    const auto blocks = std::span(run.blocks).subspan(cursor.next_block++);
+    const RunBlock& first = blocks.front();
+    if (cursor.unread.empty()) {
+      const std::int64_t limit = std::min(kReadAheadBytes / std::ssize(cursors_), kRequestBytesMax);
+      std::int64_t size = first.size_bytes;
+      for (const RunBlock& next : blocks.subspan(1)) {
+        if (next.offset != first.offset + size || size + next.size_bytes > limit) break;
+        size += next.size_bytes;
+      }
+      ARROW_ASSIGN_OR_RAISE(const auto file, host_.open(run.path, std::numeric_limits<std::int64_t>::max()));
+      cursor.fetched = PaddedBytes(size);
+      ARROW_RETURN_NOT_OK(file->ReadAt(first.offset, size, false, cursor.fetched.data()));
+      cursor.unread = view_of(cursor.fetched);
+    }
+    return std::exchange(cursor.unread, cursor.unread.substr(first.size_bytes)).substr(0, first.size_bytes);
+  }
+
   /// Continues with the run's next block that has rows in the range, if there is one.
   arrow::Status load_block(std::uint32_t run) {
     Cursor& cursor = cursors_[run];
     const SortedRun& stored = task_.runs[run];
-    for (cursor.block.reset(); cursor.next_block < stored.blocks.size(); cursor.block.reset()) {
-      const RunBlock& block = stored.blocks[cursor.next_block++];
-      ARROW_ASSIGN_OR_RAISE(const auto file, host_.open(stored.path, std::numeric_limits<std::int64_t>::max()));
-      ARROW_ASSIGN_OR_RAISE(const auto bytes, file->ReadAt(block.offset, block.size_bytes, false));
-      ARROW_ASSIGN_OR_RAISE(Batch decoded, codec_.decode(std::string_view(*bytes)));
-      const Batch& batch = cursor.block.emplace(std::move(decoded)).batch();
-      const std::uint32_t first = rows_before(batch, task_.lower);
+    while (cursor.next_block < stored.blocks.size()) {
+      blocks_[run] = {};
+      ARROW_ASSIGN_OR_RAISE(const std::string_view bytes, read_block(stored, cursor));
+      ARROW_ASSIGN_OR_RAISE(blocks_[run], codec_.decode(bytes));
+      if (cursor.unread.empty()) cursor.fetched = {};
+      const Batch& batch = blocks_[run].batch();
+      cursor.row = rows_before(batch, task_.lower);
       cursor.end = task_.upper.empty() ? static_cast<std::uint32_t>(batch.rows()) : rows_before(batch, task_.upper);
-      if (first >= cursor.end) continue;
-      push(run, first);
-      break;
+      if (cursor.at_end()) continue;
+      read_key(run);
+      return arrow::Status::OK();
     }
+    blocks_[run] = {};
+    cursor.prefix = ~Prefix{0};
     return arrow::Status::OK();
   }
 
@@ -102,7 +146,8 @@ class RunMerger {
   Host& host_;
   BlockCodec codec_;
   std::vector<Cursor> cursors_;
-  std::vector<SortEntry> heads_;  // A heap, with the next row of each run.
+  std::vector<IndexedBatch> blocks_;   // The current one of each run.
+  std::vector<std::uint32_t> losers_;  // A tournament tree. Node 1 is the root, and the runs follow the last node.
 };
 
 }  // namespace

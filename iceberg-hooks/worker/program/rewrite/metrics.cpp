@@ -5,11 +5,9 @@
 #include <algorithm>
 #include <bit>
 #include <cctype>
-#include <cmath>
-#include <limits>
 #include <set>
 #include <string_view>
-#include <type_traits>
+#include <vector>
 
 #include "firn/base/ascii.h"
 #include "firn/base/numbers.h"
@@ -18,6 +16,7 @@
 namespace firn::iceberg::worker::rewriting {
 namespace {
 
+/// The length to which bounds are truncated. 0 for counts without bounds, and nothing for no statistics.
 using Mode = std::optional<std::size_t>;
 
 constexpr std::size_t kDefaultLength = 16;
@@ -26,6 +25,7 @@ constexpr std::size_t kSortedLength = 256;
 constexpr std::size_t kDefaultColumns = 100;
 /// Also limits the mode `full`, so that a huge value does not end up in a manifest.
 constexpr std::size_t kLengthMax = 4096;
+static_assert(Summary::kBoundBytesMax >= 4 * (kLengthMax + 1));
 
 /// As in Java, an invalid mode is ignored.
 Mode mode_of(const Properties& properties, const std::string& name, Mode fallback) {
@@ -72,14 +72,6 @@ std::vector<Mode> column_modes(const Table& table) {
   return modes;
 }
 
-/// Orders floating-point numbers with -0.0 before 0.0. Nothing for NaN.
-template <class Real, class Bits>
-std::optional<Bits> real_order(std::string_view stored) {
-  if (std::isnan(load<Real>(stored))) return std::nullopt;
-  const auto bits = load<Bits>(stored);
-  return bits < 0 ? bits ^ std::numeric_limits<Bits>::max() : bits;
-}
-
 bool is_utf8(std::string_view text) {
   arrow::util::InitializeUTF8();
   return arrow::util::ValidateUTF8(text);
@@ -124,73 +116,32 @@ std::optional<std::string> serialize_bound(const Type& type, std::string_view st
 
 }  // namespace
 
-/// `order` maps a stored value to something comparable, or to nothing for NaN.
-template <class Order>
-void Metrics::ColumnMetrics::extend(const Column& column, const Order& order) {
-  std::invoke_result_t<Order, std::string_view> low, high;
-  std::string_view low_value, high_value;
-  for (std::size_t i = 0, count = column.values(); i < count; ++i) {
-    const std::string_view value = column.value(i);
-    const auto rank = order(value);
-    nans += !rank;
-    if (!rank) continue;
-    if (!low || *rank < *low) low = rank, low_value = value;
-    if (!high || *rank > *high) high = rank, high_value = value;
-  }
-  // This prefix is longer than any bound, so it shows that the value was longer too.
-  const std::size_t kept = column.width != 0 ? column.width : 4 * (kLengthMax + 1);
-  if (low && (!lowest || low < order(*lowest))) lowest = low_value.substr(0, kept);
-  if (high && (!highest || high > order(*highest))) highest = high_value.substr(0, kept);
-}
-
-void Metrics::ColumnMetrics::add(const Type& type, const Column& column) {
-  values += std::ssize(column.definitions);
-  nulls += static_cast<std::int64_t>(column.definitions.size() - column.values());
-  if (type.kind == Kind::float32) return extend(column, real_order<float, std::int32_t>);
-  if (type.kind == Kind::float64) return extend(column, real_order<double, std::int64_t>);
-  if (length == 0U) return;
-  if (is_integral(type)) {
-    return extend(column, [&](std::string_view stored) { return std::optional(load_integral(type, stored)); });
-  }
-  extend(column, [](std::string_view stored) { return std::optional(stored); });
-  for (std::size_t at = 0; type.kind == Kind::uuid && at < column.bytes.size(); at += 16) {
-    uuid_signs |= 1U << ((column.bytes[at] & 0x80) >> 6 | (column.bytes[at + 8] & 0x80) >> 7);
-  }
-}
-
-Metrics::Metrics(const Table& table) : table_(table) {
-  for (const Mode& mode : column_modes(table)) columns_.push_back({mode});
-}
-
-void Metrics::add(const Batch& batch) {
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    if (columns_[i].length && !batch.columns[i].repeated) columns_[i].add(table_.leaves[i].type, batch.columns[i]);
-  }
-}
-
-void Metrics::describe(std::span<const std::int64_t> column_bytes, DataFile& file) const {
+void set_metrics(const Table& table, std::span<const Summary> summaries, std::span<const std::int64_t> column_bytes,
+                 DataFile& file) {
+  const std::vector<Mode> modes = column_modes(table);
   for (auto* counts : {&file.column_sizes, &file.value_counts, &file.null_value_counts, &file.nan_value_counts}) {
     counts->emplace();
   }
   file.lower_bounds.emplace();
   file.upper_bounds.emplace();
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    const ColumnMetrics& column = columns_[i];
-    const Leaf& leaf = table_.leaves[i];
-    if (column.length) file.column_sizes->emplace_back(leaf.id, column_bytes[i]);
-    if (!column.length || leaf.repetition_max > 0) continue;
-    file.value_counts->emplace_back(leaf.id, column.values);
+  for (std::size_t i = 0; i < modes.size(); ++i) {
+    const Summary& column = summaries[i];
+    const Mode& length = modes[i];
+    const Leaf& leaf = table.leaves[i];
+    if (length) file.column_sizes->emplace_back(leaf.id, column_bytes[i]);
+    if (!length || leaf.repetition_max > 0) continue;
+    file.value_counts->emplace_back(leaf.id, column.levels);
     file.null_value_counts->emplace_back(leaf.id, column.nulls);
     if (leaf.type.kind == Kind::float32 || leaf.type.kind == Kind::float64) {
       file.nan_value_counts->emplace_back(leaf.id, column.nans);
     }
     if (column.nans > 0) continue;  // DuckDB prunes by bounds without regard to the NaN count.
     // Java compares the halves of a UUID as signed numbers, and other engines as bytes. Bounds must hold for both.
-    if (column.length == 0U || !column.lowest || std::popcount(column.uuid_signs) > 1) continue;
-    if (auto bound = serialize_bound(leaf.type, *column.lowest, *column.length, false)) {
+    if (length == 0U || !column.lowest || std::popcount(column.uuid_signs) > 1) continue;
+    if (auto bound = serialize_bound(leaf.type, *column.lowest, *length, false)) {
       file.lower_bounds->emplace_back(leaf.id, std::move(*bound));
     }
-    if (auto bound = serialize_bound(leaf.type, *column.highest, *column.length, true)) {
+    if (auto bound = serialize_bound(leaf.type, *column.highest, *length, true)) {
       file.upper_bounds->emplace_back(leaf.id, std::move(*bound));
     }
   }

@@ -2,7 +2,6 @@
 
 #include <arrow/result.h>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -32,7 +31,11 @@ class Origins {
 
   void add_to(RowMapWriter& map, std::span<const std::int64_t> origins) const {
     for (std::size_t i = 0; i < origins.size();) {
-      const auto end = std::ranges::upper_bound(starts_, origins[i]);
+      // As std::upper_bound, whose branches sorted rows would mispredict.
+      auto end = starts_.begin() + 1;
+      for (std::ptrdiff_t left = std::ssize(starts_) - 1; left > 1; left -= left / 2) {
+        end += __builtin_unpredictable(end[left / 2 - 1] <= origins[i]) ? left / 2 : 0;
+      }
       RowRun run{static_cast<std::uint32_t>(end - starts_.begin() - 1), origins[i] - end[-1], 1};
       for (++i; i < origins.size() && origins[i] == origins[i - 1] + 1 && origins[i] < *end; ++i) ++run.count;
       map.add(run);

@@ -15,8 +15,7 @@ namespace firn::iceberg::worker::rewriting {
 
 /// Writes the task's Parquet file. Parquet's library reports errors by exceptions.
 ///
-/// Memory: a row group ends early when its buffers reach `Limits::memory_bytes`. They can briefly need three times
-/// that.
+/// Memory: a row group ends early when its buffers reach `Limits::memory_bytes`.
 class Output {
  public:
   struct Limits {
@@ -29,7 +28,7 @@ class Output {
   Output(Output&&) noexcept;
   ~Output();
 
-  arrow::Status write(Batch batch);
+  arrow::Status write(const Batch& batch);
   /// Makes the file durable, and returns its format, size and statistics. No file is created if there were no rows.
   arrow::Result<std::optional<DataFile>> finish();
 

@@ -43,8 +43,8 @@ std::optional<std::string> stored_value(const Type& type, const PartitionValue& 
     if (bytes && type.kind == Kind::decimal) number = from_big_endian(*bytes);
     if (std::holds_alternative<std::int64_t>(value) && type.kind != Kind::decimal)
       number = std::get<std::int64_t>(value);
-    std::string stored;
-    return number && store_integral(type, *number, stored) ? std::optional(stored) : std::nullopt;
+    std::string stored(type.width, '\0');
+    return number && store_integral(type, *number, stored.data()) ? std::optional(stored) : std::nullopt;
   }
   if (const auto* real = std::get_if<double>(&value)) {
     if (type.kind == Kind::float32) return std::string(bytes_of(static_cast<float>(*real)));

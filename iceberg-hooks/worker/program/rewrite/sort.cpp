@@ -1,14 +1,16 @@
 // The first phase of a sort: cuts the rows into runs that fit into memory, sorts each, and writes it.
 #include <algorithm>
-#include <deque>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "curve.h"
+#include "key_sort.h"
 #include "live_rows.h"
 #include "rewrite.h"
+#include "row_digest.h"
 #include "run_blocks.h"
 
 namespace firn::iceberg::worker {
@@ -26,8 +28,9 @@ class RunWriter {
 
   /// The batch's last column has its sort keys.
   arrow::Status add(Batch batch) {
+    for (Column& column : batch.columns) column.shrink_to_fit();
     const IndexedBatch& added = pending_.emplace_back(std::move(batch));
-    pending_bytes_ += added.memory_bytes() + added.batch().rows() * (sizeof(SortEntry) + sizeof(std::uint32_t));
+    pending_bytes_ += added.memory_bytes() + added.batch().rows() * kSortBytesPerRow;
     return pending_bytes_ < run_bytes_ ? arrow::Status::OK() : write_run();
   }
 
@@ -38,60 +41,94 @@ class RunWriter {
   }
 
  private:
-  std::vector<SortEntry> sorted_entries() const {
-    std::size_t rows = 0;
-    for (const IndexedBatch& batch : pending_) rows += batch.batch().rows();
-    std::vector<SortEntry> entries;
-    entries.reserve(rows);
-    for (std::uint32_t source = 0; source < pending_.size(); ++source) {
-      const Column& keys = pending_[source].batch().columns.back();
-      for (std::uint32_t row = 0; row < keys.values(); ++row) entries.emplace_back(keys.value(row), source, row);
+  struct Block {
+    std::span<const RowRef> rows;
+    std::string first;
+    std::vector<std::string> columns;  ///< Encoded.
+  };
+
+  /// Puts the rows of each batch into the run's order, and renumbers them in `order`. A batch fits into the cache, and
+  /// is then read from front to back. That is cheaper than one cache miss for each value.
+  void reorder_batches(std::span<RowRef> order) {
+    std::vector<PaddedArray<RowRef>> rows(pending_.size());
+    for (std::size_t i = 0; i < rows.size(); ++i) rows[i].reserve(pending_[i].batch().rows());
+    for (auto& [source, row] : order) {
+      rows[source].push_back({0, std::exchange(row, static_cast<std::uint32_t>(rows[source].size()))});
+      __builtin_prefetch(rows[source].end() + 3, 1);
     }
-    const auto key_of = [this](const SortEntry& entry) {
-      return pending_[entry.source].batch().columns.back().value(entry.row);
-    };
-    const auto is_before = [&](const SortEntry& a, const SortEntry& b) { return a.is_before(b, key_of); };
-    if (!std::ranges::is_sorted(entries, is_before)) std::ranges::sort(entries, is_before);
-    return entries;
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      if (std::ranges::is_sorted(rows[i])) continue;
+      pending_[i] = IndexedBatch(gather({&pending_[i], 1}, rows[i], pending_[i].batch().columns.size()));
+    }
   }
 
-  arrow::Status write_run() {
+  std::vector<Block> cut_into_blocks(std::span<const RowRef> rows) const {
     std::vector<std::vector<std::uint32_t>> sizes;
     for (const IndexedBatch& batch : pending_) sizes.push_back(batch.row_bytes());
-    runs_.push_back({task_.rows.output_path});
-    std::vector<Slice> slices;
-    std::int64_t bytes = 0;
-    for (const SortEntry& entry : sorted_entries()) {
-      add_row(slices, pending_[entry.source], entry.row);
-      bytes += sizes[entry.source][entry.row];
-      if (bytes < task_.block_bytes) continue;
-      ARROW_RETURN_NOT_OK(write_block(gather(slices)));
-      slices.clear();
-      bytes = 0;
+    std::vector<Block> blocks;
+    while (!rows.empty()) {
+      std::size_t count = 0;
+      std::int64_t bytes = 0;
+      do {
+        bytes += sizes[rows[count].source][rows[count].row];
+      } while (++count < rows.size() && bytes < task_.block_bytes);
+      const Batch& batch = pending_[rows.front().source].batch();
+      blocks.push_back({rows.first(count), place_of(batch, rows.front().row).substr(0, kPlaceBytesMax),
+                        std::vector<std::string>(batch.columns.size())});
+      rows = rows.subspan(count);
     }
-    if (!slices.empty()) ARROW_RETURN_NOT_OK(write_block(gather(slices)));
+    return blocks;
+  }
+
+  std::vector<std::size_t> columns_by_size() const {
+    std::vector<std::size_t> sizes(pending_.front().batch().columns.size()), columns(sizes.size());
+    for (const IndexedBatch& batch : pending_) {
+      for (std::size_t i = 0; i < sizes.size(); ++i) sizes[i] += batch.batch().columns[i].size_bytes();
+    }
+    std::iota(columns.begin(), columns.end(), 0);
+    std::ranges::sort(columns, {}, [&](std::size_t column) { return sizes[column]; });
+    return columns;
+  }
+
+  /// Reorders one column at a time, which fits the processor's caches far better than all do. The largest column
+  /// comes last and completes each block, so it is never in memory twice.
+  arrow::Status write_run() {
+    PaddedArray<RowRef> order = sort_by_keys(pending_);
+    reorder_batches(order);
+    std::vector<Block> blocks = cut_into_blocks(order);
+    const std::vector<std::size_t> columns = columns_by_size();
+    runs_.push_back({task_.rows.output_path});
+    for (const std::size_t column : columns) {
+      const ColumnGather source(pending_, column);
+      for (Block& block : blocks) {
+        ARROW_ASSIGN_OR_RAISE(block.columns[column], codec_.encode(source.copy(block.rows)));
+        if (column == columns.back()) ARROW_RETURN_NOT_OK(write_block(std::exchange(block, {})));
+      }
+      for (IndexedBatch& batch : pending_) batch.release(column);
+    }
     pending_.clear();
     pending_bytes_ = 0;
     return arrow::Status::OK();
   }
 
-  arrow::Status write_block(Batch batch) {
+  arrow::Status write_block(const Block& block) {
     if (!output_) {
       ARROW_ASSIGN_OR_RAISE(output_, host_.create_output());
     }
-    RunBlock block{.rows = std::ssize(batch.origins), .first = place_of(batch, 0).substr(0, kPlaceBytesMax)};
-    ARROW_ASSIGN_OR_RAISE(const std::string_view bytes, codec_.encode(std::move(batch)));
-    ARROW_ASSIGN_OR_RAISE(block.offset, output_->Tell());
-    block.size_bytes = std::ssize(bytes);
-    runs_.back().blocks.push_back(std::move(block));
-    return output_->Write(bytes);
+    ARROW_ASSIGN_OR_RAISE(const std::int64_t start, output_->Tell());
+    ARROW_ASSIGN_OR_RAISE(const std::string origins, codec_.encode(gather_origins(pending_, block.rows)));
+    ARROW_RETURN_NOT_OK(output_->Write(origins));
+    for (const std::string& column : block.columns) ARROW_RETURN_NOT_OK(output_->Write(column));
+    ARROW_ASSIGN_OR_RAISE(const std::int64_t end, output_->Tell());
+    runs_.back().blocks.push_back({start, end - start, std::ssize(block.rows), block.first});
+    return arrow::Status::OK();
   }
 
   const SortTask& task_;
   Host& host_;
   BlockCodec codec_;
   std::size_t run_bytes_, pending_bytes_ = 0;
-  std::deque<IndexedBatch> pending_;
+  std::vector<IndexedBatch> pending_;
   std::shared_ptr<arrow::io::OutputStream> output_;
   std::vector<SortedRun> runs_;
 };
@@ -118,7 +155,6 @@ arrow::Result<Sorted> sort(const SortTask& task, Host& host) {
   ARROW_RETURN_NOT_OK(live.scan(task.first_origin, [&](Batch batch) {
     digest.add(batch);
     Column keys = curve ? curve->encode_keys(batch) : encode_keys(batch, table.sort_order);
-    keys.definitions.resize(batch.rows());
     batch.columns.push_back(std::move(keys));
     return writer.add(std::move(batch));
   }));

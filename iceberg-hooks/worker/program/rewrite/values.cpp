@@ -20,8 +20,8 @@ constexpr auto kPowersOfTen = [] {
 /// Decimals of up to 18 digits are stored as int32 or int64.
 bool is_big_endian(const Type& type) { return type.kind == Kind::decimal && type.precision > 18; }
 
-void append_big_endian(Int128 value, std::size_t width, std::string& out) {
-  for (std::size_t i = width; i-- > 0;) out.push_back(static_cast<char>(value >> (8 * i)));
+void store_big_endian(Int128 value, std::size_t width, char* out) {
+  for (std::size_t i = width; i-- > 0; value >>= 8) out[i] = static_cast<char>(value);
 }
 
 /// Days since 1970 of `2017-11-16`.
@@ -102,14 +102,14 @@ Int128 load_integral(const Type& type, std::string_view stored) {
   return type.width == 4 ? load<std::int32_t>(stored) : load<std::int64_t>(stored);
 }
 
-bool store_integral(const Type& type, Int128 value, std::string& out) {
+bool store_integral(const Type& type, Int128 value, char* out) {
   const bool decimal = type.kind == Kind::decimal;
   const Int128 highest = (decimal ? kPowersOfTen[type.precision] : Int128{1} << (8 * type.width - 1)) - 1;
   if (value > highest || value < (decimal ? -highest : -highest - 1)) return false;
   if (is_big_endian(type)) {
-    append_big_endian(value, type.width, out);
+    store_big_endian(value, type.width, out);
   } else {
-    out += bytes_of(value).substr(0, type.width);
+    std::memcpy(out, &value, type.width);
   }
   return true;
 }
@@ -118,7 +118,7 @@ std::optional<Int128> from_big_endian(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
   Int128 value = static_cast<signed char>(bytes.front());
   for (const char byte : bytes.substr(1)) {
-    if (value >> 119 != 0 && value >> 119 != -1) return std::nullopt;
+    if (bytes.size() > sizeof value && value >> 119 != 0 && value >> 119 != -1) return std::nullopt;
     value = value * 256 + static_cast<unsigned char>(byte);
   }
   return value;
@@ -127,8 +127,8 @@ std::optional<Int128> from_big_endian(std::string_view bytes) {
 std::string shortest_big_endian(Int128 value) {
   std::size_t width = 1;
   while (value >> (8 * width - 1) != 0 && value >> (8 * width - 1) != -1) ++width;
-  std::string bytes;
-  append_big_endian(value, width, bytes);
+  std::string bytes(width, '\0');
+  store_big_endian(value, width, bytes.data());
   return bytes;
 }
 
@@ -141,9 +141,9 @@ std::string_view first_code_points(std::string_view text, std::size_t count) {
 
 std::optional<std::string> parse_value(const Type& type, std::string_view text) {
   if (is_integral(type)) {
-    std::string stored;
+    std::string stored(type.width, '\0');
     const auto value = parse_integral(type, text);
-    return value && store_integral(type, *value, stored) ? std::optional(stored) : std::nullopt;
+    return value && store_integral(type, *value, stored.data()) ? std::optional(stored) : std::nullopt;
   }
   if (type.kind == Kind::float32 || type.kind == Kind::float64) {
     const auto value = parse_number<double>(text);

@@ -1,10 +1,13 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "field.h"
 
@@ -27,11 +30,22 @@ std::string_view bytes_of(const T& value) {
   return {reinterpret_cast<const char*>(&value), sizeof value};
 }
 
+/// The lowest and the highest of at least one number. Compilers do not vectorise std::ranges::minmax.
+template <class T>
+std::pair<T, T> extremes_of(std::span<const T> numbers) {
+  T low = numbers.front(), high = low;
+  for (const T number : numbers) {
+    low = std::min(low, number);
+    high = std::max(high, number);
+  }
+  return {low, high};
+}
+
 /// Whether values of the type are integers: int, long, date, time, timestamps, and decimals without their scale.
 bool is_integral(const Type& type);
 Int128 load_integral(const Type& type, std::string_view stored);
-/// Appends the stored form. False if the value is outside the type's range.
-bool store_integral(const Type& type, Int128 value, std::string& out);
+/// Writes the `type.width` bytes of the stored form. False if the value is outside the type's range.
+bool store_integral(const Type& type, Int128 value, char* out);
 
 /// Reads big-endian two's complement. Nothing if `bytes` is empty or the number needs more than 128 bits.
 std::optional<Int128> from_big_endian(std::string_view bytes);

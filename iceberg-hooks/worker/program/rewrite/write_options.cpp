@@ -20,7 +20,7 @@ using arrow::Status;
 
 /// Pages, dictionaries and Bloom filters are held in memory for every column.
 constexpr std::int64_t kBufferBytesMax = 8 << 20;
-/// The writer keeps three buffers of a page's size for every column, so wide tables get smaller pages.
+/// The writer keeps the rows of a page for every column, so wide tables get smaller pages.
 constexpr std::int64_t kAllPagesBytesMax = 16 << 20, kPageBytesMin = 8 << 10;
 constexpr std::int64_t kUnlimited = std::numeric_limits<std::int64_t>::max();
 
@@ -113,10 +113,7 @@ arrow::Result<WriteOptions> WriteOptions::read(const Table& table, const parquet
   const std::int64_t page_bytes = std::clamp(kAllPagesBytesMax / schema.num_columns(), kPageBytesMin, kBufferBytesMax);
   options.parquet.data_pagesize(properties.size("page-size-bytes", 1 << 20, page_bytes))
       ->max_rows_per_page(properties.size("page-row-limit", 20'000, 1 << 20))
-      ->dictionary_pagesize_limit(properties.size("dict-size-bytes", 2 << 20, kBufferBytesMax))
-      ->data_page_version(parquet::ParquetDataPageVersion::V1)  // Iceberg's default, which all engines read.
-      ->enable_write_page_index()
-      ->enable_page_checksum();
+      ->dictionary_pagesize_limit(properties.size("dict-size-bytes", 2 << 20, kBufferBytesMax));
   for (int i = 0; i < schema.num_columns(); ++i) {
     const Leaf& leaf = table.leaves[i];
     const auto path = schema.Column(i)->path();

@@ -23,7 +23,7 @@ constexpr std::size_t kWrittenBatchRows = 4096;
 constexpr std::int64_t kWrittenGroupMemoryBytes = 48 << 20;
 
 /// Text that is not UTF-8 is read as Latin-1.
-void append_as_utf8(std::string& out, std::string_view text) {
+void append_as_utf8(rewriting::PaddedBytes& out, std::string_view text) {
   if (arrow::util::ValidateUTF8(text)) {
     out.append(text);
     return;
