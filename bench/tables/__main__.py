@@ -10,11 +10,12 @@ import time
 
 from lib import machine
 from lib.result_format import format_result
-from tables import catalog, clustering, compaction, growth, planning, upserts
+from tables import catalog, clustering, compaction, growth, planning, rewriting, upserts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PARTS = {
     "compaction": compaction.run,
+    "rewriting": rewriting.run,
     "clustering": clustering.run,
     "upserts": upserts.run,
     "planning": planning.run,

@@ -29,11 +29,11 @@ def cpu_seconds(pid: int) -> float:
 
 
 class Server:
-    """One process with six drives, a warehouse with the namespace `db`, and no limit on the CPU of its jobs."""
+    """One process with six drives, a warehouse with the namespace `db`, and a budget of `cores` for its jobs."""
 
-    def __init__(self, folder: pathlib.Path, automatic: bool = False) -> None:
+    def __init__(self, folder: pathlib.Path, automatic: bool = False, cores: int = 64) -> None:
         """With `automatic`, maintenance runs by itself, with the default budget."""
-        environment = {"FIRN_TABLE_MAINTENANCE": "auto"} if automatic else {"FIRN_TABLE_CPU": "6400"}
+        environment = {"FIRN_TABLE_MAINTENANCE": "auto"} if automatic else {"FIRN_TABLE_CPU": str(100 * cores)}
         self.firnd = FirnServer(folder / "firnd", flags=["--metrics-public"], environment=environment)
         self.admin = TableAdmin(self.firnd)
 
@@ -48,6 +48,10 @@ class Server:
 
     def cpu_seconds(self) -> float:
         return cpu_seconds(self.firnd.process.pid)
+
+    def worker_cpu_seconds(self) -> float:
+        """Of the workers that have ended."""
+        return self.cpu_seconds() - float(processes.cpu_seconds(self.firnd.process.pid))
 
     def written_bytes(self) -> int:
         lines = processes.read(f"/proc/{self.firnd.process.pid}/io").splitlines()

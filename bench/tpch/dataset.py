@@ -23,12 +23,16 @@ class Target:
     metadata_files: dict[str, str]  # By table.
 
 
+def load_generator(db: Any) -> None:
+    packages = downloads.python_packages([f"duckdb-extension-tpch=={duckdb.__version__}"])
+    [extension] = packages.rglob("tpch.duckdb_extension")
+    db.execute(f"load '{extension}'")
+
+
 class Dataset:
     def __init__(self, folder: pathlib.Path, scale: float) -> None:
-        packages = downloads.python_packages([f"duckdb-extension-tpch=={duckdb.__version__}"])
-        [extension] = packages.rglob("tpch.duckdb_extension")
         self.db = duckdb.connect(folder / "tpch.duckdb", config={"autoinstall_known_extensions": False})
-        self.db.execute(f"load '{extension}'")
+        load_generator(self.db)
         self.db.execute(f"call dbgen(sf = {scale})")
         texts = self.db.sql("select query_nr, query from tpch_queries()").fetchall()
         self.queries: dict[int, str] = {number: text.strip().rstrip(";") for number, text in texts}
